@@ -14,7 +14,7 @@ const WORDS_MAX: usize = 2_000;
 /// So much of a value is told.
 const VALUE_CHARS_MAX: usize = 64;
 
-/// MySQL's sentence for the engine's, which ends with columns: `failed: t.a, t.b`.
+/// MariaDB's sentence for the engine's, which ends with columns: `failed: t.a, t.b`.
 pub fn told(engine: &str, sql: &str, values: &[Value], tables: &Definitions) -> Option<String> {
     let (_, columns) = engine.rsplit_once("failed: ")?;
     let columns: Vec<&str> = columns.trim_end_matches(')').split(", ").collect();
@@ -38,7 +38,7 @@ pub fn told(engine: &str, sql: &str, values: &[Value], tables: &Definitions) -> 
     let found: Option<Vec<String>> = found.collect();
     let entry = found.map_or_else(|| "?".to_owned(), |found| found.join("-"));
     let entry: String = entry.chars().take(VALUE_CHARS_MAX).collect();
-    Some(format!("Duplicate entry '{entry}' for key '{table}.{key}'"))
+    Some(format!("Duplicate entry '{entry}' for key '{key}'"))
 }
 
 /// MySQL's sentence for a row without its parent, where the table refers to one other only.
@@ -127,22 +127,22 @@ mod tests {
             (
                 "INSERT INTO \"u\" (\"name\", \"mail\") VALUES ('x', ?1)",
                 "u.mail",
-                "Duplicate entry 'a@x.y' for key 'u.mail'",
+                "Duplicate entry 'a@x.y' for key 'mail'",
             ),
             (
                 "INSERT INTO \"u\" (\"a\", \"b\") VALUES (?2, ?1) ON CONFLICT DO NOTHING",
                 "u.a, u.b",
-                "Duplicate entry '7-a@x.y' for key 'u.a_b'",
+                "Duplicate entry '7-a@x.y' for key 'a_b'",
             ),
             (
                 "INSERT INTO \"u\" (\"a\") VALUES (1), (2)",
                 "u.a",
-                "Duplicate entry '?' for key 'u.a'",
+                "Duplicate entry '?' for key 'a'",
             ),
             (
                 "UPDATE \"u\" SET \"b\" = 1, \"a\" = ?2 WHERE \"a\" = 3",
                 "u.a",
-                "Duplicate entry '7' for key 'u.a'",
+                "Duplicate entry '7' for key 'a'",
             ),
         ] {
             let engine = format!("(UNIQUE constraint failed: {failed})");
