@@ -52,6 +52,21 @@ impl Server {
         })
     }
 
+    /// The stored names of temporary tables, as soon as there are so many.
+    async fn wait_for_temporary(&self, count: usize) -> Result<Vec<String>> {
+        let sql = "SELECT name FROM sqlite_schema WHERE name LIKE 'mysql_temporary%'";
+        let since = Instant::now();
+        loop {
+            let rows = self.node.client().execute(sql, &[]).await.rows()?;
+            if rows.len() == count {
+                let names = rows.iter().filter_map(|row| row[0]["value"].as_str());
+                return Ok(names.map(str::to_owned).collect());
+            }
+            ensure!(since.elapsed() < READY_LIMIT, "not {count}: {rows:?}");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    }
+
     /// A connection behind its login.
     async fn login(&self) -> Result<Wire> {
         let mut wire = self.connect().await?;
@@ -99,6 +114,17 @@ impl Wire {
         self.sequence = 0;
         self.write(&[b"\x03", sql.as_bytes()].concat()).await?;
         self.read().await
+    }
+
+    /// A statement without rows, which has to succeed.
+    async fn run(&mut self, sql: &str) -> Result<()> {
+        let answer = self.ask(sql).await?;
+        ensure!(
+            answer[0] == 0,
+            "{sql}: {}",
+            String::from_utf8_lossy(&answer)
+        );
+        Ok(())
     }
 
     async fn is_closed(&mut self) -> Result<()> {
@@ -209,4 +235,87 @@ async fn a_write_waits_for_a_primary_before_it_says_that_there_is_none() -> Resu
     ensure!(written[0] == 0, "{}", String::from_utf8_lossy(&written));
     replica.node.stop_in_order()?;
     primary.stop_in_order()
+}
+
+#[tokio::test]
+async fn a_temporary_table_goes_with_its_connection_and_after_a_crash() -> Result<()> {
+    let mut server = Server::start(&[]).await?;
+    let (mut leaves, mut stays) = (server.login().await?, server.login().await?);
+    leaves.run("CREATE TEMPORARY TABLE t (a INT)").await?;
+    stays.run("CREATE TEMPORARY TABLE t (b INT)").await?;
+    server.wait_for_temporary(2).await?;
+    drop(leaves);
+    server.wait_for_temporary(1).await?;
+    stays.run("INSERT INTO t (b) VALUES (1)").await?;
+
+    server.node.kill()?;
+    server.node.spawn()?;
+    server.node.wait_ready(READY_LIMIT).await?;
+    server.wait_for_temporary(0).await?;
+    server.node.stop_in_order()
+}
+
+#[tokio::test]
+async fn a_temporary_table_of_another_node_is_dropped_only_when_it_is_old() -> Result<()> {
+    let mut server = Server::start(&[]).await?;
+    let name = |made_s: u64| format!("mysql_temporary_{0:016x}_{made_s:016x}_{0:016x}_t", 7);
+    let now_s = std::time::UNIX_EPOCH.elapsed()?.as_secs();
+    for hours in [23, 25] {
+        let sql = format!("CREATE TABLE {} (a)", name(now_s - hours * 3600));
+        server.node.client().execute(&sql, &[]).await.rows()?;
+    }
+    server
+        .login()
+        .await?
+        .run("CREATE TEMPORARY TABLE t (a INT)")
+        .await?;
+    let young = name(now_s - 23 * 3600);
+    ensure!(server.wait_for_temporary(1).await? == [young.as_str()]);
+
+    let mut client = server.login().await?;
+    ensure!(error(&client.ask(&format!("DELETE FROM {young}")).await?)? == 1146);
+    ensure!(
+        error(
+            &client
+                .ask(&format!("CREATE TABLE {young}2 (a INT)"))
+                .await?
+        )? == 1103
+    );
+    server.node.stop_in_order()
+}
+
+#[tokio::test]
+async fn what_was_meant_for_a_lost_temporary_table_does_not_reach_the_one_it_hid() -> Result<()> {
+    let mut server = Server::start(&[]).await?;
+    let mut client = server.login().await?;
+    client.run("CREATE TABLE t (a INT)").await?;
+    client.run("CREATE TEMPORARY TABLE t (a INT)").await?;
+    let sql = format!("DROP TABLE {}", server.wait_for_temporary(1).await?[0]);
+    server.node.client().execute(&sql, &[]).await.rows()?;
+    ensure!(error(&client.ask("DELETE FROM t").await?)? == 1146);
+    client.run("DROP TABLE t").await?;
+    client.run("DELETE FROM t").await?;
+    server.node.stop_in_order()
+}
+
+#[tokio::test]
+async fn what_temporary_tables_cannot_do_is_refused() -> Result<()> {
+    let mut server = Server::start(&[]).await?;
+    let mut client = server.login().await?;
+    let one_more = "CREATE TEMPORARY TABLE t (a INT)";
+    client.run("BEGIN").await?;
+    ensure!(error(&client.ask(one_more).await?)? == 1235);
+    client.run("ROLLBACK").await?;
+    let child = "CREATE TEMPORARY TABLE t (a INT, FOREIGN KEY (a) REFERENCES p (id))";
+    ensure!(error(&client.ask(child).await?)? == 1215);
+    for n in 0..64 {
+        client
+            .run(&format!("CREATE TEMPORARY TABLE t{n} (a INT)"))
+            .await?;
+    }
+    ensure!(error(&client.ask(one_more).await?)? == 1235);
+    ensure!(error(&client.ask("ALTER TABLE t0 RENAME TO u").await?)? == 1235);
+    drop(client);
+    server.wait_for_temporary(0).await?;
+    server.node.stop_in_order()
 }

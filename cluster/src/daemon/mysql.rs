@@ -7,7 +7,7 @@ use tokio::net::{TcpListener, UnixListener};
 
 use super::{Error, Node, bind};
 use crate::config::MysqlConfig;
-use crate::front::mysql::{MysqlDoor, serve};
+use crate::front::mysql::{MysqlDoor, serve, sweep};
 
 /// Bound before anything is touched.
 pub(super) struct Sockets {
@@ -45,12 +45,10 @@ impl Node {
             return;
         }
         let door = MysqlDoor::new(front.clone(), self.guards, self.config.mysql.clone());
-        let serve = serve(
-            Arc::new(door),
-            sockets.port,
-            sockets.socket,
-            self.tasks.clone(),
-        );
+        let door = Arc::new(door);
+        self.tasks
+            .spawn("MySQL temporary tables", sweep(door.clone()));
+        let serve = serve(door, sockets.port, sockets.socket, self.tasks.clone());
         self.tasks.spawn("MySQL listener", serve);
     }
 }

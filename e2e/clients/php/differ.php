@@ -74,9 +74,7 @@ function is_known(string $here, string $there, string $mode): bool
 
 function connected(string $port): mysqli
 {
-    $login = [setting('MYSQL_USER', 'app'), setting('MYSQL_PASSWORD', 'secret'), setting('MYSQL_DATABASE', 'tidegate')];
-    $db = new mysqli('127.0.0.1', ...[...$login, (int) setting($port, '3306')]);
-    $db->set_charset('utf8mb4');
+    $db = connection($port);
     foreach (TABLES as $sql) {
         $db->query($sql) || exit("$sql\n$db->error\n");
     }

@@ -3,7 +3,7 @@
 require __DIR__ . '/common.php';
 mysqli_report(MYSQLI_REPORT_ERROR | MYSQLI_REPORT_STRICT);
 
-$login = [setting('MYSQL_USER', 'app'), setting('MYSQL_PASSWORD', 'secret'), setting('MYSQL_DATABASE', 'tidegate')];
+$login = login();
 $port = (int) setting('MYSQL_PORT', '3306');
 $db = new mysqli('127.0.0.1', $login[0], $login[1], $login[2], $port);
 $db->set_charset('utf8mb4');

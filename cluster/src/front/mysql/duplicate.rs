@@ -30,7 +30,7 @@ pub fn told(engine: &str, sql: &str, values: &[Value], tables: &Definitions) -> 
                 .into_iter()
                 .all(|((a, _), b)| a.eq_ignore_ascii_case(b))
     };
-    let known = tables.table(table);
+    let known = tables.stored(table);
     let key = known.and_then(|table| table.keys.iter().find(|key| is_same(&key.parts)));
     let key = key.map_or_else(|| columns.join("_"), |key| key.name.clone());
     let all = words(sql, WORDS_MAX);

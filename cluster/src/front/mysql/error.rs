@@ -7,7 +7,7 @@
 //! it stands for everything that rolled one back; 1205 leaves it open. What may or may not have been
 //! committed is 1105, a number that nobody answers by sending the statement again.
 
-use super::sql::Refusal;
+use super::sql::{Refusal, called};
 use crate::front::error::WireError;
 
 /// What an error means for the connection.
@@ -103,7 +103,7 @@ fn of_statement(ours: &str, database: &str) -> Refusal {
         Some(rest[..end].trim_matches(['"', '`', '\'', ':']))
     };
     if let Some(table) = behind("no such table: ") {
-        let table = table.strip_prefix("main.").unwrap_or(table);
+        let table = called(table.strip_prefix("main.").unwrap_or(table));
         return Refusal::new(
             1146,
             "42S02",

@@ -12,6 +12,7 @@
 //! | `sql` | MySQL's SQL: statement in, plan out |
 //! | `plans` | plans and definitions that all connections share |
 //! | `session`, `transaction`, `run`, `bulk`, `prepared`, `takeover` | one client: its statements, through the session that all doors share |
+//! | `temporary` | temporary tables: who uses which, and who drops them |
 //! | `listener`, `entrance`, `connection` | sockets: who is let in, and the loop of commands |
 //! | `error`, `duplicate`, `counts` | our errors in MySQL's words, and what the metrics tell |
 //!
@@ -38,6 +39,7 @@ mod run;
 mod session;
 pub mod sql;
 mod takeover;
+mod temporary;
 mod transaction;
 mod value;
 mod variables;
@@ -47,11 +49,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 
 pub use listener::serve;
+pub use temporary::sweep;
 
 use crate::config::MysqlConfig;
 use crate::front::Door;
 use crate::guards::Guards;
 use plans::Plans;
+use temporary::Claims;
 
 /// What stands behind this door.
 pub struct MysqlDoor {
@@ -61,6 +65,7 @@ pub struct MysqlDoor {
     guards: Guards,
     config: MysqlConfig,
     plans: Plans,
+    claims: Claims,
     /// Number of the last connection.
     last: AtomicU32,
 }
@@ -73,6 +78,7 @@ impl MysqlDoor {
             guards,
             config,
             plans: Plans::default(),
+            claims: Claims::default(),
             last: AtomicU32::default(),
         }
     }

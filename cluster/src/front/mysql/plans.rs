@@ -32,6 +32,8 @@ pub struct Key {
     pub foreign_key_checks: bool,
     /// Which parameters are numbers.
     pub numbers: Vec<bool>,
+    /// The session's temporary tables, as they are stored.
+    pub temporary: Vec<String>,
 }
 
 /// Definitions and plans of one version of the schema.

@@ -61,6 +61,7 @@ impl Session {
                 Ok(shown(columns.clone(), rows.clone()))
             }
             Plan::Run(steps) => self.take(&[(steps, given)]).await,
+            Plan::Temporary(change) => self.change_temporary(change).await,
         }
     }
 
@@ -76,7 +77,7 @@ impl Session {
             match &**plan {
                 Plan::Run(steps) => parts.push((steps, values)),
                 Plan::Refuse(refusal) => return Err(refusal.clone()),
-                Plan::Nothing | Plan::Rows { .. } => {}
+                Plan::Nothing | Plan::Rows { .. } | Plan::Temporary(_) => {}
             }
         }
         self.take(&parts).await
@@ -99,7 +100,7 @@ impl Session {
         let plan = self.plan(&statement.shape, &values).await?;
         let steps = match &*plan {
             Plan::Refuse(refusal) => return Err(refusal.clone()),
-            Plan::Nothing => return Ok(Vec::new()),
+            Plan::Nothing | Plan::Temporary(_) => return Ok(Vec::new()),
             Plan::Rows { columns, .. } => return Ok(columns.clone()),
             Plan::Run(steps) => steps,
         };
@@ -130,6 +131,11 @@ impl Session {
             found_rows: self.counts_found(),
             foreign_key_checks: self.variables.is_on("foreign_key_checks"),
             numbers: given.iter().map(is_number).collect(),
+            temporary: self
+                .temporary
+                .iter()
+                .map(|own| own.stored.clone())
+                .collect(),
         };
         if let Some(found) = self.door.plans.find(&key, &definitions) {
             return Ok(found);
@@ -143,14 +149,15 @@ impl Session {
                 foreign_key_checks: key.foreign_key_checks,
                 numbers: &key.numbers,
                 variables: self.variables.all(),
-                definitions: &definitions,
+                definitions: &definitions.with_temporary(&key.temporary),
             },
         ));
         self.door.plans.keep(key, &made, &definitions);
         Ok(made)
     }
 
-    async fn take(&mut self, parts: &[Part<'_>]) -> Result<Answer, Refusal> {
+    /// Takes the steps of one statement.
+    pub(super) async fn take(&mut self, parts: &[Part<'_>]) -> Result<Answer, Refusal> {
         let was_locked = self.is_locked;
         let steps = || parts.iter().flat_map(|(steps, _)| *steps);
         if steps().any(|step| step.is_ddl) {

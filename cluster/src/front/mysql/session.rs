@@ -23,6 +23,7 @@ use super::prepared::Prepared;
 use super::reply::{Answer, status};
 use super::sql::{Moment, Refusal};
 use super::takeover::{Patience, is_for_want_of_nodes};
+use super::temporary::Claim;
 use super::transaction::lost;
 use super::value::{column, kind_of};
 use super::variables::Variables;
@@ -52,6 +53,8 @@ pub struct Session {
     pub(super) client: Client,
     pub(super) variables: Variables,
     pub(super) prepared: Prepared,
+    /// Its temporary tables.
+    pub(super) temporary: Vec<Claim>,
     database: Option<String>,
     /// Open while the engine is, from the first statement that needs it.
     pub(super) rows: Option<RowSession>,
@@ -74,6 +77,7 @@ impl Session {
             door,
             client,
             prepared: Prepared::default(),
+            temporary: Vec::new(),
             database: None,
             rows: None,
             is_locked: false,

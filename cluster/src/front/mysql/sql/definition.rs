@@ -20,7 +20,7 @@ use super::types::Refusal;
 /// A table.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Table {
-    /// Its name.
+    /// Its name in the engine; that of a temporary table begins with a mark.
     pub name: String,
     /// In order.
     pub columns: Vec<ColumnDefinition>,

@@ -5,6 +5,7 @@
 //! table is described from its own text.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
@@ -16,6 +17,7 @@ use super::column_type::ColumnType;
 use super::definition::{ColumnDefinition, DefaultValue, Table};
 use super::grammar::GRAMMAR;
 use super::keys::{Key, KeyKind};
+use super::mark::{called, is_temporary};
 
 /// The table that holds definitions.
 pub const TABLE: &str = "mysql_schema";
@@ -23,7 +25,10 @@ pub const TABLE: &str = "mysql_schema";
 /// Tables as MySQL knows them.
 #[derive(Debug, Clone, Default)]
 pub struct Definitions {
-    tables: BTreeMap<String, Table>,
+    /// By their stored names, with the temporary ones of all connections.
+    tables: Arc<BTreeMap<String, Table>>,
+    /// Stored names of the temporary ones that can be seen.
+    temporary: Vec<String>,
     /// Triggers, by table: a rebuild makes them anew.
     triggers: Vec<(String, String)>,
     /// The table that holds definitions is there.
@@ -41,6 +46,7 @@ impl Definitions {
     /// Made of the rows of these queries.
     pub fn read(answers: [&[Vec<Value>]; 2]) -> Self {
         let mut found = Self::default();
+        let tables = Arc::make_mut(&mut found.tables);
         let [schema, definitions] = answers;
         let text = |value: Option<&Value>| {
             value
@@ -55,20 +61,18 @@ impl Definitions {
             if kind == "trigger" && !hidden {
                 found.triggers.push((text(row.get(2)), sql));
             } else if kind == "table" && !hidden {
-                found
-                    .tables
-                    .extend(described(&name, &sql).map(|table| (name.to_lowercase(), table)));
+                tables.extend(described(&name, &sql).map(|table| (name.to_lowercase(), table)));
             }
         }
         for row in schema.iter().filter(|row| text(row.first()) == "index") {
-            let table = found.tables.get_mut(&text(row.get(2)).to_lowercase());
+            let table = tables.get_mut(&text(row.get(2)).to_lowercase());
             if let Some((table, key)) = table.zip(index_key(&text(row.get(1)), &text(row.get(3)))) {
                 table.keys.push(key);
             }
         }
         for row in definitions {
             let (name, definition) = (text(row.first()), text(row.get(1)));
-            let known = found.tables.get_mut(&name.to_lowercase());
+            let known = tables.get_mut(&name.to_lowercase());
             if let Some((known, table)) = known.zip(parse(&definition))
                 && has_same_columns(known, &table)
             {
@@ -81,14 +85,44 @@ impl Definitions {
         found
     }
 
-    /// A table by name.
+    /// As a connection sees them that has these temporary tables.
+    pub fn with_temporary(&self, stored: &[String]) -> Self {
+        Self {
+            temporary: stored.to_vec(),
+            ..self.clone()
+        }
+    }
+
+    /// The table that a client means. A temporary one hides another of its name even when it was lost:
+    /// what was meant for it must not reach the other.
     pub fn table(&self, name: &str) -> Option<&Table> {
+        match self.temporary(name) {
+            Some(stored) => self.stored(stored),
+            None => self.lasting(name),
+        }
+    }
+
+    /// The stored name of the connection's temporary table that is called so.
+    pub fn temporary(&self, name: &str) -> Option<&str> {
+        let mut own = self.temporary.iter().map(String::as_str);
+        own.find(|stored| called(stored).to_lowercase() == name.to_lowercase())
+    }
+
+    /// A table that is not temporary.
+    pub fn lasting(&self, name: &str) -> Option<&Table> {
+        self.stored(name).filter(|table| !is_temporary(&table.name))
+    }
+
+    /// A table by its name in the engine.
+    pub fn stored(&self, name: &str) -> Option<&Table> {
         self.tables.get(&name.to_lowercase())
     }
 
-    /// All of them, by name.
+    /// All that are not temporary, by name.
     pub fn tables(&self) -> impl Iterator<Item = &Table> {
-        self.tables.values()
+        self.tables
+            .values()
+            .filter(|table| !is_temporary(&table.name))
     }
 
     /// The texts of a table's triggers.
@@ -108,7 +142,8 @@ impl Definitions {
             (table.name.to_lowercase(), table)
         });
         Self {
-            tables: tables.collect(),
+            tables: Arc::new(tables.collect()),
+            temporary: Vec::new(),
             triggers: Vec::new(),
             is_kept: true,
         }

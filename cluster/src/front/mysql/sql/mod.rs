@@ -14,6 +14,7 @@ mod definition;
 mod definitions;
 mod grammar;
 mod keys;
+mod mark;
 mod room;
 mod spelling;
 mod titles;
@@ -26,10 +27,14 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
 
 use catalogue::show::{self, Shown};
+pub use definition::Table;
+pub use definitions::TABLE as DEFINITIONS_TABLE;
 use grammar::{GRAMMAR, GRAMMAR_WITH_PIPES};
+pub use mark::{Mark, called};
+pub use translate::{create_steps, drop_steps};
 pub use types::{
     Answers, Column, ColumnKind, Context, Definitions, Modes, Moment, Parameter, Place, Plan,
-    Refusal, Step, flags, wire,
+    Refusal, Step, Temporary, flags, wire,
 };
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;

@@ -87,6 +87,7 @@ impl Server {
                     gives_rows: true,
                 });
             }
+            Plan::Temporary(_) => panic!("{shape}: only a session has temporary tables"),
             Plan::Nothing => return Ok(Outcome::default()),
             Plan::Refuse(refusal) => return Err(format!("{} {}", refusal.number, refusal.message)),
         };

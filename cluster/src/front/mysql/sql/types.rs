@@ -8,6 +8,7 @@ use tidegate_engine::functions::fit::Fit;
 use tidegate_engine::functions::read_date;
 use tidegate_engine::value::Value;
 
+use super::definition::Table;
 pub use super::definitions::Definitions;
 use super::room;
 
@@ -23,10 +24,26 @@ pub enum Plan {
         /// Its rows, one value a column.
         rows: Vec<Vec<Value>>,
     },
+    /// The session gets or loses temporary tables.
+    Temporary(Temporary),
     /// Accepted without effect.
     Nothing,
     /// Refused by name.
     Refuse(Refusal),
+}
+
+/// A change of a session's temporary tables.
+#[derive(Debug, Clone)]
+pub enum Temporary {
+    /// One more, still under the name that its client gave it.
+    Create(Box<Table>),
+    /// Some less.
+    Drop {
+        /// Their names in the engine.
+        stored: Vec<String>,
+        /// To be taken first. DROP TEMPORARY TABLE has none, because it must not commit.
+        steps: Vec<Step>,
+    },
 }
 
 /// One statement for the engine.

@@ -4,6 +4,7 @@ use tidegate_engine::value::Value;
 
 use super::super::definition::Table;
 use super::super::keys::{Key, KeyKind};
+use super::super::mark::called;
 use super::{Listing, number};
 
 /// `SHOW INDEX`. Applications compare Sub_part, the length of a prefix, with their own.
@@ -29,7 +30,7 @@ fn part_row(
     let is_unique = matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
     let nullable = table.find(name).is_some_and(|column| column.nullable);
     vec![
-        table.name.as_str().into(),
+        called(&table.name).into(),
         Value::Integer(i64::from(!is_unique)),
         key.name.as_str().into(),
         number(at + 1),

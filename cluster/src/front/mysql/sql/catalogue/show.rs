@@ -3,6 +3,8 @@
 use sqlparser::tokenizer::Token;
 use tidegate_engine::functions::patterns::matches_like;
 
+use super::super::definition::Table;
+use super::super::mark::{called, is_temporary};
 use super::super::translate::{unknown_database, unknown_table};
 use super::super::types::{Answers, Context, Parameter, Place, Plan, Refusal, Step};
 use super::{Listing, columns, keys, lists, tables};
@@ -167,10 +169,7 @@ fn describe(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refus
     Ok(Shown::Plan(plan(&listing)))
 }
 
-fn table<'c>(
-    name: &str,
-    context: &Context<'c>,
-) -> Result<&'c super::super::definition::Table, Refusal> {
+fn table<'c>(name: &str, context: &Context<'c>) -> Result<&'c Table, Refusal> {
     let table = context.definitions.table(name);
     table.ok_or_else(|| unknown_table(context.database, name))
 }
@@ -280,9 +279,17 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal
     let table = table(&name, context)?;
     let mut listing = Listing::new("Table _");
     listing.columns[1].0 = "Create Table".into();
-    let text = table.show(None);
+    let name = called(&table.name);
+    let shown = Table {
+        name: name.to_owned(),
+        ..table.clone()
+    };
+    let mut text = shown.show(None);
+    if is_temporary(&table.name) {
+        text.insert_str("CREATE ".len(), "TEMPORARY ");
+    }
     if table.auto_increment().is_none() {
-        listing.push(vec![table.name.as_str().into(), text.into()]);
+        listing.push(vec![name.into(), text.into()]);
         return Ok(Shown::Plan(plan(&listing)));
     }
     // Only the engine knows the number that comes next.
@@ -291,8 +298,8 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal
         .rfind(&engine)
         .map_or(text.len(), |at| at + engine.len());
     let sql = "SELECT ?1 AS \"Table\", ?2 || coalesce((SELECT ' AUTO_INCREMENT=' || (seq + 1) \
-               FROM sqlite_sequence WHERE name = ?1 AND seq > 0), '') || ?3 AS \"Create Table\"";
-    let values = [table.name.as_str(), &text[..at], &text[at..]];
+               FROM sqlite_sequence WHERE name = ?4 AND seq > 0), '') || ?3 AS \"Create Table\"";
+    let values = [name, &text[..at], &text[at..], &table.name];
     Ok(Shown::Plan(Plan::Run(vec![Step {
         sql: sql.into(),
         parameters: values.map(|text| Parameter::Value(text.into())).into(),

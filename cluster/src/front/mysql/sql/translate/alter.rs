@@ -12,8 +12,9 @@ use tidegate_engine::names;
 use super::super::definition::{ColumnDefinition, DefaultValue, Table, word_of};
 use super::super::definitions::TABLE;
 use super::super::keys::Key;
+use super::super::mark::is_temporary;
 use super::super::types::{Context, Plan, Refusal, Step};
-use super::create::{column_sql, drop_key, index_steps, next_id_steps, table_sql};
+use super::create::{check_name, column_sql, drop_key, index_steps, next_id_steps, table_sql};
 use super::scope::Source;
 use super::table_change::{Change, unknown_key};
 use super::{Translator, ddl, unknown_table};
@@ -239,7 +240,11 @@ impl Translator<'_> {
     }
 
     fn rename(&self, table: &Table, to: &str) -> Result<Vec<Step>, Refusal> {
-        if self.context.definitions.table(to).is_some() && !names::same(&table.name, to) {
+        if is_temporary(&table.name) {
+            return Err(Refusal::unsupported("RENAME of a temporary table"));
+        }
+        check_name(to)?;
+        if self.context.definitions.lasting(to).is_some() && !names::same(&table.name, to) {
             let message = format!("Table '{to}' already exists");
             return Err(Refusal::new(1050, "42S01", message));
         }

@@ -6,6 +6,7 @@ use sqlparser::ast::{
 use tidegate_engine::names;
 
 use super::super::definition::{Table, bare};
+use super::super::mark::called;
 use super::super::types::{Answers, Plan, Refusal};
 use super::Translator;
 use super::aggregates::is_descending;
@@ -31,8 +32,8 @@ impl Translator<'_> {
                 let table = self.table(name)?.clone();
                 let alias = alias
                     .as_ref()
-                    .map_or(table.name.clone(), |alias| alias.name.value.clone());
-                self.update_one(&table, &alias, update)
+                    .map_or(called(&table.name), |alias| &alias.name.value);
+                self.update_one(&table, alias, update)
             }
             _ => self.update_joined(update),
         }

@@ -1,25 +1,30 @@
 //! CREATE TABLE, CREATE INDEX and DROP.
 
-use sqlparser::ast::{CreateIndex, CreateTable, CreateTableLikeKind, ObjectType, Statement};
+use sqlparser::ast::{
+    CreateIndex, CreateTable, CreateTableLikeKind, ObjectName, ObjectType, Statement,
+};
 use tidegate_engine::names;
 
 use super::super::column_type::Class;
 use super::super::definition::{ColumnDefinition, DefaultValue, Table, bare};
 use super::super::definitions::TABLE;
 use super::super::keys::{Key, KeyKind, key_part};
-use super::super::types::{Parameter, Place, Plan, Refusal, Step};
-use super::{Translator, ddl, unknown_table};
+use super::super::mark::is_temporary;
+use super::super::types::{Parameter, Place, Plan, Refusal, Step, Temporary};
+use super::{Translator, ddl};
 
 impl Translator<'_> {
     pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, Refusal> {
-        if create.temporary {
-            return Err(Refusal::unsupported("TEMPORARY TABLE"));
-        }
         if create.query.is_some() || create.or_replace || create.partition_by.is_some() {
             return Err(Refusal::unsupported("this form of CREATE TABLE"));
         }
         let name = self.table_name(&create.name)?;
-        if self.context.definitions.table(&name).is_some() {
+        check_name(&name)?;
+        let exists = match create.temporary {
+            true => self.context.definitions.temporary(&name).is_some(),
+            false => self.context.definitions.lasting(&name).is_some(),
+        };
+        if exists {
             if create.if_not_exists {
                 return Ok(Plan::Nothing);
             }
@@ -45,33 +50,16 @@ impl Translator<'_> {
             let message = "A table must have at least 1 column";
             return Err(Refusal::new(1113, "42000", message));
         }
-        let mut steps = vec![ddl(table_sql(&table, &table.name)?)];
-        steps.extend(index_steps(&table));
-        if let Some(next) = table.next_id {
-            steps.extend(next_id_steps(&table.name, next));
-        }
-        steps.extend(self.keep_definition(&table));
-        Ok(Plan::Run(steps))
+        Ok(match create.temporary {
+            true => Plan::Temporary(Temporary::Create(Box::new(table))),
+            false => Plan::Run(create_steps(&table)?),
+        })
     }
 
     /// Writes the table's definition, and the table for definitions where there is none.
     pub(super) fn keep_definition(&self, table: &Table) -> Vec<Step> {
-        let mut steps = Vec::new();
-        if !self.context.definitions.is_kept {
-            let sql = format!(
-                "CREATE TABLE IF NOT EXISTS {TABLE} (name TEXT PRIMARY KEY, definition TEXT)"
-            );
-            steps.push(ddl(sql));
-        }
-        let mut keep = ddl(format!(
-            "INSERT OR REPLACE INTO {TABLE} (name, definition) VALUES (?1, ?2)"
-        ));
-        keep.parameters = vec![
-            Parameter::Value(table.name.as_str().into()),
-            Parameter::Value(table.show(None).into()),
-        ];
-        steps.push(keep);
-        steps
+        let first = (!self.context.definitions.is_kept).then(definitions_step);
+        first.into_iter().chain([definition_step(table)]).collect()
     }
 
     pub(super) fn plan_create_index(&mut self, create: &CreateIndex) -> Result<Plan, Refusal> {
@@ -124,6 +112,7 @@ impl Translator<'_> {
             object_type,
             if_exists,
             names: dropped,
+            temporary,
             table,
             ..
         } = statement
@@ -143,38 +132,45 @@ impl Translator<'_> {
             (ObjectType::View, _) if *if_exists => return Ok(Plan::Nothing),
             (other, _) => return Err(Refusal::unsupported(&format!("DROP {other}"))),
         }
-        let mut wanted = Vec::with_capacity(dropped.len());
+        self.drop_tables(dropped, *if_exists, *temporary)
+    }
+
+    fn drop_tables(
+        &self,
+        dropped: &[ObjectName],
+        if_exists: bool,
+        only_temporary: bool,
+    ) -> Result<Plan, Refusal> {
+        let definitions = self.context.definitions;
+        let (mut stored, mut lasting) = (Vec::new(), Vec::new());
         for name in dropped {
             let name = self.table_name(name)?;
-            match self.context.definitions.table(&name) {
-                Some(table) => wanted.push(table.clone()),
-                None if *if_exists => {}
-                None => {
-                    let unknown = unknown_table(self.context.database, &name);
+            match (definitions.temporary(&name), definitions.lasting(&name)) {
+                (Some(name), _) => stored.push(name.to_owned()),
+                (None, Some(table)) if !only_temporary => lasting.push(table.clone()),
+                _ if if_exists => {}
+                _ => {
                     let message = format!("Unknown table '{}.{name}'", self.context.database);
-                    return Err(Refusal {
-                        number: 1051,
-                        message,
-                        ..unknown
-                    });
+                    return Err(Refusal::new(1051, "42S02", message));
                 }
             }
         }
-        if wanted.is_empty() {
+        if self.context.foreign_key_checks {
+            self.check_parents(&lasting)?;
+        }
+        let all = lasting.iter().map(|table| &table.name).chain(&stored);
+        let all: Vec<&str> = all.map(String::as_str).collect();
+        if all.is_empty() {
             return Ok(Plan::Nothing);
         }
-        if self.context.foreign_key_checks {
-            self.check_parents(&wanted)?;
-        }
-        let mut steps = Vec::new();
-        for table in &wanted {
-            steps.push(ddl(format!("DROP TABLE {}", names::quote(&table.name))));
-            if self.context.definitions.is_kept {
-                let name = names::literal(&table.name);
-                steps.push(ddl(format!("DELETE FROM {TABLE} WHERE name = {name}")));
-            }
-        }
-        Ok(Plan::Run(self.without_foreign_keys(steps)))
+        let steps = match only_temporary {
+            true => Vec::new(),
+            false => self.without_foreign_keys(drop_steps(&all, definitions.is_kept)),
+        };
+        Ok(match stored.is_empty() {
+            true => Plan::Run(steps),
+            false => Plan::Temporary(Temporary::Drop { stored, steps }),
+        })
     }
 
     /// MySQL keeps a table that others refer to; SQLite would delete their rows with it.
@@ -214,6 +210,56 @@ impl Translator<'_> {
     }
 }
 
+/// The steps that make a table, with its indexes and its definition.
+pub fn create_steps(table: &Table) -> Result<Vec<Step>, Refusal> {
+    let mut steps = vec![ddl(table_sql(table, &table.name)?)];
+    steps.extend(index_steps(table));
+    if let Some(next) = table.next_id {
+        steps.extend(next_id_steps(&table.name, next));
+    }
+    steps.extend([definitions_step(), definition_step(table)]);
+    Ok(steps)
+}
+
+/// The steps that drop tables by their stored names, and their definitions where those are kept.
+pub fn drop_steps(tables: &[&str], is_kept: bool) -> Vec<Step> {
+    let mut steps = Vec::new();
+    for name in tables {
+        steps.push(ddl(format!("DROP TABLE IF EXISTS {}", names::quote(name))));
+        if is_kept {
+            let name = names::literal(name);
+            steps.push(ddl(format!("DELETE FROM {TABLE} WHERE name = {name}")));
+        }
+    }
+    steps
+}
+
+fn definitions_step() -> Step {
+    ddl(format!(
+        "CREATE TABLE IF NOT EXISTS {TABLE} (name TEXT PRIMARY KEY, definition TEXT)"
+    ))
+}
+
+fn definition_step(table: &Table) -> Step {
+    let mut keep = ddl(format!(
+        "INSERT OR REPLACE INTO {TABLE} (name, definition) VALUES (?1, ?2)"
+    ));
+    keep.parameters = vec![
+        Parameter::Value(table.name.as_str().into()),
+        Parameter::Value(table.show(None).into()),
+    ];
+    keep
+}
+
+/// A table whose name begins with a mark would be hidden, and swept.
+pub(super) fn check_name(name: &str) -> Result<(), Refusal> {
+    if is_temporary(&name.to_lowercase()) {
+        let message = format!("Incorrect table name '{name}'");
+        return Err(Refusal::new(1103, "42000", message));
+    }
+    Ok(())
+}
+
 /// Takes a key out of the definition, and gives the step that drops its index.
 pub(super) fn drop_key(table: &mut Table, name: &str) -> Result<Step, Refusal> {
     let at = table
@@ -233,6 +279,10 @@ pub(super) fn drop_key(table: &mut Table, name: &str) -> Result<Step, Refusal> {
 
 /// The engine's CREATE TABLE, under a name that may be another one for a while.
 pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, Refusal> {
+    if is_temporary(&table.name) && !table.foreign_keys.is_empty() {
+        let message = "Cannot add foreign key constraint (to a temporary table)";
+        return Err(Refusal::new(1215, "HY000", message));
+    }
     let numbered = table.auto_increment().map(|column| column.name.clone());
     let mut parts: Vec<String> = table
         .columns

@@ -4,6 +4,7 @@ use sqlparser::ast::{Delete, FromTable, TableFactor, TableWithJoins, Truncate};
 use tidegate_engine::names;
 
 use super::super::definition::{Table, bare};
+use super::super::mark::called;
 use super::super::types::{Answers, Parameter, Plan, Refusal, Step};
 use super::change::aliased;
 use super::scope::{Scope, row_id};
@@ -29,8 +30,8 @@ impl Translator<'_> {
                 let table = self.table(name)?.clone();
                 let alias = alias
                     .as_ref()
-                    .map_or(table.name.clone(), |alias| alias.name.value.clone());
-                self.delete_from_one(&table, &alias, delete)
+                    .map_or(called(&table.name), |alias| &alias.name.value);
+                self.delete_from_one(&table, alias, delete)
             }
             // DELETE FROM a, b USING …: what stands behind FROM are the names.
             (targets, Some(using)) => {

@@ -5,9 +5,11 @@ use tidegate_engine::names;
 
 use super::super::column_type::Class;
 use super::super::definition::{ColumnDefinition, DefaultValue, Table, bare};
+use super::super::mark::called;
 use super::super::room;
 use super::super::types::{Answers, Parameter, Plan, Refusal};
 use super::Translator;
+use super::change::aliased;
 use super::expression::number_value;
 use super::scope::{Scope, Source};
 use super::typed::{Shape, Typed};
@@ -87,7 +89,8 @@ impl Translator<'_> {
             (false, true) => "INSERT OR IGNORE",
             (false, false) => "INSERT",
         };
-        let sql = format!("{verb} INTO {} {rows}{upsert}", names::quote(&table.name));
+        let into = aliased(&table.name, called(&table.name));
+        let sql = format!("{verb} INTO {into} {rows}{upsert}");
         let answers = match (table.auto_increment(), numbers) {
             (None, _) => Answers::Count,
             (Some(_), Numbers::Made) => Answers::Inserted {
@@ -259,7 +262,7 @@ impl Translator<'_> {
         let given = columns.iter().zip(values);
         replaced.extend(given.map(|(column, value)| (column.name.clone(), value.clone())));
         Scope {
-            sources: vec![Source::of_table(table, &table.name)],
+            sources: vec![Source::of_table(table, called(&table.name))],
             replaced,
             ..Scope::default()
         }

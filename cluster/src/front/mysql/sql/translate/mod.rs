@@ -40,6 +40,7 @@ use super::definition::{ColumnDefinition, Table, bare};
 use super::room;
 use super::types::{Answers, Context, Parameter, Place, Plan, Refusal, Step};
 pub use alter::rename_key;
+pub use create::{create_steps, drop_steps};
 pub use listed::filtered;
 use scope::{Field, Scope};
 pub use typed::kind_of;

@@ -4,6 +4,7 @@ use tidegate_engine::names;
 
 use super::super::column_type::Class;
 use super::super::definition::Table;
+use super::super::mark::called;
 use super::super::types::{ColumnKind, Refusal, flags};
 use super::typed::{Bond, Shape, Typed};
 
@@ -76,14 +77,14 @@ impl Source {
                 class: column.kind.class(),
                 kind,
                 binary,
-                origin: Some([table.name.clone(), column.name.clone()]),
+                origin: Some([called(&table.name).to_owned(), column.name.clone()]),
                 merged: false,
                 shared: false,
             }
         });
         Self {
             alias: alias.to_owned(),
-            table: table.name.clone(),
+            table: called(&table.name).to_owned(),
             fields: fields.collect(),
         }
     }

@@ -9,6 +9,7 @@ use tidegate_engine::names;
 
 use super::super::column_type::Class;
 use super::super::definition::{ColumnDefinition, Table};
+use super::super::mark::called;
 use super::super::types::Refusal;
 use super::Translator;
 use super::insert::{Manner, is_default, target};
@@ -28,11 +29,11 @@ impl Translator<'_> {
         table: &Table,
         sets: &[Assignment],
     ) -> Result<String, Refusal> {
-        let name = table.name.clone();
+        let name = called(&table.name);
         self.excluded = true;
-        let done = self.seeing(table, &name, |this| {
-            let mut sets = this.sets(table, &name, sets)?;
-            let changed = changes(&name, &sets);
+        let done = self.seeing(table, name, |this| {
+            let mut sets = this.sets(table, name, sets)?;
+            let changed = changes(name, &sets);
             this.stamp(table, &mut sets);
             Ok((sets, changed))
         });
