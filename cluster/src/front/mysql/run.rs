@@ -39,6 +39,8 @@ type Part<'a> = (&'a [Step], &'a [Value]);
 struct Outcome {
     answer: Option<Answer>,
     kept: Vec<Value>,
+    /// Rows that the next upsert adds.
+    rehearsed: u64,
     found_rows: Option<i64>,
 }
 
@@ -185,7 +187,9 @@ impl Session {
     async fn framed(&mut self, parts: &[Part<'_>], outcome: &mut Outcome) -> Result<(), Refusal> {
         self.steps(parts, Place::Before, outcome).await?;
         let inside = parts.iter().flat_map(|(steps, _)| *steps);
-        let inside: Vec<&Step> = inside.filter(|step| step.place == Place::Inside).collect();
+        let inside: Vec<&Step> = inside
+            .filter(|step| step.place == Place::Inside && !step.is_attempt)
+            .collect();
         let frame = match inside.len() > 1 && inside.into_iter().any(writes) {
             false => Frame::None,
             true if self.rows()?.is_autocommit() => Frame::Transaction,
@@ -228,7 +232,11 @@ impl Session {
                 outcome.kept.clear();
             }
             for step in steps.iter().filter(|step| step.place == place) {
-                self.step(step, given, now_us, outcome).await?;
+                match self.step(step, given, now_us, outcome).await {
+                    Ok(()) if step.is_attempt => break,
+                    Err(refusal) if step.is_attempt && refusal.number == 1062 => {}
+                    taken => taken?,
+                }
             }
         }
         Ok(())
@@ -241,7 +249,8 @@ impl Session {
         now_us: i64,
         outcome: &mut Outcome,
     ) -> Result<(), Refusal> {
-        let wants_rows = step.must_be_empty || gives_rows(&step.answers);
+        let gives_ids = matches!(step.answers, Answers::Rehearsed(_) | Answers::Upserted);
+        let wants_rows = step.must_be_empty || gives_ids || gives_rows(&step.answers);
         let mut patience = Patience::default();
         let ran = loop {
             let moment = self.moment(now_us, &outcome.kept);
@@ -253,8 +262,7 @@ impl Session {
             }
         };
         match ran {
-            Err(_) if step.ignores_errors => Ok(()),
-            Err(refusal) if refusal.number == 1062 => {
+            Err(refusal) if refusal.number == 1062 && !step.is_attempt => {
                 let moment = self.moment(now_us, &outcome.kept);
                 let values = step.parameters.iter().map(|one| one.value(given, &moment));
                 let values = values.collect::<Result<Vec<_>, _>>()?;
@@ -314,6 +322,16 @@ impl Session {
                 });
                 outcome.answer = Some(shown(columns.collect(), result.rows));
             }
+            Answers::Rehearsed(inserted) => {
+                outcome.rehearsed = result.changes;
+                if let Some(id) = first(&mut result).as_integer()
+                    && inserted.has_made_ids(given)
+                {
+                    self.last_id = id;
+                    done(outcome, 0, id.max(0).cast_unsigned());
+                }
+            }
+            Answers::Upserted => upserted(outcome, &result),
             Answers::Count => done(outcome, result.changes, 0),
             Answers::Inserted { .. } => {
                 let last = result.last_insert_rowid.unwrap_or_default();
@@ -344,6 +362,19 @@ fn done(outcome: &mut Outcome, more: u64, id: u64) {
         changes: before + more,
         last_id: if first == 0 { id } else { first },
     });
+}
+
+/// Where no id was made, the client is told that of the last row that was written.
+fn upserted(outcome: &mut Outcome, result: &ResultSet) {
+    let changed = result
+        .changes
+        .saturating_sub(std::mem::take(&mut outcome.rehearsed));
+    let id = result.rows.last().and_then(|row| row.first()?.as_integer());
+    done(
+        outcome,
+        result.changes + changed,
+        id.unwrap_or(0).max(0).cast_unsigned(),
+    );
 }
 
 /// A sum of whole numbers beyond 64 bits is a double for the engine, and an error for MySQL.

@@ -93,7 +93,7 @@ impl Server {
         };
         let is_ddl = steps.iter().any(|step| step.is_ddl);
         let mut outcome = Outcome::default();
-        let mut kept = Vec::new();
+        let (mut kept, mut rehearsed) = (Vec::new(), 0);
         for step in &steps {
             let moment = Moment {
                 kept: &kept,
@@ -109,6 +109,9 @@ impl Server {
                 .session
                 .execute(&step.sql, Params::positional(values), true)
                 .await;
+            if step.is_attempt && done.is_err() {
+                continue;
+            }
             let done = done.map_err(|error| match Refusal::from_engine(&error.to_string()) {
                 Some(refusal) => format!("{} {}", refusal.number, refusal.message),
                 None => format!("{error} in {}", step.sql),
@@ -121,7 +124,12 @@ impl Server {
                 }
                 Answers::Keep => kept.push(done.rows[0][0].clone()),
                 Answers::Count | Answers::Inserted { .. } => outcome.changes += done.changes,
+                Answers::Rehearsed(_) => rehearsed = done.changes,
+                Answers::Upserted => outcome.changes += 2 * done.changes - rehearsed,
                 _ => {}
+            }
+            if step.is_attempt {
+                break;
             }
         }
         if is_ddl {
@@ -328,7 +336,7 @@ async fn only_rows_that_change_are_counted() {
         ("UPDATE posts SET views = 1, price = views WHERE id = 3", 1),
         (
             "INSERT INTO posts (title, views) VALUES ('One', 5) ON DUPLICATE KEY UPDATE views = VALUES(views)",
-            1,
+            2,
         ),
         (
             "INSERT INTO posts (title, views) VALUES ('One', 5) ON DUPLICATE KEY UPDATE views = VALUES(views)",

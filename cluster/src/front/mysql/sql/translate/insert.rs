@@ -13,6 +13,7 @@ use super::change::aliased;
 use super::expression::number_value;
 use super::scope::{Scope, Source};
 use super::typed::{Shape, Typed};
+use super::upsert::DO_UPDATE;
 
 /// How values are taken.
 #[derive(Debug, Clone, Copy)]
@@ -24,6 +25,7 @@ pub(super) struct Manner {
 }
 
 /// Where the numbers of an AUTO_INCREMENT column come from.
+#[derive(Clone, Copy)]
 enum Numbers {
     /// The table.
     Made,
@@ -31,6 +33,20 @@ enum Numbers {
     Given,
     /// The table, when this parameter is NULL or 0.
     Depends(usize),
+}
+
+impl Numbers {
+    fn answers(self) -> Answers {
+        let (generates, unless_given) = match self {
+            Self::Made => (true, None),
+            Self::Given => (false, None),
+            Self::Depends(given) => (true, Some(given)),
+        };
+        Answers::Inserted {
+            generates,
+            unless_given,
+        }
+    }
 }
 
 impl Translator<'_> {
@@ -70,6 +86,17 @@ impl Translator<'_> {
                 _ => self.selected(&table, &columns, source, insert)?,
             },
         };
+        self.plan_rows(&table, insert, &rows, numbers)
+    }
+
+    /// The steps that add these rows, or do what the statement wants for those that are there.
+    fn plan_rows(
+        &mut self,
+        table: &Table,
+        insert: &Insert,
+        rows: &str,
+        numbers: Numbers,
+    ) -> Result<Plan, Refusal> {
         let upsert = match &insert.on {
             None => String::new(),
             Some(OnInsert::DuplicateKeyUpdate(sets)) => {
@@ -80,7 +107,7 @@ impl Translator<'_> {
                         columns.map(|column| column.value.clone()).collect(),
                     )
                 });
-                self.on_duplicate(&table, sets)?
+                self.on_duplicate(table, sets)?
             }
             Some(_) => return Err(Refusal::unsupported("ON CONFLICT")),
         };
@@ -90,23 +117,26 @@ impl Translator<'_> {
             (false, false) => "INSERT",
         };
         let into = aliased(&table.name, called(&table.name));
-        let sql = format!("{verb} INTO {into} {rows}{upsert}");
-        let answers = match (table.auto_increment(), numbers) {
-            (None, _) => Answers::Count,
-            (Some(_), Numbers::Made) => Answers::Inserted {
-                generates: true,
-                unless_given: None,
-            },
-            (Some(_), Numbers::Given) => Answers::Inserted {
-                generates: false,
-                unless_given: None,
-            },
-            (Some(_), Numbers::Depends(given)) => Answers::Inserted {
-                generates: true,
-                unless_given: Some(given),
-            },
+        let answers = match table.auto_increment() {
+            None => Answers::Count,
+            Some(_) => numbers.answers(),
         };
-        Ok(Plan::Run(vec![self.step(sql, answers)]))
+        let head = format!("{verb} INTO {into} {rows}");
+        let is_counted = upsert.starts_with(DO_UPDATE) && !self.context.found_rows;
+        Ok(Plan::Run(
+            match listed_rows(insert).filter(|_| is_counted) {
+                None => vec![self.step(head + &upsert, answers)],
+                Some(1) => {
+                    let attempt = self.attempt(format!("INSERT INTO {into} {rows}"), answers);
+                    vec![attempt, self.upserted(table, head + &upsert)]
+                }
+                Some(_) => {
+                    let mut steps = self.rehearsal(table, &head, answers);
+                    steps.push(self.upserted(table, head + &upsert));
+                    steps
+                }
+            },
+        ))
     }
 
     /// The columns that are named, in their order; all of them where none is.
@@ -435,6 +465,15 @@ impl Translator<'_> {
         let done = run(self);
         self.scopes.pop();
         done
+    }
+}
+
+/// How many rows it has, unless a SELECT gives them.
+fn listed_rows(insert: &Insert) -> Option<usize> {
+    match insert.source.as_deref().map(|source| source.body.as_ref()) {
+        None => Some(1),
+        Some(SetExpr::Values(values)) => Some(values.rows.len()),
+        Some(_) => None,
     }
 }
 

@@ -3,6 +3,10 @@
 //! MySQL counts the rows that change, not those that are found, and stamps `ON UPDATE CURRENT_TIMESTAMP` only
 //! on them. So the statement asks for a difference itself: the count is right, and no row is written, logged
 //! and sent to the other nodes for nothing.
+//!
+//! An upsert counts a changed row twice and a new one once, and the engine does not tell which it was. One row is
+//! attempted as a plain INSERT, which needs no transaction. Several are rehearsed: added where they are new,
+//! counted, and taken back.
 
 use sqlparser::ast::Assignment;
 use tidegate_engine::names;
@@ -10,10 +14,13 @@ use tidegate_engine::names;
 use super::super::column_type::Class;
 use super::super::definition::{ColumnDefinition, Table};
 use super::super::mark::called;
-use super::super::types::Refusal;
+use super::super::types::{Answers, Refusal, Step};
 use super::Translator;
 use super::insert::{Manner, is_default, target};
 use super::typed::Shape;
+
+/// How the clause of an upsert begins that may change rows.
+pub(super) const DO_UPDATE: &str = " ON CONFLICT DO UPDATE SET";
 
 /// A column with its new value.
 pub(super) struct Set {
@@ -48,10 +55,39 @@ impl Translator<'_> {
         } else {
             format!(" WHERE {changed}")
         };
-        Ok(format!(
-            " ON CONFLICT DO UPDATE SET {}{condition}",
-            list(&sets)
-        ))
+        Ok(format!("{DO_UPDATE} {}{condition}", list(&sets)))
+    }
+
+    /// The INSERT that is all there is to do for a new row.
+    pub(super) fn attempt(&mut self, insert: String, answers: Answers) -> Step {
+        Step {
+            is_attempt: true,
+            ..self.early_step(insert, answers)
+        }
+    }
+
+    /// The steps that find which rows are new.
+    pub(super) fn rehearsal(&mut self, table: &Table, insert: &str, answers: Answers) -> Vec<Step> {
+        let sql = format!("{insert} ON CONFLICT DO NOTHING{}", returning_id(table));
+        vec![
+            self.early_step("SAVEPOINT mysql_rehearsal".into(), Answers::Nothing),
+            self.early_step(sql, Answers::Rehearsed(Box::new(answers))),
+            self.early_step("ROLLBACK TO mysql_rehearsal".into(), Answers::Nothing),
+            self.early_step("RELEASE mysql_rehearsal".into(), Answers::Nothing),
+        ]
+    }
+
+    /// The upsert itself, behind one of the two.
+    pub(super) fn upserted(&mut self, table: &Table, upsert: String) -> Step {
+        self.step(upsert + &returning_id(table), Answers::Upserted)
+    }
+
+    /// A step that leaves what was bound for the next one too.
+    fn early_step(&mut self, sql: String, answers: Answers) -> Step {
+        let bound = self.parameters.clone();
+        let step = self.step(sql, answers);
+        self.parameters = bound;
+        step
     }
 
     /// Reads assignments in their order: each sees what those before it have set.
@@ -118,6 +154,13 @@ impl Translator<'_> {
             }
         }
     }
+}
+
+fn returning_id(table: &Table) -> String {
+    let id = table.auto_increment();
+    id.map_or(String::new(), |id| {
+        format!(" RETURNING {}", names::quote(&id.name))
+    })
 }
 
 /// `"a" = 1, "b" = 2`
