@@ -131,7 +131,7 @@ impl Session {
             shape: shape.to_owned(),
             modes: self.variables.modes(),
             found_rows: self.counts_found(),
-            foreign_key_checks: self.variables.is_on("foreign_key_checks"),
+            foreign_key_checks: self.variables.usual().foreign_key_checks,
             numbers: given.iter().map(is_number).collect(),
             temporary: self
                 .temporary
@@ -164,7 +164,7 @@ impl Session {
         let steps = || parts.iter().flat_map(|(steps, _)| *steps);
         if steps().any(|step| step.is_ddl) {
             self.commit_open().await?;
-        } else if !self.variables.is_on("autocommit") && self.rows()?.is_autocommit() {
+        } else if !self.variables.usual().autocommit && self.rows()?.is_autocommit() {
             self.begin(Begin::Write).await?;
         }
         let mut outcome = Outcome::default();

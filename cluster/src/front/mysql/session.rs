@@ -112,15 +112,14 @@ impl Session {
 
     /// How long a client may be silent.
     pub fn wait_timeout_s(&self) -> u64 {
-        let set = self.variables.system("wait_timeout");
-        set.and_then(|text| text.parse().ok()).unwrap_or(28_800)
+        self.variables.usual().wait_timeout_s
     }
 
     /// Bits that each answer tells.
     pub fn status(&self) -> u16 {
         let is_open = self.is_lost || self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit());
         let mut bits = 0;
-        if self.variables.is_on("autocommit") {
+        if self.variables.usual().autocommit {
             bits |= status::AUTOCOMMIT;
         }
         if is_open && !self.is_locked {
@@ -214,12 +213,8 @@ impl Session {
 
     /// Microseconds since 1970, or what the client has set for them.
     pub(super) fn now_us(&self) -> i64 {
-        let set = self
-            .variables
-            .system("timestamp")
-            .and_then(|text| text.parse::<f64>().ok());
-        if let Some(set) = set.filter(|set| *set > 0.0) {
-            return (set * 1e6) as i64;
+        if let Some(set) = self.variables.usual().timestamp_us {
+            return set;
         }
         let now = SystemTime::now()
             .duration_since(UNIX_EPOCH)
@@ -330,10 +325,10 @@ impl Session {
         }
         self.variables.set(&name, value.as_ref())?;
         if keys && self.rows.is_some() {
-            let on = u8::from(self.variables.is_on("foreign_key_checks"));
+            let on = u8::from(self.variables.usual().foreign_key_checks);
             return self.run(&format!("PRAGMA foreign_keys = {on}")).await;
         }
-        if name.ends_with("autocommit") && self.variables.is_on("autocommit") && !self.is_locked {
+        if name.ends_with("autocommit") && self.variables.usual().autocommit && !self.is_locked {
             return self.commit_open().await;
         }
         Ok(())
@@ -389,7 +384,7 @@ impl Session {
             let mut rows = opened.map_err(|error| self.refusal(&error, ""))?;
             let state = SessionState {
                 begin_immediate: true,
-                foreign_keys: self.variables.is_on("foreign_key_checks"),
+                foreign_keys: self.variables.usual().foreign_key_checks,
                 ..rows.state()
             };
             rows.restore(state);

@@ -99,7 +99,7 @@ impl Session {
         }
         if self.rows()?.is_autocommit() {
             return match words {
-                "SAVEPOINT" if self.variables.is_on("autocommit") => Ok(()),
+                "SAVEPOINT" if self.variables.usual().autocommit => Ok(()),
                 "SAVEPOINT" => {
                     self.begin(Begin::Write).await?;
                     self.run(&format!("SAVEPOINT {}", quoted(name))).await

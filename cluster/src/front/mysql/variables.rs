@@ -156,6 +156,20 @@ pub struct Variables {
     modes: Modes,
     rules: Rules,
     zone_s: i32,
+    usual: Usual,
+}
+
+/// What every statement asks for. Finding these by name was the largest of the door's own costs.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Usual {
+    /// Each statement commits by itself.
+    pub autocommit: bool,
+    /// Foreign keys are checked.
+    pub foreign_key_checks: bool,
+    /// How long a client may be silent.
+    pub wait_timeout_s: u64,
+    /// What the client has set for the time, since 1970.
+    pub timestamp_us: Option<i64>,
 }
 
 impl Variables {
@@ -167,13 +181,21 @@ impl Variables {
         };
         let system = KNOWN.iter();
         let system = system.map(|(name, known, _)| ((*name).to_owned(), value(name, known)));
-        Self {
+        let mut variables = Self {
             system: system.collect(),
             own: BTreeMap::new(),
             modes: Modes::read(SQL_MODE),
             rules: Rules::default(),
             zone_s: 0,
-        }
+            usual: Usual::default(),
+        };
+        variables.read_usual();
+        variables
+    }
+
+    /// Those that every statement asks for.
+    pub fn usual(&self) -> Usual {
+        self.usual
     }
 
     /// All of the server's.
@@ -262,7 +284,19 @@ impl Variables {
             return Err(wrong(&name, &text, rule));
         };
         self.system[at].1 = set;
+        self.read_usual();
         Ok(())
+    }
+
+    fn read_usual(&mut self) {
+        let text = |name| self.system(name).unwrap_or_default();
+        let seconds: f64 = text("timestamp").parse().unwrap_or_default();
+        self.usual = Usual {
+            autocommit: self.is_on("autocommit"),
+            foreign_key_checks: self.is_on("foreign_key_checks"),
+            wait_timeout_s: text("wait_timeout").parse().unwrap_or(28_800),
+            timestamp_us: (seconds > 0.0).then_some((seconds * 1e6) as i64),
+        };
     }
 
     fn set_mode(&mut self, text: &str) -> Option<String> {
@@ -435,7 +469,7 @@ mod tests {
             );
         }
         assert_eq!(
-            (variables.zone_s(), variables.is_on("autocommit")),
+            (variables.zone_s(), variables.usual().autocommit),
             (19_800, false)
         );
     }
