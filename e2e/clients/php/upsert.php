@@ -28,4 +28,13 @@ run($db, [
 $rows = implode(', ', array_map(fn(int $n): string => "('p$n', '$n')", range(1, 4000)));
 $db->query("INSERT INTO sums VALUES $rows, ('a', '3') $or");
 show('more values than one statement of the engine takes', $db->affected_rows);
-$db->query('DROP TABLE hits, sums');
+
+echo "behind a failure, with a key that changes, and with nothing to set\n";
+run($db, [
+    'CREATE TABLE seen (id INT PRIMARY KEY, n INT UNIQUE, at TIMESTAMP NULL ON UPDATE CURRENT_TIMESTAMP)',
+    "INSERT INTO seen (id, n) VALUES (1, 1), (2, 2), (1, 3) ON DUPLICATE KEY UPDATE n = 2",
+    "INSERT INTO seen (id, n) VALUES (1, 1) $or",
+    'INSERT INTO seen (id) VALUES (1), (1) ON DUPLICATE KEY UPDATE id = 5',
+    'INSERT INTO seen (id) VALUES (1), (2) ON DUPLICATE KEY UPDATE id = id',
+]);
+$db->query('DROP TABLE hits, sums, seen');

@@ -3,6 +3,7 @@
 //! They are pure: values in, a value out, no clock and no session. What changes with time (`NOW`, `RAND`)
 //! is a parameter of the statement instead, so that the engine may compute a call once. Their names begin
 //! with `mysql_`, and the gate keeps them out of the schema: a file must stay one that SQLite reads.
+//! Only the two of `upserts` remember something, for the length of a row.
 //!
 //! Days and times are texts, as MySQL prints them, zero dates included.
 
@@ -20,6 +21,7 @@ pub mod patterns;
 pub mod read_date;
 mod search;
 mod texts;
+pub(crate) mod upserts;
 
 use crate::value::Value;
 
@@ -55,6 +57,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         digests::FUNCTIONS,
         json_functions::FUNCTIONS,
         fit::FUNCTIONS,
+        upserts::FUNCTIONS,
     ]
     .into_iter()
     .flatten()

@@ -153,7 +153,8 @@ const MYSQL: &str = "\
     mysql_json_keys mysql_json_length mysql_json_merge_patch mysql_json_object mysql_json_quote \
     mysql_json_remove mysql_json_set mysql_json_type mysql_json_unquote mysql_json_valid \
     mysql_last_day mysql_like mysql_locate mysql_lower mysql_makedate mysql_match mysql_md5 \
-    mysql_microsecond mysql_minute mysql_moment mysql_month mysql_monthname mysql_number mysql_pad \
+    mysql_microsecond mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted \
+    mysql_number mysql_pad \
     mysql_quarter mysql_quote mysql_regexp mysql_regexp_instr mysql_regexp_replace \
     mysql_regexp_substr mysql_repeat mysql_reverse mysql_right mysql_round mysql_sec_to_time \
     mysql_second mysql_sha1 mysql_sha2 mysql_signed mysql_str_to_date mysql_strcmp mysql_substring \

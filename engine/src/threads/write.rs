@@ -7,6 +7,7 @@
 
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
+use crate::functions::upserts;
 use crate::log::logged::{self, Ledger};
 use crate::names;
 use crate::result::ResultSet;
@@ -26,6 +27,7 @@ pub(crate) fn run(
     if statement.inspected.touches_session_triggers {
         prime(connection, &statement.values)?;
     }
+    upserts::forget_note();
     let before = Mark::of(connection);
     let mut result = match statement.inspected.kind {
         Kind::Ddl(_) => {

@@ -189,3 +189,15 @@ fn the_largest_row_id_is_followed_by_random_ones() {
     let keys = "SELECT id FROM turso_cdc WHERE table_name = 't' ORDER BY change_id";
     assert_eq!(integers(&mut c, keys), ids);
 }
+
+/// Fact 77a.
+#[test]
+fn an_upsert_evaluates_its_condition_and_its_returning_row_by_row() {
+    let bed = Bed::new();
+    let mut c = bed.capturing();
+    run(&mut c, "CREATE TABLE t(id INTEGER PRIMARY KEY, n)");
+    let upsert = "INSERT INTO t VALUES (1, 1), (1, 2), (2, 1), (2, 1), (3, 1), (2, 2) \
+                  ON CONFLICT DO UPDATE SET n = excluded.n WHERE mysql_note(t.n IS NOT excluded.n) \
+                  RETURNING mysql_noted(rowid)";
+    assert_eq!(integers(&mut c, upsert), [0, 1, 0, 0, 1]);
+}

@@ -39,8 +39,6 @@ type Part<'a> = (&'a [Step], &'a [Value]);
 struct Outcome {
     answer: Option<Answer>,
     kept: Vec<Value>,
-    /// Rows that the next upsert adds.
-    rehearsed: u64,
     found_rows: Option<i64>,
 }
 
@@ -187,9 +185,7 @@ impl Session {
     async fn framed(&mut self, parts: &[Part<'_>], outcome: &mut Outcome) -> Result<(), Refusal> {
         self.steps(parts, Place::Before, outcome).await?;
         let inside = parts.iter().flat_map(|(steps, _)| *steps);
-        let inside: Vec<&Step> = inside
-            .filter(|step| step.place == Place::Inside && !step.is_attempt)
-            .collect();
+        let inside: Vec<&Step> = inside.filter(|step| step.place == Place::Inside).collect();
         let frame = match inside.len() > 1 && inside.into_iter().any(writes) {
             false => Frame::None,
             true if self.rows()?.is_autocommit() => Frame::Transaction,
@@ -232,11 +228,7 @@ impl Session {
                 outcome.kept.clear();
             }
             for step in steps.iter().filter(|step| step.place == place) {
-                match self.step(step, given, now_us, outcome).await {
-                    Ok(()) if step.is_attempt => break,
-                    Err(refusal) if step.is_attempt && refusal.number == 1062 => {}
-                    taken => taken?,
-                }
+                self.step(step, given, now_us, outcome).await?;
             }
         }
         Ok(())
@@ -249,8 +241,8 @@ impl Session {
         now_us: i64,
         outcome: &mut Outcome,
     ) -> Result<(), Refusal> {
-        let gives_ids = matches!(step.answers, Answers::Rehearsed(_) | Answers::Upserted);
-        let wants_rows = step.must_be_empty || gives_ids || gives_rows(&step.answers);
+        let is_upsert = matches!(step.answers, Answers::Upserted(_));
+        let wants_rows = step.must_be_empty || is_upsert || gives_rows(&step.answers);
         let mut patience = Patience::default();
         let ran = loop {
             let moment = self.moment(now_us, &outcome.kept);
@@ -262,7 +254,8 @@ impl Session {
             }
         };
         match ran {
-            Err(refusal) if refusal.number == 1062 && !step.is_attempt => {
+            Err(_) if step.ignores_errors => Ok(()),
+            Err(refusal) if refusal.number == 1062 => {
                 let moment = self.moment(now_us, &outcome.kept);
                 let values = step.parameters.iter().map(|one| one.value(given, &moment));
                 let values = values.collect::<Result<Vec<_>, _>>()?;
@@ -322,16 +315,7 @@ impl Session {
                 });
                 outcome.answer = Some(shown(columns.collect(), result.rows));
             }
-            Answers::Rehearsed(inserted) => {
-                outcome.rehearsed = result.changes;
-                if let Some(id) = first(&mut result).as_integer()
-                    && inserted.has_made_ids(given)
-                {
-                    self.last_id = id;
-                    done(outcome, 0, id.max(0).cast_unsigned());
-                }
-            }
-            Answers::Upserted => upserted(outcome, &result),
+            Answers::Upserted(new) => self.upserted(&result, new.has_made_ids(given), outcome),
             Answers::Count => done(outcome, result.changes, 0),
             Answers::Inserted { .. } => {
                 let last = result.last_insert_rowid.unwrap_or_default();
@@ -350,6 +334,22 @@ impl Session {
         }
         Ok(())
     }
+
+    /// A changed row counts twice. The client is told the first id that was made, or else the last row's.
+    fn upserted(&mut self, result: &ResultSet, makes_ids: bool, outcome: &mut Outcome) {
+        let is_new = |row: &&Vec<Value>| row.first() == Some(&Value::Integer(0));
+        let id_of = |row: &Vec<Value>| row.get(1)?.as_integer();
+        let rows = &result.rows;
+        let made = rows
+            .iter()
+            .find(is_new)
+            .filter(|_| makes_ids)
+            .and_then(id_of);
+        self.last_id = made.unwrap_or(self.last_id);
+        let id = made.or(rows.last().and_then(id_of)).unwrap_or(0);
+        let count = 2 * rows.len() - rows.iter().filter(is_new).count();
+        done(outcome, count as u64, id.max(0).cast_unsigned());
+    }
 }
 
 /// Counts of several steps are one; its id is the first.
@@ -362,19 +362,6 @@ fn done(outcome: &mut Outcome, more: u64, id: u64) {
         changes: before + more,
         last_id: if first == 0 { id } else { first },
     });
-}
-
-/// Where no id was made, the client is told that of the last row that was written.
-fn upserted(outcome: &mut Outcome, result: &ResultSet) {
-    let changed = result
-        .changes
-        .saturating_sub(std::mem::take(&mut outcome.rehearsed));
-    let id = result.rows.last().and_then(|row| row.first()?.as_integer());
-    done(
-        outcome,
-        result.changes + changed,
-        id.unwrap_or(0).max(0).cast_unsigned(),
-    );
 }
 
 /// A sum of whole numbers beyond 64 bits is a double for the engine, and an error for MySQL.

@@ -93,7 +93,7 @@ impl Server {
         };
         let is_ddl = steps.iter().any(|step| step.is_ddl);
         let mut outcome = Outcome::default();
-        let (mut kept, mut rehearsed) = (Vec::new(), 0);
+        let mut kept = Vec::new();
         for step in &steps {
             let moment = Moment {
                 kept: &kept,
@@ -109,9 +109,6 @@ impl Server {
                 .session
                 .execute(&step.sql, Params::positional(values), true)
                 .await;
-            if step.is_attempt && done.is_err() {
-                continue;
-            }
             let done = done.map_err(|error| match Refusal::from_engine(&error.to_string()) {
                 Some(refusal) => format!("{} {}", refusal.number, refusal.message),
                 None => format!("{error} in {}", step.sql),
@@ -124,12 +121,11 @@ impl Server {
                 }
                 Answers::Keep => kept.push(done.rows[0][0].clone()),
                 Answers::Count | Answers::Inserted { .. } => outcome.changes += done.changes,
-                Answers::Rehearsed(_) => rehearsed = done.changes,
-                Answers::Upserted => outcome.changes += 2 * done.changes - rehearsed,
+                Answers::Upserted(_) => {
+                    let changed = done.rows.iter().filter(|row| row[0] == Value::Integer(1));
+                    outcome.changes += done.changes + changed.count() as u64;
+                }
                 _ => {}
-            }
-            if step.is_attempt {
-                break;
             }
         }
         if is_ddl {

@@ -55,8 +55,8 @@ pub struct Step {
     pub parameters: Vec<Parameter>,
     /// What the client sees of it.
     pub answers: Answers,
-    /// The steps behind it are taken in its place, and only if it meets a duplicate key.
-    pub is_attempt: bool,
+    /// It fails without harm: what it does may have been done already.
+    pub ignores_errors: bool,
     /// The statement changes tables: definitions are read anew after it, and a transaction that is open
     /// is committed before it.
     pub is_ddl: bool,
@@ -157,10 +157,9 @@ pub enum Answers {
         /// Not when this parameter is a number other than 0.
         unless_given: Option<usize>,
     },
-    /// The rows that an upsert is going to add; within is what an INSERT of them would answer.
-    Rehearsed(Box<Answers>),
-    /// Rows that count twice, but for the rehearsed ones.
-    Upserted,
+    /// A row for each that an upsert wrote: 1 if it was there before, then its id if the table numbers them.
+    /// Within is what an INSERT of them would answer.
+    Upserted(Box<Answers>),
     /// The number in its only row is what `FOUND_ROWS()` answers next.
     FoundRows,
     /// The value in its only row is for [`Parameter::Kept`] of later steps.

@@ -304,7 +304,7 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal
         sql: sql.into(),
         parameters: values.map(|text| Parameter::Value(text.into())).into(),
         answers: Answers::Rows(listing.wire_columns()),
-        is_attempt: false,
+        ignores_errors: false,
         is_ddl: false,
         must_be_empty: false,
         place: Place::Inside,

@@ -13,7 +13,7 @@ use super::change::aliased;
 use super::expression::number_value;
 use super::scope::{Scope, Source};
 use super::typed::{Shape, Typed};
-use super::upsert::DO_UPDATE;
+use super::upsert::{DO_UPDATE, returning};
 
 /// How values are taken.
 #[derive(Debug, Clone, Copy)]
@@ -89,7 +89,7 @@ impl Translator<'_> {
         self.plan_rows(&table, insert, &rows, numbers)
     }
 
-    /// The steps that add these rows, or do what the statement wants for those that are there.
+    /// The step that adds these rows, or does what the statement wants for those that are there.
     fn plan_rows(
         &mut self,
         table: &Table,
@@ -121,22 +121,15 @@ impl Translator<'_> {
             None => Answers::Count,
             Some(_) => numbers.answers(),
         };
-        let head = format!("{verb} INTO {into} {rows}");
-        let is_counted = upsert.starts_with(DO_UPDATE) && !self.context.found_rows;
-        Ok(Plan::Run(
-            match listed_rows(insert).filter(|_| is_counted) {
-                None => vec![self.step(head + &upsert, answers)],
-                Some(1) => {
-                    let attempt = self.attempt(format!("INSERT INTO {into} {rows}"), answers);
-                    vec![attempt, self.upserted(table, head + &upsert)]
-                }
-                Some(_) => {
-                    let mut steps = self.rehearsal(table, &head, answers);
-                    steps.push(self.upserted(table, head + &upsert));
-                    steps
-                }
-            },
-        ))
+        let sql = format!("{verb} INTO {into} {rows}{upsert}");
+        // The rows of a SELECT may be more than a result holds.
+        let is_counted =
+            upsert.starts_with(DO_UPDATE) && !self.context.found_rows && lists_rows(insert);
+        let step = match is_counted {
+            true => self.step(sql + &returning(table), Answers::Upserted(answers.into())),
+            false => self.step(sql, answers),
+        };
+        Ok(Plan::Run(vec![step]))
     }
 
     /// The columns that are named, in their order; all of them where none is.
@@ -468,13 +461,10 @@ impl Translator<'_> {
     }
 }
 
-/// How many rows it has, unless a SELECT gives them.
-fn listed_rows(insert: &Insert) -> Option<usize> {
-    match insert.source.as_deref().map(|source| source.body.as_ref()) {
-        None => Some(1),
-        Some(SetExpr::Values(values)) => Some(values.rows.len()),
-        Some(_) => None,
-    }
+/// True unless a SELECT gives the rows.
+fn lists_rows(insert: &Insert) -> bool {
+    let source = insert.source.as_deref();
+    source.is_none_or(|source| matches!(*source.body, SetExpr::Values(_)))
 }
 
 /// The column that an assignment names.

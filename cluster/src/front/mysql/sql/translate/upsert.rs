@@ -4,9 +4,8 @@
 //! on them. So the statement asks for a difference itself: the count is right, and no row is written, logged
 //! and sent to the other nodes for nothing.
 //!
-//! An upsert counts a changed row twice and a new one once, and the engine does not tell which it was. One row is
-//! attempted as a plain INSERT, which needs no transaction. Several are rehearsed: added where they are new,
-//! counted, and taken back.
+//! An upsert counts a changed row twice and a new one once. `mysql_note` and `mysql_noted` tell which it was within
+//! the one statement: several would need a transaction, which shares its fsync with no other client.
 
 use sqlparser::ast::Assignment;
 use tidegate_engine::names;
@@ -14,9 +13,10 @@ use tidegate_engine::names;
 use super::super::column_type::Class;
 use super::super::definition::{ColumnDefinition, Table};
 use super::super::mark::called;
-use super::super::types::{Answers, Refusal, Step};
+use super::super::types::Refusal;
 use super::Translator;
 use super::insert::{Manner, is_default, target};
+use super::scope::row_id;
 use super::typed::Shape;
 
 /// How the clause of an upsert begins that may change rows.
@@ -41,7 +41,9 @@ impl Translator<'_> {
         let done = self.seeing(table, name, |this| {
             let mut sets = this.sets(table, name, sets)?;
             let changed = changes(name, &sets);
-            this.stamp(table, &mut sets);
+            if !sets.is_empty() {
+                this.stamp(table, &mut sets);
+            }
             Ok((sets, changed))
         });
         self.excluded = false;
@@ -53,41 +55,9 @@ impl Translator<'_> {
         let condition = if self.context.found_rows {
             String::new()
         } else {
-            format!(" WHERE {changed}")
+            format!(" WHERE mysql_note({changed})")
         };
         Ok(format!("{DO_UPDATE} {}{condition}", list(&sets)))
-    }
-
-    /// The INSERT that is all there is to do for a new row.
-    pub(super) fn attempt(&mut self, insert: String, answers: Answers) -> Step {
-        Step {
-            is_attempt: true,
-            ..self.early_step(insert, answers)
-        }
-    }
-
-    /// The steps that find which rows are new.
-    pub(super) fn rehearsal(&mut self, table: &Table, insert: &str, answers: Answers) -> Vec<Step> {
-        let sql = format!("{insert} ON CONFLICT DO NOTHING{}", returning_id(table));
-        vec![
-            self.early_step("SAVEPOINT mysql_rehearsal".into(), Answers::Nothing),
-            self.early_step(sql, Answers::Rehearsed(Box::new(answers))),
-            self.early_step("ROLLBACK TO mysql_rehearsal".into(), Answers::Nothing),
-            self.early_step("RELEASE mysql_rehearsal".into(), Answers::Nothing),
-        ]
-    }
-
-    /// The upsert itself, behind one of the two.
-    pub(super) fn upserted(&mut self, table: &Table, upsert: String) -> Step {
-        self.step(upsert + &returning_id(table), Answers::Upserted)
-    }
-
-    /// A step that leaves what was bound for the next one too.
-    fn early_step(&mut self, sql: String, answers: Answers) -> Step {
-        let bound = self.parameters.clone();
-        let step = self.step(sql, answers);
-        self.parameters = bound;
-        step
     }
 
     /// Reads assignments in their order: each sees what those before it have set.
@@ -156,11 +126,11 @@ impl Translator<'_> {
     }
 }
 
-fn returning_id(table: &Table) -> String {
+/// The clause that gives the rows of `Answers::Upserted`.
+pub(super) fn returning(table: &Table) -> String {
     let id = table.auto_increment();
-    id.map_or(String::new(), |id| {
-        format!(" RETURNING {}", names::quote(&id.name))
-    })
+    let id = id.map_or(String::new(), |id| format!(", {}", names::quote(&id.name)));
+    format!(" RETURNING mysql_noted({}){id}", row_id(table))
 }
 
 /// `"a" = 1, "b" = 2`
