@@ -302,6 +302,10 @@ SELECT 1 FROM wr WHERE (a, b, c, d) NOT IN (SELECT * FROM wr);
 -- expect: refused right_join_condition
 SELECT 1 FROM wr x FULL JOIN wr y ON x.a = y.a LEFT JOIN wr z ON EXISTS (SELECT 1 FROM wr WHERE a = x.b);
 
+-- ## a subquery in the RETURNING of an upsert
+-- expect: refused upsert_returning
+INSERT INTO wr(a) VALUES (1) ON CONFLICT DO UPDATE SET b = 2 RETURNING (SELECT 7);
+
 -- ## types of a recursive table in a trigger
 CREATE TABLE wr_n(id INTEGER PRIMARY KEY, parent TEXT);
 -- expect: refused recursive_type

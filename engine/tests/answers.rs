@@ -1037,3 +1037,24 @@ fn tables_that_are_joined_beside_subqueries_have_all_their_rows() {
         both.same(sql);
     }
 }
+
+#[test]
+fn an_upsert_that_may_update_returns_no_subquery() {
+    let mut both = Both::with(
+        "CREATE TABLE t (id INTEGER PRIMARY KEY, n); CREATE TABLE o (k); INSERT INTO o VALUES (1)",
+    );
+    let insert = "INSERT INTO t VALUES (1, (SELECT 5)), (NULL, 6) ON CONFLICT DO";
+    for value in [
+        "(SELECT 7)",
+        "1 + (SELECT k FROM o WHERE k = id)",
+        "id IN (SELECT k FROM o)",
+        "EXISTS (SELECT 1 FROM o)",
+    ] {
+        both.same(&format!("{insert} NOTHING RETURNING {value} AS v"));
+        let upsert = format!("{insert} UPDATE SET n = 2 RETURNING {value}");
+        assert_eq!(both.refusal(&upsert), "upsert_returning");
+    }
+    both.same(&format!(
+        "{insert} UPDATE SET n = 2 RETURNING n IN (1, 2) AS v"
+    ));
+}

@@ -151,6 +151,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     let target = check_target(statement, facts)?;
     let mut inspector = Inspector::new(facts, Place::Statement);
     walk::statement(statement, &mut inspector)?;
+    answers::check_returning(statement)?;
     if objects::is_sequence_table(&target.table) {
         check_sequence_write(statement)?;
         inspector.rewritten = true;

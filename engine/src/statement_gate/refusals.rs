@@ -358,6 +358,13 @@ pub(crate) const RIGHT_JOIN_CONDITION: Refusal = Refusal {
     instead: "put the RIGHT or FULL JOIN into a subquery in FROM, or use LEFT JOIN",
 };
 
+pub(crate) const UPSERT_RETURNING: Refusal = Refusal {
+    reason: "upsert_returning",
+    what: "a subquery in the RETURNING of INSERT ... ON CONFLICT DO UPDATE",
+    why: "the engine does not run a subquery in RETURNING for a row that an upsert updates",
+    instead: "return the key, and read the rest with a SELECT in the same transaction",
+};
+
 pub(crate) const RECURSIVE_TYPE: Refusal = Refusal {
     reason: "recursive_type",
     what: "in a trigger: a column of a recursive WITH table, or a subquery beside IN, compared with \
@@ -389,7 +396,7 @@ pub(crate) const STATEMENT: Refusal = Refusal {
     instead: "see docs/sql.md for what runs",
 };
 
-static ALL: [Refusal; 46] = [
+static ALL: [Refusal; 47] = [
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
     REPLACE_FIRES_UPDATE,
@@ -432,6 +439,7 @@ static ALL: [Refusal; 46] = [
     COLUMN_BESIDE_MAX,
     ROW_VALUE_IN,
     RIGHT_JOIN_CONDITION,
+    UPSERT_RETURNING,
     RECURSIVE_TYPE,
     USING_TYPE,
     VIEW_BESIDE_WITH,

@@ -201,3 +201,14 @@ fn an_upsert_evaluates_its_condition_and_its_returning_row_by_row() {
                   RETURNING mysql_noted(rowid)";
     assert_eq!(integers(&mut c, upsert), [0, 1, 0, 0, 1]);
 }
+
+/// Fact 77b.
+#[test]
+fn an_upsert_returns_subqueries_only_for_rows_that_it_inserts() {
+    let bed = Bed::new();
+    let mut c = bed.capturing();
+    run(&mut c, "CREATE TABLE t(id INTEGER PRIMARY KEY, n)");
+    let upsert = "INSERT INTO t VALUES (1, 1) ON CONFLICT DO UPDATE SET n = 2 RETURNING (SELECT 7)";
+    assert_eq!(rows(&mut c, upsert), [[Value::Integer(7)]]);
+    assert_eq!(rows(&mut c, upsert), [[Value::Null]]);
+}

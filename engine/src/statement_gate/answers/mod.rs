@@ -26,6 +26,7 @@
 //! | [`right_joins`] | a subquery in ON reads the missing row of a RIGHT JOIN | the join turned round |
 //! | [`lent_tables`] | a WITH table is not found in a subquery of ON | the subquery gets the WITH clause |
 //! | [`window_names`] | a column beside a window function loses its name | an alias |
+//! | [`returned_subqueries`] | an upsert skips the subqueries of RETURNING for a row that it updates | nothing: it is refused |
 //! | [`views`] | a view of one of these kinds | its SELECT, mended, in the place of its name |
 //!
 //! A view is stored as the client wrote it, so that a dump shows it like that and SQLite can read
@@ -50,6 +51,7 @@ mod no_hash_join;
 mod pairs;
 mod read_twice;
 mod renaming;
+mod returned_subqueries;
 mod right_joins;
 mod scope;
 mod subqueries_beside_in;
@@ -68,6 +70,7 @@ use super::{parse, syntax};
 use crate::error::Result;
 use scope::{InScope, Scope};
 
+pub(super) use returned_subqueries::check_returning;
 pub(super) use suspects::{Suspects, of_select};
 pub(super) use views::ViewSigns;
 
