@@ -28,7 +28,7 @@ pub(crate) fn run(
         prime(connection, &statement.values)?;
     }
     upserts::forget_note();
-    let before = Mark::of(connection);
+    let before = Mark::of(connection, statement)?;
     let mut result = match statement.inspected.kind {
         Kind::Ddl(_) => {
             logged::run_ddl(connection, statement.sql())?;
@@ -55,7 +55,7 @@ pub(crate) fn run(
             result
         }
     };
-    let values = before.values_after(connection, statement, &result);
+    let values = before.values_after(connection, statement, &result)?;
     result.rows_written = result.changes;
     result.last_insert_rowid = Some(values.last_insert_rowid);
     Ok(Reply { result, values })
@@ -111,45 +111,74 @@ fn starts_with_word(sql: &str, word: &str) -> bool {
 struct Mark {
     last_insert_rowid: i64,
     total_changes: i64,
+    /// The statement is an upsert, and the row id is another session's and not yet in its table.
+    may_repeat: bool,
 }
 
 impl Mark {
-    fn of(connection: &Connection) -> Self {
-        Self {
-            last_insert_rowid: connection.last_insert_rowid(),
+    fn of(connection: &mut Connection, statement: &Statement) -> Result<Self> {
+        let rowid = connection.last_insert_rowid();
+        let may_repeat = rowid != statement.values.last_insert_rowid
+            && is_upsert(statement.sql())
+            && !has_row(connection, statement, rowid)?;
+        Ok(Self {
+            last_insert_rowid: rowid,
             total_changes: connection.total_changes(),
-        }
+            may_repeat,
+        })
     }
 
     /// The session's values after the statement. The row id is the session's only if the
     /// statement inserted: seen from the connection when it moved; when it did not, a plain
-    /// INSERT that changed rows inserted the very same id as somebody before it.
+    /// INSERT that changed rows inserted the very same id as somebody before it, and so did an
+    /// upsert whose table has that id only now.
     fn values_after(
         &self,
-        connection: &Connection,
+        connection: &mut Connection,
         statement: &Statement,
         result: &ResultSet,
-    ) -> SessionValues {
+    ) -> Result<SessionValues> {
         let mut values = statement.values;
         if !matches!(statement.inspected.kind, Kind::Write(_)) {
-            return values;
+            return Ok(values);
         }
         let rowid = connection.last_insert_rowid();
         let moved = rowid != self.last_insert_rowid;
-        if moved || (result.changes > 0 && is_plain_insert(statement.sql())) {
+        if moved
+            || (result.changes > 0 && is_plain_insert(statement.sql()))
+            || (self.may_repeat && has_row(connection, statement, rowid)?)
+        {
             values.last_insert_rowid = rowid;
         }
         values.changes = i64::try_from(result.changes).unwrap_or(i64::MAX);
         // The engine counts each captured row a second time, for its log row.
         let counted = (connection.total_changes() - self.total_changes) / 2;
         values.total_changes += counted.max(values.changes);
-        values
+        Ok(values)
     }
 }
 
 /// An INSERT that cannot turn into an update.
 fn is_plain_insert(sql: &str) -> bool {
-    may_be_quiet(sql) && !(mentions(sql, "CONFLICT") && mentions(sql, "UPDATE"))
+    may_be_quiet(sql) && !is_upsert(sql)
+}
+
+fn is_upsert(sql: &str) -> bool {
+    may_be_quiet(sql) && mentions(sql, "CONFLICT") && mentions(sql, "UPDATE")
+}
+
+/// Whether the table that the statement writes to has this row.
+fn has_row(connection: &mut Connection, statement: &Statement, rowid: i64) -> Result<bool> {
+    let Kind::Write(info) = &statement.inspected.kind else {
+        return Ok(false);
+    };
+    let table = names::quote(&info.table);
+    let sql = format!("SELECT 1 FROM {table} WHERE _rowid_ = ?");
+    match connection.query_all(&sql, &[rowid.into()]) {
+        // It is no table, which the statement says in its own words.
+        Err(Error::Sql { .. }) if !connection.is_autocommit() => Ok(false),
+        rows => Ok(!rows?.is_empty()),
+    }
 }
 
 /// Makes the connection answer the session's values. There is no setter for the row id, but

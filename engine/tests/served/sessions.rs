@@ -59,6 +59,10 @@ async fn the_same_row_id_in_another_table_is_still_the_sessions_own() {
     let upsert = "INSERT INTO u(v) VALUES ('b') ON CONFLICT(v) DO UPDATE SET v = 'c'";
     ok(&mut c, upsert).await;
     assert_eq!(integer(&mut c, "SELECT last_insert_rowid()").await, 0);
+    // One that inserts that very id has it; the next finds the row, and has not.
+    let upsert = "INSERT INTO u VALUES (9, 'd') ON CONFLICT DO UPDATE SET v = 'e'";
+    assert_eq!(ok(&mut c, upsert).await.last_insert_rowid, Some(9));
+    assert_eq!(ok(&mut b, upsert).await.last_insert_rowid, Some(1));
 }
 
 #[tokio::test]
