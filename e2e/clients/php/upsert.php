@@ -36,5 +36,9 @@ run($db, [
     "INSERT INTO seen (id, n) VALUES (1, 1) $or",
     'INSERT INTO seen (id) VALUES (1), (1) ON DUPLICATE KEY UPDATE id = 5',
     'INSERT INTO seen (id) VALUES (1), (2) ON DUPLICATE KEY UPDATE id = id',
+    "INSERT IGNORE INTO seen (id, n) VALUES (1, 7), (NULL, 8) $or",
+    'SELECT id, n FROM seen ORDER BY id',
+    'TRUNCATE hits',
+    "INSERT INTO hits () VALUES () $or",
 ]);
 $db->query('DROP TABLE hits, sums, seen');

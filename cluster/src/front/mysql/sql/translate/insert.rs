@@ -11,7 +11,7 @@ use super::super::types::{Answers, Parameter, Plan, Refusal};
 use super::Translator;
 use super::change::aliased;
 use super::expression::number_value;
-use super::scope::{Scope, Source};
+use super::scope::{Scope, Source, row_id};
 use super::typed::{Shape, Typed};
 use super::upsert::{DO_UPDATE, returning};
 
@@ -111,7 +111,9 @@ impl Translator<'_> {
             }
             Some(_) => return Err(Refusal::unsupported("ON CONFLICT")),
         };
-        let verb = match (insert.replace_into, insert.ignore) {
+        let updates = upsert.starts_with(DO_UPDATE);
+        // Behind OR IGNORE the engine would drop the update.
+        let verb = match (insert.replace_into, insert.ignore && !updates) {
             (true, _) => "INSERT OR REPLACE",
             (false, true) => "INSERT OR IGNORE",
             (false, false) => "INSERT",
@@ -123,8 +125,7 @@ impl Translator<'_> {
         };
         let sql = format!("{verb} INTO {into} {rows}{upsert}");
         // The rows of a SELECT may be more than a result holds.
-        let is_counted =
-            upsert.starts_with(DO_UPDATE) && !self.context.found_rows && lists_rows(insert);
+        let is_counted = updates && !self.context.found_rows && lists_rows(insert);
         let step = match is_counted {
             true => self.step(sql + &returning(table), Answers::Upserted(answers.into())),
             false => self.step(sql, answers),
@@ -223,6 +224,10 @@ impl Translator<'_> {
         } else {
             Numbers::Made
         };
+        if names.is_empty() && insert.on.is_some() {
+            // DEFAULT VALUES takes no ON CONFLICT.
+            return Ok((format!("({}) VALUES (NULL)", row_id(table)), numbers));
+        }
         if names.is_empty() {
             return Ok(("DEFAULT VALUES".into(), numbers));
         }
