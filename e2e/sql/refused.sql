@@ -306,6 +306,10 @@ SELECT 1 FROM wr x FULL JOIN wr y ON x.a = y.a LEFT JOIN wr z ON EXISTS (SELECT 
 -- expect: refused upsert_returning
 INSERT INTO wr(a) VALUES (1) ON CONFLICT DO UPDATE SET b = 2 RETURNING (SELECT 7);
 
+-- ## an upsert under OR IGNORE
+-- expect: refused ignore_upsert
+INSERT OR IGNORE INTO wr(a) VALUES (1) ON CONFLICT DO UPDATE SET b = 2;
+
 -- ## types of a recursive table in a trigger
 CREATE TABLE wr_n(id INTEGER PRIMARY KEY, parent TEXT);
 -- expect: refused recursive_type

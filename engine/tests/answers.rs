@@ -1058,3 +1058,29 @@ fn an_upsert_that_may_update_returns_no_subquery() {
         "{insert} UPDATE SET n = 2 RETURNING n IN (1, 2) AS v"
     ));
 }
+
+#[test]
+fn no_upsert_runs_under_or_ignore() {
+    let mut both =
+        Both::with("CREATE TABLE t (a UNIQUE); CREATE TABLE u (a); CREATE TABLE c (k UNIQUE, n)");
+    let count = "INTO c VALUES (1, 1) ON CONFLICT (k) DO UPDATE SET n = n + 1";
+    both.same(&format!(
+        "CREATE TRIGGER x AFTER INSERT ON t BEGIN INSERT {count}; END"
+    ));
+    both.same(&format!(
+        "CREATE TRIGGER y AFTER UPDATE ON t BEGIN INSERT {count}; END"
+    ));
+    both.same("CREATE TRIGGER z AFTER DELETE ON u BEGIN INSERT OR IGNORE INTO t VALUES (1); END");
+    for sql in [
+        &format!("INSERT OR IGNORE {count}"),
+        "INSERT OR IGNORE INTO t VALUES (1)",
+        "UPDATE OR IGNORE t SET a = 2",
+        "DELETE FROM u",
+    ] {
+        assert_eq!(both.refusal(sql), "ignore_upsert", "{sql}");
+    }
+    both.same("INSERT OR IGNORE INTO u VALUES (1)");
+    both.same("INSERT INTO t VALUES (1), (1), (2) ON CONFLICT DO NOTHING");
+    both.same(&format!("INSERT {count} ON CONFLICT DO NOTHING"));
+    both.same("SELECT n FROM c");
+}

@@ -5,7 +5,7 @@ use turso_parser::ast::*;
 use super::check::{Inspector, Place};
 use super::facts_of::has_do_update;
 use super::refusals;
-use super::schema_facts::{Action, SchemaFacts};
+use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{answers, check, ddl, objects, pragmas, reach, rewrite, texts, walk};
@@ -152,6 +152,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     let mut inspector = Inspector::new(facts, Place::Statement);
     walk::statement(statement, &mut inspector)?;
     answers::check_returning(statement)?;
+    reach::check_ignore(facts, &target.command(statement))?;
     if objects::is_sequence_table(&target.table) {
         check_sequence_write(statement)?;
         inspector.rewritten = true;
@@ -201,6 +202,22 @@ struct Target {
     table: String,
     action: Action,
     returning: bool,
+}
+
+impl Target {
+    /// As if the statement stood in a trigger.
+    fn command(&self, statement: &Stmt) -> Command {
+        let or_conflict = match statement {
+            Stmt::Insert { or_conflict, .. } => *or_conflict,
+            Stmt::Update(update) => update.or_conflict,
+            _ => None,
+        };
+        Command {
+            action: self.action,
+            table: self.table.clone(),
+            ignores: or_conflict == Some(ResolveType::Ignore),
+        }
+    }
 }
 
 fn check_target(statement: &Stmt, facts: &SchemaFacts) -> Result<Target> {

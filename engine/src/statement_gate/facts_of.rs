@@ -151,7 +151,14 @@ fn command_facts(command: &TriggerCmd) -> Option<Command> {
         }
         TriggerCmd::Select(_) => return None,
     };
+    let ignores = match command {
+        TriggerCmd::Insert { or_conflict, .. } | TriggerCmd::Update { or_conflict, .. } => {
+            *or_conflict == Some(ResolveType::Ignore)
+        }
+        _ => false,
+    };
     Some(Command {
+        ignores,
         action,
         table: table.as_str().to_owned(),
     })

@@ -1,16 +1,16 @@
 //! What a statement sets off: triggers, the statements in their bodies, the actions of
 //! foreign keys, and so on until nothing new is found.
 //!
-//! It matters for one trap. An outer `OR REPLACE` is inherited by the statements of the triggers it
+//! It matters for two traps. An outer `OR REPLACE` is inherited by the statements of the triggers it
 //! fires, and makes a plain UPDATE there act as UPDATE OR REPLACE, whose evictions the engine does
 //! not capture. So a REPLACE is refused where an UPDATE is within reach. (A DO UPDATE does not
-//! inherit: it fails on the second conflict.) The search over-approximates: every trigger is
-//! assumed to fire.
+//! inherit: it fails on the second conflict.) `OR IGNORE` is inherited too, and the engine lets it turn
+//! every DO UPDATE into DO NOTHING. The search over-approximates: every trigger is assumed to fire.
 
 use std::collections::BTreeSet;
 
 use super::refusals;
-use super::schema_facts::{Action, Event, SchemaFacts, TriggerFacts, cascades, key};
+use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, cascades, key};
 use crate::error::{Error, Result};
 
 /// Refuses `INSERT OR REPLACE INTO table` when a trigger within its reach updates.
@@ -28,11 +28,27 @@ pub(super) fn check_replace(facts: &SchemaFacts, table: &str) -> Result<()> {
     }
 }
 
+/// Refuses a statement under whose OR IGNORE, or that of a trigger within its reach, an upsert would run.
+pub(super) fn check_ignore<'a>(facts: &'a SchemaFacts, statement: &'a Command) -> Result<()> {
+    let with_all_behind = |command: &'a Command| {
+        let bodies = fired(facts, &command.table, command.action).into_iter();
+        std::iter::once(command).chain(bodies.flat_map(|trigger| &trigger.commands))
+    };
+    let ignoring = with_all_behind(statement).filter(|command| command.ignores);
+    let is_upsert =
+        |command: &&Command| matches!(command.action, Action::Insert { upsert: true, .. });
+    match ignoring.flat_map(with_all_behind).find(is_upsert) {
+        Some(upsert) => {
+            Err(refusals::IGNORE_UPSERT.refuse(&format!("the upsert into {}", upsert.table)))
+        }
+        None => Ok(()),
+    }
+}
+
 /// True when a statement with this effect can fire a trigger that asks for a session's
 /// values.
 pub(super) fn touches_session_triggers(facts: &SchemaFacts, table: &str, action: Action) -> bool {
-    let starts = events(action, Inherited::Nothing).map(|event| (key(table), event));
-    reachable(facts, starts, Inherited::Nothing)
+    fired(facts, table, action)
         .iter()
         .any(|trigger| trigger.uses_session_values)
 }
@@ -78,6 +94,11 @@ fn events(action: Action, inherited: Inherited) -> impl Iterator<Item = Event> {
     let more = [(deletes, Event::Delete), (updates, Event::Update)];
     let more = more.into_iter().filter(|(on, _)| *on).map(|(_, e)| e);
     std::iter::once(first).chain(more)
+}
+
+fn fired<'a>(facts: &'a SchemaFacts, table: &str, action: Action) -> Vec<&'a TriggerFacts> {
+    let starts = events(action, Inherited::Nothing).map(|event| (key(table), event));
+    reachable(facts, starts, Inherited::Nothing)
 }
 
 fn reachable(

@@ -365,6 +365,13 @@ pub(crate) const UPSERT_RETURNING: Refusal = Refusal {
     instead: "return the key, and read the rest with a SELECT in the same transaction",
 };
 
+pub(crate) const IGNORE_UPSERT: Refusal = Refusal {
+    reason: "ignore_upsert",
+    what: "OR IGNORE with ON CONFLICT DO UPDATE, in the same statement or in a trigger that it fires",
+    why: "under OR IGNORE the engine skips the update of an upsert",
+    instead: "leave OR IGNORE out, and end an INSERT with ON CONFLICT DO NOTHING",
+};
+
 pub(crate) const RECURSIVE_TYPE: Refusal = Refusal {
     reason: "recursive_type",
     what: "in a trigger: a column of a recursive WITH table, or a subquery beside IN, compared with \
@@ -396,7 +403,7 @@ pub(crate) const STATEMENT: Refusal = Refusal {
     instead: "see docs/sql.md for what runs",
 };
 
-static ALL: [Refusal; 47] = [
+static ALL: [Refusal; 48] = [
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
     REPLACE_FIRES_UPDATE,
@@ -440,6 +447,7 @@ static ALL: [Refusal; 47] = [
     ROW_VALUE_IN,
     RIGHT_JOIN_CONDITION,
     UPSERT_RETURNING,
+    IGNORE_UPSERT,
     RECURSIVE_TYPE,
     USING_TYPE,
     VIEW_BESIDE_WITH,

@@ -113,6 +113,8 @@ pub(super) enum Event {
 pub(super) struct Command {
     pub action: Action,
     pub table: String,
+    /// It says OR IGNORE.
+    pub(super) ignores: bool,
 }
 
 /// What a statement does to its table.

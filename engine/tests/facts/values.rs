@@ -212,3 +212,16 @@ fn an_upsert_returns_subqueries_only_for_rows_that_it_inserts() {
     assert_eq!(rows(&mut c, upsert), [[Value::Integer(7)]]);
     assert_eq!(rows(&mut c, upsert), [[Value::Null]]);
 }
+
+/// Fact 77c.
+#[test]
+fn or_ignore_skips_the_update_of_an_upsert() {
+    let bed = Bed::new();
+    let mut c = bed.capturing();
+    run(&mut c, "CREATE TABLE t(id INTEGER PRIMARY KEY, n)");
+    run(
+        &mut c,
+        "INSERT OR IGNORE INTO t VALUES (1, 1), (1, 1) ON CONFLICT DO UPDATE SET n = 2",
+    );
+    assert_eq!(integers(&mut c, "SELECT n FROM t"), [1]);
+}
