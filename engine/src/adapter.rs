@@ -16,6 +16,8 @@ pub(crate) mod functions;
 mod listing;
 mod log_file;
 mod reads;
+mod remembered;
+mod spared;
 mod spilled;
 mod statements;
 mod translate;
@@ -33,6 +35,8 @@ use crate::value::{Value, ValueRef};
 pub use listing::{Inside, Listing};
 use log_file::{Disk, Log};
 pub use reads::{Reads, table_exists};
+use remembered::Remembered;
+pub(crate) use spared::{at_disk, sparing};
 use statements::{
     StatementCache, bind_all, describe_columns, describe_parameters, first_word, step_to_end,
 };
@@ -49,6 +53,7 @@ pub struct Database {
 pub struct Connection {
     inner: Arc<tc::Connection>,
     cache: StatementCache,
+    remembered: Option<Remembered>,
     broken: bool,
     only_planned: bool,
     spoiled: bool,
@@ -146,6 +151,7 @@ impl Database {
         Ok(Connection {
             inner,
             cache: StatementCache::default(),
+            remembered: None,
             broken: false,
             only_planned: false,
             spoiled: false,

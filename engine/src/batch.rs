@@ -30,6 +30,7 @@ pub mod finals;
 mod in_place;
 pub mod plan;
 pub mod rejoin;
+mod room;
 pub(crate) mod rows;
 pub mod spool;
 

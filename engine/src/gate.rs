@@ -124,8 +124,12 @@ impl Drop for Pass {
         let mut state = self.gate.lock();
         state.inside -= 1;
         state.long -= usize::from(self.long);
+        // To wake is a system call, also when nobody waits.
+        let is_awaited = state.closed && state.inside == 0;
         drop(state);
-        self.gate.changed.notify_all();
+        if is_awaited {
+            self.gate.changed.notify_all();
+        }
     }
 }
 

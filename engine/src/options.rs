@@ -33,8 +33,8 @@ pub struct Options {
     pub foreign_keys: bool,
     /// Threads that run reads, each with a connection.
     pub readers: usize,
-    /// Short reads that may run at once on the threads that ask for them, each with a connection. A disk that hangs
-    /// can hold as many of these threads; see `threads::here`.
+    /// Threads of the asking runtime that a disk which hangs may hold. One short read more than that runs at once where
+    /// it arrives, each with a connection; none with 0. See `threads::here`.
     pub reads_here: usize,
     /// Reads that may wait for a reader; one more is refused as overloaded.
     pub read_queue_max: usize,

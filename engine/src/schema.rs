@@ -15,6 +15,7 @@ use crate::names;
 pub mod columns;
 pub mod declared;
 pub(crate) mod listings;
+pub(crate) mod objects;
 pub mod spelling;
 pub mod triggers;
 

@@ -17,9 +17,9 @@ use super::plan::{Plan, Point, Stage};
 use super::site::{PIECES, ahead};
 use crate::autosize::Limits;
 
-/// Of the memory that this process may use: it may be a node that serves.
-const CACHE_SHARE: u64 = 16;
-const CACHE_BYTES_MAX: u64 = 256 << 20;
+/// Of the memory that this process may use, for changed pages. A commit takes as much again, and it may be a node that
+/// serves.
+const ROOM_SHARE: u64 = 16;
 
 /// What is to become of it.
 #[derive(Debug, Clone)]
@@ -79,7 +79,8 @@ pub fn replay(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Pr
         at: Point::of(&plan.base),
         holds: base.holds.clone(),
     };
-    let mut copy = Replay::begin(restoring.store(), cache_kib()).map_err(text)?;
+    let room_bytes = Limits::read().memory / ROOM_SHARE;
+    let mut copy = Replay::begin(restoring.store(), room_bytes).map_err(text)?;
     let mut stages = plan.stages.iter();
     ahead(
         PIECES,
@@ -110,12 +111,6 @@ pub fn replay(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Pr
     copy.commit().map_err(text)?;
     drop(copy);
     Ok((restoring, proven))
-}
-
-/// For pages in memory: a commit takes as much again.
-fn cache_kib() -> u32 {
-    let bytes = (Limits::read().memory / CACHE_SHARE).min(CACHE_BYTES_MAX);
-    u32::try_from(bytes >> 10).unwrap_or(u32::MAX).max(1)
 }
 
 /// It may have been exchanged since the way was planned.

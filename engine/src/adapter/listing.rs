@@ -83,6 +83,19 @@ impl Inside {
 }
 
 impl Connection {
+    /// True when a table declares a column of this name.
+    pub(crate) fn has_column(&self, table: &str, column: &str) -> bool {
+        let schema = self.inner.current_schema();
+        let table = schema.get_btree_table(tc::NamespaceId::ROOT, table);
+        table.is_some_and(|table| table.get_column(column).is_some())
+    }
+
+    /// Indexes of a table, those of its constraints included.
+    pub(crate) fn index_count(&self, table: &str) -> usize {
+        let schema = self.inner.current_schema();
+        schema.get_indices(tc::NamespaceId::ROOT, table).count()
+    }
+
     /// For each column of a table, whether a UNIQUE index holds it. `None` where an index or a column is made of an
     /// expression, so that others count as well.
     pub(crate) fn unique_columns(&self, table: &str) -> Option<Vec<bool>> {

@@ -9,6 +9,9 @@
 //! the old log whole, and every page of it is in the database already, which was synced before: reading them again changes
 //! nothing.
 //!
+//! It is synced by `fdatasync`, which covers its bytes and its length. The engine's `fsync` also writes when it was changed
+//! last, which no start reads.
+//!
 //! All other checkpoints cut the log, so that a database that was closed is one file.
 
 use std::collections::HashMap;
@@ -17,7 +20,7 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 
 use turso_core as tc;
 
-use super::{Connection, Database};
+use super::{Connection, Database, spared};
 use crate::error::Result;
 
 /// A longer log gives its place back.
@@ -108,14 +111,15 @@ impl tc::IO for Disk {
         flags: tc::OpenFlags,
         direct: bool,
     ) -> tc::Result<Arc<dyn tc::File>> {
-        let file = self.0.open_file(path, flags, direct)?;
+        let file = spared::around(self.0.open_file(path, flags, direct)?);
         if !path.ends_with("-wal") {
             return Ok(file);
         }
         let log = Log::at(path);
         log.bytes.store(file.size()?, Ordering::Release);
         log.is_ours.store(true, Ordering::Release);
-        Ok(Arc::new(LogFile { file, log }))
+        let synced = std::fs::File::open(path).map_err(|error| tc::io_error(error, "open"))?;
+        Ok(Arc::new(LogFile { file, synced, log }))
     }
 
     fn remove_file(&self, path: &str) -> tc::Result<()> {
@@ -129,6 +133,8 @@ impl tc::IO for Disk {
 
 struct LogFile {
     file: Arc<dyn tc::File>,
+    /// The same file. Linux tells of a failed write through every descriptor that was open at that time.
+    synced: std::fs::File,
     log: Arc<Log>,
 }
 
@@ -175,8 +181,11 @@ impl tc::File for LogFile {
         Ok(written)
     }
 
-    fn sync(&self, c: tc::Completion, kind: tc::io::FileSyncType) -> tc::Result<tc::Completion> {
-        self.file.sync(c, kind)
+    fn sync(&self, c: tc::Completion, _: tc::io::FileSyncType) -> tc::Result<tc::Completion> {
+        let synced = self.synced.sync_data();
+        synced.map_err(|error| tc::io_error(error, "sync"))?;
+        c.complete(0);
+        Ok(c)
     }
 
     fn size(&self) -> tc::Result<u64> {

@@ -1,9 +1,9 @@
 //! Prepared statements: kept, bound, driven to their end, described.
 
-use std::collections::HashMap;
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 
+use rustc_hash::FxHashMap;
 use turso_core as tc;
 
 use super::translate::{from_core_error, sql, to_core};
@@ -18,25 +18,28 @@ const STATEMENT_CACHE_MAX: usize = 256;
 /// connection sees more than [`STATEMENT_CACHE_MAX`] different texts.
 #[derive(Default)]
 pub(super) struct StatementCache {
-    /// Boxed: a statement is large, and taking and putting it moves it.
-    entries: HashMap<String, (u64, Box<tc::Statement>)>,
+    /// A text keeps its place while its statement runs. So few of them need no hash that withstands an attacker.
+    entries: FxHashMap<String, (u64, Option<Box<tc::Statement>>)>,
     clock: u64,
 }
 
 impl StatementCache {
     pub(super) fn take(&mut self, sql: &str) -> Option<Box<tc::Statement>> {
-        self.entries.remove(sql).map(|(_, statement)| statement)
+        self.entries.get_mut(sql)?.1.take()
     }
 
     pub(super) fn put(&mut self, sql: &str, statement: Box<tc::Statement>) {
-        if self.entries.len() >= STATEMENT_CACHE_MAX {
-            let oldest = self.entries.iter().min_by_key(|(_, (used, _))| *used);
-            if let Some(key) = oldest.map(|(key, _)| key.clone()) {
-                self.entries.remove(&key);
-            }
-        }
         self.clock += 1;
-        self.entries.insert(sql.to_owned(), (self.clock, statement));
+        let entry = (self.clock, Some(statement));
+        if let Some(place) = self.entries.get_mut(sql) {
+            *place = entry;
+            return;
+        }
+        if self.entries.len() >= STATEMENT_CACHE_MAX {
+            let oldest = self.entries.values().map(|(used, _)| *used).min();
+            self.entries.retain(|_, (used, _)| Some(*used) != oldest);
+        }
+        self.entries.insert(sql.to_owned(), entry);
     }
 
     pub(super) fn clear(&mut self) {

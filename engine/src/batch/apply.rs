@@ -17,10 +17,11 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::adapter::{Connection, Watermark};
+use crate::adapter::Connection;
 use crate::batch::finals::{self, HeaderValues, Sequence};
 use crate::batch::in_place::{self, Settled};
 use crate::batch::plan::{self, Plan};
+use crate::batch::room::{Need, Room};
 use crate::batch::rows::{self, Puts};
 use crate::batch::spool::Spool;
 use crate::batch::{BatchReader, Header, Record};
@@ -32,9 +33,10 @@ use crate::log::tail;
 use crate::log::view::read_head;
 use crate::log::{COMMIT_RECORD, INSERT_RECORD};
 use crate::names;
+use crate::schema::TableShape;
 use crate::schema::declared;
+use crate::schema::objects::Objects;
 use crate::schema::triggers::{self, Trigger};
-use crate::schema::{TableShape, table_shape};
 use crate::store::Store;
 use crate::value::Value;
 
@@ -44,8 +46,9 @@ pub struct Applier {
     position: Seq,
     turn: Arc<Mutex<()>>,
     bytes_max: u64,
-    /// Where the write-ahead log ended when a transaction for several batches began.
-    shared: Option<Watermark>,
+    room: Room,
+    /// What the batches need that share the open transaction, if there is one.
+    shared: Option<Need>,
 }
 
 /// What was applied.
@@ -65,12 +68,13 @@ impl Applier {
     /// Begins to follow: whatever trigger is awake in this copy is put to sleep first.
     pub fn open(store: &Store) -> Result<Self> {
         let mut connection = store.applying()?;
-        in_transaction(&mut connection, u64::MAX, |connection| {
+        in_transaction(&mut connection, (u64::MAX, 0), |connection| {
             triggers::put_to_sleep(connection)?;
             Ok(())
         })?;
         let position = read_head(&mut connection)?;
         Ok(Self {
+            room: Room::of(&connection),
             connection,
             position,
             turn: store.turn().clone(),
@@ -82,14 +86,13 @@ impl Applier {
     /// With a bound: see [`Options::transaction_bytes_max`](crate::Options). A batch beyond it is
     /// [`Error::SnapshotRequired`], because a snapshot comes in pieces.
     pub fn with_bytes_max(self, bytes_max: u64) -> Self {
-        Self { bytes_max, ..self }
+        Self { bytes_max, ..self }.with_room(bytes_max / 2)
     }
 
-    /// With so many KiB of pages in memory instead of the store's own number.
-    pub fn with_cache(mut self, kib: u32) -> Result<Self> {
-        let cache = format!("PRAGMA cache_size = -{kib}");
-        self.connection.execute(&cache, &[])?;
-        Ok(self)
+    /// With up to so many bytes of pages in memory while a transaction needs them: see `batch::room`.
+    pub fn with_room(mut self, bytes_max: u64) -> Self {
+        self.room.bytes_max = bytes_max;
+        self
     }
 
     /// The position of this copy.
@@ -104,9 +107,63 @@ impl Applier {
 
     /// Applies one batch, durably and wholly, or not at all.
     pub fn apply(&mut self, batch: &mut Spool) -> Result<Applied> {
+        self.commit()?;
+        let need = Need::of(&mut self.connection, batch)?;
+        if let Some(need) = need.filter(|need| self.room.fits(*need)) {
+            self.room.make(&mut self.connection, need);
+        }
+        let applied = self.run(batch);
+        self.room.give_back(&mut self.connection);
+        applied
+    }
+
+    /// Applies one batch like [`Self::apply`], in one transaction with as many others as there is room for: a page that
+    /// each of them changes is written once. The last ones wait for [`Self::commit`]. For a copy that nobody serves, and
+    /// that is thrown away after an error.
+    pub fn apply_shared(&mut self, batch: &mut Spool) -> Result<Applied> {
+        let need = Need::of(&mut self.connection, batch)?;
+        let Some(mut need) = need.filter(|need| self.room.fits(*need)) else {
+            return self.apply(batch);
+        };
+        let all = self.shared.map(|before| before.and(need));
+        if let Some(all) = all.filter(|all| self.room.fits(*all)) {
+            need = all;
+        } else {
+            self.commit()?;
+            Objects::of(&mut self.connection)?;
+            self.connection.execute("BEGIN IMMEDIATE", &[])?;
+        }
+        self.shared = Some(need);
+        self.room.make(&mut self.connection, need);
+        let begun = self.connection.watermark()?;
+        let applied = self.run(batch)?;
+        // It needed more than it seemed to. COMMIT reads back what has left the memory.
+        if self.connection.watermark()? != begun {
+            self.commit()?;
+        }
+        Ok(applied)
+    }
+
+    /// Commits what shares a transaction, if there is something.
+    pub fn commit(&mut self) -> Result<()> {
+        if self.shared.take().is_some() {
+            self.connection.execute("COMMIT", &[])?;
+            self.room.give_back(&mut self.connection);
+        }
+        Ok(())
+    }
+
+    /// The connection, for what belongs to the same node and must not run beside an apply.
+    pub fn connection(&mut self) -> &mut Connection {
+        &mut self.connection
+    }
+
+    fn run(&mut self, batch: &Spool) -> Result<Applied> {
         let (mut reader, header) = BatchReader::open(batch)?;
         let position = self.position;
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        // Outside of the transaction, where they are kept for the next batch.
+        Objects::of(&mut self.connection)?;
         let mut work = |connection: &mut Connection| {
             if header.from != position || read_head(connection)? != position {
                 return Err(Error::Diverging(format!(
@@ -114,11 +171,15 @@ impl Applier {
                     header.from
                 )));
             }
-            Apply::new(connection, header).run(&mut reader)
+            Apply::new(connection, header)?.run(&mut reader)
         };
         let rows = match self.shared {
             Some(_) => work(&mut self.connection)?,
-            None => in_transaction(&mut self.connection, self.bytes_max, work)?,
+            None => in_transaction(
+                &mut self.connection,
+                (self.bytes_max, self.room.bytes()),
+                work,
+            )?,
         };
         let head = read_head(&mut self.connection)?;
         if head != header.to {
@@ -134,37 +195,6 @@ impl Applier {
             rows,
             committed_ms: header.committed_ms,
         })
-    }
-
-    /// Applies one batch like [`Self::apply`], in one transaction with others: a page that each of them changes is
-    /// written once. It is committed by [`Self::commit`], and as soon as its pages leave the memory, because COMMIT reads
-    /// those back. For a copy that nobody serves, and that is thrown away after an error.
-    pub fn apply_shared(&mut self, batch: &mut Spool) -> Result<Applied> {
-        let begun = match self.shared {
-            Some(begun) => begun,
-            None => {
-                self.connection.execute("BEGIN IMMEDIATE", &[])?;
-                *self.shared.insert(self.connection.watermark()?)
-            }
-        };
-        let applied = self.apply(batch)?;
-        if self.connection.watermark()? != begun {
-            self.commit()?;
-        }
-        Ok(applied)
-    }
-
-    /// Commits what shares a transaction, if there is something.
-    pub fn commit(&mut self) -> Result<()> {
-        if self.shared.take().is_some() {
-            self.connection.execute("COMMIT", &[])?;
-        }
-        Ok(())
-    }
-
-    /// The connection, for what belongs to the same node and must not run beside an apply.
-    pub fn connection(&mut self) -> &mut Connection {
-        &mut self.connection
     }
 }
 
@@ -183,12 +213,12 @@ pub(crate) fn exchange_tail(
             header.from
         )));
     }
-    let rows = in_transaction(connection, bytes_max, |connection| {
+    let rows = in_transaction(connection, (bytes_max, 0), |connection| {
         triggers::put_to_sleep(connection)?;
         let head = read_head(connection)?;
         let own = tail::read(connection, fork, head)?;
         tail::cut_log(connection, fork)?;
-        let mut apply = Apply::new(connection, header);
+        let mut apply = Apply::new(connection, header)?;
         apply.tail = Some(own);
         let rows = apply.run(&mut reader)?;
         let head = read_head(connection)?;
@@ -208,20 +238,20 @@ pub(crate) fn exchange_tail(
     })
 }
 
-/// Runs `work` in a transaction; rolls back when it fails, or has changed too much.
+/// Runs `work` in a transaction; rolls back when it fails, or has changed too much. Of that so much has room in memory.
 fn in_transaction<T>(
     connection: &mut Connection,
-    bytes_max: u64,
+    (bytes_max, room): (u64, u64),
     work: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
     connection.in_transaction(|connection| {
         let begun = connection.watermark()?;
         let done = work(connection)?;
         check_open(connection)?;
-        if let Some(bytes) = connection.spilled_over(begun, bytes_max)? {
+        if let Some(bytes) = connection.spilled_over(begun, bytes_max.saturating_sub(room))? {
             return Err(Error::SnapshotRequired(format!(
                 "a batch changes {} MiB, more than the {} MiB that this node has memory for",
-                bytes >> 20,
+                (bytes + room) >> 20,
                 bytes_max >> 20
             )));
         }
@@ -257,6 +287,8 @@ impl Final {
 
 struct Apply<'c> {
     connection: &'c mut Connection,
+    /// Read anew behind the schema statements.
+    objects: Arc<Objects>,
     header: Header,
     items: Vec<LogItem>,
     plan: Plan,
@@ -268,8 +300,9 @@ struct Apply<'c> {
 }
 
 impl<'c> Apply<'c> {
-    fn new(connection: &'c mut Connection, header: Header) -> Self {
-        Self {
+    fn new(connection: &'c mut Connection, header: Header) -> Result<Self> {
+        Ok(Self {
+            objects: Objects::of(connection)?,
             connection,
             header,
             items: Vec::new(),
@@ -278,7 +311,7 @@ impl<'c> Apply<'c> {
             settled: Settled::new(),
             sequences_before: Vec::new(),
             tail: None,
-        }
+        })
     }
 
     fn run(mut self, reader: &mut BatchReader<'_>) -> Result<u64> {
@@ -355,6 +388,7 @@ impl<'c> Apply<'c> {
             }
         }
         self.connection.clear_statements();
+        self.objects = Objects::of(self.connection)?;
         Ok(())
     }
 
@@ -455,8 +489,8 @@ impl<'c> Apply<'c> {
         Ok(())
     }
 
-    fn shape(&mut self, table: &str) -> Result<TableShape> {
-        let shape = table_shape(self.connection, table)?;
+    fn shape(&self, table: &str) -> Result<TableShape> {
+        let shape = self.objects.shape(table)?;
         shape.ok_or_else(|| {
             Error::Diverging(format!("the batch names table {table}, which is not here"))
         })

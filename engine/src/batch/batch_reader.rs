@@ -26,7 +26,8 @@ use crate::log::meta;
 use crate::log::tail;
 use crate::log::view::ReadView;
 use crate::names;
-use crate::schema::{TableShape, table_shape};
+use crate::schema::TableShape;
+use crate::schema::objects::Objects;
 use crate::value::Value;
 
 /// Keys of one list.
@@ -178,7 +179,7 @@ fn write_rows(
     keys: &[i64],
     limits: &BatchLimits,
 ) -> Result<()> {
-    let shape = table_shape(connection, table)?.ok_or_else(|| {
+    let shape = Objects::of(connection)?.shape(table)?.ok_or_else(|| {
         Error::Corrupt(format!("the log names table {table}, which does not exist"))
     })?;
     writer.table(&shape.name, &shape.columns)?;

@@ -11,10 +11,11 @@
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::adapter::{Connection, table_exists};
+use crate::adapter::Connection;
 use crate::codec;
 use crate::error::{Error, Result};
 use crate::names;
+use crate::schema::objects::Objects;
 use crate::schema::triggers::{self, Trigger};
 use crate::value::Value;
 
@@ -69,10 +70,11 @@ pub struct Changed {
 impl Finals {
     /// Reads all of them; inside a transaction they belong together.
     pub fn read(connection: &mut Connection) -> Result<Self> {
+        let live = Objects::of(connection)?.live_triggers.clone();
         Ok(Self {
             sequences: read_sequences(connection)?,
             header: read_header(connection)?,
-            triggers: triggers::trigger_set(connection)?,
+            triggers: triggers::set_beside(connection, live)?,
         })
     }
 }
@@ -98,7 +100,7 @@ impl FinalsKnown {
 /// The user's sequences, by name.
 pub fn read_sequences(connection: &mut Connection) -> Result<Vec<Sequence>> {
     let mut sequences = Vec::new();
-    if table_exists(connection, "sqlite_sequence")? {
+    if Objects::of(connection)?.has_table("sqlite_sequence") {
         let sql = "SELECT name, seq FROM sqlite_sequence";
         connection.query(sql, &[], |row| {
             let name = row.text(0)?;

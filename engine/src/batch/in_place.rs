@@ -18,7 +18,8 @@ use crate::batch::{BatchReader, Record};
 use crate::ddl::fold;
 use crate::error::Result;
 use crate::names;
-use crate::schema::{TableShape, table_shape};
+use crate::schema::TableShape;
+use crate::schema::objects::Objects;
 use crate::value::{Value, ValueRef};
 
 /// Fewer keys of rows that may be here are not worth a second reading.
@@ -91,8 +92,8 @@ impl InPlace {
             return Ok(None);
         }
         // What does not fit is told when the rows are put.
-        let Some(shape) = table_shape(connection, name)?.filter(|shape| shape.columns == columns)
-        else {
+        let shape = Objects::of(connection)?.shape(name)?;
+        let Some(shape) = shape.filter(|shape| shape.columns == columns) else {
             return Ok(None);
         };
         let unique = connection.unique_columns(&shape.name);

@@ -24,8 +24,9 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::error::{Error, Result};
 use crate::log::view::ReadView;
 use crate::names;
+use crate::schema::TableShape;
+use crate::schema::objects::Objects;
 use crate::schema::spelling;
-use crate::schema::{TableShape, table_shape};
 use crate::value::{Value, ValueRef};
 
 /// A range of rowids: `after < rowid <= up_to`; `None` leaves that end open.
@@ -244,7 +245,8 @@ impl RowHasher {
 
 /// Under the name that a node of an earlier version has for it: it is a part of each hash.
 fn shape_in(view: &mut ReadView<'_>, table: &str) -> Result<TableShape> {
-    let shape = table_shape(view, table)?.ok_or_else(|| Error::Sql {
+    let shape = view.with(Objects::of)?.shape(table)?;
+    let shape = shape.ok_or_else(|| Error::Sql {
         code: "SQLITE_ERROR",
         message: format!("no such table: {table}"),
     })?;

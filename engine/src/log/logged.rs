@@ -148,9 +148,9 @@ pub fn run_ddl(connection: &mut Connection, sql: &str) -> Result<bool> {
     if let DdlEffect::CreateTableAs(name) = &effect {
         return run_create_table_as(connection, sql, statement, name);
     }
-    let before = schema_version(connection)?;
+    let before = connection.schema_version()?;
     connection.execute(sql, &[])?;
-    if schema_version(connection)? == before {
+    if connection.schema_version()? == before {
         return Ok(false);
     }
     if effect == DdlEffect::Trigger {
@@ -228,11 +228,11 @@ fn shape_of_create_table_as(
     {
         *select = without_rows(select)?;
     }
-    let before = schema_version(connection)?;
+    let before = connection.schema_version()?;
     connection.execute(&format!("SAVEPOINT {SHAPE_SAVEPOINT}"), &[])?;
     let made = connection.execute(&statement.to_string(), &[]);
     let text = match made {
-        Ok(_) if schema_version(connection)? == before => Ok(None),
+        Ok(_) if connection.schema_version()? == before => Ok(None),
         Ok(_) => table_text(connection, name).map(Some),
         Err(error) => Err(error),
     };
@@ -294,9 +294,4 @@ fn select_of(sql: &str) -> Result<&str> {
     }
     let select = end_of_as.and_then(|end| sql.get(end..));
     select.ok_or_else(|| Error::Corrupt("CREATE TABLE AS without AS".into()))
-}
-
-pub(crate) fn schema_version(connection: &mut Connection) -> Result<i64> {
-    let version = connection.query_integer("PRAGMA schema_version", &[])?;
-    version.ok_or_else(|| Error::Corrupt("no schema_version".into()))
 }

@@ -23,6 +23,11 @@ pub struct Trigger {
 /// The whole set in creation order, whether it is awake here or dormant.
 pub fn trigger_set(source: &mut impl Reads) -> Result<Vec<Trigger>> {
     let live = live_triggers(source)?;
+    set_beside(source, live)
+}
+
+/// The same for somebody who knows the live ones.
+pub(crate) fn set_beside(source: &mut impl Reads, live: Vec<Trigger>) -> Result<Vec<Trigger>> {
     let dormant = dormant_triggers(source)?;
     match (live.is_empty(), dormant.is_empty()) {
         (false, false) => Err(Error::Corrupt(format!(

@@ -5,25 +5,33 @@
 //! of the statements inspected under them, so that a statement sent again is not parsed
 //! again. When the schema changes, both are replaced together.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
+
+use rustc_hash::FxHashMap;
 
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
-use crate::log::logged::schema_version;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
 use crate::threads::known::Known;
 
 /// Statements remembered. When full, the memory starts anew: rare, and cheaper than order.
 const REMEMBERED_MAX: usize = 2_048;
-/// Longer texts are parsed each time.
-const REMEMBERED_SQL_BYTES_MAX: usize = 4_096;
+/// The same for the bytes of their texts.
+const REMEMBERED_BYTES_MAX: usize = 8 << 20;
+/// Longer texts are parsed each time. An INSERT with places for a thousand rows is shorter.
+const REMEMBERED_SQL_BYTES_MAX: usize = 64 << 10;
 
 /// The facts of one version of the schema.
 pub(crate) struct Facts {
     version: i64,
     facts: SchemaFacts,
-    remembered: Mutex<HashMap<String, Arc<Known>>>,
+    remembered: Mutex<Remembered>,
+}
+
+#[derive(Default)]
+struct Remembered {
+    texts: FxHashMap<String, Arc<Known>>,
+    bytes: usize,
 }
 
 /// The facts of the newest committed schema.
@@ -34,17 +42,17 @@ pub(crate) struct CurrentFacts {
 impl Facts {
     /// Reads the schema as the connection sees it, inside a transaction or not.
     pub(crate) fn read(connection: &mut Connection) -> Result<Self> {
-        let version = schema_version(connection)?;
+        let version = connection.schema_version()?;
         Ok(Self {
             version,
             facts: SchemaFacts::read(connection)?,
-            remembered: Mutex::new(HashMap::new()),
+            remembered: Mutex::default(),
         })
     }
 
     /// True while the connection still sees the schema that these facts were read from.
     pub(crate) fn are_of(&self, connection: &mut Connection) -> Result<bool> {
-        Ok(schema_version(connection)? == self.version)
+        Ok(connection.schema_version()? == self.version)
     }
 
     /// The version of the schema that they were read from.
@@ -73,7 +81,7 @@ impl Facts {
             return statement_gate::inspect(sql, &self.facts, limits)
                 .map(|inspected| Arc::new(Known::new(inspected)));
         }
-        let known = self.lock().get(sql).cloned();
+        let known = self.lock().texts.get(sql).cloned();
         if let Some(known) = known {
             known.note_again(|inspected| statement_gate::is_light(inspected, &self.facts));
             return Ok(known);
@@ -81,14 +89,15 @@ impl Facts {
         let inspected = statement_gate::inspect(sql, &self.facts, limits)?;
         let known = Arc::new(Known::new(inspected));
         let mut remembered = self.lock();
-        if remembered.len() >= REMEMBERED_MAX {
-            remembered.clear();
+        if remembered.texts.len() >= REMEMBERED_MAX || remembered.bytes >= REMEMBERED_BYTES_MAX {
+            *remembered = Remembered::default();
         }
-        remembered.insert(sql.to_owned(), known.clone());
+        remembered.bytes += sql.len();
+        remembered.texts.insert(sql.to_owned(), known.clone());
         Ok(known)
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<String, Arc<Known>>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, Remembered> {
         self.remembered
             .lock()
             .unwrap_or_else(PoisonError::into_inner)

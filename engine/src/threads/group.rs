@@ -62,6 +62,9 @@ enum Ended {
     Failed(Error),
 }
 
+/// Asked when all statements of a group have run: gives those that have come meanwhile.
+pub(crate) type Late<'a> = &'a mut dyn FnMut() -> Vec<WriteJob>;
+
 type Outcome = Result<Reply>;
 
 impl Groups {
@@ -86,12 +89,17 @@ impl Groups {
 
     /// Runs jobs of one kind of foreign keys and answers each of them.
     pub(crate) fn run(&mut self, jobs: Vec<WriteJob>) {
-        let mut jobs = self.admit(jobs);
+        self.run_open(jobs, None);
+    }
+
+    /// The same for a group that others may join during its first try.
+    pub(crate) fn run_open(&mut self, jobs: Vec<WriteJob>, mut late: Option<Late<'_>>) {
+        let mut jobs = admit(&self.shared, jobs);
         let mut careful = self.careful_left > 0;
         self.careful_left = self.careful_left.saturating_sub(1);
         let mut deaths = 0;
         while !jobs.is_empty() {
-            let (ended, tried, outcomes) = self.attempt(&jobs, careful);
+            let (ended, tried, outcomes) = self.attempt(&mut jobs, careful, late.take());
             match ended {
                 Ended::Committed(position) => {
                     let rest = jobs.split_off(tried);
@@ -133,36 +141,14 @@ impl Groups {
         }
     }
 
-    /// Drops the jobs whose clients are gone, and inspects those again that were inspected
-    /// under an older schema.
-    fn admit(&self, jobs: Vec<WriteJob>) -> Vec<WriteJob> {
-        let facts = self.shared.facts.get();
-        let mut admitted = Vec::with_capacity(jobs.len());
-        for mut job in jobs {
-            if job.statement.cancel.is_cancelled() {
-                continue;
-            }
-            let waited = &self.shared.counters.permit_wait_seconds;
-            waited.observe_time(job.queued.elapsed());
-            if !Arc::ptr_eq(&job.facts, &facts) {
-                let inspected = facts.inspect(&job.original_sql, &self.shared.options.limits);
-                match inspected {
-                    Ok(inspected) => job.statement.inspected = inspected,
-                    Err(error) => {
-                        job.respond.send(Err(error)).ok();
-                        continue;
-                    }
-                }
-                job.facts = facts.clone();
-            }
-            admitted.push(job);
-        }
-        admitted
-    }
-
     /// One try. Gives back how it ended, how many jobs (from the front) it covers, and what
     /// each of those came to.
-    fn attempt(&mut self, jobs: &[WriteJob], careful: bool) -> (Ended, usize, Vec<Outcome>) {
+    fn attempt(
+        &mut self,
+        jobs: &mut Vec<WriteJob>,
+        careful: bool,
+        late: Option<Late<'_>>,
+    ) -> (Ended, usize, Vec<Outcome>) {
         let kind = usize::from(jobs[0].foreign_keys);
         let connection = match self.connections[kind].take() {
             Some(connection) => Ok(connection),
@@ -178,7 +164,7 @@ impl Groups {
             careful,
             outcomes: Vec::with_capacity(jobs.len()),
         };
-        let ended = attempt.run(jobs);
+        let ended = attempt.run(jobs, late);
         let outcomes = attempt.outcomes;
         if matches!(ended, Ended::Committed(_)) && is_ddl(&jobs[0]) {
             self.shared.refresh_facts(&mut connection);
@@ -219,13 +205,13 @@ enum Next {
 }
 
 impl Attempt<'_> {
-    fn run(&mut self, jobs: &[WriteJob]) -> Ended {
+    fn run(&mut self, jobs: &mut Vec<WriteJob>, mut late: Option<Late<'_>>) -> Ended {
         let mut ledger = match self.begin() {
             Ok(ledger) => ledger,
             Err(error) => return Ended::Failed(not_busy(self.abandon(error), self.shared)),
         };
         let started = Instant::now();
-        for (index, job) in jobs.iter().enumerate() {
+        while let Some(job) = jobs.get(self.outcomes.len()) {
             match self.run_one(&mut ledger, job, jobs.len() == 1) {
                 Next::GoOn => {}
                 Next::Unclear => {
@@ -234,11 +220,14 @@ impl Attempt<'_> {
                 }
                 Next::Killed(error) => {
                     self.roll_back();
-                    return Ended::Killed(index, error);
+                    return Ended::Killed(self.outcomes.len(), error);
                 }
             }
             if started.elapsed() > self.shared.options.group_time_max {
                 break;
+            }
+            if let Some(late) = late.as_mut().filter(|_| self.outcomes.len() == jobs.len()) {
+                jobs.extend(admit(self.shared, late()));
             }
         }
         match commit::commit(self.connection, ledger, self.shared) {
@@ -337,6 +326,33 @@ impl Attempt<'_> {
     }
 }
 
+/// Drops the jobs whose clients are gone, and inspects those again that were inspected
+/// under an older schema.
+fn admit(shared: &Shared, jobs: Vec<WriteJob>) -> Vec<WriteJob> {
+    let facts = shared.facts.get();
+    let mut admitted = Vec::with_capacity(jobs.len());
+    for mut job in jobs {
+        if job.statement.cancel.is_cancelled() {
+            continue;
+        }
+        let waited = &shared.counters.permit_wait_seconds;
+        waited.observe_time(job.queued.elapsed());
+        if !Arc::ptr_eq(&job.facts, &facts) {
+            let inspected = facts.inspect(&job.original_sql, &shared.options.limits);
+            match inspected {
+                Ok(inspected) => job.statement.inspected = inspected,
+                Err(error) => {
+                    job.respond.send(Err(error)).ok();
+                    continue;
+                }
+            }
+            job.facts = facts.clone();
+        }
+        admitted.push(job);
+    }
+    admitted
+}
+
 /// Nobody but us writes to the file, so the engine's lock is free when we have the permit.
 /// Should it not be, somebody else has the file open; a client only hears that it may retry.
 pub(crate) fn not_busy(error: Error, shared: &Shared) -> Error {
@@ -363,83 +379,5 @@ fn answer_all(jobs: Vec<WriteJob>, error: &Error) {
 }
 
 #[cfg(test)]
-mod tests {
-    use tokio::sync::oneshot;
-
-    use super::*;
-    use crate::engine::Engine;
-    use crate::options::Options;
-    use crate::result::Params;
-    use crate::statement_gate::{Inspected, SessionValues, WriteInfo};
-    use crate::threads::known::Known;
-    use crate::threads::statement::Statement;
-
-    /// A write that no gate has seen.
-    fn job(engine: &Engine, sql: &str) -> (WriteJob, oneshot::Receiver<Result<Reply>>) {
-        let (respond, answer) = oneshot::channel();
-        let info = WriteInfo {
-            table: String::new(),
-            returning: false,
-            deferred_keys: false,
-            sets_off_more: false,
-        };
-        let inspected = Inspected {
-            kind: Kind::Write(info),
-            sql: sql.to_owned(),
-            uses_session_values: false,
-            touches_session_triggers: false,
-        };
-        let job = WriteJob {
-            statement: Statement {
-                inspected: Arc::new(Known::new(inspected)),
-                rewritten: None,
-                params: Params::default(),
-                want_rows: false,
-                values: SessionValues::default(),
-                cancel: Arc::default(),
-            },
-            once: None,
-            foreign_keys: true,
-            facts: engine.shared().facts.get(),
-            original_sql: sql.to_owned(),
-            queued: Instant::now(),
-            respond,
-        };
-        (job, answer)
-    }
-
-    fn answers(engine: &Engine, groups: &mut Groups, statements: &[&str]) -> Vec<Result<Reply>> {
-        let (jobs, answers): (Vec<_>, Vec<_>) = statements.iter().map(|s| job(engine, s)).unzip();
-        groups.run(jobs);
-        let answers = answers.into_iter();
-        answers.map(|a| a.blocking_recv().unwrap()).collect()
-    }
-
-    #[test]
-    fn a_panic_and_an_uncaptured_write_fail_alone() {
-        let dir = tempfile::tempdir().unwrap();
-        let engine = Engine::open(Options::new(dir.path())).unwrap();
-        let mut groups = Groups::open(engine.shared()).unwrap();
-        let good = "INSERT INTO t VALUES (1)";
-        let mut writer = engine.store().capturing(true).unwrap();
-        writer.execute("CREATE TABLE t(a)", &[]).unwrap();
-        writer.close().unwrap();
-        let panics = "INSERT INTO t VALUES (7) RETURNING 'panic here'";
-        let outcomes = answers(&engine, &mut groups, &[good, panics, good]);
-        assert!(outcomes[0].is_ok() && outcomes[2].is_ok(), "{outcomes:?}");
-        assert!(matches!(outcomes[1], Err(Error::Panicked(_))));
-        assert_eq!(engine.stats().engine_panics, 1);
-        // Rows of the log itself are not captured, so this changes rows and logs nothing.
-        let uncaptured = "DELETE FROM turso_cdc WHERE change_id = 1";
-        let outcomes = answers(&engine, &mut groups, &[good, uncaptured, good]);
-        assert!(outcomes[0].is_ok() && outcomes[2].is_ok(), "{outcomes:?}");
-        assert_eq!(outcomes[1].as_ref().unwrap_err().code(), "TIDEGATE_REFUSED");
-        assert!(engine.stats().uncaptured_writes > 0);
-        groups.close();
-        let mut reader = engine.store().reader().unwrap();
-        let count = reader.query_integer("SELECT count(*) FROM t", &[]);
-        assert_eq!(count.unwrap(), Some(4));
-        let integrity = reader.query_value("PRAGMA integrity_check", &[]);
-        assert_eq!(integrity.unwrap().as_text(), Some("ok"));
-    }
-}
+#[path = "group_tests.rs"]
+mod tests;

@@ -7,12 +7,14 @@
 //! - After [`TIME_MAX`] the engine stops the read, and a reader thread begins it anew. That text is left to the
 //!   readers for a while.
 //! - Nothing is waited for: a closed gate, or no free connection, and the read goes to the readers.
-//! - A page may have to come from a disk that is slow or hangs. There are as many connections here as the asking
-//!   runtime can miss threads, so the others go on.
+//! - A page may have to come from a disk that is slow or hangs. No more threads wait for it than the asking runtime can
+//!   miss (`adapter::spared`), so the others go on.
 
+use std::cell::Cell;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use crate::adapter::sparing;
 use crate::error::Result;
 use crate::result::ResultSet;
 use crate::threads::reader::Reader;
@@ -22,9 +24,15 @@ use crate::threads::statement::Statement;
 /// A read is stopped after this time: the shortest that the engine knows.
 pub(crate) const TIME_MAX: Duration = Duration::from_millis(1);
 
+thread_local! {
+    /// The connection that this thread had last: its processor still has that one's memory at hand.
+    static LAST: Cell<usize> = const { Cell::new(0) };
+}
+
 /// See the module's head.
 pub(crate) struct Here {
     readers: Vec<Mutex<Option<Reader>>>,
+    spared: usize,
 }
 
 impl Here {
@@ -34,6 +42,7 @@ impl Here {
         let readers = slots.map(|slot| Ok(Mutex::new(Some(Reader::open(shared, slot)?))));
         Ok(Self {
             readers: readers.collect::<Result<_>>()?,
+            spared: shared.options.reads_here,
         })
     }
 
@@ -42,8 +51,12 @@ impl Here {
         if !statement.inspected.may_run_here() {
             return None;
         }
-        let mut free = self.readers.iter().filter_map(|one| one.try_lock().ok());
-        free.next()?.as_mut()?.read_briefly(statement)
+        let count = self.readers.len();
+        let mut slots = (0..count).map(|step| (LAST.get() + step) % count);
+        let try_lock = |slot: usize| Some((slot, self.readers[slot].try_lock().ok()?));
+        let (slot, mut reader) = slots.find_map(try_lock)?;
+        LAST.set(slot);
+        sparing(self.spared, || reader.as_mut()?.read_briefly(statement))
     }
 
     /// Closes the connections. From now on nothing is read here.

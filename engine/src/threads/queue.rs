@@ -40,8 +40,6 @@ struct State<T> {
     closed: bool,
     /// Threads that wait for an entry: without one nobody need be woken, which is a system call.
     waiting: usize,
-    /// The same for one that waits until there are so many.
-    wanted: usize,
 }
 
 impl<T> Queue<T> {
@@ -53,7 +51,6 @@ impl<T> Queue<T> {
                 bytes: 0,
                 closed: false,
                 waiting: 0,
-                wanted: 0,
             }),
             arrived: Condvar::new(),
             entries_max,
@@ -75,7 +72,7 @@ impl<T> Queue<T> {
         }
         state.bytes += bytes;
         state.entries.push_back((entry, bytes));
-        let is_awaited = state.waiting > 0 && state.entries.len() >= state.wanted;
+        let is_awaited = state.waiting > 0;
         drop(state);
         if is_awaited {
             self.arrived.notify_one();
@@ -103,19 +100,6 @@ impl<T> Queue<T> {
             state = waited.unwrap_or_else(PoisonError::into_inner).0;
             state.waiting -= 1;
         }
-    }
-
-    /// Waits until there are so many entries, at most for this long, and gives their number. Nobody else may wait.
-    pub(crate) fn wait_for(&self, count: usize, limit: Duration) -> usize {
-        let mut state = self.lock();
-        if state.entries.len() < count && !state.closed {
-            (state.waiting, state.wanted) = (state.waiting + 1, count);
-            let too_few = |state: &mut State<T>| state.entries.len() < count && !state.closed;
-            let waited = self.arrived.wait_timeout_while(state, limit, too_few);
-            state = waited.unwrap_or_else(PoisonError::into_inner).0;
-            (state.waiting, state.wanted) = (state.waiting - 1, 0);
-        }
-        state.entries.len()
     }
 
     /// Takes entries from the front for as long as `wanted` says so, without waiting.
@@ -179,19 +163,6 @@ mod tests {
         assert_eq!(queue.push('b', 1).unwrap_err().1, Refused::Closed);
         assert!(matches!(queue.pop(Duration::ZERO), Popped::Entry('a')));
         assert!(matches!(queue.pop(Duration::ZERO), Popped::Closed));
-    }
-
-    #[test]
-    fn several_entries_can_be_waited_for() {
-        let queue = Queue::new(8, 100);
-        queue.push(1, 1).unwrap();
-        assert_eq!(queue.wait_for(2, Duration::from_millis(1)), 1);
-        std::thread::scope(|scope| {
-            let waiting = scope.spawn(|| queue.wait_for(3, Duration::from_secs(60)));
-            queue.push(2, 1).unwrap();
-            queue.push(3, 1).unwrap();
-            assert_eq!(waiting.join().unwrap(), 3);
-        });
     }
 
     #[test]

@@ -88,7 +88,8 @@ impl Shared {
         (head, floor): (Seq, Seq),
         (high_water, files): (HighWater, OpenFiles),
     ) -> Self {
-        let readers = options.readers.max(1) + options.reads_here;
+        let here = options.reads_here + usize::from(options.reads_here > 0);
+        let readers = options.readers.max(1) + here;
         Self {
             counters: Counters::new(),
             acks: Acks::new(options.ack, options.ack_wait_max),

@@ -172,8 +172,12 @@ fn has_row(connection: &mut Connection, statement: &Statement, rowid: i64) -> Re
     let Kind::Write(info) = &statement.inspected.kind else {
         return Ok(false);
     };
+    let is_free = |alias: &&str| !connection.has_column(&info.table, alias);
+    let Some(alias) = names::ROWID_ALIASES.into_iter().find(is_free) else {
+        return Ok(false);
+    };
     let table = names::quote(&info.table);
-    let sql = format!("SELECT 1 FROM {table} WHERE _rowid_ = ?");
+    let sql = format!("SELECT 1 FROM {table} WHERE {alias} = ?");
     match connection.query_all(&sql, &[rowid.into()]) {
         // It is no table, which the statement says in its own words.
         Err(Error::Sql { .. }) if !connection.is_autocommit() => Ok(false),

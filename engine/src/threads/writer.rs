@@ -10,8 +10,8 @@
 //! - **tasks** are the node's own: trimming, the floor, slots, openings;
 //! - between two jobs the writer checkpoints the write-ahead log when it is due.
 //!
-//! Clients that wait for their answers ask again when they have them. Taken as they come they would fall into two
-//! halves, each waiting for the other's COMMIT. So the writer waits a moment for those it has just answered.
+//! Whoever comes while the statements of a group run still joins it, until nobody is left and it commits. The writer never
+//! waits for company: that leaves the disk idle.
 //!
 //! To wake that thread and then its client again takes as long as a small write itself. So while writes come one at a time,
 //! whoever asks runs his own, as the writer: see [`Writer::run_here`]. Since only one can be the writer, a disk that hangs
@@ -28,7 +28,7 @@ use std::time::{Duration, Instant};
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-use crate::adapter::Connection;
+use crate::adapter::{Connection, at_disk};
 use crate::error::{Error, Result};
 use crate::statement_gate::Kind;
 use crate::threads::checkpoint::Checkpointer;
@@ -40,13 +40,6 @@ use crate::threads::shared::{STACK_BYTES, Shared};
 /// While the permit is lent, the queue is looked through this often for jobs that have
 /// waited too long.
 const EXPIRE_EVERY: Duration = Duration::from_millis(100);
-
-/// A group waits for company no longer than this part of what the last one took.
-const COMPANY_PART: u32 = 2;
-/// And never longer than this: the last one may have changed a million rows.
-const COMPANY_MAX: Duration = Duration::from_millis(2);
-/// Groups that do not wait after one that waited in vain.
-const GROUPS_ALONE: u32 = 64;
 
 /// After so many commits of a single write each, writes come one at a time.
 const LONE_COMMITS: u32 = 16;
@@ -61,9 +54,6 @@ pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(Arc<Writer>, JoinHandle<()>
         checkpointer: Checkpointer::new(),
         shared: shared.clone(),
         lone_commits: 0,
-        clients: 0,
-        last_took: Duration::ZERO,
-        groups_alone: 0,
         is_closed: false,
     };
     let writer = Arc::new(Writer {
@@ -91,10 +81,6 @@ struct Turn {
     internal: Option<Connection>,
     checkpointer: Checkpointer,
     lone_commits: u32,
-    /// Writes of the last group, and those that waited for it to end.
-    clients: usize,
-    last_took: Duration,
-    groups_alone: u32,
     is_closed: bool,
 }
 
@@ -115,13 +101,8 @@ impl Writer {
         if turn.is_closed || turn.lone_commits < LONE_COMMITS {
             return Some(job);
         }
-        // Whoever comes by himself waits for nobody, and the thread waits for the next one already.
-        turn.clients = 0;
-        let write = || self.contained(|_| turn.take(WriterJob::Write(job)));
-        match runtime.metrics().num_workers() {
-            1 => tokio::task::block_in_place(write),
-            _ => write(),
-        };
+        let write = || self.contained(|_| turn.take(WriterJob::Write(job), false));
+        at_disk(runtime.metrics().num_workers() - 1, write);
         drop(turn);
         if self.shared.wal_bytes() >= self.shared.options.wal_checkpoint_bytes {
             // The thread looks after the log behind each job, this one too.
@@ -136,7 +117,7 @@ impl Writer {
             let popped = self.shared.writes.pop(self.shared.options.checkpoint_idle);
             let mut turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
             match popped {
-                Popped::Entry(job) => turn.take(job),
+                Popped::Entry(job) => turn.take(job, true),
                 Popped::TimedOut => turn.checkpointer.when_idle(&self.shared),
                 Popped::Closed => return turn.close(),
             }
@@ -165,48 +146,34 @@ impl Turn {
         self.checkpointer.close(&self.shared);
     }
 
-    fn take(&mut self, job: WriterJob) {
+    /// `is_open`: others may share its commit. Not on a thread of the runtime, where only what is known to be quick runs.
+    fn take(&mut self, job: WriterJob, is_open: bool) {
         if let Err(error) = self.may_run(&job) {
             return job.refuse(error);
         }
         match job {
-            WriterJob::Write(job) => {
-                self.await_company();
-                let jobs = self.company_of(job);
-                let (count, started) = (jobs.len(), Instant::now());
-                self.run(jobs);
-                self.last_took = started.elapsed();
-                self.clients = count + self.shared.writes.len();
-            }
+            WriterJob::Write(job) => self.run(job, is_open),
             WriterJob::Lend(job) => self.lend(job),
             WriterJob::Task(task) => self.run_task(task),
         }
     }
 
-    /// Waits for those that were answered last. Only for the writer's thread: the queue has room for one who waits.
-    fn await_company(&mut self) {
-        let missing = self.clients.saturating_sub(1 + self.shared.writes.len());
-        if missing == 0 || self.groups_alone > 0 {
-            self.groups_alone = self.groups_alone.saturating_sub(1);
-            return;
-        }
-        let all = self.clients - 1;
-        let limit = COMPANY_MAX.min(self.last_took / COMPANY_PART);
-        let there = self.shared.writes.wait_for(all, limit);
-        if all.saturating_sub(there) * 2 > missing {
-            self.groups_alone = GROUPS_ALONE;
-        }
-    }
-
-    fn run(&mut self, jobs: Vec<WriteJob>) {
-        let [job] = &jobs[..] else {
-            self.lone_commits = 0;
-            return self.groups.run(jobs);
+    fn run(&mut self, first: WriteJob, is_open: bool) {
+        let (known, started) = (first.statement.inspected.clone(), Instant::now());
+        let mut company = Company {
+            foreign_keys: (is_open && may_join(&first)).then_some(first.foreign_keys),
+            count: 1,
+            bytes: first.statement.size_bytes(),
         };
-        let (known, started) = (job.statement.inspected.clone(), Instant::now());
-        self.groups.run(jobs);
-        known.note_write(started.elapsed() < QUICK_MAX);
-        self.lone_commits = self.lone_commits.saturating_add(1);
+        let mut more = || company.more(&self.shared);
+        let jobs = std::iter::once(first).chain(more()).collect();
+        self.groups.run_open(jobs, Some(&mut more));
+        if company.count == 1 {
+            known.note_write(started.elapsed() < QUICK_MAX);
+            self.lone_commits = self.lone_commits.saturating_add(1);
+        } else {
+            self.lone_commits = 0;
+        }
     }
 
     fn may_run(&self, job: &WriterJob) -> Result<()> {
@@ -223,33 +190,6 @@ impl Turn {
             }
             _ => Ok(()),
         }
-    }
-
-    /// The job and those behind it that may share a commit with it.
-    fn company_of(&self, first: WriteJob) -> Vec<WriteJob> {
-        let options = &self.shared.options;
-        let (mut count, mut bytes) = (1, first.statement.size_bytes());
-        let mut jobs = vec![first];
-        if !may_join(&jobs[0]) {
-            return jobs;
-        }
-        let foreign_keys = jobs[0].foreign_keys;
-        let company = self.shared.writes.take_while(|job, job_bytes| {
-            let WriterJob::Write(job) = job else {
-                return false;
-            };
-            count += 1;
-            bytes += job_bytes;
-            count <= options.group_statements_max
-                && bytes <= options.group_bytes_max
-                && job.foreign_keys == foreign_keys
-                && may_join(job)
-        });
-        jobs.extend(company.into_iter().filter_map(|job| match job {
-            WriterJob::Write(job) => Some(job),
-            _ => None,
-        }));
-        jobs
     }
 
     /// Hands the permit over and waits until it is dropped.
@@ -286,6 +226,39 @@ impl Turn {
             .counters
             .permit_wait_seconds
             .observe_time(queued.elapsed());
+    }
+}
+
+/// Those who share a commit.
+struct Company {
+    /// Whether they enforce foreign keys; none for one who must be alone.
+    foreign_keys: Option<bool>,
+    count: usize,
+    bytes: usize,
+}
+
+impl Company {
+    /// Those at the front of the queue who may join.
+    fn more(&mut self, shared: &Shared) -> Vec<WriteJob> {
+        let options = &shared.options;
+        let taken = shared.writes.take_while(|job, bytes| {
+            let WriterJob::Write(job) = job else {
+                return false;
+            };
+            let joins = self.count < options.group_statements_max
+                && self.bytes + bytes <= options.group_bytes_max
+                && self.foreign_keys == Some(job.foreign_keys)
+                && may_join(job);
+            if joins {
+                (self.count, self.bytes) = (self.count + 1, self.bytes + bytes);
+            }
+            joins
+        });
+        let writes = taken.into_iter().filter_map(|job| match job {
+            WriterJob::Write(job) => Some(job),
+            _ => None,
+        });
+        writes.collect()
     }
 }
 

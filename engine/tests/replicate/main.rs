@@ -7,6 +7,7 @@ mod foreign_keys;
 mod formats;
 mod quarantine;
 mod rejoin;
+mod room;
 mod schema;
 mod triggers;
 mod trim;

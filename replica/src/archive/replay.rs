@@ -8,37 +8,24 @@ use tidegate_engine::{Applier, Result, Seq, Spool, Store};
 /// Of the write-ahead log that grows meanwhile; a longer one makes reading slow.
 const LOG_BYTES_MAX: u64 = 512 << 20;
 
-/// A change touches some pages: its row, and an entry in each index. When most pages in memory are changed, the engine
-/// counts them again for each one more.
-const CHANGE_KIB: u64 = 16;
-
 /// See the module's head.
 pub struct Replay<'s> {
     store: &'s Store,
     applier: Applier,
-    /// In the open transaction.
-    changes: u64,
-    changes_max: u64,
 }
 
 impl<'s> Replay<'s> {
-    /// Begins with the state that the copy has, with so many KiB of pages in memory. Its triggers sleep from now on.
-    pub fn begin(store: &'s Store, cache_kib: u32) -> Result<Self> {
+    /// Begins with the state that the copy has, with up to so many bytes of pages in memory. Its triggers sleep from now on.
+    pub fn begin(store: &'s Store, room_bytes: u64) -> Result<Self> {
         Ok(Self {
             store,
-            applier: Applier::open(store)?.with_cache(cache_kib)?,
-            changes: 0,
-            changes_max: u64::from(cache_kib) / CHANGE_KIB,
+            applier: Applier::open(store)?.with_room(room_bytes),
         })
     }
 
     /// Goes on by one batch. Gives the position that it leads to.
     pub fn apply(&mut self, batch: &mut Spool) -> Result<Seq> {
         let applied = self.applier.apply_shared(batch)?;
-        self.changes += applied.to.get() - applied.from.get();
-        if self.changes > self.changes_max {
-            self.commit()?;
-        }
         if self.store.log_bytes() > LOG_BYTES_MAX {
             self.commit()?;
             self.applier.connection().checkpoint_truncate()?;
@@ -48,7 +35,6 @@ impl<'s> Replay<'s> {
 
     /// From here on others see what was applied.
     pub fn commit(&mut self) -> Result<()> {
-        self.changes = 0;
         self.applier.commit()
     }
 }

@@ -1,0 +1,106 @@
+//! Room in memory for all pages that a batch changes.
+//!
+//! A connection's cache is small. When it is full of changed pages the engine searches all of it for each page that it
+//! reads, moves pages to the write-ahead log, and at COMMIT reads all of them back (`adapter::spilled`). So they are in
+//! memory in the end anyway, and a cache that holds them from the start costs little more and takes a fraction of the time.
+//!
+//! A large cache that fills up all the same is slower than a small one. So room is made only where a generous estimate fits.
+
+use crate::adapter::Connection;
+use crate::batch::spool::Spool;
+use crate::batch::{BatchReader, Record};
+use crate::change::LogItem;
+use crate::error::Result;
+
+/// What batches may bring into memory, in bytes.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Need {
+    /// Pages that are there already, if no two rows or entries shared one.
+    touched: u64,
+    /// All pages that are there.
+    database: u64,
+    /// New ones.
+    added: u64,
+}
+
+/// What a connection has beyond its usual cache.
+pub(super) struct Room {
+    pub bytes_max: u64,
+    bytes: u64,
+    usual: u64,
+}
+
+impl Need {
+    /// `None` where nobody can tell: a schema statement may write a whole table anew.
+    pub fn of(connection: &mut Connection, batch: &Spool) -> Result<Option<Self>> {
+        let (mut reader, _) = BatchReader::open(batch)?;
+        let (mut pages, mut trees_max) = (0, 1);
+        while let Record::Item(item) = reader.read()? {
+            let LogItem::Interval(interval) = item else {
+                return Ok(None);
+            };
+            for (table, keys) in &interval.touched {
+                // An entry of an index leaves one page and goes into another.
+                let indexes = connection.index_count(table) as u64;
+                pages += keys.len() as u64 * (1 + 2 * indexes);
+                trees_max = trees_max.max(1 + indexes);
+            }
+        }
+        let page_count = connection.query_integer("PRAGMA page_count", &[])?;
+        Ok(Some(Self {
+            // A page that overflows shares with its neighbours, and a new one may stay half empty.
+            touched: 3 * pages * connection.page_bytes(),
+            database: page_count.unwrap_or(0).unsigned_abs() * connection.page_bytes(),
+            added: 2 * trees_max * batch.len(),
+        }))
+    }
+
+    /// With one that follows in the same transaction. What the earlier ones have added is known by then.
+    pub fn and(self, next: Self) -> Self {
+        Self {
+            touched: self.touched + self.added + next.touched,
+            ..next
+        }
+    }
+
+    /// The engine begins to give pages up when nine tenths of a cache are full.
+    fn bytes(self) -> u64 {
+        (self.touched.min(self.database) + self.added) / 8 * 9
+    }
+}
+
+impl Room {
+    /// None, until `bytes_max` allows some.
+    pub fn of(connection: &Connection) -> Self {
+        Self {
+            bytes_max: 0,
+            bytes: 0,
+            usual: connection.cache_bytes(),
+        }
+    }
+
+    /// How much there is now.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// True when so much may be made.
+    pub fn fits(&self, need: Need) -> bool {
+        need.bytes() <= self.bytes_max
+    }
+
+    /// Memory is taken only as pages come.
+    pub fn make(&mut self, connection: &mut Connection, need: Need) {
+        if need.bytes() > self.usual.max(self.bytes) {
+            self.bytes = need.bytes();
+            connection.resize_cache(self.usual + self.bytes);
+        }
+    }
+
+    /// When the transaction has ended.
+    pub fn give_back(&mut self, connection: &mut Connection) {
+        if std::mem::take(&mut self.bytes) > 0 {
+            connection.resize_cache(self.usual);
+        }
+    }
+}
