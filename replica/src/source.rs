@@ -16,7 +16,7 @@
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::{
@@ -53,6 +53,8 @@ pub mod window;
 
 /// How many views in a row may be spoiled by changes of the schema before the stream ends.
 const SCHEMA_RETRIES_MAX: u32 = 20;
+/// So long commits are gathered. A batch costs both sides as much as some dozens of rows in it, and the follower an fsync.
+const GATHER_MAX: Duration = Duration::from_millis(3);
 
 /// What the follower's side of the stream delivers.
 pub type Inbound = mpsc::Receiver<Result<FromFollower>>;
@@ -128,9 +130,13 @@ impl<'a> Source<'a> {
 
     fn feed(&mut self, connection: &mut Connection) -> Result<()> {
         loop {
+            let shipped = Instant::now();
             self.ship(connection)?;
             self.look_ahead(connection);
             let event = self.wait();
+            if matches!(event, Event::Head) {
+                self.gather(shipped);
+            }
             if self.handle(event)?.is_break() {
                 return Ok(());
             }
@@ -138,6 +144,14 @@ impl<'a> Source<'a> {
                 self.heard(heard?)?;
             }
             self.look_at_clock()?;
+        }
+    }
+
+    /// Commits that come faster than the follower applies them share a batch, unless their answers wait for it.
+    fn gather(&self, since: Instant) {
+        let progress = self.feeding.progress();
+        if self.engine.options().ack == 0 && progress.applied() < progress.sent() {
+            std::thread::sleep(GATHER_MAX.saturating_sub(since.elapsed()));
         }
     }
 
