@@ -442,6 +442,7 @@ impl Node {
         let entry = self.guards.desk.map(Entry::new);
         let routes = front::router_with(door.clone(), entry, others);
         self.serve_locally(routes.clone(), limits);
+        let routes = front::direct::around(routes, door.clone(), entry);
         let serve = listener::serve_with(socket, self.guards, routes, limits, self.tasks.clone());
         self.tasks.spawn("client listener", serve);
         self.tasks.spawn("stream expiry", expire(door.clone()));

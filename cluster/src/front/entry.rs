@@ -31,6 +31,7 @@ static DENIALS: News = News::new();
 const PATH_TOLD_MAX: usize = 100;
 
 /// Where clients are asked.
+#[derive(Clone, Copy)]
 pub struct Entry {
     desk: &'static Desk,
 }
@@ -101,7 +102,8 @@ pub async fn ask(
     next: Next,
 ) -> Response<Body> {
     let asked = need(request.uri().path());
-    let who = match entry.admit(asked, &request) {
+    let address = request.extensions().get::<Place>().and_then(Place::address);
+    let who = match entry.admit(asked, &request, address) {
         Ok(who) => who,
         Err(error) => return denied(&error),
     };
@@ -134,7 +136,22 @@ impl Entry {
         Self { desk }
     }
 
-    fn admit(&self, need: Need, request: &Request) -> Result<Option<Who>, WireError> {
+    /// Who sent a request that needs a role, if he has it.
+    pub(super) fn sender_at(
+        &self,
+        request: &Request,
+        address: Option<IpAddr>,
+    ) -> Result<Who, WireError> {
+        let who = self.admit(need(request.uri().path()), request, address)?;
+        who.ok_or_else(|| told(&Unknown::Missing))
+    }
+
+    fn admit(
+        &self,
+        need: Need,
+        request: &Request,
+        address: Option<IpAddr>,
+    ) -> Result<Option<Who>, WireError> {
         if request.extensions().get::<Local>().is_some() {
             return Ok(Some(Who::local()));
         }
@@ -145,7 +162,6 @@ impl Entry {
             Need::Hello => Role::Read,
             Need::Role(role) => role,
         };
-        let address = request.extensions().get::<Place>().and_then(Place::address);
         let path = request.uri().path();
         let path = path.get(..PATH_TOLD_MAX).unwrap_or(path);
         let who = self.desk.identify(credential.as_deref());
@@ -234,7 +250,7 @@ fn told(why: &Unknown) -> WireError {
     WireError::new("TIDEGATE_UNAUTHENTICATED", message)
 }
 
-fn denied(error: &WireError) -> Response<Body> {
+pub(super) fn denied(error: &WireError) -> Response<Body> {
     let mut response = error_reply(error);
     if error.status() == 401 {
         let bearer = HeaderValue::from_static("Bearer");

@@ -3,13 +3,18 @@
 //! Every socket sets TCP_NODELAY, and a reply leaves in one write: a reply in two writes
 //! waits for the delayed acknowledgement of the first, 40 ms for each query.
 
+use std::convert::Infallible;
 use std::net::IpAddr;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
 use axum::http::{HeaderValue, header};
+use axum::response::Response;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
@@ -21,6 +26,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
+use super::eager::eagerly;
 use super::error::WireError;
 use super::error_reply;
 use super::shares::Share;
@@ -60,6 +66,48 @@ pub struct Limits {
     pub connections_max: usize,
     /// Time from one request to the head of the next.
     pub keep_alive: Duration,
+}
+
+/// What answers the requests of a listener.
+#[derive(Clone)]
+pub struct Routes {
+    router: Router,
+    first: Option<Arc<First>>,
+}
+
+type First = dyn Fn(&mut Request, &Place) -> Option<Answer> + Send + Sync;
+type Answer = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
+
+impl From<Router> for Routes {
+    fn from(router: Router) -> Self {
+        Self {
+            router,
+            first: None,
+        }
+    }
+}
+
+impl Routes {
+    /// The router gets only those requests that `first` leaves.
+    pub fn behind(
+        self,
+        first: impl Fn(&mut Request, &Place) -> Option<Answer> + Send + Sync + 'static,
+    ) -> Self {
+        let first: Option<Arc<First>> = Some(Arc::new(first));
+        Self { first, ..self }
+    }
+
+    fn answer(&self, request: Request<Incoming>, place: &Place) -> Answer {
+        let mut request = request.map(Body::new);
+        let taken = self
+            .first
+            .as_ref()
+            .and_then(|first| first(&mut request, place));
+        taken.unwrap_or_else(|| {
+            request.extensions_mut().insert(place.clone());
+            Box::pin(TowerToHyperService::new(self.router.clone()).call(request))
+        })
+    }
 }
 
 /// Connections that may be open at once.
@@ -139,7 +187,7 @@ pub async fn serve(
     limits: Limits,
     tasks: Tasks,
 ) -> std::io::Result<()> {
-    serve_with(listener, Guards::default(), router, limits, tasks).await
+    serve_with(listener, Guards::default(), router.into(), limits, tasks).await
 }
 
 /// The same, with those clients that speak TLS as well when there is a certificate, and no more from one address than
@@ -147,7 +195,7 @@ pub async fn serve(
 pub async fn serve_with(
     listener: TcpListener,
     guards: Guards,
-    router: Router,
+    routes: Routes,
     limits: Limits,
     tasks: Tasks,
 ) -> std::io::Result<()> {
@@ -155,7 +203,7 @@ pub async fn serve_with(
     let told = Places::new(TOLD_AT_ONCE, tasks.clone());
     let serving = Serving {
         tls: guards.door,
-        router,
+        routes,
         limits,
         news: Arc::default(),
     };
@@ -187,7 +235,7 @@ pub async fn serve_with(
 #[derive(Clone)]
 struct Serving {
     tls: Option<&'static DoorTls>,
-    router: Router,
+    routes: Routes,
     limits: Limits,
     news: Arc<News>,
 }
@@ -207,8 +255,8 @@ impl Serving {
             () = stopped => return,
         };
         match entered {
-            Ok(Ok(Entered::Plain(socket))) => converse(socket, self.router, limits, place).await,
-            Ok(Ok(Entered::Secured(stream))) => converse(stream, self.router, limits, place).await,
+            Ok(Ok(Entered::Plain(socket))) => converse(socket, self.routes, limits, place).await,
+            Ok(Ok(Entered::Secured(stream))) => converse(stream, self.routes, limits, place).await,
             Ok(Ok(Entered::NeedsTls(socket))) => converse(socket, needs_tls(), limits, place).await,
             Ok(Err(why)) => self.tell(address, &why),
             // Balancers look whether somebody listens, and hang up.
@@ -219,7 +267,7 @@ impl Serving {
     /// Says why, to whoever asks for something soon.
     async fn turn_away(self, socket: TcpStream, place: Place) {
         let telling = Self {
-            router: too_many(),
+            routes: too_many(),
             ..self
         };
         let told = telling.attend(socket, place);
@@ -263,17 +311,17 @@ async fn enter(
 }
 
 /// Whoever speaks plain HTTP where TLS is required hears that in plain HTTP.
-fn needs_tls() -> Router {
+fn needs_tls() -> Routes {
     let told = || async {
         let message =
             "this port speaks TLS: use https://, or libsql:// without tls=0. Nothing was run";
         error_reply(&WireError::new("TIDEGATE_MALFORMED", message))
     };
-    Router::new().fallback(told)
+    Router::new().fallback(told).into()
 }
 
 /// For one more connection than an address may have. It is closed behind the answer.
-fn too_many() -> Router {
+fn too_many() -> Routes {
     let told = || async {
         let message = "this address has as many connections as it may (http.connections_per_address_max): use them \
                        again, or close some. Nothing was run";
@@ -282,7 +330,7 @@ fn too_many() -> Router {
         reply.headers_mut().insert(header::CONNECTION, close);
         reply
     };
-    Router::new().fallback(told)
+    Router::new().fallback(told).into()
 }
 
 fn prepare(socket: &TcpStream) {
@@ -297,17 +345,17 @@ fn prepare(socket: &TcpStream) {
 }
 
 /// Serves one connection to its end.
-pub async fn converse<S>(socket: S, router: Router, limits: Limits, place: Place)
+pub async fn converse<S>(socket: S, routes: Routes, limits: Limits, place: Place)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
 {
-    let stopping = place.tasks.stopping();
+    // One of its own: it is asked under a lock whenever the connection wakes.
+    let stopping = place.tasks.stopping().child_token();
     let was_used = Arc::new(AtomicBool::new(false));
-    let (service, used) = (TowerToHyperService::new(router), was_used.clone());
-    let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+    let used = was_used.clone();
+    let service = service_fn(move |request| {
         used.store(true, Ordering::Relaxed);
-        request.extensions_mut().insert(place.clone());
-        service.call(request)
+        routes.answer(request, &place)
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -318,7 +366,7 @@ where
         .with_upgrades();
     let mut connection = std::pin::pin!(connection);
     let mut ended = tokio::select! {
-        ended = connection.as_mut() => Some(ended),
+        ended = eagerly(connection.as_mut()) => Some(ended),
         () = stopping.cancelled() => None,
     };
     // The first request may have arrived and not been read yet: asked to shut down now, the

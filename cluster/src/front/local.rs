@@ -48,7 +48,7 @@ impl LocalDoor {
                 accepted = accepted => accepted,
                 () = stopping.cancelled() => return Ok(()),
             };
-            let served = listener::converse(socket, router.clone(), limits, place);
+            let served = listener::converse(socket, router.clone().into(), limits, place);
             tasks.spawn_short(served);
         }
     }

@@ -10,6 +10,8 @@
 //! `entry` asks who somebody is before a request reaches its route.
 
 pub mod body;
+pub mod direct;
+mod eager;
 pub mod entry;
 pub mod error;
 pub mod hrana;

@@ -22,6 +22,7 @@ mod way;
 pub use way::{ForwardLimits, Forwarder};
 
 use std::borrow::Cow;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -329,7 +330,17 @@ impl Session {
 
     /// Runs a call on the primary. If this future is dropped half-way the forwarded stream is
     /// too, which rolls back.
-    async fn forward(&mut self, call: Call, stake: Stake) -> Result<Answer, WireError> {
+    ///
+    /// Boxed: it is large, and would be a part of the future of every statement, also of one that runs here.
+    fn forward(
+        &mut self,
+        call: Call,
+        stake: Stake,
+    ) -> Pin<Box<dyn Future<Output = Result<Answer, WireError>> + Send + '_>> {
+        Box::pin(self.ask_primary(call, stake))
+    }
+
+    async fn ask_primary(&mut self, call: Call, stake: Stake) -> Result<Answer, WireError> {
         let forwarder = self
             .forwarder
             .clone()

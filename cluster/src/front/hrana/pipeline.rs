@@ -11,6 +11,7 @@ use super::request::{Pipeline, Request};
 use super::response::write_quoted;
 use super::stream::Reply;
 use super::value::{write_integer, write_string};
+use crate::auth::Who;
 use crate::front::entry::sender;
 use crate::front::error::WireError;
 use crate::front::{Door, error_reply, json_reply, key_of};
@@ -26,28 +27,39 @@ pub async fn v3(State(door): State<Arc<Door>>, request: HttpRequest) -> Response
 }
 
 async fn answer(door: &Door, request: HttpRequest, dialect: Dialect) -> Response<Body> {
-    // It is large, and each layer of the router moves what it is given.
-    match Box::pin(run(door, request, dialect)).await {
-        Ok(response) => response,
+    match sender(request.extensions()) {
+        // It is large, and each layer of the router moves what it is given.
+        Ok(who) => Box::pin(answer_for(door, &who, request, dialect)).await,
         Err(error) => error_reply(&error),
     }
+}
+
+/// The same for somebody who is known.
+pub(crate) async fn answer_for(
+    door: &Door,
+    who: &Who,
+    request: HttpRequest,
+    dialect: Dialect,
+) -> Response<Body> {
+    let answered = run(door, who, request, dialect).await;
+    answered.unwrap_or_else(|error| error_reply(&error))
 }
 
 /// Runs all requests on one stream. If the client goes away this future is dropped in the
 /// middle, the stream with it, and an open transaction is rolled back.
 async fn run(
     door: &Door,
+    who: &Who,
     request: HttpRequest,
     dialect: Dialect,
 ) -> Result<Response<Body>, WireError> {
     let (parts, body) = request.into_parts();
-    let who = sender(&parts.extensions)?;
     let body = door.bodies.read(&parts.headers, body).await?;
     let pipeline = Pipeline::parse(&body)?;
     let key = key_of(&parts.headers, is_single(&pipeline.requests))?;
     door.wait_position(&parts.headers).await?;
     let epoch = door.epoch();
-    let mut stream = door.stream_of(pipeline.baton.as_deref(), epoch, &who)?;
+    let mut stream = door.stream_of(pipeline.baton.as_deref(), epoch, who)?;
     if let Some(key) = key {
         stream.set_key(key);
     }

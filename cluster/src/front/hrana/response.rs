@@ -5,7 +5,7 @@ use tidegate_engine::result::{Described, ResultSet};
 use tidegate_engine::{Seq, Value};
 
 use super::Dialect;
-use super::value::{write_integer, write_string, write_value};
+use super::value::{write_integer, write_number, write_string, write_value};
 use crate::front::error::WireError;
 
 /// Writes `{"cols":…,"rows":…,…}`.
@@ -20,18 +20,20 @@ pub fn write_result(out: &mut Vec<u8>, result: &ResultSet, dialect: Dialect) {
         write_row(out, row, dialect);
     }
     out.extend_from_slice(br#"],"affected_row_count":"#);
-    write_integer(out, result.changes);
+    write_number(out, result.changes);
     out.extend_from_slice(br#","last_insert_rowid":"#);
     write_quoted(out, result.last_insert_rowid);
     out.extend_from_slice(br#","replication_index":"#);
     write_quoted(out, result.position.map(Seq::get));
     out.extend_from_slice(br#","rows_read":"#);
-    write_integer(out, result.rows_read);
+    write_number(out, result.rows_read);
     out.extend_from_slice(br#","rows_written":"#);
-    write_integer(out, result.rows_written);
+    write_number(out, result.rows_written);
     out.extend_from_slice(br#","query_duration_ms":"#);
-    let milliseconds = result.elapsed.as_secs_f64() * 1e3;
-    write_integer(out, format_args!("{milliseconds:.3}"));
+    let micros = (result.elapsed.as_nanos() as u64).saturating_add(500) / 1_000;
+    write_number(out, micros / 1_000);
+    out.push(b'.');
+    out.extend([100, 10, 1].map(|unit| b'0' + (micros / unit % 10) as u8));
     out.push(b'}');
 }
 

@@ -85,7 +85,7 @@ pub fn write_value(out: &mut Vec<u8>, value: &Value, dialect: Dialect) {
         Value::Null => out.extend_from_slice(br#"{"type":"null"}"#),
         Value::Integer(i) => {
             out.extend_from_slice(br#"{"type":"integer","value":""#);
-            write_integer(out, *i);
+            write_number(out, *i);
             out.extend_from_slice(br#""}"#);
         }
         Value::Real(r) => {
@@ -112,12 +112,26 @@ pub fn write_integer(out: &mut Vec<u8>, value: impl std::fmt::Display) {
     write!(out, "{value}").expect("a Vec takes everything");
 }
 
+/// The same, several times as fast, for what every result has.
+pub(super) fn write_number(out: &mut Vec<u8>, value: impl itoa::Integer) {
+    out.extend_from_slice(itoa::Buffer::new().format(value).as_bytes());
+}
+
 /// Writes a JSON string with its quotes. See the module's head for what is escaped and why.
 pub fn write_string(out: &mut Vec<u8>, text: &str) {
     out.push(b'"');
     let bytes = text.as_bytes();
     let mut plain = 0;
-    for (at, byte) in bytes.iter().enumerate() {
+    // Without a branch, so that many bytes are looked at at once.
+    let may_escape =
+        |byte: u8| (byte < 0x20) | (byte == b'"') | (byte == b'\\') | (byte | 0x20 == 0xe2);
+    let is_plain = |chunk: &&[u8; 16]| {
+        !chunk
+            .iter()
+            .fold(false, |any, byte| any | may_escape(*byte))
+    };
+    let first = 16 * bytes.as_chunks().0.iter().take_while(is_plain).count();
+    for (at, byte) in (first..).zip(&bytes[first..]) {
         let (escape, length): (&[u8], usize) = match byte {
             b'"' => (br#"\""#, 1),
             b'\\' => (br"\\", 1),
@@ -179,6 +193,22 @@ mod tests {
     fn read(json: &str) -> Result<Value, String> {
         let wire: WireValue<'_> = serde_json::from_str(json).expect("an object");
         wire.decode()
+    }
+
+    #[test]
+    fn a_character_is_written_alike_wherever_it_stands_in_a_long_text() {
+        let inside = |text: &str| {
+            let mut out = Vec::new();
+            write_string(&mut out, text);
+            String::from_utf8(out[1..out.len() - 1].to_vec()).expect("text")
+        };
+        for character in ('\0'..'\u{100}').chain(['\u{2028}', '\u{2029}']) {
+            for before in (0..40).map(|length| "x".repeat(length)) {
+                let alone = inside(&character.to_string());
+                let long = inside(&format!("{before}{character}{before}"));
+                assert_eq!(long, format!("{before}{alone}{before}"));
+            }
+        }
     }
 
     #[test]

@@ -38,6 +38,8 @@ use task::StreamTask;
 const OUTSTANDING_MAX: usize = 256;
 /// Answers that wait for a slow client; behind them its streams wait.
 const REPLIES_MAX: usize = 4;
+/// Read at once. So many bytes are cleared before each try, 128 KiB unless told.
+const READ_BYTES: usize = 16 << 10;
 /// Entries of one fetch, whatever the client asks for.
 const FETCH_ENTRIES_MAX: u32 = 10_000;
 /// A client that must say who it is does so within this time.
@@ -69,6 +71,7 @@ pub async fn or_greeting(State(door): State<Arc<Door>>, request: HttpRequest) ->
             let place = parts.extensions.remove::<Place>().map(Place::upgrade);
             upgrade
                 .protocols(["hrana3", "hrana2", "hrana1"])
+                .read_buffer_size(READ_BYTES)
                 .max_message_size(bytes_max)
                 .max_frame_size(bytes_max)
                 .on_upgrade(async move |socket| {

@@ -1,0 +1,47 @@
+//! Pipelines go to their handler without the router.
+//!
+//! They are nearly all that a node is asked, and the router copies its route and each layer around it for every request.
+//! Only what those layers would let pass as it is goes this way: a request of a browser does not, and its sender is asked
+//! at the same entry.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::Request;
+use axum::http::{Method, header};
+
+use super::Door;
+use super::entry::{self, Entry};
+use super::hrana::{Dialect, pipeline};
+use super::listener::Routes;
+use crate::auth::Who;
+
+/// A router of this door and entry, with the way around it.
+pub fn around(router: Router, door: Arc<Door>, entry: Option<Entry>) -> Routes {
+    Routes::from(router).behind(move |request, place| {
+        let dialect = dialect(request)?;
+        let request = std::mem::take(request);
+        let who = match &entry {
+            Some(entry) => entry.sender_at(&request, place.address()),
+            None => Ok(Who::ANYBODY),
+        };
+        let door = door.clone();
+        Some(Box::pin(async move {
+            Ok(match who {
+                Ok(who) => pipeline::answer_for(&door, &who, request, dialect).await,
+                Err(error) => entry::denied(&error),
+            })
+        }))
+    })
+}
+
+fn dialect(request: &Request) -> Option<Dialect> {
+    if request.method() != Method::POST || request.headers().contains_key(header::ORIGIN) {
+        return None;
+    }
+    match request.uri().path() {
+        "/v2/pipeline" => Some(Dialect::Libsql),
+        "/v3/pipeline" => Some(Dialect::Turso),
+        _ => None,
+    }
+}
