@@ -24,6 +24,8 @@ from pathlib import Path
 DAEMON = os.environ["TIDEGATE_BIN"]
 HERE = Path(__file__).parent
 LIMIT = 90
+# Seconds for which a store stays cut off, if longer than it takes to see that it is.
+AWAY = int(os.environ.get("TIDEGATE_STORE_AWAY_SECONDS", "0"))
 SECRET = "S3RVER"
 FOREVER = "words-that-must-not-be-told"
 
@@ -395,14 +397,15 @@ class Buckets(unittest.TestCase):
             first.wait_archived()
             between.mood, between.key = mood, "ANOTHER" if mood == "another key" else between.key
             longest, stood, begun = 0, 0, time.monotonic()
-            while time.monotonic() < begun + 60 and stood < 5:
+            away = AWAY if mood == "cut off" else 0
+            while time.monotonic() < begun + (60 if stood < 5 else away):
                 before, sent = second.backup()["recoverable_ms"], time.monotonic()
                 first.run(f"INSERT INTO t VALUES ({written})")
                 longest, written = max(longest, time.monotonic() - sent), written + 1
                 time.sleep(1)
                 # A slow one goes on, later.
                 stood = stood + 1 if mood == "slow" or second.backup()["recoverable_ms"] == before else 0
-            self.assertEqual(5, stood, f"{mood}: the metric goes on: {second.backup()}")
+            self.assertLessEqual(5, stood, f"{mood}: the metric goes on: {second.backup()}")
             self.assertLess(longest, 2, f"{mood}: a write noticed it")
             if told:
                 wait_for(f"an alarm while it is {mood}", lambda told=told: told in (second.backup()["problem"] or ""))

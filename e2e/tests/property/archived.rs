@@ -36,7 +36,7 @@ use crate::round::{may_change_schema, read_schema};
 /// Turns of the archive, each a second or more after the last.
 const TURNS: usize = 120;
 /// Seconds restored afterwards.
-const RESTORES: usize = 12;
+const RESTORES: usize = 50;
 const PACE: Pace = Pace {
     every: Duration::from_secs(5),
     base_every: Duration::from_secs(60),
@@ -295,7 +295,7 @@ impl World {
         ensure!(found.problems.is_empty(), "{:?}", found.problems);
         ensure!(found.stretches.len() == 1, "holes: {:?}", found.stretches);
         let (first, last) = (BEGUN_MS / 1000 - 5, self.clock_ms / 1000 + 5);
-        for _ in 0..RESTORES {
+        while self.tally.restored < RESTORES {
             let second = first + rng.integer_below(last - first);
             let expected = self.live.iter().rev().find(|live| live.second <= second);
             let plan = Plan::new(&folder, Target::Second(second));
