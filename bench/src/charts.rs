@@ -1,8 +1,9 @@
 //! What `RESULTS.md` shows as curves.
 
+use crate::bars::{median, select};
 use crate::lane::LaneKind;
 use crate::plot::{Chart, Series};
-use crate::results::{LANES, median, select};
+use crate::results::LANES;
 use crate::shape::Shape;
 use crate::suite::{CLIENTS, Results, Sample};
 

@@ -8,10 +8,9 @@ use anyhow::{Context, Result};
 
 use crate::http::Connection;
 use crate::lane::{Lane, LaneKind, Placement};
-use crate::load::{self, CLASSES_US, Measurement, Plan};
+use crate::load::{self, CLASSES_US, Measurement, Plan, fresh_run};
 use crate::process::Usage;
 use crate::shape::{self, Shape};
-use crate::suite::fresh_run;
 use crate::visits;
 
 /// Streams that nobody closes are kept for 30 s; memory is looked at when they are gone.

@@ -16,7 +16,7 @@ use crate::lag;
 use crate::lane::{Lane, LaneKind, Placement};
 use crate::load::{self, Plan};
 use crate::shape::{self, Shape};
-use crate::suite::{PROBE_PAUSE, converge, fresh_run};
+use crate::suite::{PROBE_PAUSE, converge};
 
 const TABLES: [u64; 4] = [1, 10, 100, 1_000];
 const REPLICAS: [u64; 4] = [1, 2, 3, 4];
@@ -84,8 +84,7 @@ pub async fn run(data_dir: &Path, seconds: f64, rows_max: u64) -> Result<Vec<Poi
         points.push(joined(&mut lane, data_dir, (What::Replicas, replicas), seconds).await?);
     }
     lane.stop()?;
-    let lane = Lane::start(LaneKind::Pair, data_dir, &Placement::default()).await?;
-    shape::prepare(&mut Connection::open(lane.door).await?).await?;
+    let lane = Lane::prepared(LaneKind::Pair, data_dir, &Placement::default()).await?;
     for clients in CLIENTS {
         points.push(point(&lane, (What::Clients, clients), clients, seconds).await?);
     }
@@ -98,9 +97,7 @@ pub async fn run(data_dir: &Path, seconds: f64, rows_max: u64) -> Result<Vec<Poi
 }
 
 async fn single(data_dir: &Path) -> Result<Lane> {
-    let lane = Lane::start(LaneKind::Single, data_dir, &Placement::default()).await?;
-    shape::prepare(&mut Connection::open(lane.door).await?).await?;
-    Ok(lane)
+    Lane::prepared(LaneKind::Single, data_dir, &Placement::default()).await
 }
 
 /// With one replica more, which is timed, and a pass over all of them.
@@ -130,17 +127,10 @@ async fn point(
 ) -> Result<Point> {
     let rate = async |shape| {
         let plan = Plan {
-            door: lane.door,
-            shape,
-            clients,
-            seconds,
             warmup_seconds: seconds / 4.0,
-            rate: None,
-            run: fresh_run(),
+            ..Plan::closed(lane.door, shape, clients, seconds)
         };
-        let load = load::run(plan).await?;
-        ensure!(load.errors == 0, "{what:?} {count}: {load:?}");
-        Ok(load.rate)
+        load::run_well(plan).await.map(|load| load.rate)
     };
     let (writes, reads) = (rate(Shape::Insert).await?, rate(Shape::Read).await?);
     let replica = lane.replica_port.context("a replica")?;

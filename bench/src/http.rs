@@ -100,6 +100,19 @@ impl Connection {
 
     /// Runs one statement without arguments and gives the first column of its first row.
     pub async fn scalar(&mut self, sql: &str) -> Result<Option<i64>> {
+        let result = self.execute(sql).await?;
+        let cell = result["rows"][0][0]["value"].as_str();
+        Ok(cell.and_then(|value| value.parse().ok()))
+    }
+
+    /// The position of the log that the node shows.
+    pub async fn position(&mut self) -> Result<u64> {
+        let result = self.execute("SELECT 1").await?;
+        let position = result["replication_index"].as_str();
+        Ok(position.context("no position")?.parse()?)
+    }
+
+    async fn execute(&mut self, sql: &str) -> Result<serde_json::Value> {
         let body = pipeline(&[(sql, String::new())]);
         let (status, reply) = self.post("/v3/pipeline", body).await?;
         let text = String::from_utf8_lossy(&reply);
@@ -107,8 +120,7 @@ impl Connection {
             serde_json::from_str(&text).with_context(|| format!("{status}: {text}"))?;
         let result = &reply["results"][0];
         anyhow::ensure!(result["type"] == "ok", "{sql}: {status}: {text}");
-        let cell = &result["response"]["result"]["rows"][0][0]["value"];
-        Ok(cell.as_str().and_then(|value| value.parse().ok()))
+        Ok(result["response"]["result"].clone())
     }
 
     async fn send(&mut self, request: Request<Full<Bytes>>) -> Result<(u16, Bytes)> {

@@ -3,15 +3,18 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::http::{Connection, Door};
-use crate::process::{Process, Usage, free_port};
+use crate::process::{Process, Usage, free_port, signal, tidegate};
+use crate::shape;
 
 /// How long a lane may take to be ready.
 const READY_LIMIT: Duration = Duration::from_secs(60);
+/// How long a replica or an archive may take to catch up.
+const LEVEL_LIMIT: Duration = Duration::from_secs(300);
 
 /// The kinds of lanes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
@@ -36,6 +39,10 @@ pub struct Placement {
     pub replica_core: Option<usize>,
     /// Directory of the replica's files; beside the primary's if none.
     pub replica_dir: Option<PathBuf>,
+    /// A data directory that the primary begins with; an empty one if none.
+    pub primary_data: Option<PathBuf>,
+    /// Where the nodes archive themselves.
+    pub archive: Option<PathBuf>,
 }
 
 /// A running lane.
@@ -81,8 +88,7 @@ impl Lane {
         match kind {
             LaneKind::Sqlite => lane.start_sqlite(base, placement).await?,
             LaneKind::Single => {
-                lane.start_node("n1", None, base, placement.primary_core, &[])
-                    .await?;
+                lane.start_node("n1", None, base, placement, &[]).await?;
             }
             LaneKind::Secured => lane.start_secured(base, placement).await?,
             LaneKind::Pair => lane.start_pair(base, placement).await?,
@@ -90,9 +96,48 @@ impl Lane {
         Ok(lane)
     }
 
+    /// The same, with the tables that the load asks for.
+    pub async fn prepared(kind: LaneKind, base: &Path, placement: &Placement) -> Result<Self> {
+        let lane = Self::start(kind, base, placement).await?;
+        shape::prepare(&mut Connection::open(lane.door).await?).await?;
+        Ok(lane)
+    }
+
     /// What each process has used, the loaded one first.
     pub fn usage(&self) -> Result<Vec<Usage>> {
         self.processes.iter().map(Process::usage).collect()
+    }
+
+    /// The most memory that each has had since it was last asked, in MiB.
+    pub fn take_peaks(&self) -> Result<Vec<f64>> {
+        self.processes.iter().map(Process::take_peak).collect()
+    }
+
+    /// Has its processes stand still, or go on.
+    pub fn set_frozen(&self, is_frozen: bool) -> Result<()> {
+        signal(if is_frozen { "-STOP" } else { "-CONT" }, &self.processes)
+    }
+
+    /// Waits until the archive has all that the primary has now.
+    pub async fn wait_archived(&self) -> Result<()> {
+        let position = Connection::open(self.door).await?.position().await?;
+        let mut health = Connection::open(*self.health_ports.last().context("a node")?).await?;
+        until("the archive", async || {
+            let (_, status) = health.get("/status").await?;
+            let status: serde_json::Value = serde_json::from_slice(&status)?;
+            Ok(status["backup"]["position"].as_u64() >= Some(position))
+        })
+        .await
+    }
+
+    /// Waits until the replica shows all that the primary has now.
+    pub async fn wait_applied(&self) -> Result<()> {
+        let position = Connection::open(self.door).await?.position().await?;
+        let mut replica = Connection::open(self.replica_port.context("a replica")?).await?;
+        until("the replica", async || {
+            Ok(replica.position().await? >= position)
+        })
+        .await
     }
 
     /// Ends its processes, the replica first.
@@ -108,13 +153,12 @@ impl Lane {
         let primary = self.peer.context("a primary to follow")?;
         let id = format!("n{}", self.processes.len() + 1);
         let directory = placement.replica_dir.as_deref().unwrap_or(base);
-        self.start_node(&id, Some(primary), directory, placement.replica_core, &[])
+        self.start_node(&id, Some(primary), directory, placement, &[])
             .await
     }
 
     async fn start_pair(&mut self, base: &Path, placement: &Placement) -> Result<()> {
-        self.start_node("n1", None, base, placement.primary_core, &[])
-            .await?;
+        self.start_node("n1", None, base, placement, &[]).await?;
         self.add_replica(base, placement).await
     }
 
@@ -124,14 +168,22 @@ impl Lane {
         id: &str,
         primary: Option<u16>,
         base: &Path,
-        core: Option<usize>,
+        placement: &Placement,
         more: &[String],
     ) -> Result<()> {
         let directory = tempfile::tempdir_in(base)?;
         let [client, peer, health] = [free_port()?, free_port()?, free_port()?];
-        let data = directory.path().join(id);
+        let (core, data) = match primary {
+            Some(_) => (placement.replica_core, None),
+            None => (placement.primary_core, placement.primary_data.clone()),
+        };
+        let data = data.unwrap_or_else(|| directory.path().join(id));
         let mut arguments = arguments(id, &data, [client, peer, health], primary);
         arguments.extend_from_slice(more);
+        if let Some(to) = &placement.archive {
+            arguments.push(format!("--backup-to={}", to.display()));
+            arguments.push("--backup-every=3s".to_owned());
+        }
         let log = directory.path().join("log");
         self.processes
             .push(Process::start("tidegate", &arguments, core, &log)?);
@@ -147,19 +199,18 @@ impl Lane {
 
     async fn start_secured(&mut self, base: &Path, placement: &Placement) -> Result<()> {
         let directory = tempfile::tempdir_in(base)?;
-        let certificates = directory.path().display();
-        let program = std::env::current_exe()?.with_file_name("tidegate");
-        let made = tokio::process::Command::new(program)
-            .args(["certs", "init", &certificates.to_string()])
-            .args(["--cluster", "bench", "--client-host", "127.0.0.1"])
-            .output()
-            .await?;
-        ensure!(made.status.success(), "certs: {made:?}");
+        let certificates = directory.path().display().to_string();
+        let host = "--client-host=127.0.0.1";
+        tidegate(
+            &["certs", "init", &certificates, "--cluster=bench", host],
+            &[0],
+        )
+        .await?;
         let certificate = [
             format!("--tls-client-cert={certificates}/client/tls.crt"),
             format!("--tls-client-key={certificates}/client/tls.key"),
         ];
-        self.start_node("n1", None, base, placement.primary_core, &certificate)
+        self.start_node("n1", None, base, placement, &certificate)
             .await?;
         self.door = Door::secured(self.door.port, &directory.path().join("ca.crt"))?;
         self.directories.push(directory);
@@ -199,6 +250,17 @@ impl Lane {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
+}
+
+async fn until(who: &str, mut is_level: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
+    let deadline = Instant::now() + LEVEL_LIMIT;
+    while !is_level().await? {
+        if Instant::now() > deadline {
+            bail!("{who} did not catch up within {LEVEL_LIMIT:?}");
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    Ok(())
 }
 
 /// How a node is started on these ports, for clients, peers and probes.

@@ -5,12 +5,15 @@
 //! was acknowledged. Machines are noisy too: figures count as ratios between lanes that ran
 //! interleaved, as medians of several rounds.
 
+pub mod bare;
+pub mod bars;
 pub mod charts;
 pub mod doors;
 pub mod growth;
 pub mod http;
 pub mod lag;
 pub mod lane;
+pub mod large;
 pub mod load;
 pub mod plot;
 pub mod process;
@@ -18,4 +21,5 @@ pub mod results;
 pub mod shape;
 pub mod socket;
 pub mod suite;
+pub mod turns;
 pub mod visits;

@@ -4,6 +4,7 @@
 //! requests are due at fixed times whatever the server does, and latency counts from when a
 //! request was due, so that a stall is paid for by every request it held up.
 
+use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
@@ -105,41 +106,112 @@ struct Times {
     until: Instant,
 }
 
-/// Runs load and checks that every acknowledged row is stored.
-pub async fn run(plan: Plan) -> Result<Measurement> {
-    let started = Instant::now();
-    let measured_from = started + Duration::from_secs_f64(plan.warmup_seconds);
-    let times = Times {
-        started,
-        measured_from,
-        until: measured_from + Duration::from_secs_f64(plan.seconds),
-    };
-    let mut clients = JoinSet::new();
-    for client in 0..plan.clients {
-        clients.spawn(client_loop(plan, client, times));
+impl Plan {
+    /// A closed loop without warming up, under a number of its own.
+    pub fn closed(door: Door, shape: Shape, clients: u64, seconds: f64) -> Self {
+        Self {
+            door,
+            shape,
+            clients,
+            seconds,
+            warmup_seconds: 0.0,
+            rate: None,
+            run: fresh_run(),
+        }
     }
-    let mut total = Tally::new(measured_from);
-    while let Some(tally) = clients.join_next().await {
-        total.add(&tally??)?;
-    }
-    let mut connection = Connection::open(plan.door).await?;
-    let rows = if total.inserts + total.insert_errors > 0 {
-        shape::stored_rows(&mut connection, plan.run).await?
-    } else {
-        0
-    };
-    // An insert that was answered with an error or not at all may be stored or not.
-    ensure!(
-        (total.inserts..=total.inserts + total.insert_errors).contains(&rows),
-        "{} inserts were acknowledged, {} failed, and {rows} rows are stored",
-        total.inserts,
-        total.insert_errors
-    );
-    Ok(total.measurement(plan, measured_from, rows))
 }
 
-async fn client_loop(plan: Plan, client: u64, times: Times) -> Result<Tally> {
-    let mut connection = Connection::open(plan.door).await?;
+/// A number that no other run has.
+pub fn fresh_run() -> u64 {
+    use std::sync::atomic::{AtomicU64, Ordering};
+    static NEXT: AtomicU64 = AtomicU64::new(1);
+    NEXT.fetch_add(1, Ordering::Relaxed)
+}
+
+/// Runs load of which nothing may fail.
+pub async fn run_well(plan: Plan) -> Result<Measurement> {
+    let load = run(plan).await?;
+    ensure!(load.errors == 0, "{load:?}");
+    Ok(load)
+}
+
+/// Runs load and checks that every acknowledged row is stored.
+pub async fn run(plan: Plan) -> Result<Measurement> {
+    let mut crowd = Crowd::open(plan.door, plan.clients).await?;
+    let load = crowd.drive(plan).await?;
+    let rows_stored = crowd.verify().await?;
+    Ok(Measurement {
+        rows_stored,
+        ..load
+    })
+}
+
+/// Clients that stay connected from one run to the next.
+pub struct Crowd {
+    door: Door,
+    connections: Vec<Connection>,
+    /// How many rows of each run must be there. An insert that was answered with an error or not at all may be or not.
+    owed: Vec<(u64, RangeInclusive<u64>)>,
+}
+
+impl Crowd {
+    /// Connects so many.
+    pub async fn open(door: Door, clients: u64) -> Result<Self> {
+        let mut connections = Vec::new();
+        for _ in 0..clients {
+            connections.push(Connection::open(door).await?);
+        }
+        Ok(Self {
+            door,
+            connections,
+            owed: Vec::new(),
+        })
+    }
+
+    /// One run, whose rows are not counted yet.
+    pub async fn drive(&mut self, plan: Plan) -> Result<Measurement> {
+        let started = Instant::now();
+        let measured_from = started + Duration::from_secs_f64(plan.warmup_seconds);
+        let times = Times {
+            started,
+            measured_from,
+            until: measured_from + Duration::from_secs_f64(plan.seconds),
+        };
+        let mut clients = JoinSet::new();
+        for (client, connection) in (0..).zip(self.connections.drain(..)) {
+            clients.spawn(client_loop(plan, client, connection, times));
+        }
+        let mut total = Tally::new(measured_from);
+        for ended in clients.join_all().await {
+            let (tally, connection) = ended?;
+            total.add(&tally)?;
+            self.connections.push(connection);
+        }
+        self.owed.push((
+            plan.run,
+            total.inserts..=total.inserts + total.insert_errors,
+        ));
+        Ok(total.measurement(plan, measured_from))
+    }
+
+    /// Checks that every acknowledged row is stored, and gives the number of rows.
+    pub async fn verify(self) -> Result<u64> {
+        let (mut connection, mut all) = (Connection::open(self.door).await?, 0);
+        for (run, owed) in self.owed.iter().filter(|(_, owed)| *owed.end() > 0) {
+            let rows = shape::stored_rows(&mut connection, *run).await?;
+            ensure!(owed.contains(&rows), "{rows} rows are stored, not {owed:?}");
+            all += rows;
+        }
+        Ok(all)
+    }
+}
+
+async fn client_loop(
+    plan: Plan,
+    client: u64,
+    mut connection: Connection,
+    times: Times,
+) -> Result<(Tally, Connection)> {
     let mut tally = Tally::new(times.measured_from);
     let pause = plan.rate.map(|rate| plan.clients as f64 / rate);
     for number in 0.. {
@@ -167,7 +239,7 @@ async fn client_loop(plan: Plan, client: u64, times: Times) -> Result<Tally> {
             connection = Connection::open(plan.door).await?;
         }
     }
-    Ok(tally)
+    Ok((tally, connection))
 }
 
 impl Tally {
@@ -222,7 +294,7 @@ impl Tally {
     }
 
     /// The rate counts up to the last answer, so that a hang at the end lowers it.
-    fn measurement(self, plan: Plan, from: Instant, rows_stored: u64) -> Measurement {
+    fn measurement(self, plan: Plan, from: Instant) -> Measurement {
         let seconds = (self.ended - from).as_secs_f64().max(plan.seconds);
         let at = |quantile| self.latencies.value_at_quantile(quantile);
         Measurement {
@@ -238,7 +310,7 @@ impl Tally {
             slowest_us: self.latencies.max(),
             classes: classes_of(&self.latencies),
             inserts_acknowledged: self.inserts,
-            rows_stored,
+            rows_stored: 0,
             error_examples: self.examples,
         }
     }

@@ -9,7 +9,7 @@ use clap::{Parser, Subcommand};
 use tidegate_bench::http::{Connection, Door};
 use tidegate_bench::load::{self, Plan};
 use tidegate_bench::shape::{self, Shape};
-use tidegate_bench::{doors, growth, lag, results, suite};
+use tidegate_bench::{doors, lag, results, suite, turns};
 
 #[derive(Parser)]
 #[command(about = "Measures nodes over HTTP; prints JSON")]
@@ -55,6 +55,24 @@ enum Command {
         #[arg(long, default_value_t = 1)]
         run: u64,
     },
+    /// Lets running nodes, of two builds for example, take short turns under one load; prints the rate of each.
+    Compare {
+        /// Ports of their client listeners.
+        #[arg(required = true)]
+        ports: Vec<u16>,
+        /// Each of them once more, over TLS with this authority.
+        #[arg(long)]
+        ca: Option<PathBuf>,
+        /// What is asked.
+        #[arg(long, value_enum)]
+        shape: Shape,
+        /// Clients, each with a connection of its own.
+        #[arg(long, default_value_t = 16)]
+        clients: u64,
+        /// Turns of each.
+        #[arg(long, default_value_t = 30)]
+        turns: usize,
+    },
     /// Counts the rows of a run.
     Verify {
         #[command(flatten)]
@@ -98,21 +116,6 @@ enum Command {
         #[command(flatten)]
         options: suite::Options,
     },
-    /// Measures how cost grows with rows, tables, replicas, clients and streams, and puts it into the results.
-    Growth {
-        /// Where the results are.
-        #[arg(long, default_value = "bench")]
-        out: PathBuf,
-        /// Length of each measurement.
-        #[arg(long, default_value_t = 2.0)]
-        seconds: f64,
-        /// Rows of the largest table.
-        #[arg(long, default_value_t = 10_000_000)]
-        rows: u64,
-        /// Where data goes.
-        #[arg(long, default_value = "target/bench-data")]
-        data_dir: PathBuf,
-    },
     /// Writes `RESULTS.md` and the charts again from `results.json`.
     Report {
         /// Where the results are.
@@ -146,6 +149,20 @@ async fn main() -> Result<()> {
             };
             print(&load::run(plan).await?)
         }
+        Command::Compare {
+            ports,
+            ca,
+            shape,
+            clients,
+            turns,
+        } => {
+            let mut doors = Vec::new();
+            for port in ports {
+                doors.push(port.into());
+                doors.extend(ca.as_ref().map(|ca| Door::secured(port, ca)).transpose()?);
+            }
+            print(&turns::take(&doors, (shape, clients), turns, |_, _| Ok(())).await?)
+        }
         Command::Verify { node, run, rows } => {
             let stored =
                 shape::stored_rows(&mut Connection::open(node.door()?).await?, run).await?;
@@ -168,20 +185,19 @@ async fn main() -> Result<()> {
             print!("{}", doors::run(&data_dir, seconds, visits).await?);
             Ok(())
         }
-        Command::Suite { out, options } => results::write(&suite::run(&options).await?, &out),
-        Command::Growth {
-            out,
-            seconds,
-            rows,
-            data_dir,
-        } => {
-            std::fs::create_dir_all(&data_dir)?;
-            let mut results = results::read(&out)?;
-            results
-                .failures
-                .retain(|failure| !failure.starts_with("growth"));
-            results.growth = growth::run(&data_dir, seconds, rows).await?;
-            results::write(&results, &out)
+        Command::Suite { out, options } => {
+            let mut all = suite::Results::default();
+            if !options.only.is_empty() && out.join("results.json").exists() {
+                all = results::read(&out)?;
+            }
+            suite::run_into(&options, &mut all).await?;
+            // Figures of before must not pass for new ones.
+            ensure!(
+                options.only.is_empty() || all.failures.is_empty(),
+                "nothing was written: {:?}",
+                all.failures
+            );
+            results::write(&all, &out)
         }
         Command::Report { out } => results::write(&results::read(&out)?, &out),
     }

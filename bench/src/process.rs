@@ -71,10 +71,17 @@ impl Process {
         usage_of(self.child.id())
     }
 
+    /// The most memory that it has had since it began, or was last asked, in MiB.
+    pub fn take_peak(&self) -> Result<f64> {
+        let pid = self.child.id();
+        let peak = memory_of(pid, "VmHWM:")?;
+        std::fs::write(format!("/proc/{pid}/clear_refs"), "5")?;
+        Ok(peak)
+    }
+
     /// Asks it to stop and waits until it has.
     pub fn stop(&mut self) -> Result<()> {
-        let pid = self.child.id().to_string();
-        Command::new("kill").args(["-TERM", &pid]).status()?;
+        signal("-TERM", std::slice::from_ref(self))?;
         let deadline = std::time::Instant::now() + STOP_LIMIT;
         while self.child.try_wait()?.is_none() {
             if std::time::Instant::now() > deadline {
@@ -111,15 +118,41 @@ fn usage_of(pid: u32) -> Result<Usage> {
     let (Some(user), Some(system)) = (ticks(11), ticks(12)) else {
         bail!("unreadable stat line: {stat}");
     };
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let resident = status.lines().find_map(|line| {
-        let kib = line.strip_prefix("VmRSS:")?.split_whitespace().next()?;
-        kib.parse::<f64>().ok()
-    });
     Ok(Usage {
         cpu_seconds: (user + system) / TICKS_PER_SECOND,
-        memory_mib: resident.unwrap_or(0.0) / 1_024.0,
+        memory_mib: memory_of(pid, "VmRSS:")?,
     })
+}
+
+fn memory_of(pid: u32, field: &str) -> Result<f64> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
+    let kib = status.lines().find_map(|line| {
+        let kib = line.strip_prefix(field)?.split_whitespace().next()?;
+        kib.parse::<f64>().ok()
+    });
+    Ok(kib.unwrap_or(0.0) / 1_024.0)
+}
+
+/// Sends a signal, named as for `kill`.
+pub fn signal(name: &str, processes: &[Process]) -> Result<()> {
+    let ids = processes.iter().map(|one| one.child.id().to_string());
+    Command::new("kill").arg(name).args(ids).status()?;
+    Ok(())
+}
+
+/// Runs a command of the daemon, which has to end with one of these codes. Gives the seconds that it took.
+pub async fn tidegate(words: &[&str], codes: &[i32]) -> Result<f64> {
+    let started = std::time::Instant::now();
+    let mut command = tokio::process::Command::new(beside("tidegate")?);
+    let output = command.args(words).output().await?;
+    if !output
+        .status
+        .code()
+        .is_some_and(|code| codes.contains(&code))
+    {
+        bail!("{words:?}: {output:?}");
+    }
+    Ok(started.elapsed().as_secs_f64())
 }
 
 /// A program beside the running one.

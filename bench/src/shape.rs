@@ -128,13 +128,20 @@ pub async fn fill_narrow(connection: &mut Connection, rows: u64) -> Result<()> {
 
 /// Rows of a run that are stored.
 pub async fn stored_rows(connection: &mut Connection, run: u64) -> Result<u64> {
-    let sql = format!("SELECT count(*) FROM bench_rows WHERE run = {run}");
+    let (first, next) = (first_id(run), first_id(run) + (1 << 48));
+    let sql = format!(
+        "SELECT count(*) FROM bench_rows WHERE id >= {first} AND id < {next} AND run = {run}"
+    );
     let count = connection.scalar(&sql).await?.unwrap_or(0);
     Ok(u64::try_from(count).unwrap_or(0))
 }
 
+fn first_id(run: u64) -> u64 {
+    (run % 4_096) << 48
+}
+
 fn insert(run: u64, client: u64, number: u64) -> Prepared {
-    let id = (run % 4_096) << 48 | client << 36 | number;
+    let id = first_id(run) | client << 36 | number;
     let args = format!(
         "{{\"type\":\"integer\",\"value\":\"{id}\"}},{{\"type\":\"integer\",\"value\":\"{run}\"}},\
          {{\"type\":\"text\",\"value\":\"{}\"}},{{\"type\":\"float\",\"value\":{number}.25}},\

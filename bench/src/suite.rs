@@ -1,21 +1,25 @@
 //! All lanes, interleaved, several rounds: the figures of `RESULTS.md`.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
+use crate::bare::{self, Bare};
 use crate::growth::{self, Point};
 use crate::http::Connection;
 use crate::lag::{self, Lag};
 use crate::lane::{Lane, LaneKind, Placement};
+use crate::large::{self, Large};
 use crate::load::{self, Measurement, Plan};
-use crate::process::Usage;
+use crate::process::{Usage, tidegate};
 use crate::shape::{self, Shape};
 use crate::socket::{self, Socket};
+use crate::turns::{self, Cost, Costs};
+
+pub use crate::load::fresh_run;
 
 /// Numbers of clients that throughput is measured at.
 pub const CLIENTS: [u64; 4] = [1, 16, 64, 256];
@@ -24,7 +28,7 @@ const PASS_ROUNDS: usize = 5;
 /// Between two probes of a lone writer.
 pub const PROBE_PAUSE: Duration = Duration::from_millis(5);
 /// Load before each measurement.
-const WARMUP_SECONDS: f64 = 0.5;
+pub const WARMUP_SECONDS: f64 = 0.2;
 
 /// How much to measure.
 #[derive(Debug, Clone, clap::Args)]
@@ -33,15 +37,21 @@ pub struct Options {
     #[arg(long, default_value_t = 3)]
     pub rounds: usize,
     /// Length of each measurement.
-    #[arg(long, default_value_t = 2.0)]
+    #[arg(long, default_value_t = 1.0)]
     pub seconds: f64,
+    /// Measures these parts anew and keeps the figures of the others.
+    #[arg(long, value_enum, value_delimiter = ',')]
+    pub only: Vec<Part>,
+    /// Fresh pairs of lanes that take turns, for each cost of a few percent.
+    #[arg(long, default_value_t = 8)]
+    pub meetings: usize,
     /// Length of the idle part.
     #[arg(long, default_value_t = 60.0)]
     pub idle_seconds: f64,
     /// Rows that the convergence pass compares.
     #[arg(long, default_value_t = 2_000_000)]
     pub pass_rows: u64,
-    /// Rows of the largest table of those that show how cost grows.
+    /// Rows of the largest tables.
     #[arg(long, default_value_t = 10_000_000)]
     pub grown_rows: u64,
     /// Where data goes.
@@ -52,6 +62,33 @@ pub struct Options {
     pub memory_dir: PathBuf,
 }
 
+/// What can be measured by itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Part {
+    /// Every lane, shape and number of clients.
+    Throughput,
+    /// Statement by statement on a WebSocket.
+    Socket,
+    /// Commit to applied.
+    Lag,
+    /// What TLS costs.
+    Tls,
+    /// What a replica costs.
+    Replica,
+    /// What an archive costs.
+    Archive,
+    /// Beside the bare engine.
+    Bare,
+    /// A pair without traffic.
+    Idle,
+    /// The convergence pass.
+    Pass,
+    /// Import, snapshot, large transactions, restore.
+    Large,
+    /// Clusters of other sizes.
+    Growth,
+}
+
 /// Everything measured.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Results {
@@ -59,8 +96,14 @@ pub struct Results {
     pub machine: Vec<(String, String)>,
     /// Requests per second over lanes, shapes and clients.
     pub throughput: Vec<Sample>,
-    /// The same for writes with the primary pinned to one core.
-    pub pinned: Vec<Sample>,
+    /// What TLS, a replica and an archive cost those who write.
+    #[serde(default)]
+    pub costs: Costs,
+    /// Writing and applying beside the bare engine.
+    pub bare: Option<Bare>,
+    /// Databases of two sizes, the smaller first.
+    #[serde(default)]
+    pub large: Vec<Large>,
     /// Commit to applied, a lone writer: one entry a round.
     pub lag_lone: Vec<Lag>,
     /// Commit to applied beside 16 writers.
@@ -124,62 +167,94 @@ pub struct Pass {
     pub writes_beside: f64,
 }
 
-/// Runs everything. A part that fails is noted and the rest goes on.
+/// Measures the parts that were asked for. One that fails is noted and the rest goes on.
 pub async fn run(options: &Options) -> Result<Results> {
-    std::fs::create_dir_all(&options.data_dir)?;
-    let mut results = Results {
-        machine: machine(),
-        ..Results::default()
-    };
-    for round in 0..options.rounds {
-        eprintln!("round {} of {}", round + 1, options.rounds);
-        let floor = |pause| fsync_floor(&options.data_dir, pause);
-        results.fsync_us.push(floor(Duration::ZERO)?);
-        results.fsync_rested_us.push(floor(PROBE_PAUSE)?);
-        let outcome = throughput(options, round, &mut results).await;
-        note(&mut results.failures, "throughput", outcome);
-        let outcome = pinned(options, round, &mut results.pinned).await;
-        note(&mut results.failures, "pinned", outcome);
-        let outcome = statement_by_statement(options).await;
-        let outcome = outcome.map(|socket| results.socket.push(socket));
-        note(&mut results.failures, "WebSocket", outcome);
-        let apart = Placement {
-            replica_dir: Some(options.memory_dir.clone()),
-            ..Placement::default()
-        };
-        let outcome = lags(options, &Placement::default()).await;
-        let outcome = outcome.map(|(lone, loaded)| {
-            results.lag_lone.push(lone);
-            results.lag_loaded.push(loaded);
-        });
-        note(&mut results.failures, "lag", outcome);
-        let outcome = lags(options, &apart).await;
-        let outcome = outcome.map(|(_, loaded)| results.lag_apart.push(loaded));
-        note(&mut results.failures, "lag, files apart", outcome);
-    }
-    let idle = idle(options).await.map(|idle| results.idle = Some(idle));
-    note(&mut results.failures, "idle", idle);
-    let pass = pass(options).await.map(|pass| results.pass = Some(pass));
-    note(&mut results.failures, "pass", pass);
-    let growth = growth::run(&options.data_dir, options.seconds, options.grown_rows).await;
-    let growth = growth.map(|points| results.growth = points);
-    note(&mut results.failures, "growth", growth);
+    let mut results = Results::default();
+    run_into(options, &mut results).await?;
     Ok(results)
 }
 
-/// Requests per second of each lane, the lanes taking turns at each point. A lane that does
-/// not start leaves the others to be measured.
+/// The same in place of earlier figures.
+pub async fn run_into(options: &Options, results: &mut Results) -> Result<()> {
+    std::fs::create_dir_all(&options.data_dir)?;
+    results.machine = machine();
+    let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
+    for part in Part::value_variants().iter().filter(is_wanted) {
+        let name = format!("{part:?}:");
+        eprintln!("{name}");
+        results.failures.retain(|told| !told.starts_with(&name));
+        if let Err(error) = run_part(*part, options, results).await {
+            eprintln!("  failed: {error:#}");
+            results.failures.push(format!("{name} {error:#}"));
+        }
+    }
+    Ok(())
+}
+
+async fn run_part(part: Part, options: &Options, results: &mut Results) -> Result<()> {
+    let (dir, costs) = (&options.data_dir, &mut results.costs);
+    let cost = async |cost| turns::run(cost, dir, options.meetings).await.map(Some);
+    match part {
+        Part::Throughput => {
+            results.throughput.clear();
+            for round in 0..options.rounds {
+                throughput(options, round, results).await?;
+            }
+        }
+        Part::Socket => {
+            results.socket.clear();
+            for _ in 0..options.rounds {
+                results.socket.push(statement_by_statement(options).await?);
+            }
+        }
+        Part::Lag => all_lags(options, results).await?,
+        Part::Tls => {
+            costs.tls = cost(Cost::Tls).await?;
+            costs.tls_pinned = cost(Cost::TlsPinned).await?;
+        }
+        Part::Replica => {
+            costs.replica = cost(Cost::Replica).await?;
+            costs.replica_pinned = cost(Cost::ReplicaPinned(&options.memory_dir)).await?;
+        }
+        Part::Archive => costs.archive = cost(Cost::Archive).await?,
+        Part::Bare => results.bare = Some(bare::run(dir).await?),
+        Part::Idle => results.idle = Some(idle(options).await?),
+        Part::Pass => results.pass = Some(pass(options).await?),
+        Part::Large => {
+            let smaller = large::run(dir, options.grown_rows / 10).await?;
+            results.large = vec![smaller, large::run(dir, options.grown_rows).await?];
+        }
+        Part::Growth => {
+            results.growth = growth::run(dir, options.seconds, options.grown_rows).await?
+        }
+    }
+    Ok(())
+}
+
+async fn all_lags(options: &Options, results: &mut Results) -> Result<()> {
+    let apart = Placement {
+        replica_dir: Some(options.memory_dir.clone()),
+        ..Placement::default()
+    };
+    (results.fsync_us, results.fsync_rested_us) = Default::default();
+    (results.lag_lone, results.lag_loaded, results.lag_apart) = Default::default();
+    for _ in 0..options.rounds {
+        let floor = |pause| fsync_floor(&options.data_dir, pause);
+        results.fsync_us.push(floor(Duration::ZERO)?);
+        results.fsync_rested_us.push(floor(PROBE_PAUSE)?);
+        let (lone, loaded) = lags(options, &Placement::default()).await?;
+        results.lag_lone.push(lone);
+        results.lag_loaded.push(loaded);
+        results.lag_apart.push(lags(options, &apart).await?.1);
+    }
+    Ok(())
+}
+
+/// Requests per second of each lane, the lanes taking turns at each point.
 async fn throughput(options: &Options, round: usize, results: &mut Results) -> Result<()> {
     let mut lanes = Vec::new();
     for kind in LaneKind::value_variants() {
-        let kind = *kind;
-        match Lane::start(kind, &options.data_dir, &Placement::default()).await {
-            Ok(lane) => {
-                shape::prepare(&mut Connection::open(lane.door).await?).await?;
-                lanes.push(lane);
-            }
-            Err(error) => note(&mut results.failures, kind.name(), Err(error)),
-        }
+        lanes.push(Lane::prepared(*kind, &options.data_dir, &Placement::default()).await?);
     }
     for shape in [
         Shape::Insert,
@@ -198,29 +273,6 @@ async fn throughput(options: &Options, round: usize, results: &mut Results) -> R
     lanes.into_iter().try_for_each(Lane::stop)
 }
 
-/// Writes at 16 clients, the primary alone on one core: what a replica costs its primary.
-async fn pinned(options: &Options, round: usize, samples: &mut Vec<Sample>) -> Result<()> {
-    pin_self("1")?;
-    let outcome = pinned_lanes(options, round, samples).await;
-    pin_self("0-1")?;
-    outcome
-}
-
-async fn pinned_lanes(options: &Options, round: usize, samples: &mut Vec<Sample>) -> Result<()> {
-    let placement = Placement {
-        primary_core: Some(0),
-        replica_core: Some(1),
-        replica_dir: Some(options.memory_dir.clone()),
-    };
-    for kind in [LaneKind::Single, LaneKind::Pair] {
-        let lane = Lane::start(kind, &options.data_dir, &placement).await?;
-        shape::prepare(&mut Connection::open(lane.door).await?).await?;
-        samples.push(measure(&lane, Shape::Insert, 16, round, options).await?);
-        lane.stop()?;
-    }
-    Ok(())
-}
-
 async fn measure(
     lane: &Lane,
     shape: Shape,
@@ -230,13 +282,8 @@ async fn measure(
 ) -> Result<Sample> {
     let before = lane.usage()?;
     let load = load::run(Plan {
-        door: lane.door,
-        shape,
-        clients,
-        seconds: options.seconds,
         warmup_seconds: WARMUP_SECONDS,
-        rate: None,
-        run: fresh_run(),
+        ..Plan::closed(lane.door, shape, clients, options.seconds)
     })
     .await
     .with_context(|| format!("{}, {shape:?}, {clients} clients", lane.kind.name()))?;
@@ -259,8 +306,7 @@ async fn measure(
 }
 
 async fn statement_by_statement(options: &Options) -> Result<Socket> {
-    let lane = Lane::start(LaneKind::Single, &options.data_dir, &Placement::default()).await?;
-    shape::prepare(&mut Connection::open(lane.door).await?).await?;
+    let lane = Lane::prepared(LaneKind::Single, &options.data_dir, &Placement::default()).await?;
     let measured = socket::measure(lane.door.port, options.seconds).await;
     lane.stop()?;
     measured
@@ -268,20 +314,11 @@ async fn statement_by_statement(options: &Options) -> Result<Socket> {
 
 /// Commit to applied: a lone writer, then a probe beside 16 writers.
 async fn lags(options: &Options, placement: &Placement) -> Result<(Lag, Lag)> {
-    let lane = Lane::start(LaneKind::Pair, &options.data_dir, placement).await?;
+    let lane = Lane::prepared(LaneKind::Pair, &options.data_dir, placement).await?;
     let replica = lane.replica_port.context("a pair has a replica")?;
-    shape::prepare(&mut Connection::open(lane.door).await?).await?;
     lag::prepare(lane.door.port).await?;
     let lone = lag::probe(lane.door.port, replica, options.seconds, PROBE_PAUSE).await?;
-    let plan = Plan {
-        door: lane.door,
-        shape: Shape::Insert,
-        clients: 16,
-        seconds: options.seconds + 1.0,
-        warmup_seconds: 0.0,
-        rate: None,
-        run: fresh_run(),
-    };
+    let plan = Plan::closed(lane.door, Shape::Insert, 16, options.seconds + 1.0);
     let load = tokio::spawn(load::run(plan));
     let loaded = lag::probe(lane.door.port, replica, options.seconds, PROBE_PAUSE).await;
     load.await??;
@@ -352,19 +389,8 @@ async fn passes(port: u16, seconds: f64) -> Result<()> {
 
 /// One convergence pass over all replicas.
 pub async fn converge(port: u16) -> Result<()> {
-    let program = std::env::current_exe()?.with_file_name("tidegate");
     let url = format!("http://127.0.0.1:{port}");
-    let output = tokio::process::Command::new(program)
-        .args(["converge", "--url", &url, "--output", "json"])
-        .output()
-        .await?;
-    ensure!(
-        output.status.success(),
-        "converge: {}{}",
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr)
-    );
-    Ok(())
+    tidegate(&["converge", "--url", &url], &[0]).await.map(drop)
 }
 
 /// Adds up the samples of one metric.
@@ -400,30 +426,6 @@ fn used_since(before: &[Usage], after: &[Usage]) -> Vec<Usage> {
         memory_mib: after.memory_mib,
     })
     .collect()
-}
-
-/// Pins all threads of this process, and so the load, to these cores.
-fn pin_self(cores: &str) -> Result<()> {
-    let pid = std::process::id().to_string();
-    let output = Command::new("taskset")
-        .args(["-acp", cores, &pid])
-        .output()?;
-    ensure!(output.status.success(), "taskset: {output:?}");
-    Ok(())
-}
-
-fn note(failures: &mut Vec<String>, part: &str, outcome: Result<()>) {
-    if let Err(error) = outcome {
-        eprintln!("  {part} failed: {error:#}");
-        failures.push(format!("{part}: {error:#}"));
-    }
-}
-
-/// A number that no other run has.
-pub fn fresh_run() -> u64 {
-    use std::sync::atomic::{AtomicU64, Ordering};
-    static NEXT: AtomicU64 = AtomicU64::new(1);
-    NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
 fn machine() -> Vec<(String, String)> {
