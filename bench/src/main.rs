@@ -1,7 +1,7 @@
 //! The load program. `tidegate-bench run --port 8080 --shape insert --clients 16` measures a
 //! running node; `tidegate-bench suite` starts all lanes itself and writes `RESULTS.md`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -185,22 +185,25 @@ async fn main() -> Result<()> {
             print!("{}", doors::run(&data_dir, seconds, visits).await?);
             Ok(())
         }
-        Command::Suite { out, options } => {
-            let mut all = suite::Results::default();
-            if !options.only.is_empty() && out.join("results.json").exists() {
-                all = results::read(&out)?;
-            }
-            suite::run_into(&options, &mut all).await?;
-            // Figures of before must not pass for new ones.
-            ensure!(
-                options.only.is_empty() || all.failures.is_empty(),
-                "nothing was written: {:?}",
-                all.failures
-            );
-            results::write(&all, &out)
+        Command::Suite { out, options } if options.only.is_empty() => {
+            results::write(&suite::run(&options).await?, &out)
         }
+        Command::Suite { out, options } => renew(&options, &out).await,
         Command::Report { out } => results::write(&results::read(&out)?, &out),
     }
+}
+
+/// Each part is written when it is measured. One that fails ends the run, and leaves the page as it was.
+async fn renew(options: &suite::Options, out: &Path) -> Result<()> {
+    let mut all = match out.join("results.json").exists() {
+        true => results::read(out)?,
+        false => suite::Results::default(),
+    };
+    for part in &options.only {
+        suite::run_part(*part, options, &mut all).await?;
+        results::write(&all, out)?;
+    }
+    Ok(())
 }
 
 impl Node {

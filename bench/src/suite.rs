@@ -167,31 +167,27 @@ pub struct Pass {
     pub writes_beside: f64,
 }
 
-/// Measures the parts that were asked for. One that fails is noted and the rest goes on.
+/// Runs everything. A part that fails is noted and the rest goes on.
 pub async fn run(options: &Options) -> Result<Results> {
     let mut results = Results::default();
-    run_into(options, &mut results).await?;
+    for part in Part::value_variants() {
+        if let Err(error) = run_part(*part, options, &mut results).await {
+            eprintln!("  failed: {error:#}");
+            results.failures.push(format!("{part:?}: {error:#}"));
+        }
+    }
     Ok(results)
 }
 
-/// The same in place of earlier figures.
-pub async fn run_into(options: &Options, results: &mut Results) -> Result<()> {
+/// Measures one part, in place of its earlier figures.
+pub async fn run_part(part: Part, options: &Options, results: &mut Results) -> Result<()> {
+    let name = format!("{part:?}:");
+    eprintln!("{name}");
     std::fs::create_dir_all(&options.data_dir)?;
-    results.machine = machine();
-    let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
-    for part in Part::value_variants().iter().filter(is_wanted) {
-        let name = format!("{part:?}:");
-        eprintln!("{name}");
-        results.failures.retain(|told| !told.starts_with(&name));
-        if let Err(error) = run_part(*part, options, results).await {
-            eprintln!("  failed: {error:#}");
-            results.failures.push(format!("{name} {error:#}"));
-        }
+    results.failures.retain(|told| !told.starts_with(&name));
+    if results.machine.is_empty() {
+        results.machine = machine();
     }
-    Ok(())
-}
-
-async fn run_part(part: Part, options: &Options, results: &mut Results) -> Result<()> {
     let (dir, costs) = (&options.data_dir, &mut results.costs);
     let cost = async |cost| turns::run(cost, dir, options.meetings).await.map(Some);
     match part {
