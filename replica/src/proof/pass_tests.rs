@@ -428,6 +428,7 @@ fn a_pass_at_full_speed_gives_way_to_writes() {
     assert_eq!(pauses(100, &[1, 1]), [Duration::ZERO; 2]);
     let (none, some) = (Duration::ZERO, Duration::from_millis(12));
     assert_eq!(pauses(100, &[1, 9, 9]), [none, some, none]);
+    assert_eq!(pauses(100, &[1, 99, 100]), [none, 3 * some, some]);
 }
 
 proptest! {

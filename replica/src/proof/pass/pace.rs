@@ -16,6 +16,9 @@ const RANGE_ROWS: RangeInclusive<u64> = 256..=262_144;
 /// Share of the time that a pass may compare while clients write, in percent: at full speed it
 /// cost them a quarter of the writes (`bench/LIMITS.md`).
 const BESIDE_WRITES_PERCENT: u32 = 25;
+/// The same while they move the log by so many positions from one step to the next, thousands a second.
+const BESIDE_MANY_WRITES_PERCENT: u32 = 10;
+const MANY_WRITES: u64 = 64;
 /// Such a pause is no longer than this: a step may have taken its time for another reason.
 const BESIDE_WRITES_PAUSE_MAX: Duration = Duration::from_millis(250);
 
@@ -68,12 +71,15 @@ impl Pace {
 
     /// A step at this position took so long: pauses as long as it should.
     pub fn pause(&mut self, seq: Seq, took: Duration, now: Instant) {
-        let is_written = self.last_seq.replace(seq).is_some_and(|last| last < seq);
+        let last = self.last_seq.replace(seq).unwrap_or(seq);
+        let beside_writes = match seq.get().saturating_sub(last.get()) {
+            0 => 100,
+            1..MANY_WRITES => BESIDE_WRITES_PERCENT,
+            _ => BESIDE_MANY_WRITES_PERCENT,
+        };
         let pause_at = |duty: u32| took * (100 - duty) / duty;
-        let mut pause = pause_at(self.duty_percent);
-        if is_written {
-            pause = pause.max(pause_at(BESIDE_WRITES_PERCENT).min(BESIDE_WRITES_PAUSE_MAX));
-        }
+        let for_writes = pause_at(beside_writes).min(BESIDE_WRITES_PAUSE_MAX);
+        let pause = pause_at(self.duty_percent).max(for_writes);
         self.resume_at = (!pause.is_zero()).then(|| now + pause);
     }
 }
