@@ -38,7 +38,7 @@ use work::Work;
 pub use work::{Beside, Tip};
 
 /// Of its time a node spends one part in so many on reading digests.
-const PROOF_SHARE: u32 = 50;
+const PROOF_SHARE: u32 = 100;
 /// For what digests take in the archive: a table more makes them rarer by this.
 const PROOF_PAUSE_EACH: Duration = Duration::from_millis(20);
 
