@@ -109,9 +109,9 @@ impl Chart {
                 "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"3.5\" fill=\"{colour}\"/>"
             )?;
         }
-        let column = WIDTH / self.series.len().max(1) as f64;
-        let x = 20.0 + column * index as f64;
-        let y = HEIGHT - 22.0;
+        // Two names in a line: more would run into each other.
+        let x = LEFT + WIDTH / 2.0 * (index % 2) as f64;
+        let y = HEIGHT - 30.0 + 20.0 * (index / 2) as f64;
         writeln!(
             out,
             "<polyline points=\"{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\"/>\n\
