@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
 use tempfile::TempDir;
+use tidegate_e2e::client::Client;
 use tidegate_e2e::mixed::{self, Driver, Plan, Results};
 use tidegate_e2e::node::{NodeOptions, converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
@@ -25,6 +26,8 @@ const PLANTED_ROW: i64 = 1_234;
 const SNAPSHOT_INSTALLED: &str = "a snapshot was installed";
 /// Pauses between kills; the load goes on meanwhile.
 const KILL_PAUSE: Duration = Duration::from_millis(700);
+/// Each node is first killed after so many operations at the latest: a fast machine is done within two pauses.
+const KILL_OPERATIONS: i64 = 50;
 
 #[tokio::test]
 async fn a_pair_on_real_data_ends_equal_and_a_planted_value_is_named() -> Result<()> {
@@ -55,6 +58,7 @@ async fn a_pair_on_real_data_whose_nodes_are_killed_ends_equal() -> Result<()> {
         tokio::select! {
             results = &mut load => break results?,
             () = tokio::time::sleep(KILL_PAUSE) => {}
+            () = has_done(&client, (kills + 1) * KILL_OPERATIONS), if kills < 2 => {}
         }
         let node = match kills % 2 {
             0 => &mut pair.primary,
@@ -70,6 +74,17 @@ async fn a_pair_on_real_data_whose_nodes_are_killed_ends_equal() -> Result<()> {
         "the load was over before both nodes were killed"
     );
     ready_equal_and_stopped(&mut pair, &results).await
+}
+
+async fn has_done(client: &Client, operations: i64) {
+    let sql = format!("SELECT 1 FROM Ledger LIMIT 1 OFFSET {operations}");
+    loop {
+        let rows = client.execute(&sql, &[]).await.rows();
+        if rows.is_ok_and(|rows| !rows.is_empty()) {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
 }
 
 /// A primary that took over the file, with what the load needs, and a replica of it.
