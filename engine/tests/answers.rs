@@ -1079,6 +1079,9 @@ fn no_upsert_runs_under_or_ignore() {
     ] {
         assert_eq!(both.refusal(sql), "ignore_upsert", "{sql}");
     }
+    let said = both.ask("DELETE FROM u", &[]).unwrap_err().to_string();
+    let named = "in trigger z reaches the upsert into c in trigger x";
+    assert!(said.contains(named), "{said}");
     both.same("INSERT OR IGNORE INTO u VALUES (1)");
     both.same("INSERT INTO t VALUES (1), (1), (2) ON CONFLICT DO NOTHING");
     both.same(&format!("INSERT {count} ON CONFLICT DO NOTHING"));

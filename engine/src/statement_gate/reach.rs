@@ -30,19 +30,31 @@ pub(super) fn check_replace(facts: &SchemaFacts, table: &str) -> Result<()> {
 
 /// Refuses a statement under whose OR IGNORE, or that of a trigger within its reach, an upsert would run.
 pub(super) fn check_ignore<'a>(facts: &'a SchemaFacts, statement: &'a Command) -> Result<()> {
-    let with_all_behind = |command: &'a Command| {
+    let with_all_behind = |(within, command): (Option<&'a str>, &'a Command)| {
         let bodies = fired(facts, &command.table, command.action).into_iter();
-        std::iter::once(command).chain(bodies.flat_map(|trigger| &trigger.commands))
+        std::iter::once((within, command)).chain(bodies.flat_map(|trigger| {
+            let within = Some(trigger.name.as_str());
+            trigger.commands.iter().map(move |inner| (within, inner))
+        }))
     };
-    let ignoring = with_all_behind(statement).filter(|command| command.ignores);
-    let is_upsert =
-        |command: &&Command| matches!(command.action, Action::Insert { upsert: true, .. });
-    match ignoring.flat_map(with_all_behind).find(is_upsert) {
-        Some(upsert) => {
-            Err(refusals::IGNORE_UPSERT.refuse(&format!("the upsert into {}", upsert.table)))
+    let place = |within: Option<&str>| {
+        within.map_or("this statement".to_owned(), |name| {
+            format!("trigger {name}")
+        })
+    };
+    for ignoring in with_all_behind((None, statement)).filter(|(_, command)| command.ignores) {
+        let upsert = with_all_behind(ignoring)
+            .find(|(_, command)| matches!(command.action, Action::Insert { upsert: true, .. }));
+        if let Some((within, upsert)) = upsert {
+            return Err(refusals::IGNORE_UPSERT.refuse(&format!(
+                "OR IGNORE in {} reaches the upsert into {} in {}",
+                place(ignoring.0),
+                upsert.table,
+                place(within)
+            )));
         }
-        None => Ok(()),
     }
+    Ok(())
 }
 
 /// True when a statement with this effect can fire a trigger that asks for a session's

@@ -369,7 +369,7 @@ pub(crate) const IGNORE_UPSERT: Refusal = Refusal {
     reason: "ignore_upsert",
     what: "OR IGNORE with ON CONFLICT DO UPDATE, in the same statement or in a trigger that it fires",
     why: "under OR IGNORE the engine skips the update of an upsert",
-    instead: "leave OR IGNORE out, and end an INSERT with ON CONFLICT DO NOTHING",
+    instead: "leave OR IGNORE out: end an INSERT with ON CONFLICT DO NOTHING, and let an UPDATE pass over rows by its WHERE",
 };
 
 pub(crate) const RECURSIVE_TYPE: Refusal = Refusal {
