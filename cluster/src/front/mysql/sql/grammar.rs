@@ -124,6 +124,11 @@ impl Dialect for Grammar {
         true
     }
 
+    /// `INSERT … SELECT 1 ON DUPLICATE KEY …` has no column called ON.
+    fn is_column_alias(&self, kw: &Keyword, parser: &mut Parser) -> bool {
+        *kw != Keyword::ON && PARSERS_OWN.is_column_alias(kw, parser)
+    }
+
     // Everything below is what the parser's own dialect says.
 
     fn is_identifier_start(&self, ch: char) -> bool {

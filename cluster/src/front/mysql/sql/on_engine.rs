@@ -339,6 +339,10 @@ async fn only_rows_that_change_are_counted() {
             0,
         ),
         (
+            "INSERT INTO posts (title, views) SELECT 'One', 5 ON DUPLICATE KEY UPDATE views = VALUES(views)",
+            0,
+        ),
+        (
             "INSERT IGNORE INTO posts (title) VALUES ('one'), ('four')",
             1,
         ),
