@@ -300,17 +300,17 @@ async fn greet([primary, replica]: [Member; 2]) {
     eprintln!(
         "
 A primary (n1, port {}) and a replica (n2, port {}) run in {}. In another terminal:
+  tidegate sql{}
   tidegate status --watch{}
   kill -9 {}    # the replica: it comes back, and catches up
-Ctrl-C stops both; the data stays (--fresh removes it). --verbose shows their logs.
-  tidegate sql{}{}
+Ctrl-C stops both; the data stays (--fresh removes it). --verbose shows their logs.{}
 ",
         p[0],
         r[0],
         parent(&primary.data_dir),
+        at(p[0], 8080),
         at(p[2], 7071),
         pid(&replica),
-        at(p[0], 8080),
         mysql_greeting([&primary, &replica]),
     );
 }
