@@ -26,6 +26,7 @@ use crate::statement_gate::{self, BeginKind, Kind, SessionValues};
 use crate::stats::{Asked, Family};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::facts::Facts;
+use crate::threads::handing;
 use crate::threads::jobs::{ReadJob, RunStep, Step, WriteJob, WriterJob};
 use crate::threads::known::Known;
 use crate::threads::once::{self, Once};
@@ -224,7 +225,8 @@ impl Session {
                 self.ending.note(&kind);
             }
             let outcome = self.step(sql, params, want_rows).await;
-            if let Err(why @ (Error::TransactionTimeout(_) | Error::Fenced(_))) = &outcome
+            if let Err(why @ (Error::TransactionTimeout(_) | Error::Fenced(_) | Error::Closed)) =
+                &outcome
                 && self.transaction.is_none()
                 && !self.ends_transaction(sql)
             {
@@ -377,6 +379,7 @@ impl Session {
             original_sql: sql.to_owned(),
             queued: Instant::now(),
             respond,
+            runtime: handing::runtime(),
         };
         if let Some(job) = self.engine.write_here(job) {
             self.shared().push_write(WriterJob::Write(job), bytes)?;

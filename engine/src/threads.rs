@@ -6,6 +6,7 @@ pub(crate) mod checkpoint;
 mod commit;
 pub(crate) mod facts;
 mod group;
+pub(crate) mod handing;
 pub(crate) mod here;
 pub(crate) mod jobs;
 pub(crate) mod keeper;

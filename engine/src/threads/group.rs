@@ -26,6 +26,7 @@ use crate::log::logged::Ledger;
 use crate::statement_gate::Kind;
 use crate::stats::Family;
 use crate::threads::commit::{self, CommitFailure};
+use crate::threads::handing::hand_out;
 use crate::threads::jobs::WriteJob;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, RunLimits};
@@ -177,15 +178,13 @@ impl Groups {
         (ended, outcomes.len(), outcomes)
     }
 
-    fn answer(&self, jobs: Vec<WriteJob>, outcomes: Vec<Outcome>, position: Seq) {
+    fn answer(&self, jobs: Vec<WriteJob>, mut outcomes: Vec<Outcome>, position: Seq) {
         let size = &self.shared.counters.group_size;
         size.observe(outcomes.len() as f64);
-        for (job, mut outcome) in jobs.into_iter().zip(outcomes) {
-            if let Ok(reply) = &mut outcome {
-                reply.result.position.get_or_insert(position);
-            }
-            job.respond.send(outcome).ok();
+        for reply in outcomes.iter_mut().flatten() {
+            reply.result.position.get_or_insert(position);
         }
+        hand_out(jobs.into_iter().zip(outcomes).collect());
     }
 }
 

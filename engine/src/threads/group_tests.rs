@@ -40,6 +40,7 @@ fn job(engine: &Engine, sql: &str) -> (WriteJob, oneshot::Receiver<Result<Reply>
         original_sql: sql.to_owned(),
         queued: Instant::now(),
         respond,
+        runtime: None,
     };
     (job, answer)
 }
@@ -103,4 +104,34 @@ fn a_panic_and_an_uncaptured_write_fail_alone() {
     assert_eq!(count.unwrap(), Some(4));
     let integrity = reader.query_value("PRAGMA integrity_check", &[]);
     assert_eq!(integrity.unwrap().as_text(), Some("ok"));
+}
+
+#[test]
+fn a_group_is_answered_though_a_runtime_has_ended_or_that_of_another_stands_still() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = Engine::open(Options {
+        group_time_max: std::time::Duration::from_secs(60),
+        ..Options::new(dir.path())
+    });
+    let engine = engine.unwrap();
+    engine.start_primary("n1", "test").unwrap();
+    let made = engine.with_permit(|connection| connection.execute("CREATE TABLE t (v)", &[]));
+    made.unwrap();
+    let mut groups = Groups::open(engine.shared()).unwrap();
+    let ended = tokio::runtime::Runtime::new().unwrap().handle().clone();
+    let still = tokio::runtime::Builder::new_current_thread()
+        .build()
+        .unwrap();
+    for runtimes in [[&ended, &ended], [still.handle(), &ended]] {
+        let asked = runtimes.map(|runtime| {
+            let (mut job, answer) = job(&engine, "INSERT INTO t VALUES (1)");
+            job.runtime = Some(runtime.clone());
+            (job, answer)
+        });
+        let (jobs, answers): (Vec<_>, Vec<_>) = asked.into_iter().unzip();
+        groups.run(jobs);
+        for mut answer in answers {
+            assert!(answer.try_recv().unwrap().is_ok());
+        }
+    }
 }

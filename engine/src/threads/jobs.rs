@@ -6,6 +6,7 @@
 use std::sync::{Arc, mpsc};
 use std::time::Instant;
 
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::adapter::{Connection, Description};
@@ -41,6 +42,8 @@ pub(crate) struct WriteJob {
     pub(crate) original_sql: String,
     pub(crate) queued: Instant,
     pub(crate) respond: oneshot::Sender<Result<Reply>>,
+    /// Where the answer is waited for: see `handing`.
+    pub(crate) runtime: Option<Handle>,
 }
 
 /// A request for the permit.

@@ -133,7 +133,8 @@ impl Shared {
     /// while it closes: what is queued then is still run.
     pub(crate) fn check_current(&self) -> Result<()> {
         match self.has_led.load(Ordering::Acquire) {
-            true => self.check_lease(),
+            // One that hands over has given its lease up, and its fence says so.
+            true => self.check_lease().or_else(|_| self.check_fence()),
             false => Ok(()),
         }
     }
