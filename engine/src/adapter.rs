@@ -13,6 +13,7 @@
 
 mod dialect;
 pub(crate) mod functions;
+mod held_frames;
 mod listing;
 mod log_file;
 mod reads;

@@ -279,7 +279,8 @@ impl Installer {
     pub fn finish(self, expected: Content) -> Result<Checked> {
         let progress = self.progress.clone();
         let staging = self.arrived(expected)?;
-        let position = make_replica(&staging, &progress)?;
+        let store = Store::open_received(staging.dir())?;
+        let position = make_replica(store, &staging, &progress)?;
         Ok(Checked {
             staging,
             position,
@@ -330,9 +331,8 @@ impl Checked {
     }
 }
 
-/// Opens the received file, makes it a replica's, and checks it as it will be used.
-fn make_replica(staging: &Staging, progress: &Progress) -> Result<Seq> {
-    let store = Store::open_received(staging.dir())?;
+/// Makes a received database a replica's, and checks it as it will be used.
+fn make_replica(store: Store, staging: &Staging, progress: &Progress) -> Result<Seq> {
     let mut connection = store.internal()?;
     let position = read_head(&mut connection)?;
     connection.in_transaction(|connection| {
@@ -344,7 +344,7 @@ fn make_replica(staging: &Staging, progress: &Progress) -> Result<Seq> {
     Ok(position)
 }
 
-/// Closes a prepared database, unless it is damaged.
+/// Closes a prepared database, unless it is damaged. It goes to the disk while it is checked.
 fn close_checked(
     store: Store,
     mut connection: Connection,
@@ -353,8 +353,14 @@ fn close_checked(
 ) -> Result<()> {
     let tables = file_check::tables(&mut connection)?;
     drop(connection);
+    // While the engine has it open: the kernel may forget a failed write of a file that nobody has.
+    let file = File::open(staging.database_path())?;
     store.close()?;
-    require_sound(&file_check::check(staging.dir(), &tables, progress)?)
+    let synced = EarlySync::begin(&file)?;
+    synced.note();
+    let found = file_check::check(staging.dir(), &tables, progress);
+    synced.finish()?;
+    require_sound(&found?)
 }
 
 fn require_sound(found: &Integrity) -> Result<()> {

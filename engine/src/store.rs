@@ -9,6 +9,7 @@
 //!   high-water        highest durable position, see `high_water`
 //!   control/          in a managed cluster, what this member has promised; the crate `cluster` keeps it
 //!   quarantine/       what only this copy held, see `quarantine`
+//!   unfinished        while a restore or an import fills it; the crate `cluster` keeps it
 //!   incoming-*        a database being prepared; removed at start, see `staging`
 //!   installing        a prepared database on its way in; completed at start
 //! ```
@@ -66,7 +67,8 @@ pub enum Synchronous {
 pub struct Store {
     dir: PathBuf,
     database: Database,
-    synchronous: Synchronous,
+    /// None in a [scratch copy](Self::into_scratch).
+    synchronous: Option<Synchronous>,
     cache_kib: u32,
     gate: Arc<ReadGate>,
     turn: Arc<Mutex<()>>,
@@ -86,20 +88,7 @@ impl Store {
     pub fn open_with(dir: &Path, synchronous: Synchronous, cache_kib: u32) -> Result<Self> {
         create_dir(dir)?;
         let is_new = !dir.join(DATABASE_FILE).exists();
-        let lock = lock_dir(dir)?;
-        staging::complete(dir)?;
-        staging::remove_incoming(dir)?;
-        let database = spelling::open(&dir.join(DATABASE_FILE))?;
-        let store = Self {
-            dir: dir.to_owned(),
-            database,
-            synchronous,
-            cache_kib,
-            gate: Arc::new(ReadGate::new()),
-            turn: Arc::default(),
-            capture: OnceLock::new(),
-            _lock: lock,
-        };
+        let store = Self::open_file(dir, synchronous, cache_kib)?;
         if synchronous == Synchronous::Full {
             store.settle_log()?;
         }
@@ -116,6 +105,28 @@ impl Store {
         Ok(store)
     }
 
+    /// Opens a database that was closed in order, to check it. Internal tables that it lacks are not made.
+    pub(crate) fn open_as_it_is(dir: &Path) -> Result<Self> {
+        Self::open_file(dir, Synchronous::Full, CACHE_KIB_DEFAULT)
+    }
+
+    fn open_file(dir: &Path, synchronous: Synchronous, cache_kib: u32) -> Result<Self> {
+        let lock = lock_dir(dir)?;
+        staging::complete(dir)?;
+        staging::remove_incoming(dir)?;
+        let database = spelling::open(&dir.join(DATABASE_FILE))?;
+        Ok(Self {
+            dir: dir.to_owned(),
+            database,
+            synchronous: Some(synchronous),
+            cache_kib,
+            gate: Arc::new(ReadGate::new()),
+            turn: Arc::default(),
+            capture: OnceLock::new(),
+            _lock: lock,
+        })
+    }
+
     /// The data directory.
     pub fn dir(&self) -> &Path {
         &self.dir
@@ -124,6 +135,11 @@ impl Store {
     /// Path of the database file.
     pub fn database_path(&self) -> PathBuf {
         self.dir.join(DATABASE_FILE)
+    }
+
+    /// The engine's handle of that file.
+    pub(crate) fn database(&self) -> &Database {
+        &self.database
     }
 
     /// Bytes in the write-ahead log.
@@ -160,6 +176,13 @@ impl Store {
                 "the file holds no database of Tidegate".into(),
             ))
         }
+    }
+
+    /// For a copy that a crash makes garbage anyway: neither commits nor checkpoints wait for its pages to reach the disk.
+    /// Whoever keeps the file syncs it.
+    pub(crate) fn into_scratch(mut self) -> Self {
+        self.synchronous = None;
+        self
     }
 
     /// Moves the write-ahead log into the database and closes it, so that the file alone is
@@ -238,8 +261,9 @@ impl Store {
 
     fn set_synchronous(&self, connection: &mut Connection) -> Result<()> {
         let level = match self.synchronous {
-            Synchronous::Full => "FULL",
-            Synchronous::Normal => "NORMAL",
+            Some(Synchronous::Full) => "FULL",
+            Some(Synchronous::Normal) => "NORMAL",
+            None => "OFF",
         };
         connection.execute(&format!("PRAGMA synchronous = {level}"), &[])?;
         Ok(())

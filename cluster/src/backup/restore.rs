@@ -47,16 +47,19 @@ pub fn run(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, Strin
         Becomes::Node(dir) | Becomes::Replica(dir) => dir.clone(),
         Becomes::File(file) => beside(file),
     };
-    let done = replay(folder, plan, &scratch).and_then(|(restoring, proven)| {
-        let installed = match into {
-            Becomes::Node(_) => restoring
-                .into_cluster(plan.archived)
-                .and_then(|c| c.install()),
-            Becomes::Replica(_) => restoring.into_replica().and_then(|c| c.install()),
-            Becomes::File(file) => restoring.into_file(file),
-        };
-        installed.map(|()| proven).map_err(text)
-    });
+    let done = fetch_base(plan, &scratch)
+        .map(Restoring::hurried)
+        .and_then(|restoring| {
+            let proven = follow_links(folder, plan, &restoring)?;
+            let installed = match into {
+                Becomes::Node(_) => restoring
+                    .into_cluster(plan.archived)
+                    .and_then(|c| c.install()),
+                Becomes::Replica(_) => restoring.into_replica().and_then(|c| c.install()),
+                Becomes::File(file) => restoring.into_file(file),
+            };
+            installed.map(|()| proven).map_err(text)
+        });
     if let Becomes::File(_) = into {
         std::fs::remove_dir_all(&scratch).ok();
     }
@@ -65,22 +68,32 @@ pub fn run(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, Strin
 
 /// Goes it in a directory of its own, up to where somebody can make something of it.
 pub fn replay(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Proven), String> {
+    let restoring = fetch_base(plan, dir)?;
+    let proven = follow_links(folder, plan, &restoring)?;
+    Ok((restoring, proven))
+}
+
+fn fetch_base(plan: &Plan, dir: &Path) -> Result<Restoring, String> {
     let base = &plan.base.base;
     let mut installer = Installer::begin(dir, base.bytes).map_err(text)?;
     plan.base
         .pieces(&mut |chunk| installer.write(chunk).map_err(text))?;
-    let restoring = installer.finish_restored(base.content()?).map_err(text)?;
+    installer.finish_restored(base.content()?).map_err(text)
+}
+
+fn follow_links(folder: &Folder, plan: &Plan, restoring: &Restoring) -> Result<Proven, String> {
+    let base = &plan.base.base;
+    let room_bytes = Limits::read().memory / ROOM_SHARE;
+    let mut copy = Replay::begin(restoring.store(), room_bytes).map_err(text)?;
     let last = last_proof(plan);
+    // A later proof would cover it.
     if last.is_none() {
-        // A later proof covers it.
-        restoring.prove(&base.fingerprint()?).map_err(text)?;
+        copy.prove(&base.fingerprint()?).map_err(text)?;
     }
     let mut proven = Proven {
         at: Point::of(&plan.base),
         holds: base.holds.clone(),
     };
-    let room_bytes = Limits::read().memory / ROOM_SHARE;
-    let mut copy = Replay::begin(restoring.store(), room_bytes).map_err(text)?;
     let mut stages = plan.stages.iter();
     ahead(
         PIECES,
@@ -99,18 +112,16 @@ pub fn replay(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Pr
                     .as_ref()
                     .filter(|_| last == Some(state.position))
                 {
-                    copy.commit().map_err(text)?;
                     let expected = holds.fingerprint(state.position, state.committed_ms)?;
-                    restoring.prove(&expected).map_err(text)?;
+                    copy.prove(&expected).map_err(text)?;
                     (proven.at, proven.holds) = (Point::from(state), holds.clone());
                 }
             }
             Ok(())
         },
     )?;
-    copy.commit().map_err(text)?;
-    drop(copy);
-    Ok((restoring, proven))
+    copy.end().map_err(text)?;
+    Ok(proven)
 }
 
 /// It may have been exchanged since the way was planned.

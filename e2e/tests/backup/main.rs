@@ -1,6 +1,7 @@
 //! Backups of a running pair, and back: what was live, or nothing.
 
 mod beside;
+mod contents;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -20,6 +20,8 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 
 use turso_core as tc;
 
+use super::held_frames::HeldFrames;
+use super::translate::contain;
 use super::{Connection, Database, spared};
 use crate::error::Result;
 
@@ -30,7 +32,7 @@ const KEPT_BYTES_MAX: u64 = 32 << 20;
 static LOGS: LazyLock<Mutex<HashMap<String, Weak<Log>>>> = LazyLock::new(Mutex::default);
 
 /// How much of a log counts.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Log {
     path: String,
     bytes: AtomicU64,
@@ -38,6 +40,7 @@ pub(super) struct Log {
     is_ours: AtomicBool,
     /// The checkpoint that runs now leaves the file as it is.
     is_kept: AtomicBool,
+    held: HeldFrames,
 }
 
 impl Log {
@@ -82,6 +85,16 @@ impl Database {
         let done = connection.checkpoint_truncate();
         self.log.is_kept.store(false, Ordering::Release);
         done
+    }
+
+    /// COMMIT, and a checkpoint unless somebody prevents it, by the only one who writes: see `held_frames`.
+    pub(crate) fn commit_to_file(&self, connection: &mut Connection) -> Result<()> {
+        self.log.held.begin();
+        let committed = connection.execute("COMMIT", &[]);
+        let moved = committed.and_then(|_| connection.checkpoint_truncate());
+        contain(|| self.log.held.write())?;
+        self.log.held.forget();
+        moved.map(drop)
     }
 }
 
@@ -154,6 +167,8 @@ impl tc::File for LogFile {
     }
 
     fn pread(&self, pos: u64, c: tc::Completion) -> tc::Result<tc::Completion> {
+        let end = pos + c.as_read().buf().len() as u64;
+        self.log.held.write_below(end)?;
         self.file.pread(pos, c)
     }
 
@@ -163,6 +178,7 @@ impl tc::File for LogFile {
         buffer: Arc<tc::Buffer>,
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
+        self.log.held.write()?;
         let end = pos + buffer.len() as u64;
         let written = self.file.pwrite(pos, buffer, c)?;
         self.note_written(end);
@@ -176,12 +192,19 @@ impl tc::File for LogFile {
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
         let length: usize = buffers.iter().map(|buffer| buffer.len()).sum();
-        let written = self.file.pwritev(pos, buffers, c)?;
+        let written = match self.log.held.hold(&self.file, pos, &buffers) {
+            true => {
+                c.complete(i32::try_from(length).unwrap_or(i32::MAX));
+                c
+            }
+            false => self.file.pwritev(pos, buffers, c)?,
+        };
         self.note_written(pos + length as u64);
         Ok(written)
     }
 
     fn sync(&self, c: tc::Completion, _: tc::io::FileSyncType) -> tc::Result<tc::Completion> {
+        self.log.held.write()?;
         let synced = self.synced.sync_data();
         synced.map_err(|error| tc::io_error(error, "sync"))?;
         c.complete(0);
@@ -193,6 +216,8 @@ impl tc::File for LogFile {
     }
 
     fn truncate(&self, len: u64, c: tc::Completion) -> tc::Result<tc::Completion> {
+        self.log.held.write_below(len)?;
+        self.log.held.forget();
         let is_kept = len == 0
             && self.log.is_kept.load(Ordering::Acquire)
             && self.file.size()? <= KEPT_BYTES_MAX;
@@ -216,5 +241,59 @@ impl Drop for LogFile {
             self.file.truncate(0, cut).ok();
         }
         self.log.is_ours.store(false, Ordering::Release);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::store::Store;
+
+    /// Some 4 MB.
+    const ROWS: &str = "INSERT INTO t SELECT zeroblob(4000) FROM generate_series(1, 1000)";
+    const SUM: &str = "SELECT sum(length(v)) FROM t";
+
+    fn written_by_this_thread() -> u64 {
+        let io = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+        let bytes = io.lines().find_map(|line| line.strip_prefix("wchar: "));
+        bytes.unwrap().parse().unwrap()
+    }
+
+    #[test]
+    fn frames_are_left_out_only_where_nobody_could_miss_them() {
+        for (case, times_written) in [("alone", 1), ("synced", 2), ("spilled", 2), ("read", 1)] {
+            let dir = tempfile::tempdir().unwrap();
+            let mut store = Store::open(dir.path()).unwrap();
+            if case != "synced" {
+                store = store.into_scratch();
+            }
+            let (mut writer, mut reader) = (store.internal().unwrap(), store.reader().unwrap());
+            writer.execute("CREATE TABLE t (v)", &[]).unwrap();
+            if case != "spilled" {
+                writer.resize_cache(32 << 20);
+            }
+            if case == "read" {
+                reader.execute("BEGIN", &[]).unwrap();
+                reader.query_all(SUM, &[]).unwrap();
+            }
+            writer.execute("BEGIN", &[]).unwrap();
+            writer.execute(ROWS, &[]).unwrap();
+            let before = written_by_this_thread();
+            store.database().commit_to_file(&mut writer).unwrap();
+            let times = (written_by_this_thread() - before) / 4_000_000;
+            assert_eq!(times, times_written, "{case}");
+            assert_eq!(store.log_bytes() > 0, case == "read", "{case}");
+            let seen = reader.query_integer("SELECT count(*) FROM t", &[]).unwrap();
+            assert_eq!(seen, Some(if case == "read" { 0 } else { 1000 }), "{case}");
+            writer.execute("BEGIN", &[]).unwrap();
+            writer.execute(ROWS, &[]).unwrap();
+            store.database().commit_to_file(&mut writer).unwrap();
+            drop((writer, reader, store));
+            let sqlite = rusqlite::Connection::open(dir.path().join("tidegate.db")).unwrap();
+            assert_eq!(
+                sqlite.query_row(SUM, [], |row| row.get(0)),
+                Ok(8_000_000),
+                "{case}"
+            );
+        }
     }
 }

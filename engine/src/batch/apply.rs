@@ -1,48 +1,30 @@
-//! Applying a batch: making this copy exactly what its source was at the batch's end.
+//! Applying batches: making this copy exactly what its source was at a batch's end, in one transaction.
 //!
-//! One transaction, in this order:
-//!
-//! 1. every touched row is deleted, under the table names valid at the start; of many, those that
-//!    both copies have are changed in place instead (`in_place`), if the schema stays;
-//! 2. the schema statements are run again (triggers are not among them);
-//! 3. the rows are put, under the names valid at the end;
-//! 4. sequences, `user_version`, `application_id` and the dormant triggers are set;
-//! 5. the stretch of the log is stored, so that this copy knows its position by its own log
-//!    and can feed another.
-//!
-//! Deleting all before putting any lets unique values be swapped. A put is a plain INSERT: a
-//! conflict would mean that this copy holds a row that its source does not, and is an alarm,
-//! not something to replace. Anything unexpected is [`Error::Diverging`]: the transaction is
+//! What is done inside of it is in `steps`. Anything unexpected is [`Error::Diverging`]: the transaction is
 //! rolled back and the position stays. Nothing is ever skipped.
+
+mod steps;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::adapter::Connection;
-use crate::batch::finals::{self, HeaderValues, Sequence};
-use crate::batch::in_place::{self, Settled};
-use crate::batch::plan::{self, Plan};
+use crate::adapter::{Connection, Database};
+use crate::batch::BatchReader;
 use crate::batch::room::{Need, Room};
-use crate::batch::rows::{self, Puts};
 use crate::batch::spool::Spool;
-use crate::batch::{BatchReader, Header, Record};
-use crate::change::{LogItem, Seq, Touched};
-use crate::codec;
-use crate::ddl::parse_one;
+use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::tail;
 use crate::log::view::read_head;
-use crate::log::{COMMIT_RECORD, INSERT_RECORD};
-use crate::names;
-use crate::schema::TableShape;
-use crate::schema::declared;
 use crate::schema::objects::Objects;
-use crate::schema::triggers::{self, Trigger};
+use crate::schema::triggers;
 use crate::store::Store;
-use crate::value::Value;
+
+use steps::{Apply, check_open};
 
 /// Applies batches to one copy, in order.
 pub struct Applier {
     connection: Connection,
+    database: Database,
     position: Seq,
     turn: Arc<Mutex<()>>,
     bytes_max: u64,
@@ -76,6 +58,7 @@ impl Applier {
         Ok(Self {
             room: Room::of(&connection),
             connection,
+            database: store.database().clone(),
             position,
             turn: store.turn().clone(),
             bytes_max: u64::MAX,
@@ -108,8 +91,7 @@ impl Applier {
     /// Applies one batch, durably and wholly, or not at all.
     pub fn apply(&mut self, batch: &mut Spool) -> Result<Applied> {
         self.commit()?;
-        let need = Need::of(&mut self.connection, batch)?;
-        if let Some(need) = need.filter(|need| self.room.fits(*need)) {
+        if let Some(need) = self.fitting(batch)? {
             self.room.make(&mut self.connection, need);
         }
         let applied = self.run(batch);
@@ -121,9 +103,9 @@ impl Applier {
     /// each of them changes is written once. The last ones wait for [`Self::commit`]. For a copy that nobody serves, and
     /// that is thrown away after an error.
     pub fn apply_shared(&mut self, batch: &mut Spool) -> Result<Applied> {
-        let need = Need::of(&mut self.connection, batch)?;
-        let Some(mut need) = need.filter(|need| self.room.fits(*need)) else {
-            return self.apply(batch);
+        let Some(mut need) = self.fitting(batch)? else {
+            self.commit()?;
+            return self.run(batch);
         };
         let all = self.shared.map(|before| before.and(need));
         if let Some(all) = all.filter(|all| self.room.fits(*all)) {
@@ -147,7 +129,11 @@ impl Applier {
     /// Commits what shares a transaction, if there is something.
     pub fn commit(&mut self) -> Result<()> {
         if self.shared.take().is_some() {
-            self.connection.execute("COMMIT", &[])?;
+            match self.room.bytes() {
+                0 => self.connection.execute("COMMIT", &[]).map(drop)?,
+                // Now the pages go to the file from memory; later they would be read from the log.
+                _ => self.database.commit_to_file(&mut self.connection)?,
+            }
             self.room.give_back(&mut self.connection);
         }
         Ok(())
@@ -156,6 +142,12 @@ impl Applier {
     /// The connection, for what belongs to the same node and must not run beside an apply.
     pub fn connection(&mut self) -> &mut Connection {
         &mut self.connection
+    }
+
+    /// What a batch needs, if there is room for that.
+    fn fitting(&mut self, batch: &Spool) -> Result<Option<Need>> {
+        let need = Need::of(&mut self.connection, batch)?;
+        Ok(need.filter(|need| self.room.fits(*need)))
     }
 
     fn run(&mut self, batch: &Spool) -> Result<Applied> {
@@ -257,266 +249,4 @@ fn in_transaction<T>(
         }
         Ok(done)
     })
-}
-
-/// Some errors end the transaction and leave the connection in autocommit, where each later
-/// statement would be a commit of its own.
-fn check_open(connection: &Connection) -> Result<()> {
-    if connection.is_autocommit() {
-        Err(Error::Diverging(
-            "the transaction of a batch was ended by a statement in it".into(),
-        ))
-    } else {
-        Ok(())
-    }
-}
-
-/// The final values that a batch carried.
-#[derive(Default)]
-struct Final {
-    sequences: Option<Vec<Sequence>>,
-    header: Option<HeaderValues>,
-    triggers: Option<Vec<Trigger>>,
-}
-
-impl Final {
-    fn is_complete(&self) -> bool {
-        self.sequences.is_some() && self.header.is_some() && self.triggers.is_some()
-    }
-}
-
-struct Apply<'c> {
-    connection: &'c mut Connection,
-    /// Read anew behind the schema statements.
-    objects: Arc<Objects>,
-    header: Header,
-    items: Vec<LogItem>,
-    plan: Plan,
-    puts: Option<Puts>,
-    settled: Settled,
-    sequences_before: Vec<Sequence>,
-    /// What this copy alone has touched since the batch's start, if it is to be given up.
-    tail: Option<Touched>,
-}
-
-impl<'c> Apply<'c> {
-    fn new(connection: &'c mut Connection, header: Header) -> Result<Self> {
-        Ok(Self {
-            objects: Objects::of(connection)?,
-            connection,
-            header,
-            items: Vec::new(),
-            plan: Plan::default(),
-            puts: None,
-            settled: Settled::new(),
-            sequences_before: Vec::new(),
-            tail: None,
-        })
-    }
-
-    fn run(mut self, reader: &mut BatchReader<'_>) -> Result<u64> {
-        self.sequences_before = finals::read_sequences(self.connection)?;
-        let mut last = Final::default();
-        let mut in_log = true;
-        let batch = reader.spool();
-        loop {
-            let record = reader.read()?;
-            if in_log && !matches!(record, Record::Item(_)) {
-                in_log = false;
-                self.begin_rows(batch)?;
-            }
-            match record {
-                Record::Item(item) => self.items.push(item),
-                Record::Table { name, columns } => self.begin_table(name, &columns)?,
-                Record::Row { rowid, values } => {
-                    let puts = self.puts.as_mut().expect("a row follows its table");
-                    puts.put(self.connection, rowid, &values)?;
-                }
-                Record::Sequences(sequences) => last.sequences = Some(sequences),
-                Record::Pragmas(header) => last.header = Some(header),
-                Record::Triggers(triggers) => last.triggers = Some(triggers),
-                Record::End { rows } => {
-                    self.end(last)?;
-                    return Ok(rows);
-                }
-            }
-        }
-    }
-
-    fn end(mut self, last: Final) -> Result<()> {
-        self.flush()?;
-        if self.tail.is_some() && !last.is_complete() {
-            return Err(Error::Format(
-                "a batch for a copy with changes of its own lacks final values".into(),
-            ));
-        }
-        self.set_finals(last)?;
-        self.store_log()?;
-        check_open(self.connection)
-    }
-
-    /// The log is read: delete the touched rows and change the schema.
-    fn begin_rows(&mut self, batch: &Spool) -> Result<()> {
-        check_items(&self.items, self.header)?;
-        self.plan = plan::plan(&self.items)?;
-        if let Some(tail) = &self.tail {
-            tail::check_covered(tail, &self.plan.deletes)?;
-        }
-        if !self.plan.has_ddl {
-            self.settled = in_place::settle(self.connection, batch, &self.plan)?;
-        }
-        for (table, mut keys) in std::mem::take(&mut self.plan.deletes) {
-            if let Some(settled) = self.settled.get(&table) {
-                keys.retain(|key| settled.binary_search(key).is_err());
-            }
-            let shape = self.shape(&table)?;
-            rows::delete_rows(self.connection, &shape, &keys)?;
-        }
-        if self.plan.has_ddl {
-            self.run_statements()?;
-        }
-        Ok(())
-    }
-
-    /// Prepared statements do not outlive a change of what they refer to.
-    fn run_statements(&mut self) -> Result<()> {
-        self.connection.clear_statements();
-        for item in &self.items {
-            if let LogItem::Ddl(ddl) = item {
-                rows::run(self.connection, &ddl.sql, std::iter::empty())?;
-                declared::note(self.connection, &parse_one(&ddl.sql)?)?;
-            }
-        }
-        self.connection.clear_statements();
-        self.objects = Objects::of(self.connection)?;
-        Ok(())
-    }
-
-    fn begin_table(&mut self, name: &str, columns: &[&str]) -> Result<()> {
-        let shape = self.shape(name)?;
-        if shape.columns != columns {
-            return Err(Error::Diverging(format!(
-                "table {name} has columns {:?} here and {columns:?} in the batch",
-                shape.columns
-            )));
-        }
-        let keys = self.plan.puts.remove(&crate::ddl::fold(name));
-        let keys = keys.ok_or_else(|| {
-            Error::Diverging(format!("rows of table {name}, which the log does not name"))
-        })?;
-        self.flush()?;
-        let settled = self.settled.remove(&crate::ddl::fold(name));
-        self.puts = Some(Puts::new(&shape, keys, settled.unwrap_or_default()));
-        Ok(())
-    }
-
-    fn flush(&mut self) -> Result<()> {
-        match self.puts.take() {
-            Some(mut puts) => puts.flush(self.connection),
-            None => Ok(()),
-        }
-    }
-
-    /// Sequences are set even when the batch has none: a put moves them, where on the source
-    /// an UPDATE of the key did not.
-    fn set_finals(&mut self, last: Final) -> Result<()> {
-        let before = std::mem::take(&mut self.sequences_before);
-        let sequences = last.sequences.unwrap_or(before);
-        finals::write_sequences(self.connection, &sequences)?;
-        if let Some(header) = last.header {
-            finals::write_header(self.connection, header)?;
-        }
-        if let Some(triggers) = last.triggers {
-            triggers::replace_dormant(self.connection, &triggers)?;
-        }
-        check_open(self.connection)
-    }
-
-    fn store_log(&mut self) -> Result<()> {
-        let items = std::mem::take(&mut self.items);
-        let mut last = self.header.from;
-        for item in &items {
-            match item {
-                LogItem::Interval(interval) => self.store_row(
-                    &format!(
-                        "INSERT INTO {}(to_seq, from_seq, keys) VALUES (?, ?, ?)",
-                        names::KEYS_TABLE
-                    ),
-                    &[
-                        interval.to.to_sql().into(),
-                        interval.from.to_sql().into(),
-                        codec::encode_keys(&interval.touched).into(),
-                    ],
-                )?,
-                LogItem::Ddl(ddl) => {
-                    let at = ddl.seq.to_sql();
-                    let sql = format!("INSERT INTO {}(id, sql) VALUES (?, ?)", names::DDL_TABLE);
-                    self.store_row(&sql, &[at.into(), ddl.sql.as_str().into()])?;
-                    let touched = [names::DDL_TABLE.into(), at.into()];
-                    self.store_captured(ddl.seq, INSERT_RECORD, touched)?;
-                    last = ddl.seq;
-                }
-            }
-        }
-        if last < self.header.to {
-            let nothing = [Value::Null, Value::Null];
-            self.store_captured(self.header.to, COMMIT_RECORD, nothing)?;
-        }
-        Ok(())
-    }
-
-    /// A row of the engine's own log, as the primary has it.
-    fn store_captured(&mut self, seq: Seq, change: i64, touched: [Value; 2]) -> Result<()> {
-        let [table, key] = touched;
-        let sql = "INSERT INTO turso_cdc\
-                   (change_id, change_time, change_txn_id, change_type, table_name, id) \
-                   VALUES (?, ?, ?, ?, ?, ?)";
-        let time = self.header.committed_ms / 1000;
-        let transaction = self.header.from.next().to_sql();
-        let row = [
-            seq.to_sql().into(),
-            time.into(),
-            transaction.into(),
-            change.into(),
-            table,
-            key,
-        ];
-        self.store_row(sql, &row)
-    }
-
-    fn store_row(&mut self, sql: &str, row: &[Value]) -> Result<()> {
-        rows::run(self.connection, sql, row.iter().map(Value::as_ref))?;
-        Ok(())
-    }
-
-    fn shape(&self, table: &str) -> Result<TableShape> {
-        let shape = self.objects.shape(table)?;
-        shape.ok_or_else(|| {
-            Error::Diverging(format!("the batch names table {table}, which is not here"))
-        })
-    }
-}
-
-/// Items ascend, lie in the batch, and name only tables that are replicated as rows.
-fn check_items(items: &[LogItem], header: Header) -> Result<()> {
-    let mut last = header.from;
-    for item in items {
-        let ascends = match item {
-            LogItem::Interval(interval) => {
-                tail::check_tables(interval.touched.keys())?;
-                interval.from >= last && interval.to > interval.from
-            }
-            LogItem::Ddl(ddl) => ddl.seq > last,
-        };
-        if !ascends || item.end() > header.to {
-            return Err(Error::Format(format!(
-                "an item ends at {} in a batch from {} to {}, after {last}",
-                item.end(),
-                header.from,
-                header.to
-            )));
-        }
-        last = item.end();
-    }
-    Ok(())
 }

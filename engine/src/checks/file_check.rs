@@ -78,7 +78,7 @@ pub(crate) fn check(dir: &Path, tables: &[Table], progress: &Progress) -> Result
         return Ok(Integrity::default());
     };
     tracing::info!(doubt, "the engine looks at every row, which takes long");
-    let store = Store::open(dir)?;
+    let store = Store::open_as_it_is(dir)?;
     let found = integrity::check(&mut store.reader()?)?;
     store.close()?;
     Ok(found)
@@ -114,6 +114,12 @@ pub(crate) fn read(dir: &Path, tables: &[Table], progress: &Progress) -> Result<
         found.doubt = ask_engine(dir, &to_ask)?;
     }
     Ok(found)
+}
+
+/// How many threads read a database that nobody serves.
+pub(crate) fn threads() -> usize {
+    let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+    processors.min(THREADS_MAX)
 }
 
 /// What is read by one thread.
@@ -247,7 +253,7 @@ fn read_index(pages: &Pages, seen: &Seen<'_>, index: &Index) -> Result<Read> {
 
 /// The first of these indexes that does not hold what the engine says it should.
 fn ask_engine(dir: &Path, indexes: &[(&Index, Sum)]) -> Result<Option<String>> {
-    let store = Store::open(dir)?;
+    let store = Store::open_as_it_is(dir)?;
     let mut connection = store.reader()?;
     let mut doubt = None;
     for (index, there) in indexes {
@@ -266,8 +272,7 @@ fn not_fitting(index: &Index) -> String {
 }
 
 /// Does some of the jobs at the same time. Results are in the order of the jobs.
-pub(crate) fn at_a_time<J: Sync, R: Send>(jobs: &[J], work: impl Fn(&J) -> R + Sync) -> Vec<R> {
-    let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+fn at_a_time<J: Sync, R: Send>(jobs: &[J], work: impl Fn(&J) -> R + Sync) -> Vec<R> {
     let (next, done) = (
         AtomicUsize::new(0),
         Mutex::new(Vec::with_capacity(jobs.len())),
@@ -285,7 +290,7 @@ pub(crate) fn at_a_time<J: Sync, R: Send>(jobs: &[J], work: impl Fn(&J) -> R + S
         }
     };
     std::thread::scope(|scope| {
-        for _ in 0..processors.min(THREADS_MAX) {
+        for _ in 0..threads() {
             scope.spawn(run);
         }
     });

@@ -3,20 +3,15 @@
 //! The numbers are those that nodes compare: a digest of each table, read from its rows and not from an index, one of
 //! the schema, and one of the final values.
 
+mod proof;
+
 use crate::change::Seq;
 use crate::checks::catalogue::catalogue;
-use crate::checks::digest::{
-    KeyRange, RangeDigest, RangeLimits, cut, digest_next, digest_range, last_rowid,
-};
-use crate::checks::file_check::at_a_time;
+use crate::checks::digest::{RangeDigest, RangeLimits, digest_next, last_rowid};
 use crate::error::{Error, Result};
 use crate::log::view::ReadView;
-use crate::store::Store;
 
-/// Ranges of a table that several threads take one after the other.
-const PARTS: u64 = 16;
-/// Narrower ones are not worth a connection.
-const PART_ROWS_MIN: u64 = 10_000;
+pub use proof::Proof;
 
 /// Of one position.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,46 +31,18 @@ pub struct Fingerprint {
 impl Fingerprint {
     /// Reads every row of a view's snapshot. Given up between two ranges when `stop` says so.
     pub fn read(view: &mut ReadView<'_>, stop: &dyn Fn() -> bool) -> Result<Self> {
+        Self::read_with(view, |view, table| digest_table(view, table, stop))
+    }
+
+    fn read_with(
+        view: &mut ReadView<'_>,
+        mut digest: impl FnMut(&mut ReadView<'_>, &str) -> Result<RangeDigest>,
+    ) -> Result<Self> {
         let catalogue = catalogue(view)?;
         let mut tables = Vec::with_capacity(catalogue.tables.len());
         for table in &catalogue.tables {
             let name = &table.shape.name;
-            tables.push((name.clone(), digest_table(view, name, stop)?));
-        }
-        Ok(Self {
-            position: view.head(),
-            committed_ms: view.committed_ms()?,
-            schema: catalogue.schema_hash,
-            finals: catalogue.finals_hash,
-            tables,
-        })
-    }
-
-    /// The same of a copy that nobody writes to, by several threads.
-    pub fn read_idle(store: &Store) -> Result<Self> {
-        let mut reader = store.reader()?;
-        let mut view = ReadView::begin_long(&mut reader, store.gate())?;
-        let catalogue = catalogue(&mut view)?;
-        let mut tables = Vec::with_capacity(catalogue.tables.len());
-        let mut parts = Vec::new();
-        for table in &catalogue.tables {
-            let name = &table.shape.name;
-            let ranges = parts_of(&mut view, name)?;
-            let digest = match ranges.is_empty() {
-                true => digest_range(&mut view, name, KeyRange::ALL)?,
-                false => RangeDigest::default(),
-            };
-            parts.extend(ranges.into_iter().map(|range| (tables.len(), range)));
-            tables.push((name.clone(), digest));
-        }
-        let digests = at_a_time(&parts, |(index, range)| {
-            let mut reader = store.reader()?;
-            let mut view = ReadView::begin_long(&mut reader, store.gate())?;
-            digest_range(&mut view, &tables[*index].0, *range)
-        });
-        for ((index, _), digest) in parts.iter().zip(digests) {
-            let sum = &mut tables[*index].1;
-            *sum = sum.plus(digest?);
+            tables.push((name.clone(), digest(view, name)?));
         }
         Ok(Self {
             position: view.head(),
@@ -111,25 +78,6 @@ impl Fingerprint {
         let same = self.finals == other.finals && self.tables.len() == other.tables.len();
         (!same).then(|| "its counters are others".to_owned())
     }
-}
-
-/// Every rowid that there can be, in ranges that are as wide as each other; none where they would be narrow.
-fn parts_of(view: &mut ReadView<'_>, table: &str) -> Result<Vec<KeyRange>> {
-    let first = cut(view, table, None, 1)?.up_to.unwrap_or(0);
-    let last = last_rowid(view, table)?.unwrap_or(0);
-    let width = last.abs_diff(first) / PARTS;
-    if width < PART_ROWS_MIN {
-        return Ok(Vec::new());
-    }
-    let end = |part: u64| {
-        let is_inner = (1..PARTS).contains(&part);
-        is_inner.then(|| first.saturating_add_unsigned(part * width))
-    };
-    let range = |part| KeyRange {
-        after: end(part),
-        up_to: end(part + 1),
-    };
-    Ok((0..PARTS).map(range).collect())
 }
 
 fn digest_table(

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use super::{Checked, close_checked, make_replica};
 use crate::adapter::Connection;
 use crate::change::Seq;
-use crate::checks::fingerprint::Fingerprint;
+use crate::checks::fingerprint::{Fingerprint, Proof};
 use crate::clock;
 use crate::error::{Error, Result};
 use crate::log::COMMIT_RECORD;
@@ -62,6 +62,15 @@ impl Restoring {
         })
     }
 
+    /// The same, synced only at its end. Not beside a node that serves, whose commits would wait behind all of it.
+    #[must_use]
+    pub fn hurried(self) -> Self {
+        Self {
+            store: self.store.into_scratch(),
+            ..self
+        }
+    }
+
     /// For the batches that lead on from here.
     pub fn store(&self) -> &Store {
         &self.store
@@ -69,13 +78,7 @@ impl Restoring {
 
     /// An error unless it holds this, now.
     pub fn prove(&self, holds: &Fingerprint) -> Result<()> {
-        match holds.difference(&Fingerprint::read_idle(&self.store)?) {
-            None => Ok(()),
-            Some(difference) => Err(Error::Corrupt(format!(
-                "the backup does not hold what was live at position {}: {difference}",
-                holds.position
-            ))),
-        }
+        Proof::begin(&self.store, holds)?.finish()
     }
 
     /// Leaves it in the cluster it came from: a replica that goes on from there.
@@ -86,8 +89,7 @@ impl Restoring {
             bytes,
             progress,
         } = self;
-        store.close()?;
-        let position = make_replica(&staging, &progress)?;
+        let position = make_replica(store, &staging, &progress)?;
         Ok(Checked {
             staging,
             position,
@@ -232,6 +234,29 @@ mod tests {
         checked.install().expect("in place");
         let (_, _, floor) = lead(&back);
         assert_eq!(floor, archived.get() + JUMP + 1);
+    }
+
+    #[test]
+    fn a_proof_is_of_the_state_at_its_beginning_and_leaves_nothing_open() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let backup = backed_up(&dir.path().join("live"));
+        let copy = restore(&dir.path().join("back"), &backup).expect("the same rows");
+        let mut connection = copy.store().internal().expect("a connection");
+        let mut then = |sql: &str| {
+            let proof = Proof::begin(copy.store(), &backup.2).expect("begun");
+            connection.execute(sql, &[]).expect("a change");
+            connection.checkpoint_truncate().expect("done, or busy");
+            proof
+        };
+        assert!(then("UPDATE t SET v = -v").finish().is_ok());
+        assert!(
+            then("UPDATE t SET v = -v").finish().is_err(),
+            "right too late"
+        );
+        assert!(then("ALTER TABLE t RENAME TO u").finish().is_ok());
+        drop(then("DROP TABLE u"));
+        drop(connection);
+        copy.into_replica().expect("nobody holds it");
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! A replica commits each batch, because its position counts. Here only the last one does, and an archive has one for each
 //! second: so they share transactions, as large as the memory for pages.
 
+use tidegate_engine::checks::fingerprint::{Fingerprint, Proof};
 use tidegate_engine::{Applier, Result, Seq, Spool, Store};
 
 /// Of the write-ahead log that grows meanwhile; a longer one makes reading slow.
@@ -12,6 +13,7 @@ const LOG_BYTES_MAX: u64 = 512 << 20;
 pub struct Replay<'s> {
     store: &'s Store,
     applier: Applier,
+    proof: Option<Proof>,
 }
 
 impl<'s> Replay<'s> {
@@ -20,21 +22,44 @@ impl<'s> Replay<'s> {
         Ok(Self {
             store,
             applier: Applier::open(store)?.with_room(room_bytes),
+            proof: None,
         })
     }
 
     /// Goes on by one batch. Gives the position that it leads to.
     pub fn apply(&mut self, batch: &mut Spool) -> Result<Seq> {
-        let applied = self.applier.apply_shared(batch)?;
+        let applied = self.applier.apply_shared(batch);
+        if applied.is_err() {
+            // A good batch does not fit a wrong state either, and then that is the news.
+            self.finish_proof()?;
+        }
+        let applied = applied?;
         if self.store.log_bytes() > LOG_BYTES_MAX {
-            self.commit()?;
+            self.settle()?;
             self.applier.connection().checkpoint_truncate()?;
         }
         Ok(applied.to)
     }
 
+    /// Compares the state that it has reached with digests of live rows, beside the batches that follow. A difference is an
+    /// error of a later call, of [`Self::end`] at the latest.
+    pub fn prove(&mut self, holds: &Fingerprint) -> Result<()> {
+        self.settle()?;
+        self.proof = Some(Proof::begin(self.store, holds)?);
+        Ok(())
+    }
+
     /// From here on others see what was applied.
-    pub fn commit(&mut self) -> Result<()> {
-        self.applier.commit()
+    pub fn end(mut self) -> Result<()> {
+        self.settle()
+    }
+
+    fn settle(&mut self) -> Result<()> {
+        self.applier.commit()?;
+        self.finish_proof()
+    }
+
+    fn finish_proof(&mut self) -> Result<()> {
+        self.proof.take().map_or(Ok(()), Proof::finish)
     }
 }
