@@ -4,9 +4,10 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Instant;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 
+use crate::bars::median;
 use crate::http::Connection;
 use crate::lane::{Lane, LaneKind, Placement};
 use crate::load::{self, Plan};
@@ -23,6 +24,9 @@ const UPDATES: [(&str, &str); 3] = [
         "SET k = k + 999983 WHERE id % 100 = 0",
     ),
 ];
+
+/// Of each state. Two restores of a gigabyte differ by a second or two.
+const RESTORES: usize = 5;
 
 /// Of one size. Times are seconds.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -151,9 +155,14 @@ async fn restore(large: &mut Large, dir: &Path) -> Result<()> {
     let restored = async |name: &str| {
         lane.wait_archived().await?;
         lane.set_frozen(true)?;
-        let took = into("restore", &archive, &dir.join(name)).await;
+        let mut took = Vec::new();
+        for _ in 0..RESTORES {
+            std::fs::remove_dir_all(dir.join(name)).ok();
+            took.push(into("restore", &archive, &dir.join(name)).await?);
+        }
         lane.set_frozen(false)?;
-        took
+        eprintln!("  restored, {name}: {took:.2?}");
+        median(took.into_iter()).context("no restore")
     };
     large.restored = restored("base").await?;
     let seconds = large.rows as f64 / 500_000.0;
@@ -183,7 +192,7 @@ pub fn table(out: &mut String, sizes: &[Large]) -> Result<()> {
     if sizes.is_empty() {
         return Ok(());
     }
-    out.push_str("\n## A large table with an index\n\nOne run each. What changes add to a restore is the difference of two, so a small figure is noise.\n\n");
+    out.push_str("\n## A large table with an index\n\nOne run each, and the median of five restores. What changes add to a restore is the difference of two, so a small figure is noise.\n\n");
     let mut row = |name: &str, cell: &dyn Fn(&Large) -> String| {
         let cells: Vec<_> = sizes.iter().map(cell).collect();
         writeln!(out, "| {name} | {} |", cells.join(" | "))
