@@ -64,6 +64,7 @@ use crate::status::readiness::Bounds;
 use crate::status::{NodeStatus, StatusSender};
 use crate::tasks::Tasks;
 use crate::tls;
+use crate::unfinished::Unfinished;
 
 /// Runs a node until a signal, a fault, or if asked the end of standard input ends it.
 pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> {
@@ -72,6 +73,7 @@ pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> 
     for size in sizes.iter() {
         tracing::info!(key = size.key, value = size.value, origin = %size.origin, "sized");
     }
+    Unfinished::check(&config.node.data_dir).map_err(Error::Unsupported)?;
     let scratch = std::env::temp_dir();
     scratch::check(&scratch).map_err(|error| Error::Scratch(scratch, error))?;
     let client = bind(config.listen.client)?;
@@ -525,7 +527,7 @@ async fn fatal(mut slot: EngineSlot) -> String {
     }
 }
 
-/// Ends all streams for as long as the engine is closed, because they hold it. A request under way
+/// Has all streams let go of the engine for as long as it is closed. A request under way
 /// puts its own back a moment later.
 async fn release(
     door: Arc<Door>,
@@ -535,7 +537,7 @@ async fn release(
     const PERIOD: Duration = Duration::from_millis(50);
     loop {
         tokio::select! {
-            () = slot.closed() => door.streams.clear(),
+            () = slot.closed() => door.streams.let_go(),
             () = stopping.cancelled() => return Ok(()),
         }
         tokio::select! {

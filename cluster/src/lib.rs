@@ -46,6 +46,7 @@ pub mod status;
 pub mod tasks;
 pub mod telemetry;
 pub mod tls;
+mod unfinished;
 
 // Where programs written against the first release look for these.
 #[doc(hidden)]

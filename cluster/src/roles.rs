@@ -60,6 +60,9 @@ use crate::status::{Role, State, StatusSender};
 use crate::tasks::Tasks;
 use managed::Charge;
 
+/// How a fence ends that lasts only until another node leads. Other nodes know it by these words.
+pub(crate) const IN_A_MOMENT: &str = "try again in a moment";
+
 /// What the keeper works with.
 pub struct Parts {
     /// This node's name.

@@ -4,6 +4,9 @@
 //! TIDEGATE_FAILOVERS=20 bash e2e/test -E 'binary(managed)' --no-capture
 //! ```
 
+#[path = "managed/handover.rs"]
+mod handover;
+
 use std::process::Command;
 use std::time::{Duration, Instant};
 

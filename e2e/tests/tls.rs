@@ -18,12 +18,11 @@ use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions};
 use tidegate_replica::dial;
+use tokio::sync::RwLock;
 
 use calls::{asking, settings, stranger};
 
 const COMMAND_LIMIT: Duration = Duration::from_secs(30);
-/// A write is not answered for this long when a node is restarted or hands over, at most.
-const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 /// Connections are judged every 10 s, and cut within a minute.
 const CUT_LIMIT: Duration = Duration::from_secs(120);
 
@@ -136,26 +135,35 @@ async fn new_certificates_are_taken_while_the_nodes_run() -> Result<()> {
     node.wait_ready(READY_LIMIT).await
 }
 
-/// Writes one row after the other through the nodes in turn; each must be answered in time. Gives how many there
-/// are, and what was not answered at the first attempt.
-async fn write_on(clients: Vec<Client>, stop: Arc<AtomicBool>) -> Result<(i64, Vec<String>)> {
+/// The node that a balancer sends nothing to, because it is restarted. Requests under way are waited for.
+type TakenOut = Arc<RwLock<Option<usize>>>;
+
+/// Writes one row after the other through the nodes in turn, and gives their number. None is sent twice.
+async fn write_on(clients: Vec<Client>, out: TakenOut, stop: Arc<AtomicBool>) -> Result<i64> {
     let (mut id, mut failed) = (0, Vec::new());
-    while !stop.load(Ordering::Acquire) {
-        id += 1;
-        let began = Instant::now();
-        // Sending it twice does no harm.
-        let sql = format!("INSERT INTO t VALUES ({id}) ON CONFLICT DO NOTHING");
-        for client in clients.iter().cycle().skip(usize::try_from(id)?) {
-            let outcome = client.execute(&sql, &[]).await;
-            if outcome.is_acknowledged() {
-                break;
+    let turns = clients.iter().enumerate().cycle();
+    for (node, client) in turns {
+        let out = out.read().await;
+        if stop.load(Ordering::Acquire) {
+            break;
+        }
+        if *out != Some(node) {
+            id += 1;
+            let outcome = client
+                .execute(&format!("INSERT INTO t VALUES ({id})"), &[])
+                .await;
+            if !outcome.is_acknowledged() {
+                failed.push(format!("row {id} at node {node}: {outcome:?}"));
             }
-            failed.push(format!("row {id}: {outcome:?}"));
-            ensure!(began.elapsed() < ANSWER_LIMIT, "{}", failed.join("\n"));
-            tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }
-    Ok((id, failed))
+    ensure!(
+        failed.is_empty(),
+        "{} failed: {:.5000}",
+        failed.len(),
+        failed.join("\n")
+    );
+    Ok(id)
 }
 
 /// What the nodes say while they are not ready.
@@ -178,6 +186,7 @@ async fn restart_with(
     flags: impl Fn(&str) -> Vec<String>,
     plain: &[Vec<String>],
     token: &str,
+    out: &TakenOut,
 ) -> Result<()> {
     let primary = cluster.primary().await?;
     let mut order: Vec<usize> = (0..cluster.nodes.len())
@@ -186,6 +195,10 @@ async fn restart_with(
     order.push(primary);
     for index in order {
         if index == primary {
+            if cluster.nodes[index].options().program.is_some() {
+                // That version refuses its own clients while it hands over.
+                *out.write().await = Some(index);
+            }
             let next = cluster.nodes[(primary + 1) % cluster.nodes.len()]
                 .options()
                 .id
@@ -196,6 +209,7 @@ async fn restart_with(
             ensure!(code == 0, "{said}");
         }
         let node = &mut cluster.nodes[index];
+        *out.write().await = Some(index);
         node.stop_in_order()?;
         let id = node.options().id.clone();
         let options = node.options_mut();
@@ -203,11 +217,13 @@ async fn restart_with(
         options.extra = plain[index].iter().cloned().chain(flags(&id)).collect();
         node.spawn()?;
         node.wait_well(READY_LIMIT).await?;
+        *out.write().await = None;
     }
     Ok(())
 }
 
-#[tokio::test]
+// The load goes on while this thread waits for a node to end.
+#[tokio::test(flavor = "multi_thread")]
 async fn a_cluster_under_load_goes_to_tls_and_tokens_and_back_without_a_failed_write() -> Result<()>
 {
     let dir = TempDir::new()?;
@@ -250,13 +266,14 @@ async fn a_cluster_under_load_goes_to_tls_and_tokens_and_back_without_a_failed_w
         .iter()
         .map(|node| node.client().with_token(&token));
     let clients: Vec<Client> = clients.collect();
-    let writing = tokio::spawn(write_on(clients, stop.clone()));
+    let out = TakenOut::default();
+    let writing = tokio::spawn(write_on(clients, out.clone(), stop.clone()));
     let secured = |mode| {
         let certs = &certs;
         move |node: &str| all_flags(certs, node, mode)
     };
-    restart_with(&mut cluster, secured("prefer"), &plain, &token_file).await?;
-    restart_with(&mut cluster, secured("require"), &plain, &token_file).await?;
+    restart_with(&mut cluster, secured("prefer"), &plain, &token_file, &out).await?;
+    restart_with(&mut cluster, secured("require"), &plain, &token_file, &out).await?;
     for node in &cluster.nodes {
         ensure!(
             counted(&node.client(), "handshakes", "plaintext").await? == 0,
@@ -279,10 +296,10 @@ async fn a_cluster_under_load_goes_to_tls_and_tokens_and_back_without_a_failed_w
         let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
         ensure!(code == 0, "{said}");
     }
-    restart_with(&mut cluster, secured("prefer"), &plain, &token_file).await?;
-    restart_with(&mut cluster, |_| Vec::new(), &plain, &token_file).await?;
+    restart_with(&mut cluster, secured("prefer"), &plain, &token_file, &out).await?;
+    restart_with(&mut cluster, |_| Vec::new(), &plain, &token_file, &out).await?;
     stop.store(true, Ordering::Release);
-    let (written, _) = writing.await??;
+    let written = writing.await??;
     ensure!(written > 100, "only {written} rows were written");
     for node in &mut cluster.nodes {
         wait_count(node, written).await?;
@@ -347,7 +364,7 @@ async fn an_authority_is_exchanged_under_load_and_a_thief_is_cut_off_without_a_r
 
     let stop = Arc::new(AtomicBool::new(false));
     let clients: Vec<Client> = cluster.nodes.iter().map(Node::client).collect();
-    let writing = tokio::spawn(write_on(clients.clone(), stop.clone()));
+    let writing = tokio::spawn(write_on(clients.clone(), TakenOut::default(), stop.clone()));
     let watching = tokio::spawn(watch_ready(clients, stop.clone()));
     // Somebody has stolen a key, and holds connections that he has made with it.
     let thief = settings(Some(stranger(&used.join("n2"), &used)?));
@@ -375,8 +392,7 @@ async fn an_authority_is_exchanged_under_load_and_a_thief_is_cut_off_without_a_r
     }
     run_soon(&cluster.nodes[0], "INSERT INTO t VALUES (0)").await?;
     stop.store(true, Ordering::Release);
-    let (written, failed) = writing.await??;
-    ensure!(failed.is_empty(), "{failed:#?}");
+    let written = writing.await??;
     let unready = watching.await?;
     ensure!(unready.is_empty(), "{unready:#?}");
     for node in &mut cluster.nodes {

@@ -11,6 +11,7 @@ use tidegate_engine::progress::Progress;
 use tidegate_engine::snapshot::adopt::{self, Report};
 
 use super::{Exit, Failure, Output, counted};
+use crate::unfinished::Unfinished;
 
 /// Nothing is shown of an import that is done within this time.
 const SHOWN_EVERY: Duration = Duration::from_millis(500);
@@ -30,6 +31,7 @@ pub struct ImportArgs {
 
 /// Imports; exit code 1 when something in the file would not replicate.
 pub fn run(args: &ImportArgs, output: Output) -> Result<Exit, Failure> {
+    let _unfinished = (!args.dry_run).then(|| Unfinished::mark(&args.data_dir));
     let report = shown(|progress| match args.dry_run {
         true => adopt::inspect_shown(&args.file, progress),
         false => adopt::import_shown(&args.file, &args.data_dir, progress),

@@ -22,6 +22,7 @@ use crate::backup::site::GLIMPSE;
 use crate::config::{Config, ConfigFlags};
 use crate::guards::Guards;
 use crate::roles::seen::leads;
+use crate::unfinished::Unfinished;
 
 /// What to bring back, and where to.
 #[derive(Args)]
@@ -37,7 +38,7 @@ pub struct RestoreArgs {
     /// Makes a plain SQLite file instead
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
     file: Option<PathBuf>,
-    /// Leaves it in its cluster: a replica that follows the primary from there, instead of a cluster of its own
+    /// Leaves it in its cluster: a replica that follows the primary from the newest state, instead of a cluster of its own
     #[arg(long, conflicts_with_all = ["file", "at"])]
     as_replica: bool,
     /// The last state that is not later: a second such as 2026-12-17T18:00:05Z, or a position; without it the newest
@@ -81,6 +82,8 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         None => Becomes::Node(data_dir.clone()),
     };
     require_room(&into)?;
+    let fills = args.file.is_none() && !args.dry_run;
+    let _unfinished = fills.then(|| Unfinished::mark(data_dir));
     let (folder, mut plan) = plan(&args)?;
     if args.prove {
         plan.end_proven();

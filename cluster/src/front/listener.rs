@@ -11,11 +11,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
-use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -30,6 +28,7 @@ use super::eager::eagerly;
 use super::error::WireError;
 use super::error_reply;
 use super::shares::Share;
+use super::unread::Unread;
 use crate::guards::Guards;
 use crate::news::News;
 use crate::sockets::{accept, speaks_tls};
@@ -97,8 +96,7 @@ impl Routes {
         Self { first, ..self }
     }
 
-    fn answer(&self, request: Request<Incoming>, place: &Place) -> Answer {
-        let mut request = request.map(Body::new);
+    fn answer(&self, mut request: Request, place: &Place) -> Answer {
         let taken = self
             .first
             .as_ref()
@@ -355,7 +353,12 @@ where
     let used = was_used.clone();
     let service = service_fn(move |request| {
         used.store(true, Ordering::Relaxed);
-        routes.answer(request, &place)
+        let (request, unread) = Unread::lend(request);
+        let answer = routes.answer(request, &place);
+        async move {
+            let Ok(reply) = answer.await;
+            Ok::<_, Infallible>(unread.settle(reply).await)
+        }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -426,5 +429,38 @@ mod tests {
         asking.read_to_string(&mut reply).await.unwrap();
         assert!(reply.ends_with("late, but whole"), "{reply}");
         assert_eq!(silent.read(&mut [0]).await.unwrap(), 0);
+    }
+
+    #[tokio::test]
+    async fn a_request_that_is_refused_unread_leaves_its_connection_usable_or_says_that_it_ends() {
+        let socket = bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = socket.local_addr().unwrap();
+        let router = Router::new().route("/", get(async || "the next one"));
+        tokio::spawn(serve(socket, router, LIMITS, Tasks::new()));
+        // More than hyper reads with the head, and than it skips by itself.
+        let late = "x".repeat(60_000) + "GET / HTTP/1.1\r\nconnection: close\r\n\r\n";
+        // More than the kernel takes for a server that does not read.
+        let long = "x".repeat(20_000_000);
+        for (fields, rest) in [
+            ("content-length: 60000", late.as_str()),
+            ("content-length: 60000", ""),
+            ("content-length: 20000000", &long),
+            ("transfer-encoding: chunked", ""),
+            ("content-length: 5\r\nexpect: 100-continue", ""),
+        ] {
+            let mut client = TcpStream::connect(address).await.unwrap();
+            let request = format!("POST /nothing HTTP/1.1\r\n{fields}\r\n\r\n{rest}");
+            client.write_all(request.as_bytes()).await.unwrap();
+            let mut replies = String::new();
+            client.read_to_string(&mut replies).await.unwrap();
+            let (first, next) = replies.split_once("\r\n\r\n").unwrap();
+            assert!(first.starts_with("HTTP/1.1 404"), "{fields}: {first}");
+            assert_eq!(
+                first.contains("connection: close"),
+                rest != late,
+                "{fields}"
+            );
+            assert_eq!(next.ends_with("the next one"), rest == late, "{fields}");
+        }
     }
 }

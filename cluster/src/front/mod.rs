@@ -20,9 +20,10 @@ pub mod local;
 pub mod mysql;
 pub mod session;
 pub mod shares;
+mod unread;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -30,9 +31,9 @@ use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::routing::{any, get, post};
 use axum::{Extension, Router};
-use tidegate_engine::Seq;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::threads::once;
+use tidegate_engine::{Engine, Seq};
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::Who;
@@ -95,23 +96,71 @@ impl Door {
     /// A new session with the rights of whoever asks for it.
     pub fn open_session(&self, who: &Who) -> Result<Session, WireError> {
         let engine = self.engine.get().ok_or_else(closed)?;
+        Ok(self.session_in(&engine, who))
+    }
+
+    fn session_in(&self, engine: &Arc<Engine>, who: &Who) -> Session {
         let mut session = Session::new(engine.session(), self.forwarder.clone());
         session.set_rights(who.role.rights());
-        Ok(session)
+        session
+    }
+
+    /// The open engine, waited for while this node changes its role.
+    async fn engine_soon(&self) -> Result<Arc<Engine>, WireError> {
+        let engine = match (self.engine.get(), &self.forwarder) {
+            (None, Some(way)) => Box::pin(way.engine_soon(Instant::now())).await,
+            (engine, _) => engine,
+        };
+        engine.ok_or_else(closed)
+    }
+
+    /// A new stream in that engine.
+    async fn stream_soon(&self, who: &Who) -> Result<Stream, WireError> {
+        let session = self.session_in(&self.engine_soon().await?, who);
+        Ok(Stream::new(session).owned_by(who.name.clone()))
+    }
+
+    /// The same for a WebSocket, which cannot wait here: the stream's first request does.
+    fn stream_now(&self, who: &Who) -> Result<Stream, WireError> {
+        self.open_stream_for(who).or_else(|closed| {
+            let way = self.forwarder.clone().filter(|way| way.is_patient());
+            let mut session = Session::waiting(way.ok_or(closed)?);
+            session.set_rights(who.role.rights());
+            Ok(Stream::new(session).owned_by(who.name.clone()))
+        })
+    }
+
+    /// The stream of a request, once this node holds the position that it asks for.
+    async fn stream_for(
+        &self,
+        headers: &HeaderMap,
+        baton: Option<&str>,
+        who: &Who,
+    ) -> Result<Stream, WireError> {
+        self.wait_position(headers).await?;
+        let mut stream = self.stream_of(baton, who).await?;
+        if headers.contains_key(POSITION_HEADER) {
+            // The next primary may never have had it.
+            stream.pin();
+        }
+        Ok(stream)
     }
 
     /// The stream that a baton names, or a new one.
-    fn stream_of(&self, baton: Option<&str>, epoch: u64, who: &Who) -> Result<Stream, WireError> {
+    async fn stream_of(&self, baton: Option<&str>, who: &Who) -> Result<Stream, WireError> {
         let Some(baton) = baton else {
-            return self.open_stream_for(who);
+            return self.stream_soon(who).await;
         };
-        let found = self.streams.take_for(who.name.as_deref(), baton, epoch)?;
+        let found = self
+            .streams
+            .take_for(who.name.as_deref(), baton, self.epoch())?;
         if let Found::Stream(mut stream) = found {
             // The role may be another one than at the last request.
             stream.set_rights(who.role.rights());
+            stream.take_hold().await;
             return Ok(*stream);
         }
-        let mut stream = self.open_stream_for(who)?;
+        let mut stream = self.stream_soon(who).await?;
         match found {
             Found::State(state) => stream.restore(state),
             Found::Values(Some(values)) => stream.restore(SessionState {
@@ -156,7 +205,7 @@ impl Door {
             return Ok(());
         };
         let (epoch, asked) = self.parse_position(value)?;
-        let mut head = self.engine.get().ok_or_else(closed)?.head();
+        let mut head = self.engine_soon().await?.head();
         let reached = head.wait_for(|head| head.seq >= asked);
         let waited = tokio::time::timeout(self.config.wait_position, reached).await;
         match waited.map(|reached| reached.is_ok()) {

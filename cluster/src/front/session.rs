@@ -10,12 +10,14 @@
 //! longer than [`ForwardLimits::applied_wait`] the answer is given anyway and says so; the
 //! session then reads on the primary until this node has caught up.
 //!
-//! **Lost connections.** Nothing is ever sent twice. A call that was not sent failed and can
-//! be sent again. One that was, outside a transaction or as its COMMIT, may have been carried
+//! **Lost connections.** A call that was not sent failed and can be sent again (`handover`
+//! does). One that was, outside a transaction or as its COMMIT, may have been carried
 //! out: the client is told that nobody knows. Inside a transaction it has certainly not; the
 //! transaction is gone, and the session refuses everything up to its ROLLBACK, so that the
 //! rest of the transaction does not run outside of it.
 
+mod handover;
+mod local;
 mod place;
 mod way;
 
@@ -24,23 +26,24 @@ pub use way::{ForwardLimits, Forwarder};
 use std::borrow::Cow;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::Instant;
 
 use tidegate_engine::ending::Ending;
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::{BeginKind, Kind};
-use tidegate_engine::{Rights, Seq, Session as EngineSession};
-use tidegate_replica::follower::SourceAddress;
+use tidegate_engine::{Error, Rights, Seq, Session as EngineSession};
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
 use tidegate_replica::wire::{Answer, Call, Failure, Step};
 
 use crate::front::error::WireError;
+use local::Local;
 use place::{Place, Stake, may_end_transaction, place_outside, stake_inside};
+use way::while_it_leads;
 
 /// A client's session.
 pub struct Session {
-    local: EngineSession,
+    local: Local,
     /// On a replica.
     forwarder: Option<Arc<Forwarder>>,
     forwarded: Forwarded,
@@ -51,6 +54,8 @@ pub struct Session {
     /// Of the next statement.
     key: Option<String>,
     rights: Rights,
+    /// For a while from then on it waits for no other primary.
+    pinned: Option<Instant>,
 }
 
 /// The transaction at the primary.
@@ -64,6 +69,10 @@ enum Forwarded {
 impl Session {
     /// Of this node's engine, and on a replica with the way to the primary.
     pub fn new(local: EngineSession, forwarder: Option<Arc<Forwarder>>) -> Self {
+        Self::of(Local::Open(Box::new(local)), forwarder)
+    }
+
+    fn of(local: Local, forwarder: Option<Arc<Forwarder>>) -> Self {
         Self {
             local,
             forwarder,
@@ -72,13 +81,16 @@ impl Session {
             awaited: None,
             key: None,
             rights: Rights::default(),
+            pinned: None,
         }
     }
 
     /// What it runs from now on, here or at the primary, may do no more than this.
     pub fn set_rights(&mut self, rights: Rights) {
         self.rights = rights;
-        self.local.set_rights(rights);
+        if let Ok(local) = self.local.open() {
+            local.set_rights(rights);
+        }
     }
 
     /// False for what goes beyond its rights. What is wrong otherwise is told when its turn comes.
@@ -138,8 +150,9 @@ impl Session {
         }
         let stake = match self.place(sql) {
             Place::Here => {
-                self.local.set_key(key);
-                return Ok(self.local.execute(sql, params, wants_rows).await?);
+                self.local.open()?.set_key(key);
+                let outcome = self.local.open()?.execute(sql, params, wants_rows).await;
+                return outcome.map_err(|error| self.unless_closing(error));
             }
             Place::There(stake) => stake,
         };
@@ -194,7 +207,7 @@ impl Session {
             return self.after_loss(sql).map(drop);
         }
         if !self.is_script_for_primary(sql)? {
-            return Ok(self.local.execute_script(sql).await?);
+            return Ok(self.local.open()?.execute_script(sql).await?);
         }
         let stake = match self.forwarded {
             Forwarded::Open(_) => self.stake_of_script(sql)?,
@@ -206,6 +219,19 @@ impl Session {
             // Clients send ROLLBACK as a script too.
             Err(error) if self.is_lost_by(&error) => self.after_loss(sql).map(drop),
             outcome => outcome.map(drop),
+        }
+    }
+
+    /// A replica forwards nothing once its database is being closed, and its engine then takes a write for a mistake.
+    fn unless_closing(&self, error: Error) -> WireError {
+        let is_closing = || {
+            self.forwarder
+                .as_ref()
+                .is_some_and(|way| way.engine.get().is_none())
+        };
+        match error {
+            Error::ReadOnly(_) if self.is_autocommit() && is_closing() => Error::Closed.into(),
+            error => error.into(),
         }
     }
 
@@ -232,7 +258,7 @@ impl Session {
     /// Tells a statement's columns and parameters without running it.
     pub async fn describe(&mut self, sql: &str) -> Result<Described, WireError> {
         match self.forwarded {
-            Forwarded::None => return Ok(self.local.describe(sql).await?),
+            Forwarded::None => return Ok(self.local.open()?.describe(sql).await?),
             Forwarded::Lost => return Err(lost()),
             Forwarded::Open(_) => {}
         }
@@ -245,7 +271,9 @@ impl Session {
 
     /// Ends the session; an open transaction is rolled back.
     pub async fn close(self) {
-        self.local.close().await;
+        if let Local::Open(local) = self.local {
+            local.close().await;
+        }
     }
 
     fn place(&mut self, sql: &str) -> Place {
@@ -435,33 +463,6 @@ impl Session {
             ),
         }
     }
-}
-
-/// An answer of the primary at this address, unless it cannot come any more.
-async fn while_it_leads<T>(
-    forwarder: &Forwarder,
-    url: &str,
-    answer: impl Future<Output = Result<T, CallError>>,
-) -> Result<T, CallError> {
-    let lost = |why: &str| Err(CallError::Lost(tidegate_replica::Error::network(why)));
-    let mut engine = forwarder.engine.clone();
-    tokio::select! {
-        answer = answer => answer,
-        () = replaced(forwarder.primary.clone(), url) => lost("another node is the primary now"),
-        // A snapshot takes the file's place, and nobody may hold the old one.
-        () = engine.closed() => lost("this node's database was closed"),
-    }
-}
-
-/// Waits until the node at this address is not the primary any more, and has had time to say what
-/// became of what it was asked. One that is frozen or cut off never would.
-async fn replaced(mut primary: SourceAddress, url: &str) {
-    const TIME_TO_ANSWER: Duration = Duration::from_secs(1);
-    let other = |present: &Option<String>| present.as_deref() != Some(url);
-    if primary.wait_for(other).await.is_err() {
-        std::future::pending::<()>().await;
-    }
-    tokio::time::sleep(TIME_TO_ANSWER).await;
 }
 
 fn not_ready(why: impl std::fmt::Display) -> WireError {

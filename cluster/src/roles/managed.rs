@@ -10,7 +10,7 @@ use tidegate_engine::log::openings;
 use tidegate_engine::{Engine, NextEpoch, Seq};
 use tidegate_replica::ids::NodeId;
 
-use super::{Duty, RoleKeeper};
+use super::{Duty, IN_A_MOMENT, RoleKeeper};
 use crate::blocking::blocking;
 use crate::control::ballot::Holding;
 pub use crate::control::charge::Charge;
@@ -151,7 +151,7 @@ impl RoleKeeper {
             return Ok(());
         }
         if let Some(engine) = self.parts.slot.get() {
-            engine.fence(&format!("{why}; try again in a moment"));
+            engine.fence(&format!("{why}; {IN_A_MOMENT}"));
         }
         self.leave().await?;
         self.follow()
@@ -205,7 +205,7 @@ impl RoleKeeper {
                 self.parts.id
             ));
         }
-        engine.fence(&format!("{to} takes over; try again in a moment"));
+        engine.fence(&format!("{to} takes over; {IN_A_MOMENT}"));
         let is_level = |engine: &Arc<Engine>| {
             let head = engine.head().borrow().seq;
             engine.committing_for().is_none().then_some(head)

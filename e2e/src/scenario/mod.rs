@@ -20,6 +20,7 @@ use anyhow::{Context, Result, bail, ensure};
 pub use freshness::AGE_MAX;
 pub use load::Load;
 
+use crate::checker::Condition;
 use crate::client::Client;
 use crate::lab::{self, Disk, Entered, Family, Lab};
 use crate::node::{self, Node, NodeOptions};
@@ -336,6 +337,13 @@ async fn start(options: &[NodeOptions], pods: bool) -> Result<Vec<Node>> {
         outcome.rows().with_context(|| statement)?;
     }
     for node in &mut nodes {
+        // A replica that was ready before may be a few statements behind, which the samplers would hold against it.
+        let client = node.client();
+        node.wait_for("to hold the workload's tables", LIMIT, async || {
+            let rows = client.execute(Condition::SQL, &[]).await.rows();
+            rows.is_ok_and(|rows| Condition::check(&rows).is_ok())
+        })
+        .await?;
         node.wait_ready(LIMIT).await?;
     }
     Ok(nodes)

@@ -12,9 +12,10 @@ use tidegate_proto::peer::v1 as pb;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::Streaming;
 use tonic::transport::Channel;
+use tonic::{Code, Streaming};
 
+use super::session_service::NOT_TAKEN;
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::parts::{self, Joiner};
@@ -31,6 +32,8 @@ pub struct RemoteSession {
     takes_batches: bool,
     keeps_to_rights: bool,
     rights: Rights,
+    /// The other side has said that it has answered all that it took.
+    was_dismissed: bool,
 }
 
 /// Why a call has no answer.
@@ -89,6 +92,7 @@ impl RemoteSession {
             generation,
             takes_batches: false,
             keeps_to_rights: false,
+            was_dismissed: false,
             rights: Rights::default(),
         };
         match session
@@ -169,6 +173,7 @@ impl RemoteSession {
             return Err(CallError::NotSent(error));
         }
         match tokio::time::timeout(deadline, self.receive()).await {
+            Ok(Err(error)) if self.was_dismissed => Err(CallError::NotSent(error)),
             Ok(answer) => answer.map_err(CallError::Lost),
             Err(_) => Err(CallError::Lost(Error::network(format!(
                 "no answer within {deadline:?}"
@@ -178,7 +183,10 @@ impl RemoteSession {
 
     async fn receive(&mut self) -> Result<SessionAnswer> {
         loop {
-            let message = self.replies.message().await?;
+            let message = self.replies.message().await.inspect_err(|status| {
+                self.was_dismissed =
+                    status.code() == Code::Aborted && status.message() == NOT_TAKEN;
+            })?;
             let message = message.ok_or_else(|| Error::network("the primary ended the session"))?;
             if let Some(whole) = self.joiner.push(message)? {
                 return SessionAnswer::decode(whole);

@@ -24,6 +24,9 @@ use crate::wire::{Answer, Call, Failure, SessionAnswer, SessionCall, Step};
 /// When the results of a batch have so many bytes, what is left of it is asked for again.
 const BATCH_ANSWER_BYTES: usize = 1 << 20;
 
+/// With ABORTED, the end of a stream between two calls: one that is on its way will not be carried out.
+pub(super) const NOT_TAKEN: &str = "this session takes no more calls";
+
 /// A stream that asks to be a session.
 pub(crate) struct IncomingSession {
     pub(crate) caller: Caller,
@@ -77,10 +80,14 @@ impl IncomingSession {
     async fn receive(&mut self, joiner: &mut Joiner) -> Option<SessionCall> {
         loop {
             let message = tokio::select! {
-                message = self.messages.message() => message.ok().flatten()?,
-                () = self.stop.cancelled() => return None,
+                message = self.messages.message() => Some(message.ok().flatten()?),
+                () = self.stop.cancelled() => None,
                 // Nobody may hold an engine that is to be closed.
-                _ = self.engine.wait_for(Option::is_none) => return None,
+                _ = self.engine.wait_for(Option::is_none) => None,
+            };
+            let Some(message) = message else {
+                self.outbound.try_send(Err(Status::aborted(NOT_TAKEN))).ok();
+                return None;
             };
             let decoded = joiner.push(message).and_then(|whole| {
                 let whole = whole.map(SessionCall::decode);

@@ -116,10 +116,10 @@ async fn start(door: &Arc<Door>, request: Request) -> Result<Response<Body>, Wir
     let CursorRequest { baton, batch } = CursorRequest::parse(&body)?;
     let held = body.decoded();
     key_of(&parts.headers, false)?;
-    door.wait_position(&parts.headers).await?;
-    let epoch = door.epoch();
-    let stream = door.stream_of(baton.as_deref(), epoch, &who)?;
-    let reserved = door.streams.reserve(epoch)?;
+    let stream = door
+        .stream_for(&parts.headers, baton.as_deref(), &who)
+        .await?;
+    let reserved = door.streams.reserve(door.epoch())?;
     let reading = Reading {
         door: door.clone(),
         ticket: reserved.ticket(),
@@ -187,9 +187,11 @@ impl Producer {
     /// already, there is none.
     fn take_piece(&mut self, holds: Option<Holds>) -> Bytes {
         let written = std::mem::take(&mut self.reply.out);
-        let (Some(holds), Some(reserved)) = (holds, &self.reserved) else {
+        let (Some(holds), Some(reserved)) = (holds, &mut self.reserved) else {
             return written.into();
         };
+        // Its statements may have waited for the next epoch.
+        reserved.epoch = self.door.epoch();
         let baton = self.door.streams.baton(reserved, holds);
         let mut piece = Vec::with_capacity(written.len() + 256);
         write_stream_fields(&mut piece, &self.door, Some(&baton));

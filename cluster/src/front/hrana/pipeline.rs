@@ -57,9 +57,9 @@ async fn run(
     let body = door.bodies.read(&parts.headers, body).await?;
     let pipeline = Pipeline::parse(&body)?;
     let key = key_of(&parts.headers, is_single(&pipeline.requests))?;
-    door.wait_position(&parts.headers).await?;
-    let epoch = door.epoch();
-    let mut stream = door.stream_of(pipeline.baton.as_deref(), epoch, who)?;
+    let mut stream = door
+        .stream_for(&parts.headers, pipeline.baton.as_deref(), who)
+        .await?;
     if let Some(key) = key {
         stream.set_key(key);
     }
@@ -77,7 +77,7 @@ async fn run(
         stream.close().await;
         None
     } else {
-        keep(door, stream, epoch)
+        keep(door, stream, door.epoch())
     };
     Ok(finish(door, reply, baton))
 }

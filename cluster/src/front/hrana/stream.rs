@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
+use std::time::Instant;
 
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
@@ -194,6 +195,26 @@ impl Stream {
         self.is_autocommit() && self.stored.texts.is_empty()
     }
 
+    /// See [`Session::let_go`].
+    pub(crate) fn let_go(&mut self) -> bool {
+        self.session.let_go()
+    }
+
+    /// See [`Session::pin`].
+    pub(crate) fn pin(&mut self) {
+        self.session.pin();
+    }
+
+    /// False once it has let go.
+    pub(crate) fn holds_engine(&self) -> bool {
+        self.session.holds_engine()
+    }
+
+    /// Before a request, if it may have let go.
+    pub(crate) async fn take_hold(&mut self) {
+        self.session.take_hold(Instant::now()).await;
+    }
+
     /// Rolls back what is open.
     pub async fn close(self) {
         self.session.close().await;
@@ -227,7 +248,10 @@ impl Stream {
             positional: statement.args,
             named: statement.named_args,
         };
-        let outcome = self.session.execute(sql, params, statement.want_rows).await;
+        let outcome = self
+            .session
+            .execute_patiently(sql, params, statement.want_rows)
+            .await;
         self.note(outcome, reply)
     }
 
@@ -238,11 +262,16 @@ impl Stream {
         reply: &mut Reply,
     ) -> Result<ResultSet, WireError> {
         reply.applied &= self.session.is_applied();
-        let result = outcome.inspect_err(|error| note_refused(self.owner(), error))?;
+        let result = outcome.inspect_err(|error| self.note_told(error))?;
         self.forgot_values &= result.last_insert_rowid.is_none();
         reply.position = reply.position.max(result.position);
         reply.replayed |= result.replayed;
         Ok(result)
+    }
+
+    fn note_told(&mut self, error: &WireError) {
+        note_refused(self.owner(), error);
+        self.session.note_told(error);
     }
 
     /// The first step that runs whatever becomes of others, and may not. Then it is answered, and nothing of the batch
@@ -334,7 +363,7 @@ impl Stream {
         let sql = self.stored.resolve(sql)?;
         let outcome = self.session.execute_script(sql).await;
         reply.applied &= self.session.is_applied();
-        outcome.inspect_err(|error| note_refused(self.owner(), error))
+        outcome.inspect_err(|error| self.note_told(error))
     }
 
     /// Describes a statement.

@@ -40,7 +40,7 @@ pub enum Found {
 /// A place for a stream whose request is still running.
 pub struct Reserved {
     ticket: Ticket,
-    epoch: u64,
+    pub(super) epoch: u64,
 }
 
 impl Reserved {
@@ -202,6 +202,16 @@ impl Streams {
     pub fn clear(&self) {
         let slots = std::mem::take(&mut self.lock().slots);
         drop(slots);
+    }
+
+    /// Has all of them let go of the database, and closes those that cannot.
+    pub(crate) fn let_go(&self) {
+        let cannot = |_: &Ticket, slot: &mut Slot| match slot {
+            Slot::Idle { stream, .. } => !stream.let_go(),
+            Slot::Busy => true,
+        };
+        let closed: Vec<_> = self.lock().slots.extract_if(cannot).collect();
+        drop(closed);
     }
 
     /// Streams that are kept or reserved.

@@ -38,9 +38,8 @@ async fn run_statement(door: &Door, request: Request) -> Result<Reply, WireError
     let body = door.bodies.read(&parts.headers, body).await?;
     let statement = Statement::parse_v1(&body)?;
     let key = key_of(&parts.headers, true)?;
-    door.wait_position(&parts.headers).await?;
     let mut reply = start(door);
-    let mut stream = door.open_stream_for(&who)?;
+    let mut stream = door.stream_for(&parts.headers, None, &who).await?;
     if let Some(key) = key {
         stream.set_key(key);
     }
@@ -56,9 +55,8 @@ async fn run_batch(door: &Door, request: Request) -> Result<Reply, WireError> {
     let body = door.bodies.read(&parts.headers, body).await?;
     let batch = Batch::parse_v1(&body)?;
     key_of(&parts.headers, false)?;
-    door.wait_position(&parts.headers).await?;
     let mut reply = start(door);
-    let mut stream = door.open_stream_for(&who)?;
+    let mut stream = door.stream_for(&parts.headers, None, &who).await?;
     stream.batch(batch, &mut reply).await;
     stream.close().await;
     Ok(reply)

@@ -327,7 +327,7 @@ impl Connection {
         }
         let (queue, work) = mpsc::channel(OUTSTANDING_MAX);
         let task = StreamTask::new(
-            self.door.open_stream_for(who)?,
+            self.door.stream_now(who)?,
             self.door.engine.clone(),
             self.replies.clone(),
             self.door.reply_bytes_max,

@@ -8,11 +8,12 @@ use tidegate_engine::{Role, Seq};
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
 use tidegate_replica::dial;
 use tidegate_replica::follower::SourceAddress;
-use tidegate_replica::sessions::remote_session::{OpenError, RemoteSession};
+use tidegate_replica::sessions::remote_session::{CallError, OpenError, RemoteSession};
 use tidegate_replica::settings::Settings;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
+use super::handover::Gap;
 use super::{not_ready, wire};
 use crate::front::error::WireError;
 use crate::mounted::EngineSlot;
@@ -52,14 +53,15 @@ type Destination = (String, u64);
 /// The way to the primary, shared by all sessions of a replica. When another node becomes the
 /// primary, new sessions go there; those that hold a transaction end with the old one.
 pub struct Forwarder {
-    pub(super) primary: SourceAddress,
+    primary: SourceAddress,
     node: String,
-    status: StatusReceiver,
+    pub(super) status: StatusReceiver,
     pub(super) engine: EngineSlot,
     settings: Settings,
     pub(super) limits: ForwardLimits,
     /// This node stops, and applies nothing more.
-    stopping: CancellationToken,
+    pub(super) stopping: CancellationToken,
+    pub(super) gap: Mutex<Option<Gap>>,
     client: tokio::sync::Mutex<Option<(Destination, ReplicationClient<Channel>)>>,
     /// Open, and between two calls, with the address of the primary that has them.
     idle: Mutex<Vec<(String, RemoteSession)>>,
@@ -86,6 +88,7 @@ impl Forwarder {
             stopping,
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
+            gap: Mutex::default(),
         }
     }
 
@@ -173,6 +176,33 @@ impl Forwarder {
     fn idle(&self) -> std::sync::MutexGuard<'_, Vec<(String, RemoteSession)>> {
         self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// An answer of the primary at this address, unless it cannot come any more.
+pub(super) async fn while_it_leads<T>(
+    forwarder: &Forwarder,
+    url: &str,
+    answer: impl Future<Output = Result<T, CallError>>,
+) -> Result<T, CallError> {
+    let lost = |why: &str| Err(CallError::Lost(tidegate_replica::Error::network(why)));
+    let mut engine = forwarder.engine.clone();
+    tokio::select! {
+        answer = answer => answer,
+        () = replaced(forwarder.primary.clone(), url) => lost("another node is the primary now"),
+        // A snapshot takes the file's place, and nobody may hold the old one.
+        () = engine.closed() => lost("this node's database was closed"),
+    }
+}
+
+/// Waits until the node at this address is not the primary any more, and has had time to say what
+/// became of what it was asked. One that is frozen or cut off never would.
+async fn replaced(mut primary: SourceAddress, url: &str) {
+    const TIME_TO_ANSWER: Duration = Duration::from_secs(1);
+    let other = |present: &Option<String>| present.as_deref() != Some(url);
+    if primary.wait_for(other).await.is_err() {
+        std::future::pending::<()>().await;
+    }
+    tokio::time::sleep(TIME_TO_ANSWER).await;
 }
 
 fn unreached(url: &str, why: impl std::fmt::Display) -> WireError {

@@ -52,9 +52,16 @@ impl StreamTask {
         let gone = self.replies.clone();
         let mut engine = self.engine.clone();
         loop {
+            // It has waited in vain: what is queued behind that refusal must not run after all.
+            if !self.stream.holds_engine() && !self.stream.let_go() {
+                return lose(&self.replies, queue).await;
+            }
             let work = tokio::select! {
                 work = queue.recv() => work,
-                () = engine.closed() => {
+                () = engine.closed(), if self.stream.holds_engine() => {
+                    if self.stream.let_go() {
+                        continue;
+                    }
                     drop(self.stream);
                     return lose(&self.replies, queue).await;
                 }
@@ -85,9 +92,12 @@ impl StreamTask {
                 room = gone.reserve() => room,
                 // A client that reads slowly must not keep a database from being closed.
                 () = engine.closed() => {
-                    drop(self.stream);
-                    self.replies.send(answer).await.ok();
-                    return lose(&self.replies, queue).await;
+                    if !self.stream.let_go() {
+                        drop(self.stream);
+                        self.replies.send(answer).await.ok();
+                        return lose(&self.replies, queue).await;
+                    }
+                    gone.reserve().await
                 }
             };
             match room {
@@ -98,6 +108,7 @@ impl StreamTask {
     }
 
     async fn answer(&mut self, id: i32, kind: Kind, held: Held) -> Vec<u8> {
+        self.stream.take_hold().await;
         match kind {
             Kind::Request(request) => match self.request(id, request).await {
                 Ok(answer) => answer,

@@ -1,0 +1,59 @@
+//! A data directory that a restore or an import is filling, or was when it was killed.
+//!
+//! It holds no database yet. A node would take it for a new one and report ready, without a row.
+
+use std::fs::{self, DirBuilder, File};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+use tidegate_engine::store::DATABASE_FILE;
+
+const MARK: &str = "unfinished";
+
+/// Marks the directory until it is dropped: a command that ends tells by itself what came of it.
+pub struct Unfinished {
+    dir: PathBuf,
+    is_new: bool,
+    /// By one that was killed, or still runs.
+    was_marked: bool,
+}
+
+impl Unfinished {
+    /// Where that cannot be done the command fails too, and says why.
+    pub fn mark(dir: &Path) -> Self {
+        let (is_new, was_marked) = (!dir.exists(), dir.join(MARK).exists());
+        let made = DirBuilder::new().recursive(true).mode(0o700).create(dir);
+        let marked = made.and_then(|()| File::create(dir.join(MARK)));
+        marked.and_then(|_| File::open(dir)?.sync_all()).ok();
+        Self {
+            dir: dir.to_owned(),
+            is_new,
+            was_marked,
+        }
+    }
+
+    /// An error if no node may begin in this directory.
+    pub fn check(dir: &Path) -> Result<(), String> {
+        let mark = dir.join(MARK);
+        if !mark.exists() || dir.join(DATABASE_FILE).exists() {
+            return Ok(());
+        }
+        Err(format!(
+            "a restore or an import into {} has not ended: wait for it, or run it again. To begin without it, remove {}",
+            dir.display(),
+            mark.display()
+        ))
+    }
+}
+
+impl Drop for Unfinished {
+    fn drop(&mut self) {
+        if !self.was_marked || self.dir.join(DATABASE_FILE).exists() {
+            fs::remove_file(self.dir.join(MARK)).ok();
+        }
+        if self.is_new {
+            // Only if nothing was put there.
+            fs::remove_dir(&self.dir).ok();
+        }
+    }
+}
