@@ -170,6 +170,11 @@ impl Engine {
         since.map(|since| since.elapsed())
     }
 
+    /// True while a client waits for a write, or for a step of a transaction.
+    pub fn owes_answers(&self) -> bool {
+        Arc::strong_count(&self.shared().unanswered) > 1
+    }
+
     /// From now on no answer waits for replicas: what they do not hold is indeterminate. For the
     /// end of the process, when nobody is fed any more.
     pub fn stop_waiting(&self) {

@@ -366,6 +366,7 @@ impl Session {
         sql: &str,
         key: Option<String>,
     ) -> Result<ResultSet> {
+        let _unanswered = self.shared().unanswered.clone();
         let once = key.map(|key| Once::new(key, sql, &statement)).transpose()?;
         let once = once.map(Box::new);
         let guard = CancelOnDrop::new(statement.cancel.clone());
@@ -437,6 +438,7 @@ impl Session {
 
     /// Runs a statement inside the open transaction.
     async fn step(&mut self, sql: &str, params: Params, want_rows: bool) -> Result<ResultSet> {
+        let _unanswered = self.shared().unanswered.clone();
         let Some(transaction) = &self.transaction else {
             return Err(Error::Closed);
         };

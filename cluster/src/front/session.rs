@@ -409,6 +409,12 @@ impl Session {
             Ok(answer) => answer,
             Err(error) => return Err(self.failed(error, (of, remote), stake, inside)),
         };
+        if let Answer::Failed(failure) = &answer.answer
+            && !remote.takes_batches()
+            && handover::is_announced(&failure.code, &failure.message)
+        {
+            forwarder.leave_alone(&of);
+        }
         self.local.restore(answer.state);
         match answer.is_autocommit {
             true => {

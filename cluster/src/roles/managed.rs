@@ -23,6 +23,8 @@ use crate::status;
 const REST_MAX: Duration = Duration::from_secs(1);
 /// The next primary must be level within this time after writes have ended.
 const LEVEL_MAX: Duration = Duration::from_secs(5);
+/// Statements under way hold a handover up for so long.
+const ANSWERS_MAX: Duration = Duration::from_millis(500);
 /// If nobody was chosen by then the old primary goes on.
 const GO_ON_AFTER: Duration = Duration::from_secs(10);
 
@@ -206,6 +208,13 @@ impl RoleKeeper {
             ));
         }
         engine.fence(&format!("{to} takes over; {IN_A_MOMENT}"));
+        // What has passed the fence is answered while the lease lasts; afterwards it would be indeterminate.
+        let answered = async {
+            while engine.owes_answers() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        };
+        tokio::time::timeout(ANSWERS_MAX, answered).await.ok();
         let is_level = |engine: &Arc<Engine>| {
             let head = engine.head().borrow().seq;
             engine.committing_for().is_none().then_some(head)

@@ -73,6 +73,8 @@ pub(crate) struct Shared {
     panics: Mutex<Vec<Instant>>,
     /// Since when a COMMIT or a checkpoint is running; there is one at a time.
     pub(crate) committing: Mutex<Option<Instant>>,
+    /// Shared with each write, and each step of a transaction, until it is answered.
+    pub(crate) unanswered: Arc<()>,
     role: AtomicU8,
     /// It was the primary, and may still be answering what it was asked then.
     has_led: AtomicBool,
@@ -110,6 +112,7 @@ impl Shared {
             fence: Mutex::new(None),
             panics: Mutex::new(Vec::new()),
             committing: Mutex::new(None),
+            unanswered: Arc::default(),
             role: AtomicU8::new(Role::Starting as u8),
             has_led: AtomicBool::new(false),
             options,

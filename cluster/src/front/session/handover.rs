@@ -169,14 +169,16 @@ impl Session {
     }
 }
 
-/// Nothing was done, for a reason that ends with a takeover. Not at a primary that is cut off, whose clients had better go
-/// elsewhere. Only its words tell the two fences apart, and version 0.1.0 has the same.
+/// Nothing was done, for a reason that ends with a takeover.
 fn passes(error: &WireError) -> bool {
-    match error.code.as_ref() {
-        "TIDEGATE_FENCED" => error.message.ends_with(IN_A_MOMENT),
-        "TIDEGATE_NOT_READY" | "TIDEGATE_NOT_ENOUGH_REPLICAS" => true,
-        _ => false,
-    }
+    let codes = ["TIDEGATE_NOT_READY", "TIDEGATE_NOT_ENOUGH_REPLICAS"];
+    codes.contains(&error.code.as_ref()) || is_announced(&error.code, &error.message)
+}
+
+/// True for the refusal of a primary that hands over. Not of one that is cut off, whose clients had better go elsewhere. Only
+/// its words tell the two apart, and version 0.1.0 has the same.
+pub(super) fn is_announced(code: &str, message: &str) -> bool {
+    code == "TIDEGATE_FENCED" && message.ends_with(IN_A_MOMENT)
 }
 
 #[cfg(test)]

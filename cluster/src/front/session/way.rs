@@ -2,7 +2,7 @@
 //! statement.
 
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::{Role, Seq};
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
@@ -18,6 +18,9 @@ use super::{not_ready, wire};
 use crate::front::error::WireError;
 use crate::mounted::EngineSlot;
 use crate::status::StatusReceiver;
+
+/// A primary that hands over has closed its database within this time, or goes on.
+const CLOSING_MAX: Duration = Duration::from_secs(1);
 
 /// Bounds of forwarding.
 #[derive(Debug, Clone, Copy)]
@@ -63,6 +66,8 @@ pub struct Forwarder {
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
     client: tokio::sync::Mutex<Option<(Destination, ReplicationClient<Channel>)>>,
+    /// See [`Self::leave_alone`].
+    closing: Mutex<Option<(String, Instant)>>,
     /// Open, and between two calls, with the address of the primary that has them.
     idle: Mutex<Vec<(String, RemoteSession)>>,
 }
@@ -89,6 +94,7 @@ impl Forwarder {
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
             gap: Mutex::default(),
+            closing: Mutex::default(),
         }
     }
 
@@ -126,6 +132,9 @@ impl Forwarder {
         let Some(url) = self.primary.borrow().clone() else {
             return Err(not_ready("no primary is known to this node at the moment"));
         };
+        if self.is_left_alone(&url) {
+            return Err(not_ready("the primary hands over to another node"));
+        }
         loop {
             let idle = self.idle().pop();
             let Some((of, mut idle)) = idle else { break };
@@ -136,6 +145,20 @@ impl Forwarder {
         let opened = tokio::time::timeout(self.limits.open_deadline, self.open_new(&url)).await;
         let opened = opened.unwrap_or_else(|_| Err(unreached(&url, "it did not answer in time")));
         Ok((url, opened?))
+    }
+
+    /// A primary of version 0.1.0 hands over. It will end its sessions without a word, and of a call that crossed that
+    /// nobody would know what became. So none is sent.
+    pub(super) fn leave_alone(&self, url: &str) {
+        let mut closing = self.closing.lock().unwrap_or_else(PoisonError::into_inner);
+        *closing = Some((url.to_owned(), Instant::now()));
+    }
+
+    fn is_left_alone(&self, url: &str) -> bool {
+        let closing = self.closing.lock().unwrap_or_else(PoisonError::into_inner);
+        closing
+            .as_ref()
+            .is_some_and(|(of, since)| of == url && since.elapsed() < CLOSING_MAX)
     }
 
     async fn open_new(&self, url: &str) -> Result<RemoteSession, WireError> {
