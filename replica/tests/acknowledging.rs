@@ -60,6 +60,10 @@ async fn a_replica_that_diverged_holds_nothing_for_anybody() {
     write(&primary, "CREATE TABLE t (v)").await.unwrap();
     write(&primary, "INSERT INTO t VALUES (1)").await.unwrap();
     replica.until_level(&primary).await;
+    // The pass that a new replica begins by itself may have read the rows already, and would be taken for the next one.
+    replica
+        .until("its first pass", |state| state.proof.passes.ended() > 0)
+        .await;
     replica.plant(&["UPDATE t SET v = 2"]);
     assert_eq!(replica.pass().await.verdict, Verdict::Diverged);
     until_in_sync(&primary, 0).await;

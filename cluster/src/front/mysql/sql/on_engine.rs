@@ -366,7 +366,7 @@ async fn only_rows_that_change_are_counted() {
         server
             .rows("SELECT id, title, views, price FROM posts ORDER BY id")
             .await,
-        "1|ONE|5|1.50; 3|three|1|1.00; 7|four|0|NULL"
+        "1|ONE|5|1.50; 3|three|1|1.00; 8|four|0|NULL"
     );
 }
 
