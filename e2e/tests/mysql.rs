@@ -1,6 +1,9 @@
 //! The door for clients of MySQL, spoken to byte by byte: what it does with too much, too little and nonsense.
 //! That PHP understands it is for `e2e/clients/php`.
 
+#[path = "mysql/altering.rs"]
+mod altering;
+
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -42,6 +45,23 @@ impl Server {
             port,
             _dir: dir,
         })
+    }
+
+    /// With its primary.
+    async fn replica() -> Result<(Node, Self)> {
+        let (dir, port) = (TempDir::new()?, free_port()?);
+        let first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
+        let mut primary = Node::start(first.clone())?;
+        primary.wait_ready(READY_LIMIT).await?;
+        let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
+        second.extra = vec!["--mysql-addr".into(), format!("127.0.0.1:{port}")];
+        let mut replica = Self {
+            node: Node::start(second)?,
+            port,
+            _dir: dir,
+        };
+        replica.node.wait_ready(READY_LIMIT).await?;
+        Ok((primary, replica))
     }
 
     async fn connect(&self) -> Result<Wire> {
@@ -204,18 +224,7 @@ async fn nonsense_half_packets_and_silence_end_a_connection_and_the_node_goes_on
 
 #[tokio::test]
 async fn a_write_waits_for_a_primary_before_it_says_that_there_is_none() -> Result<()> {
-    let (dir, port) = (TempDir::new()?, free_port()?);
-    let first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
-    let mut primary = Node::start(first.clone())?;
-    primary.wait_ready(READY_LIMIT).await?;
-    let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
-    second.extra = vec!["--mysql-addr".into(), format!("127.0.0.1:{port}")];
-    let mut replica = Server {
-        node: Node::start(second)?,
-        port,
-        _dir: dir,
-    };
-    replica.node.wait_ready(READY_LIMIT).await?;
+    let (mut primary, mut replica) = Server::replica().await?;
     let mut client = replica.login().await?;
     let made = client.ask("CREATE TABLE t (id INT PRIMARY KEY)").await?;
     ensure!(made[0] == 0, "{}", String::from_utf8_lossy(&made));

@@ -90,7 +90,7 @@ impl Door {
     /// A new stream with the rights of whoever asks for it.
     pub fn open_stream_for(&self, who: &Who) -> Result<Stream, WireError> {
         let session = self.open_session(who)?;
-        Ok(Stream::new(session).owned_by(who.name.clone()))
+        Ok(stream_in(session, who))
     }
 
     /// A new session with the rights of whoever asks for it.
@@ -117,7 +117,7 @@ impl Door {
     /// A new stream in that engine.
     async fn stream_soon(&self, who: &Who) -> Result<Stream, WireError> {
         let session = self.session_in(&self.engine_soon().await?, who);
-        Ok(Stream::new(session).owned_by(who.name.clone()))
+        Ok(stream_in(session, who))
     }
 
     /// The same for a WebSocket, which cannot wait here: the stream's first request does.
@@ -126,7 +126,7 @@ impl Door {
             let way = self.forwarder.clone().filter(|way| way.is_patient());
             let mut session = Session::waiting(way.ok_or(closed)?);
             session.set_rights(who.role.rights());
-            Ok(Stream::new(session).owned_by(who.name.clone()))
+            Ok(stream_in(session, who))
         })
     }
 
@@ -292,6 +292,10 @@ pub fn key_of(headers: &HeaderMap, is_single: bool) -> Result<Option<String>, Wi
     let key = value.to_str().unwrap_or_default();
     once::check_key(key)?;
     Ok(Some(key.to_owned()))
+}
+
+fn stream_in(session: Session, who: &Who) -> Stream {
+    Stream::new(session).owned_by(who.name.clone())
 }
 
 /// The engine is closed: at the end of the process, or while a snapshot takes its place.

@@ -21,6 +21,7 @@ mod local;
 mod place;
 mod way;
 
+pub(crate) use handover::ends_with_takeover;
 pub use way::{ForwardLimits, Forwarder};
 
 use std::borrow::Cow;
@@ -32,7 +33,7 @@ use tidegate_engine::ending::Ending;
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::{BeginKind, Kind};
-use tidegate_engine::{Error, Rights, Seq, Session as EngineSession};
+use tidegate_engine::{Rights, Seq, Session as EngineSession};
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
 use tidegate_replica::wire::{Answer, Call, Failure, Step};
 
@@ -151,8 +152,7 @@ impl Session {
         let stake = match self.place(sql) {
             Place::Here => {
                 self.local.open()?.set_key(key);
-                let outcome = self.local.open()?.execute(sql, params, wants_rows).await;
-                return outcome.map_err(|error| self.unless_closing(error));
+                return Ok(self.local.open()?.execute(sql, params, wants_rows).await?);
             }
             Place::There(stake) => stake,
         };
@@ -219,19 +219,6 @@ impl Session {
             // Clients send ROLLBACK as a script too.
             Err(error) if self.is_lost_by(&error) => self.after_loss(sql).map(drop),
             outcome => outcome.map(drop),
-        }
-    }
-
-    /// A replica forwards nothing once its database is being closed, and its engine then takes a write for a mistake.
-    fn unless_closing(&self, error: Error) -> WireError {
-        let is_closing = || {
-            self.forwarder
-                .as_ref()
-                .is_some_and(|way| way.engine.get().is_none())
-        };
-        match error {
-            Error::ReadOnly(_) if self.is_autocommit() && is_closing() => Error::Closed.into(),
-            error => error.into(),
         }
     }
 
@@ -384,8 +371,9 @@ impl Session {
                 // place meanwhile: for that its database must be closed, which this session holds open.
                 let mut engine = forwarder.engine.clone();
                 let (of, remote) = tokio::select! {
-                    opened = forwarder.open() => opened?,
+                    biased;
                     () = engine.closed() => return Err(not_ready("this node's database was closed")),
+                    opened = forwarder.open() => opened?,
                 };
                 (of, remote, Some(self.local.state()))
             }

@@ -13,6 +13,7 @@ use tidegate_engine::{Engine, Params, Value};
 use super::counts::COUNTS;
 use super::sql::{Definitions, Modes, Plan, Step};
 use crate::front::error::WireError;
+use crate::front::session::Session as RowSession;
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
 const PLANS_MAX: usize = 2_048;
@@ -42,9 +43,13 @@ pub struct Plans {
     current: Mutex<Current>,
 }
 
+/// The rows of [`Definitions::QUERIES`].
+type Stored = [Vec<Vec<Value>>; 2];
+
 #[derive(Default)]
 struct Current {
     version: Option<i64>,
+    stored: Stored,
     definitions: Arc<Definitions>,
     plans: HashMap<Key, Arc<Plan>>,
 }
@@ -60,18 +65,27 @@ impl Plans {
                 return Ok(current.definitions.clone());
             }
         }
-        let mut session = engine.session();
-        let [schema, own] = Definitions::QUERIES;
-        let schema = session.execute(schema, Params::default(), true).await?;
-        let own = session.execute(own, Params::default(), true).await;
-        let own = own.map(|answer| answer.rows).unwrap_or_default();
-        let read = Arc::new(Definitions::read([&schema.rows, &own]));
+        let stored = read_stored(&mut RowSession::new(engine.session(), None)).await?;
+        let read = self.made_of(&stored);
         *self.lock() = Current {
             version: Some(version),
+            stored,
             definitions: read.clone(),
             plans: HashMap::new(),
         };
         Ok(read)
+    }
+
+    /// The tables as the transaction of this session sees them, which may be open at another node.
+    pub async fn seen_by(&self, session: &mut RowSession) -> Result<Arc<Definitions>, WireError> {
+        Ok(self.made_of(&read_stored(session).await?))
+    }
+
+    fn made_of(&self, stored: &Stored) -> Arc<Definitions> {
+        let current = self.lock();
+        let known = (current.stored == *stored).then(|| current.definitions.clone());
+        drop(current);
+        known.unwrap_or_else(|| Arc::new(Definitions::read([&stored[0], &stored[1]])))
     }
 
     /// The tables as they were read last.
@@ -126,4 +140,15 @@ fn is_large(step: &Step) -> bool {
             _ => None,
         });
     step.sql.len() + values.sum::<usize>() > 4 * SHAPE_BYTES_MAX
+}
+
+async fn read_stored(session: &mut RowSession) -> Result<Stored, WireError> {
+    let [schema, own] = Definitions::QUERIES;
+    let schema = session.execute(schema, Params::default(), true).await?;
+    match session.execute(own, Params::default(), true).await {
+        Ok(own) => Ok([schema.rows, own.rows]),
+        Err(error) if error.message.contains("no such") => Ok([schema.rows, Vec::new()]),
+        // A node that is overloaded or hands over has them all the same.
+        Err(error) => Err(error),
+    }
 }

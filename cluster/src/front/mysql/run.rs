@@ -2,6 +2,9 @@
 //!
 //! A statement of one step runs as it is. Several steps that write are one transaction, or inside a
 //! client's transaction one savepoint: it happens as a whole or not at all.
+//!
+//! What changes tables is planned once more inside of that transaction. This node may be behind the primary, and others
+//! go first while it waits for its turn: a table that is rebuilt from an earlier definition loses what was added since.
 
 use std::sync::Arc;
 
@@ -15,7 +18,7 @@ use super::plans::Key;
 use super::prepared::given;
 use super::reply::Answer;
 use super::session::Session;
-use super::sql::{Answers, Column, Context, Place, Plan, Refusal, Step, plan, wire};
+use super::sql::{Answers, Column, Context, Definitions, Place, Plan, Refusal, Step, plan, wire};
 use super::takeover::Patience;
 use super::value::{ANY_TEXT, column, kind_of, settle};
 
@@ -40,6 +43,8 @@ struct Outcome {
     answer: Option<Answer>,
     kept: Vec<Value>,
     found_rows: Option<i64>,
+    /// Nothing was done: for the tables as they are now, this is the plan.
+    instead: Option<Arc<Plan>>,
 }
 
 impl Session {
@@ -52,16 +57,27 @@ impl Session {
         if let Some(pieces) = pieces(shape, given.len()) {
             return self.in_pieces(&pieces, given).await;
         }
-        let plan = self.plan(shape, given).await?;
-        match &*plan {
-            Plan::Refuse(refusal) => Err(refusal.clone()),
-            Plan::Nothing => Ok(Answer::NOTHING),
-            Plan::Rows { columns, rows } => {
-                self.found_rows = rows.len() as i64;
-                Ok(shown(columns.clone(), rows.clone()))
-            }
-            Plan::Run(steps) => self.take(&[(steps, given)]).await,
-            Plan::Temporary(change) => self.change_temporary(change).await,
+        let mut plan = self.plan(shape, given).await?;
+        loop {
+            return match &*plan {
+                Plan::Refuse(refusal) => Err(refusal.clone()),
+                Plan::Nothing => Ok(Answer::NOTHING),
+                Plan::Rows { columns, rows } => {
+                    self.found_rows = rows.len() as i64;
+                    Ok(shown(columns.clone(), rows.clone()))
+                }
+                Plan::Run(steps) if steps.iter().any(|step| step.is_ddl) => {
+                    let outcome =
+                        Box::pin(self.try_to_take(&[(steps, given)], Some(shape))).await?;
+                    if let Some(instead) = outcome.instead {
+                        plan = instead;
+                        continue;
+                    }
+                    Ok(outcome.answer.unwrap_or(Answer::NOTHING))
+                }
+                Plan::Run(steps) => self.take(&[(steps, given)]).await,
+                Plan::Temporary(change) => self.change_temporary(change).await,
+            };
         }
     }
 
@@ -120,10 +136,12 @@ impl Session {
     }
 
     /// The plan for a shape, made before or now.
-    pub(super) async fn plan(&self, shape: &str, given: &[Value]) -> Result<Arc<Plan>, Refusal> {
-        let engine = self.engine().await?;
-        let definitions = self.door.plans.definitions(&engine).await;
-        let definitions = definitions.map_err(|error| self.refusal(&error, ""))?;
+    async fn plan(&mut self, shape: &str, given: &[Value]) -> Result<Arc<Plan>, Refusal> {
+        let definitions = self.definitions().await?;
+        Ok(self.plan_for(&definitions, shape, given))
+    }
+
+    fn plan_for(&self, definitions: &Arc<Definitions>, shape: &str, given: &[Value]) -> Arc<Plan> {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
         let key = Key {
             shape: shape.to_owned(),
@@ -137,8 +155,8 @@ impl Session {
                 .map(|own| own.stored.clone())
                 .collect(),
         };
-        if let Some(found) = self.door.plans.find(&key, &definitions) {
-            return Ok(found);
+        if let Some(found) = self.door.plans.find(&key, definitions) {
+            return found;
         }
         let made = Arc::new(plan(
             shape,
@@ -152,21 +170,31 @@ impl Session {
                 definitions: &definitions.with_temporary(&key.temporary),
             },
         ));
-        self.door.plans.keep(key, &made, &definitions);
-        Ok(made)
+        self.door.plans.keep(key, &made, definitions);
+        made
     }
 
     /// Takes the steps of one statement.
     pub(super) async fn take(&mut self, parts: &[Part<'_>]) -> Result<Answer, Refusal> {
+        let outcome = self.try_to_take(parts, None).await?;
+        Ok(outcome.answer.unwrap_or(Answer::NOTHING))
+    }
+
+    /// `anew` is the shape of one that is planned once more.
+    async fn try_to_take(
+        &mut self,
+        parts: &[Part<'_>],
+        anew: Option<&str>,
+    ) -> Result<Outcome, Refusal> {
         let was_locked = self.is_locked;
         let steps = || parts.iter().flat_map(|(steps, _)| *steps);
         if steps().any(|step| step.is_ddl) {
             self.commit_open().await?;
-        } else if !self.variables.usual().autocommit && self.rows()?.is_autocommit() {
+        } else if !self.variables.usual().autocommit && !self.is_in_transaction() {
             self.begin(Begin::Write).await?;
         }
         let mut outcome = Outcome::default();
-        let ran = self.framed(parts, &mut outcome).await;
+        let ran = self.framed(parts, anew, &mut outcome).await;
         // What was set for the others is set back, whatever became of them.
         let set_back = self
             .steps(parts, Place::After, &mut Outcome::default())
@@ -178,17 +206,22 @@ impl Session {
         if let Some(found) = outcome.found_rows {
             self.found_rows = found;
         }
-        Ok(outcome.answer.unwrap_or(Answer::NOTHING))
+        Ok(outcome)
     }
 
     /// The steps before and in the transaction that holds them together.
-    async fn framed(&mut self, parts: &[Part<'_>], outcome: &mut Outcome) -> Result<(), Refusal> {
+    async fn framed(
+        &mut self,
+        parts: &[Part<'_>],
+        anew: Option<&str>,
+        outcome: &mut Outcome,
+    ) -> Result<(), Refusal> {
         self.steps(parts, Place::Before, outcome).await?;
         let inside = parts.iter().flat_map(|(steps, _)| *steps);
         let inside: Vec<&Step> = inside.filter(|step| step.place == Place::Inside).collect();
         let frame = match inside.len() > 1 && inside.into_iter().any(writes) {
             false => Frame::None,
-            true if self.rows()?.is_autocommit() => Frame::Transaction,
+            true if !self.is_in_transaction() => Frame::Transaction,
             true => Frame::Savepoint,
         };
         match frame {
@@ -196,9 +229,35 @@ impl Session {
             Frame::Transaction => self.begin(Begin::Write).await?,
             Frame::Savepoint => self.run(&format!("SAVEPOINT {SAVEPOINT}")).await?,
         }
-        let ran = self.steps(parts, Place::Inside, outcome).await;
+        let ran = match (frame, anew, parts) {
+            (Frame::Transaction, Some(shape), [part]) => {
+                Box::pin(self.steps_anew(shape, *part, outcome)).await
+            }
+            _ => self.steps(parts, Place::Inside, outcome).await,
+        };
         let ended = self.close_frame(frame, ran.is_ok()).await;
         ran.and(ended)
+    }
+
+    /// The steps for the tables as the open transaction sees them, unless they need others before it.
+    async fn steps_anew(
+        &mut self,
+        shape: &str,
+        (first, given): Part<'_>,
+        outcome: &mut Outcome,
+    ) -> Result<(), Refusal> {
+        let door = self.door.clone();
+        let seen = door.plans.seen_by(self.rows()?).await;
+        let seen = seen.map_err(|error| self.refusal(&error, ""))?;
+        let plan = self.plan_for(&seen, shape, given);
+        match &*plan {
+            Plan::Run(steps) if before(steps).eq(before(first)) => {
+                self.steps(&[(steps, given)], Place::Inside, outcome)
+                    .await?;
+            }
+            _ => outcome.instead = Some(plan),
+        }
+        Ok(())
     }
 
     async fn close_frame(&mut self, frame: Frame, keeps: bool) -> Result<(), Refusal> {
@@ -392,4 +451,10 @@ fn gives_rows(answers: &Answers) -> bool {
 
 fn writes(step: &Step) -> bool {
     !gives_rows(&step.answers)
+}
+
+/// The texts of those that run before their transaction.
+fn before(steps: &[Step]) -> impl Iterator<Item = &str> {
+    let before = steps.iter().filter(|step| step.place == Place::Before);
+    before.map(|step| step.sql.as_str())
 }

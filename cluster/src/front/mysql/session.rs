@@ -22,7 +22,7 @@ use super::orders::{Asked, Assignment, Begin, Item, Order};
 use super::prepared::Prepared;
 use super::reply::{Answer, status};
 use super::sql::{Moment, Refusal};
-use super::takeover::{Patience, is_for_want_of_nodes};
+use super::takeover::Patience;
 use super::temporary::Claim;
 use super::transaction::lost;
 use super::value::{column, kind_of};
@@ -30,7 +30,7 @@ use super::variables::Variables;
 use super::words::{Kind, words};
 use crate::auth::Who;
 use crate::front::entry::note_refused;
-use crate::front::session::Session as RowSession;
+use crate::front::session::{Session as RowSession, ends_with_takeover};
 
 /// Who is at the other end.
 #[derive(Debug, Clone)]
@@ -117,7 +117,7 @@ impl Session {
 
     /// Bits that each answer tells.
     pub fn status(&self) -> u16 {
-        let is_open = self.is_lost || self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit());
+        let is_open = self.is_lost || self.is_in_transaction();
         let mut bits = 0;
         if self.variables.usual().autocommit {
             bits |= status::AUTOCOMMIT;
@@ -318,7 +318,7 @@ impl Session {
         }
         let name = assignment.name.to_ascii_lowercase();
         let keys = name.ends_with("foreign_key_checks");
-        if keys && self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit()) {
+        if keys && self.is_in_transaction() {
             return Err(Refusal::unsupported(
                 "SET foreign_key_checks inside a transaction",
             ));
@@ -401,11 +401,12 @@ impl Session {
         wants_rows: bool,
     ) -> Result<ResultSet, Refusal> {
         let params = Params::positional(values);
-        self.nobody_could = true;
+        // A refused COMMIT has ended its transaction, and would find none the next time.
+        self.nobody_could = !self.is_in_transaction();
         let outcome = self.rows()?.execute(sql, params, wants_rows).await;
         outcome.map_err(|error| {
             note_refused(self.client.who.name.as_deref(), &error);
-            self.nobody_could = is_for_want_of_nodes(&error);
+            self.nobody_could &= ends_with_takeover(&error);
             self.refusal(&error, sql)
         })
     }

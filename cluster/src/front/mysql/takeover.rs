@@ -1,18 +1,19 @@
 //! Waiting while another node takes over.
 //!
 //! For about two seconds after a primary is gone nobody takes writes, and a node that becomes the primary closes
-//! its database for a moment. Other clients are told to try again; PHP shows its visitor an error page instead. So
-//! a statement of which nothing was run waits here, and runs when there is somebody to run it.
+//! its database for a moment. PHP tries nothing again, and shows its visitor an error page. So a statement of which
+//! nothing was run waits here, and runs when there is somebody to run it: unlike those of other clients in a static
+//! cluster too.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_engine::Engine;
 use tokio::time::{Instant, timeout_at};
 
 use super::session::Session;
-use super::sql::Refusal;
-use crate::front::error::WireError;
+use super::sql::{Definitions, Refusal};
+use crate::front::closed;
+use crate::front::session::ends_with_takeover;
 
 /// A statement waits no longer than this.
 const TAKEOVER_MAX: Duration = Duration::from_secs(5);
@@ -33,45 +34,47 @@ impl Patience {
     }
 }
 
-/// True for an error that says: nothing was run, and there is no primary, or none with enough replicas.
-pub(super) fn is_for_want_of_nodes(error: &WireError) -> bool {
-    let codes = ["TIDEGATE_NOT_READY", "TIDEGATE_NOT_ENOUGH_REPLICAS"];
-    codes.contains(&error.code.as_ref())
-}
-
 impl Session {
-    /// The open engine, waited for.
-    pub(super) async fn engine(&self) -> Result<Arc<Engine>, Refusal> {
-        let mut slot = self.door.front.engine.clone();
-        if let Some(engine) = slot.get() {
-            return Ok(engine);
+    /// The tables as this node has them, waited for.
+    pub(super) async fn definitions(&mut self) -> Result<Arc<Definitions>, Refusal> {
+        let mut patience = Patience::default();
+        loop {
+            let read = match self.door.front.engine.get() {
+                Some(engine) => self.door.plans.definitions(&engine).await,
+                None => Err(closed()),
+            };
+            let error = match read {
+                Ok(definitions) => return Ok(definitions),
+                Err(error) => error,
+            };
+            self.nobody_could = ends_with_takeover(&error);
+            if !self.may_try_again(&mut patience).await {
+                return Err(self.refusal(&error, ""));
+            }
         }
-        let opened = tokio::select! {
-            opened = tokio::time::timeout(TAKEOVER_MAX, slot.opened()) => opened.ok(),
-            () = self.door.front.stopping.cancelled() => None,
-        };
-        opened.ok_or_else(|| {
-            let message = "Server shutdown in progress (this node has no database open)";
-            Refusal::new(1053, "08S01", message)
-        })
     }
 
     /// After an error: true when nothing was run, and it may be tried again now.
     pub(super) async fn may_try_again(&mut self, patience: &mut Patience) -> bool {
-        let is_free = self.rows.as_ref().is_none_or(|rows| rows.is_autocommit());
-        let until = patience.until();
-        if !self.nobody_could || !is_free || Instant::now() >= until {
+        if !self.nobody_could || self.is_in_transaction() {
             return false;
         }
         // The database could not be closed while we hold it.
-        self.rows = None;
-        let mut status = self.door.front.status.clone();
-        status.mark_unchanged();
-        tokio::select! {
-            () = self.door.front.stopping.cancelled() => return false,
-            // A new primary is news of this node; so is much else, which costs one more try.
-            _ = timeout_at(until.min(Instant::now() + AGAIN_AFTER), status.changed()) => {}
+        let state = self.rows.take().map(|rows| rows.state());
+        let (until, mut status) = (patience.until(), self.door.front.status.clone());
+        while Instant::now() < until {
+            status.mark_unchanged();
+            tokio::select! {
+                () = self.door.front.stopping.cancelled() => return false,
+                // A new primary is news of this node; so is much else, which costs one more try.
+                _ = timeout_at(until.min(Instant::now() + AGAIN_AFTER), status.changed()) => {}
+            }
+            if let Ok(rows) = self.rows() {
+                // What earlier steps have set: with foreign keys on again, a rebuild would empty other tables.
+                rows.restore(state.unwrap_or(rows.state()));
+                return true;
+            }
         }
-        true
+        false
     }
 }

@@ -97,7 +97,7 @@ impl Session {
 
     async fn create_temporary(&mut self, table: &Table) -> Result<(), Refusal> {
         // In MySQL it neither commits nor is rolled back. Here it would have to do one of the two.
-        if self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit()) {
+        if self.is_in_transaction() {
             let what = "CREATE TEMPORARY TABLE inside a transaction or LOCK TABLES";
             return Err(Refusal::unsupported(what));
         }

@@ -14,9 +14,13 @@ use super::error::ends_transaction;
 use super::orders::Begin;
 use super::session::Session;
 use super::sql::Refusal;
-use crate::front::session::Session as RowSession;
 
 impl Session {
+    /// The engine has a transaction open for it.
+    pub(super) fn is_in_transaction(&self) -> bool {
+        self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit())
+    }
+
     /// Begins a transaction where none is open.
     pub(super) async fn begin(&mut self, kind: Begin) -> Result<(), Refusal> {
         let only_reads = self.client.who.role.rights() == Rights::Read
@@ -26,6 +30,8 @@ impl Session {
             Begin::Write | Begin::Snapshot if only_reads => "BEGIN READONLY",
             Begin::Write => "BEGIN IMMEDIATE",
             Begin::Snapshot => {
+                // Waits while the database is closed.
+                self.definitions().await?;
                 let state = self.rows()?.state();
                 let plain = SessionState {
                     begin_immediate: false,
@@ -59,9 +65,8 @@ impl Session {
         if std::mem::take(&mut self.is_lost) {
             return if keeps { Err(lost()) } else { Ok(()) };
         }
-        match &self.rows {
-            Some(rows) if !rows.is_autocommit() => {}
-            _ => return Ok(()),
+        if !self.is_in_transaction() {
+            return Ok(());
         }
         let ended = self.run(if keeps { "COMMIT" } else { "ROLLBACK" }).await;
         if ended.as_ref().is_err_and(ends_transaction) || !keeps {
@@ -76,11 +81,10 @@ impl Session {
 
     /// After this no transaction is open.
     async fn forget_transaction(&mut self) {
-        let is_open = |rows: &RowSession| !rows.is_autocommit();
-        if self.rows.as_ref().is_some_and(is_open) {
+        if self.is_in_transaction() {
             self.run("ROLLBACK").await.ok();
         }
-        if self.rows.as_ref().is_some_and(is_open) {
+        if self.is_in_transaction() {
             self.rows = None;
         }
     }
@@ -97,7 +101,7 @@ impl Session {
         if self.is_lost {
             return Err(lost());
         }
-        if self.rows()?.is_autocommit() {
+        if !self.is_in_transaction() {
             return match words {
                 "SAVEPOINT" if self.variables.usual().autocommit => Ok(()),
                 "SAVEPOINT" => {
@@ -118,7 +122,7 @@ impl Session {
 
     /// The client hears that its transaction is gone. What the engine has left of it ends now.
     pub(super) async fn lose(&mut self) {
-        if self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit()) {
+        if self.is_in_transaction() {
             self.is_lost = true;
             self.forget_transaction().await;
         }

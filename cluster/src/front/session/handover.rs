@@ -124,7 +124,7 @@ impl Session {
             let may_wait = self.may_wait() && params.size_bytes() <= PARAMS_BYTES_MAX;
             let again = may_wait.then(|| (params.clone(), self.key.clone()));
             match (self.execute(sql, params, wants_rows).await, again) {
-                (Err(error), Some(again)) if passes(&error) && self.let_go() => {
+                (Err(error), Some(again)) if ends_with_takeover(&error) && self.let_go() => {
                     let since = *since.get_or_insert_with(Instant::now);
                     if !Box::pin(self.wait(since)).await {
                         return Err(error);
@@ -170,7 +170,7 @@ impl Session {
 }
 
 /// Nothing was done, for a reason that ends with a takeover.
-fn passes(error: &WireError) -> bool {
+pub(crate) fn ends_with_takeover(error: &WireError) -> bool {
     let codes = ["TIDEGATE_NOT_READY", "TIDEGATE_NOT_ENOUGH_REPLICAS"];
     codes.contains(&error.code.as_ref()) || is_announced(&error.code, &error.message)
 }
@@ -207,7 +207,11 @@ mod tests {
             ("TIDEGATE_INDETERMINATE", IN_A_MOMENT, false),
             ("STREAM_LOST", IN_A_MOMENT, false),
         ] {
-            assert_eq!(passes(&WireError::new(code, message)), is_tried, "{code}");
+            assert_eq!(
+                ends_with_takeover(&WireError::new(code, message)),
+                is_tried,
+                "{code}"
+            );
         }
     }
 }

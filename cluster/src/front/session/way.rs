@@ -98,10 +98,10 @@ impl Forwarder {
         }
     }
 
-    /// This node does not write itself.
+    /// This node does not write itself: it is a replica, or closes its database.
     pub(super) fn is_needed(&self) -> bool {
         let engine = self.engine.get();
-        engine.is_some_and(|engine| engine.role() == Role::Replica)
+        engine.is_none_or(|engine| engine.role() == Role::Replica)
     }
 
     pub(super) fn holds(&self, position: Seq) -> bool {
