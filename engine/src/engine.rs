@@ -175,6 +175,16 @@ impl Engine {
         Arc::strong_count(&self.shared().unanswered) > 1
     }
 
+    /// The same, or a transaction is open.
+    pub fn has_work_under_way(&self) -> bool {
+        self.owes_answers() || self.shared.transactions.len() > 0
+    }
+
+    /// Until [`Self::lift_fence`] no write and no transaction begins, and each is told why. Those under way go on.
+    pub fn wind_down(&self, why: &str) {
+        self.shared.set_winding_down(Some(why.to_owned()));
+    }
+
     /// From now on no answer waits for replicas: what they do not hold is indeterminate. For the
     /// end of the process, when nobody is fed any more.
     pub fn stop_waiting(&self) {
@@ -191,6 +201,7 @@ impl Engine {
     /// Writes are taken again.
     pub fn lift_fence(&self) {
         self.shared.set_fence(None);
+        self.shared.set_winding_down(None);
     }
 
     /// Why nothing that this node writes would be there after a restart, if that is so: somebody

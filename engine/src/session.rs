@@ -265,9 +265,12 @@ impl Session {
                 Asked::Transaction,
                 self.open_transaction("BEGIN IMMEDIATE").await,
             ),
-            Kind::Begin(_) | Kind::Savepoint(_) => {
+            Kind::Begin(BeginKind::Deferred) | Kind::Savepoint(_) => {
+                // Its first write would be refused, and inside of a transaction nobody tries again.
+                self.shared().expect_replicas().await;
                 (Asked::Transaction, self.open_transaction(sql).await)
             }
+            Kind::Begin(_) => (Asked::Transaction, self.open_transaction(sql).await),
             Kind::ForeignKeys(set) => (Asked::Read, Ok(self.foreign_keys(*set))),
             Kind::Commit => outside("cannot commit - no transaction is active"),
             Kind::Rollback => outside("cannot rollback - no transaction is active"),
@@ -366,7 +369,7 @@ impl Session {
         sql: &str,
         key: Option<String>,
     ) -> Result<ResultSet> {
-        let _unanswered = self.shared().unanswered.clone();
+        let _unanswered = self.shared().admit()?;
         let once = key.map(|key| Once::new(key, sql, &statement)).transpose()?;
         let once = once.map(Box::new);
         let guard = CancelOnDrop::new(statement.cancel.clone());
@@ -431,6 +434,7 @@ impl Session {
         if self.shared().role() == Role::Closed {
             return Err(Error::Closed);
         }
+        let _unanswered = self.shared().admit()?;
         let opened = transaction_pool::open(self.shared(), self.foreign_keys)?;
         self.transaction = Some(opened);
         self.step(sql, Params::default(), false).await

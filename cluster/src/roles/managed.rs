@@ -23,7 +23,9 @@ use crate::status;
 const REST_MAX: Duration = Duration::from_secs(1);
 /// The next primary must be level within this time after writes have ended.
 const LEVEL_MAX: Duration = Duration::from_secs(5);
-/// Statements under way hold a handover up for so long.
+/// Open transactions hold a handover up for so long.
+const TRANSACTIONS_MAX: Duration = Duration::from_secs(1);
+/// And then statements that are under way.
 const ANSWERS_MAX: Duration = Duration::from_millis(500);
 /// If nobody was chosen by then the old primary goes on.
 const GO_ON_AFTER: Duration = Duration::from_secs(10);
@@ -207,14 +209,15 @@ impl RoleKeeper {
                 self.parts.id
             ));
         }
-        engine.fence(&format!("{to} takes over; {IN_A_MOMENT}"));
+        let why = format!("{to} takes over; {IN_A_MOMENT}");
+        // Only in a managed cluster do the other clients wait meanwhile.
+        if self.parts.status.borrow().control.is_some() {
+            engine.wind_down(&why);
+            wait_while(TRANSACTIONS_MAX, || engine.has_work_under_way()).await;
+        }
+        engine.fence(&why);
         // What has passed the fence is answered while the lease lasts; afterwards it would be indeterminate.
-        let answered = async {
-            while engine.owes_answers() {
-                tokio::time::sleep(Duration::from_millis(1)).await;
-            }
-        };
-        tokio::time::timeout(ANSWERS_MAX, answered).await.ok();
+        wait_while(ANSWERS_MAX, || engine.owes_answers()).await;
         let is_level = |engine: &Arc<Engine>| {
             let head = engine.head().borrow().seq;
             engine.committing_for().is_none().then_some(head)
@@ -257,6 +260,15 @@ impl RoleKeeper {
             }
         });
     }
+}
+
+async fn wait_while(at_most: Duration, holds: impl Fn() -> bool) {
+    let over = async {
+        while holds() {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    tokio::time::timeout(at_most, over).await.ok();
 }
 
 /// Rows are there although no primary has opened a history yet.

@@ -1,7 +1,7 @@
 //! What the threads of one engine share.
 
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
@@ -69,6 +69,8 @@ pub(crate) struct Shared {
     pub(crate) files: OpenFiles,
     /// Why this node must not commit for clients, while that is so.
     fence: Mutex<Option<String>>,
+    /// Why clients may only end what they have begun, while that is so.
+    winding_down: Mutex<Option<String>>,
     /// When the engine panicked lately.
     panics: Mutex<Vec<Instant>>,
     /// Since when a COMMIT or a checkpoint is running; there is one at a time.
@@ -76,8 +78,8 @@ pub(crate) struct Shared {
     /// Shared with each write, and each step of a transaction, until it is answered.
     pub(crate) unanswered: Arc<()>,
     role: AtomicU8,
-    /// It was the primary, and may still be answering what it was asked then.
-    has_led: AtomicBool,
+    /// When it became the primary. While it closes it may still be answering what it was asked as that.
+    led_since: OnceLock<Instant>,
     /// Dropped last.
     pub(crate) store: Store,
 }
@@ -110,11 +112,12 @@ impl Shared {
             high_water: Mutex::new(high_water),
             files,
             fence: Mutex::new(None),
+            winding_down: Mutex::new(None),
             panics: Mutex::new(Vec::new()),
             committing: Mutex::new(None),
             unanswered: Arc::default(),
             role: AtomicU8::new(Role::Starting as u8),
-            has_led: AtomicBool::new(false),
+            led_since: OnceLock::new(),
             options,
             store,
         }
@@ -127,7 +130,7 @@ impl Shared {
 
     pub(crate) fn set_role(&self, role: Role) {
         if role == Role::Primary {
-            self.has_led.store(true, Ordering::Release);
+            self.led_since.get_or_init(Instant::now);
         }
         self.role.store(role as u8, Ordering::Release);
     }
@@ -135,7 +138,7 @@ impl Shared {
     /// What a primary reads claims to be the newest there is, so it must still be the primary, also
     /// while it closes: what is queued then is still run.
     pub(crate) fn check_current(&self) -> Result<()> {
-        match self.has_led.load(Ordering::Acquire) {
+        match self.led_since.get().is_some() {
             // One that hands over has given its lease up, and its fence says so.
             true => self.check_lease().or_else(|_| self.check_fence()),
             false => Ok(()),
@@ -207,8 +210,36 @@ impl Shared {
         enough
     }
 
+    /// Waits while the replicas of a new primary are on their way to it.
+    pub(crate) async fn expect_replicas(&self) {
+        const ATTACHED_WITHIN: Duration = Duration::from_secs(2);
+        let is_new = |since: &Instant| since.elapsed() < ATTACHED_WITHIN;
+        while self.acks.check().is_err() && self.led_since.get().is_some_and(is_new) {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    }
+
     pub(crate) fn set_fence(&self, why: Option<String>) {
         *self.lock_fence() = why;
+    }
+
+    pub(crate) fn set_winding_down(&self, why: Option<String>) {
+        *self
+            .winding_down
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = why;
+    }
+
+    /// Lets a write or a transaction begin, which counts as unanswered while this is kept.
+    pub(crate) fn admit(&self) -> Result<Arc<()>> {
+        match &*self
+            .winding_down
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+        {
+            Some(why) => Err(Error::Fenced(why.clone())),
+            None => Ok(self.unanswered.clone()),
+        }
     }
 
     fn lock_fence(&self) -> std::sync::MutexGuard<'_, Option<String>> {

@@ -208,6 +208,26 @@ async fn a_fenced_node_commits_nothing_and_goes_on_reading() {
 }
 
 #[tokio::test]
+async fn a_node_that_winds_down_lets_transactions_end_and_nothing_begin() {
+    let node = Node::start();
+    let (mut early, mut late) = (node.session(), node.session());
+    ok(&mut early, "CREATE TABLE t(a)").await;
+    ok(&mut early, "BEGIN").await;
+    node.engine.wind_down("n2 takes over");
+    // A write behind a refused BEGIN would be half a transaction.
+    for sql in ["BEGIN", "SAVEPOINT s", "INSERT INTO t VALUES (1)"] {
+        assert_eq!(code(&run(&mut late, sql).await), "TIDEGATE_FENCED", "{sql}");
+    }
+    assert!(node.engine.has_work_under_way());
+    ok(&mut early, "INSERT INTO t VALUES (2)").await;
+    ok(&mut early, "COMMIT").await;
+    eventually("all has ended", || !node.engine.has_work_under_way()).await;
+    node.engine.lift_fence();
+    ok(&mut late, "INSERT INTO t VALUES (4)").await;
+    assert_eq!(integer(&mut late, "SELECT sum(a) FROM t").await, 6);
+}
+
+#[tokio::test]
 async fn a_node_that_may_not_begin_to_lead_says_why() {
     let dir = tempfile::tempdir().unwrap();
     let engine = Engine::open(Options::new(dir.path())).unwrap();
