@@ -1,38 +1,7 @@
 //! The binary `tidegate`: see the library for everything.
 
-use std::env;
-use std::ffi::OsString;
-use std::os::unix::process::CommandExt;
-use std::process::{Command, ExitCode};
-
-const TUNABLES: &str = "GLIBC_TUNABLES";
-/// glibc hides its own variable from a program that has capabilities.
-const BEGUN_AGAIN: &str = "_TIDEGATE_BEGUN_AGAIN";
+use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    // Only `--output` may stand before the command.
-    let is_command = |word: &OsString| {
-        !word.as_encoded_bytes().starts_with(b"-") && word != "json" && word != "text"
-    };
-    if env::args_os()
-        .skip(1)
-        .find(is_command)
-        .is_some_and(|word| word == "restore")
-    {
-        begin_again_with_huge_pages();
-    }
     tidegate::cli::main()
-}
-
-/// A restore changes hundreds of megabytes of pages at random, which is a fifth faster in huge pages. glibc asks the kernel
-/// for them only if it is told so before the process begins. Returns where the user has chosen, or it cannot be done.
-fn begin_again_with_huge_pages() {
-    let is_told = [TUNABLES, BEGUN_AGAIN]
-        .iter()
-        .any(|name| env::var_os(name).is_some());
-    if let (false, Ok(program)) = (is_told, env::current_exe()) {
-        let mut again = Command::new(program);
-        again.args(env::args_os().skip(1)).env(BEGUN_AGAIN, "1");
-        drop(again.env(TUNABLES, "glibc.malloc.hugetlb=1").exec());
-    }
 }

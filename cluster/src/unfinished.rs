@@ -2,11 +2,10 @@
 //!
 //! It holds no database yet. A node would take it for a new one and report ready, without a row.
 
-use std::fs::{self, DirBuilder, File};
-use std::os::unix::fs::DirBuilderExt;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-use tidegate_engine::store::DATABASE_FILE;
+use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
 
 const MARK: &str = "unfinished";
 
@@ -22,9 +21,9 @@ impl Unfinished {
     /// Where that cannot be done the command fails too, and says why.
     pub fn mark(dir: &Path) -> Self {
         let (is_new, was_marked) = (!dir.exists(), dir.join(MARK).exists());
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(dir);
-        let marked = made.and_then(|()| File::create(dir.join(MARK)));
-        marked.and_then(|_| File::open(dir)?.sync_all()).ok();
+        if create_dir(dir).is_ok() && File::create(dir.join(MARK)).is_ok() {
+            sync_dir(dir).ok();
+        }
         Self {
             dir: dir.to_owned(),
             is_new,

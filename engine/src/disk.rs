@@ -107,7 +107,7 @@ pub fn sync_dir(dir: &Path) -> Result<()> {
 }
 
 /// Creates a directory that only this user may enter.
-pub(crate) fn create_dir(dir: &Path) -> Result<()> {
+pub fn create_dir(dir: &Path) -> Result<()> {
     std::fs::DirBuilder::new()
         .recursive(true)
         .mode(0o700)

@@ -5,9 +5,9 @@
 
 use std::path::{Path, PathBuf};
 
-use tidegate_engine::Seq;
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
+use tidegate_engine::{Error, Seq};
 use tidegate_replica::archive::replay::Replay;
 
 use super::base::Holds;
@@ -150,6 +150,12 @@ fn beside(file: &Path) -> PathBuf {
     name.into()
 }
 
-fn text(error: impl std::fmt::Display) -> String {
-    error.to_string()
+fn text(error: Error) -> String {
+    match error {
+        // Only the size of the base is known beforehand.
+        Error::NoSpace(_) => format!(
+            "{error}. The target needs room for the base and for what was changed since: free some, or choose another disk"
+        ),
+        _ => error.to_string(),
+    }
 }

@@ -14,6 +14,7 @@ mod forget;
 mod health;
 mod history;
 mod http;
+mod huge_pages;
 mod import;
 mod members;
 mod pages;
@@ -154,7 +155,10 @@ pub fn main() -> ExitCode {
         Command::Serve(args) => serve::run(*args),
         Command::Dev(args) => block_on(dev::run(args)),
         Command::Backup(args) => block_on(backup::backup(*args, cli.output)),
-        Command::Restore(args) => block_on(restore::run(*args, cli.output)),
+        Command::Restore(args) => {
+            huge_pages::ask_for_them();
+            block_on(restore::run(*args, cli.output))
+        }
         Command::Import(args) => import::run(&args, cli.output),
         Command::Check(args) => check::run(&args, cli.output),
         Command::Certs(command) => certs::run(&command, cli.output),
