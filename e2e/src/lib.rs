@@ -26,6 +26,7 @@ pub mod scenario;
 pub mod served;
 pub mod storm;
 pub mod stream;
+pub mod tokens;
 pub mod workload;
 
 pub use client::{Client, Outcome};

@@ -39,10 +39,8 @@ async fn tokens(dir: &Path) -> Result<(String, BTreeMap<String, String>)> {
     let mut tokens = BTreeMap::new();
     for name in ROLES.into_iter().chain(["late"]) {
         let role = if name == "late" { "admin" } else { name };
-        let words = ["token", "create", name, "--role", role, "--file", &file];
-        let said = command(&words).await?;
-        let token = said.lines().find(|line| line.starts_with("tgt_"));
-        tokens.insert(name.to_owned(), token.context(said.clone())?.to_owned());
+        let token = tidegate_e2e::tokens::create(&file, name, role).await?;
+        tokens.insert(name.to_owned(), token);
     }
     let lines = std::fs::read_to_string(&file)?;
     let line = lines

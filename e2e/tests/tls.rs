@@ -230,12 +230,7 @@ async fn a_cluster_under_load_goes_to_tls_and_tokens_and_back_without_a_failed_w
     let names = ["n1", "n2", "n3"];
     let certs = certificates(dir.path(), &names).await?;
     let list = certs.join("tokens").display().to_string();
-    let words = [
-        "token", "create", "load", "--role", "admin", "--file", &list,
-    ];
-    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
-    let token = said.lines().find(|line| line.starts_with("tgt_"));
-    let token = token.with_context(|| format!("{code}: {said}"))?.to_owned();
+    let token = tidegate_e2e::tokens::create(&list, "load", "admin").await?;
     let token_file = certs.join("load.token").display().to_string();
     std::fs::write(&token_file, &token)?;
     let mut all = Vec::new();

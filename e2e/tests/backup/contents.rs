@@ -72,20 +72,7 @@ async fn a_whole_backup_that_differs_from_what_was_live_is_not_restored() -> Res
 async fn no_token_and_no_key_is_in_an_archive_or_in_what_comes_back() -> Result<()> {
     let dir = TempDir::new()?;
     let (list, back) = (dir.path().join("tokens"), dir.path().join("back"));
-    let words = [
-        "token",
-        "create",
-        "app",
-        "--role",
-        "admin",
-        "--file",
-        text(&list)?,
-    ];
-    let (_, said) = tidegate(&words, COMMAND_LIMIT).await?;
-    let token = said
-        .lines()
-        .find(|line| line.starts_with("tgt_"))
-        .context("a token")?;
+    let token = &tidegate_e2e::tokens::create(text(&list)?, "app", "admin").await?;
     let own = certificates(dir.path(), &["n1"]).await?.join("n1");
     let secured = certs::flags(&own);
     let mut flags = vec!["--tokens-file", text(&list)?, "--auth-mode", "prefer"];
