@@ -180,9 +180,10 @@ impl Engine {
         self.owes_answers() || self.shared.transactions.len() > 0
     }
 
-    /// Until [`Self::lift_fence`] no write and no transaction begins, and each is told why. Those under way go on.
-    pub fn wind_down(&self, why: &str) {
-        self.shared.set_winding_down(Some(why.to_owned()));
+    /// For so long, or until [`Self::lift_fence`], no write and no transaction begins, and each is told why. Those under way go on.
+    pub fn wind_down(&self, why: &str, at_most: Duration) {
+        self.shared
+            .set_winding_down(Some((why.to_owned(), std::time::Instant::now() + at_most)));
     }
 
     /// From now on no answer waits for replicas: what they do not hold is indeterminate. For the

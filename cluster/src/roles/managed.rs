@@ -27,6 +27,8 @@ const LEVEL_MAX: Duration = Duration::from_secs(5);
 const TRANSACTIONS_MAX: Duration = Duration::from_secs(1);
 /// And then statements that are under way.
 const ANSWERS_MAX: Duration = Duration::from_millis(500);
+/// Less than clients wait: where a handover is stuck, transactions that read begin again.
+const WINDING_DOWN_MAX: Duration = Duration::from_secs(3);
 /// If nobody was chosen by then the old primary goes on.
 const GO_ON_AFTER: Duration = Duration::from_secs(10);
 
@@ -212,7 +214,7 @@ impl RoleKeeper {
         let why = format!("{to} takes over; {IN_A_MOMENT}");
         // Only in a managed cluster do the other clients wait meanwhile.
         if self.parts.status.borrow().control.is_some() {
-            engine.wind_down(&why);
+            engine.wind_down(&why, WINDING_DOWN_MAX);
             wait_while(TRANSACTIONS_MAX, || engine.has_work_under_way()).await;
         }
         engine.fence(&why);

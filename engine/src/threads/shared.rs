@@ -69,8 +69,8 @@ pub(crate) struct Shared {
     pub(crate) files: OpenFiles,
     /// Why this node must not commit for clients, while that is so.
     fence: Mutex<Option<String>>,
-    /// Why clients may only end what they have begun, while that is so.
-    winding_down: Mutex<Option<String>>,
+    /// Why clients may only end what they have begun, and until when.
+    winding_down: Mutex<Option<(String, Instant)>>,
     /// When the engine panicked lately.
     panics: Mutex<Vec<Instant>>,
     /// Since when a COMMIT or a checkpoint is running; there is one at a time.
@@ -223,7 +223,7 @@ impl Shared {
         *self.lock_fence() = why;
     }
 
-    pub(crate) fn set_winding_down(&self, why: Option<String>) {
+    pub(crate) fn set_winding_down(&self, why: Option<(String, Instant)>) {
         *self
             .winding_down
             .lock()
@@ -237,8 +237,8 @@ impl Shared {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
         {
-            Some(why) => Err(Error::Fenced(why.clone())),
-            None => Ok(self.unanswered.clone()),
+            Some((why, until)) if Instant::now() < *until => Err(Error::Fenced(why.clone())),
+            _ => Ok(self.unanswered.clone()),
         }
     }
 

@@ -1,5 +1,7 @@
 //! A node's role: openings, following, and a database that was rolled back.
 
+use std::time::Duration;
+
 use tidegate_engine::log::openings::openings;
 use tidegate_engine::{
     Applier, BatchLimits, Engine, Error, FinalsKnown, Head, NextEpoch, Opening, Options, ReadView,
@@ -213,7 +215,8 @@ async fn a_node_that_winds_down_lets_transactions_end_and_nothing_begin() {
     let (mut early, mut late) = (node.session(), node.session());
     ok(&mut early, "CREATE TABLE t(a)").await;
     ok(&mut early, "BEGIN").await;
-    node.engine.wind_down("n2 takes over");
+    node.engine
+        .wind_down("n2 takes over", Duration::from_secs(600));
     // A write behind a refused BEGIN would be half a transaction.
     for sql in ["BEGIN", "SAVEPOINT s", "INSERT INTO t VALUES (1)"] {
         assert_eq!(code(&run(&mut late, sql).await), "TIDEGATE_FENCED", "{sql}");
@@ -225,6 +228,8 @@ async fn a_node_that_winds_down_lets_transactions_end_and_nothing_begin() {
     node.engine.lift_fence();
     ok(&mut late, "INSERT INTO t VALUES (4)").await;
     assert_eq!(integer(&mut late, "SELECT sum(a) FROM t").await, 6);
+    node.engine.wind_down("n2 is slow", Duration::ZERO);
+    ok(&mut late, "BEGIN READONLY").await;
 }
 
 #[tokio::test]
