@@ -3,6 +3,8 @@
 
 #[path = "mysql/altering.rs"]
 mod altering;
+#[path = "mysql/lost.rs"]
+mod lost;
 
 use std::time::{Duration, Instant};
 

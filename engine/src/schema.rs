@@ -16,6 +16,7 @@ pub mod columns;
 pub mod declared;
 pub(crate) mod listings;
 pub(crate) mod objects;
+pub mod rules;
 pub mod spelling;
 pub mod triggers;
 

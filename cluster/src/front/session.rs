@@ -51,7 +51,7 @@ pub struct Session {
     /// What ends that transaction for the client.
     ending: Ending,
     /// What the primary committed for this session and this node has not applied.
-    awaited: Option<Seq>,
+    pub(super) awaited: Option<Seq>,
     /// Of the next statement.
     key: Option<String>,
     rights: Rights,

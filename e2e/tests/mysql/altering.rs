@@ -1,4 +1,4 @@
-//! An ALTER TABLE that rebuilds its table loses nothing, whatever happens while it waits.
+//! An ALTER TABLE that rebuilds its table keeps rows and rules, whoever else changes it and whatever it waits for.
 
 use std::time::Duration;
 
@@ -32,7 +32,11 @@ async fn a_rebuild_that_waits_for_its_primary_deletes_no_rows_that_refer_to_it()
         primary.wait_ready(READY_LIMIT).await
     };
     let (answer, ()) = tokio::try_join!(client.ask(REBUILD), comes_back)?;
-    ensure!(answer[0] == 0 || error(&answer)? == 1053);
+    if answer[0] != 0 {
+        // The primary took longer than a statement waits.
+        ensure!(error(&answer)? == 1053);
+        client = replica.login().await?;
+    }
     ensure!(count(&primary).await? == 1, "the row was deleted");
     client.run("DELETE FROM p").await?;
     ensure!(count(&primary).await? == 0, "foreign keys stayed off");
@@ -66,5 +70,55 @@ async fn a_rebuild_keeps_what_was_added_while_it_waited_for_its_turn() -> Result
     ensure!(row[0][0]["value"] == "text kept", "{row:?}");
     first.run("DELETE FROM p").await?;
     ensure!(count(&primary).await? == 1, "the trigger is gone");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_rebuild_keeps_the_rules_of_other_clients_or_is_refused() -> Result<()> {
+    let server = Server::start(&[]).await?;
+    let mut client = server.login().await?;
+    client.run(PARENT).await?;
+    for sql in [
+        "CREATE UNIQUE INDEX late ON p (v) WHERE id > 1",
+        "CREATE TABLE t (p INT REFERENCES p ON DELETE CASCADE, v INT)",
+        "CREATE UNIQUE INDEX once ON t (v)",
+        "INSERT INTO p VALUES (1, 1), (2, 1)",
+        "INSERT INTO t VALUES (1, 1), (2, 2)",
+    ] {
+        run(&server.node, sql).await?;
+    }
+    client.run(REBUILD).await?;
+    client.run("ALTER TABLE t MODIFY v INT NOT NULL").await?;
+    for (sql, number) in [
+        ("INSERT INTO p VALUES (3, 1)", 1062),
+        ("UPDATE t SET v = 1", 1062),
+        ("TRUNCATE p", 1701),
+        ("DROP TABLE p", 3730),
+    ] {
+        ensure!(error(&client.ask(sql).await?)? == number, "{sql}");
+    }
+    for sql in [
+        "DROP INDEX once ON t",
+        "UPDATE t SET v = 1",
+        "DELETE FROM p WHERE id = 1",
+    ] {
+        client.run(sql).await?;
+    }
+    ensure!(count(&server.node).await? == 1);
+    for rule in [
+        "w",
+        "w INT UNIQUE",
+        "CHECK (v > 0)",
+        "w INT DEFAULT (1 + 1)",
+        "w INT REFERENCES p DEFERRABLE INITIALLY DEFERRED",
+    ] {
+        run(&server.node, &format!("CREATE TABLE o (v INT, {rule})")).await?;
+        client.run("ALTER TABLE o ADD x INT").await?;
+        ensure!(
+            error(&client.ask("ALTER TABLE o MODIFY v TEXT").await?)? == 1235,
+            "{rule}"
+        );
+        client.run("DROP TABLE o").await?;
+    }
     Ok(())
 }

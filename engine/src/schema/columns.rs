@@ -68,7 +68,7 @@ fn type_text(kind: &Type) -> String {
     }
 }
 
-fn constant(value: &Expr) -> Option<String> {
+pub(super) fn constant(value: &Expr) -> Option<String> {
     match value {
         Expr::Literal(Literal::String(text)) => {
             let inner = text.strip_prefix('\'')?.strip_suffix('\'')?;

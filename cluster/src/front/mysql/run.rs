@@ -20,6 +20,7 @@ use super::reply::Answer;
 use super::session::Session;
 use super::sql::{Answers, Column, Context, Definitions, Place, Plan, Refusal, Step, plan, wire};
 use super::takeover::Patience;
+use super::transaction::Lost;
 use super::value::{ANY_TEXT, column, kind_of, settle};
 
 /// Name of the savepoint around several steps.
@@ -199,10 +200,11 @@ impl Session {
         let set_back = self
             .steps(parts, Place::After, &mut Outcome::default())
             .await;
-        ran.and(set_back)?;
-        if was_locked && !self.is_locked {
-            self.lock_again().await?;
-        }
+        let locked = match was_locked && !self.is_locked {
+            true => self.lock_again().await,
+            false => Ok(()),
+        };
+        ran.and(set_back).and(locked)?;
         if let Some(found) = outcome.found_rows {
             self.found_rows = found;
         }
@@ -219,7 +221,7 @@ impl Session {
         self.steps(parts, Place::Before, outcome).await?;
         let inside = parts.iter().flat_map(|(steps, _)| *steps);
         let inside: Vec<&Step> = inside.filter(|step| step.place == Place::Inside).collect();
-        let frame = match inside.len() > 1 && inside.into_iter().any(writes) {
+        let frame = match anew.is_some() || (inside.len() > 1 && inside.into_iter().any(writes)) {
             false => Frame::None,
             true if !self.is_in_transaction() => Frame::Transaction,
             true => Frame::Savepoint,
@@ -302,7 +304,7 @@ impl Session {
     ) -> Result<(), Refusal> {
         let is_upsert = matches!(step.answers, Answers::Upserted(_));
         let wants_rows = step.must_be_empty || is_upsert || gives_rows(&step.answers);
-        let mut patience = Patience::default();
+        let (mut patience, was_open) = (Patience::default(), self.is_in_transaction());
         let ran = loop {
             let moment = self.moment(now_us, &outcome.kept);
             let values = step.parameters.iter().map(|one| one.value(given, &moment));
@@ -312,8 +314,12 @@ impl Session {
                 ran => break ran,
             }
         };
+        // A full disk or a time limit can make the engine roll all of it back.
+        if was_open && !self.is_in_transaction() {
+            self.lost = Some(Lost::Untold);
+        }
         match ran {
-            Err(_) if step.ignores_errors => Ok(()),
+            Err(_) if step.ignores_errors && self.lost.is_none() => Ok(()),
             Err(refusal) if refusal.number == 1062 => {
                 let moment = self.moment(now_us, &outcome.kept);
                 let values = step.parameters.iter().map(|one| one.value(given, &moment));

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use tidegate_engine::session::SessionState;
-use tidegate_engine::{Params, ResultSet, Value};
+use tidegate_engine::{Params, ResultSet, Seq, Value};
 
 use super::MysqlDoor;
 use super::entrance::Credential;
@@ -24,7 +24,7 @@ use super::reply::{Answer, status};
 use super::sql::{Moment, Refusal};
 use super::takeover::Patience;
 use super::temporary::Claim;
-use super::transaction::lost;
+use super::transaction::{Lost, lost};
 use super::value::{column, kind_of};
 use super::variables::Variables;
 use super::words::{Kind, words};
@@ -61,7 +61,9 @@ pub struct Session {
     /// A transaction of `LOCK TABLES`.
     pub(super) is_locked: bool,
     /// A transaction was rolled back behind the client's back, who has not ended it yet.
-    pub(super) is_lost: bool,
+    pub(super) lost: Option<Lost>,
+    /// What its last session of rows had committed, and this node had not applied.
+    awaited: Option<Seq>,
     pub(super) last_id: i64,
     pub(super) row_count: i64,
     pub(super) found_rows: i64,
@@ -81,7 +83,8 @@ impl Session {
             database: None,
             rows: None,
             is_locked: false,
-            is_lost: false,
+            lost: None,
+            awaited: None,
             last_id: 0,
             row_count: -1,
             found_rows: 0,
@@ -117,7 +120,7 @@ impl Session {
 
     /// Bits that each answer tells.
     pub fn status(&self) -> u16 {
-        let is_open = self.is_lost || self.is_in_transaction();
+        let is_open = self.lost.is_some() || self.is_in_transaction();
         let mut bits = 0;
         if self.variables.usual().autocommit {
             bits |= status::AUTOCOMMIT;
@@ -143,8 +146,12 @@ impl Session {
 
     /// Lets go of it; an open transaction is lost.
     pub fn release(&mut self) {
-        let rows = self.rows.take();
-        self.is_lost |= rows.is_some_and(|rows| !rows.is_autocommit());
+        if self.is_in_transaction() {
+            self.lost = Some(Lost::Untold);
+        }
+        if let Some(rows) = self.rows.take() {
+            self.awaited = rows.awaited;
+        }
     }
 
     /// Answers one statement. `given` are the client's parameters.
@@ -155,7 +162,7 @@ impl Session {
     ) -> Result<Answer, Refusal> {
         let answer = match Order::read(statement)? {
             Some(order) => self.order(order).await,
-            None if self.is_lost => Err(lost()),
+            None if self.lost.is_some() => Err(lost()),
             None => {
                 let values = self.values(statement, given)?;
                 match statement.shape.split_at_checked(3) {
@@ -388,6 +395,7 @@ impl Session {
                 ..rows.state()
             };
             rows.restore(state);
+            rows.awaited = self.awaited.take();
             self.rows = Some(rows);
         }
         Ok(self.rows.as_mut().expect("opened above"))

@@ -59,8 +59,9 @@ impl Session {
         if !self.nobody_could || self.is_in_transaction() {
             return false;
         }
+        let state = self.rows.as_ref().map(|rows| rows.state());
         // The database could not be closed while we hold it.
-        let state = self.rows.take().map(|rows| rows.state());
+        self.release();
         let (until, mut status) = (patience.until(), self.door.front.status.clone());
         while Instant::now() < until {
             status.mark_unchanged();

@@ -15,6 +15,13 @@ use super::orders::Begin;
 use super::session::Session;
 use super::sql::Refusal;
 
+/// Whether the client has heard that its transaction is gone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Lost {
+    Untold,
+    Told,
+}
+
 impl Session {
     /// The engine has a transaction open for it.
     pub(super) fn is_in_transaction(&self) -> bool {
@@ -51,18 +58,15 @@ impl Session {
 
     /// Commits what is open, as many statements do before they run.
     pub(super) async fn commit_open(&mut self) -> Result<(), Refusal> {
-        if self.is_lost {
-            // The client was told, and begins anew.
-            self.is_lost = false;
-            return Ok(());
-        }
+        // One that was told begins anew; any other expects a commit.
+        self.lost.take_if(|lost| *lost == Lost::Told);
         self.end(true).await
     }
 
     /// Ends the transaction, if one is open.
     pub(super) async fn end(&mut self, keeps: bool) -> Result<(), Refusal> {
         self.is_locked = false;
-        if std::mem::take(&mut self.is_lost) {
+        if self.lost.take().is_some() {
             return if keeps { Err(lost()) } else { Ok(()) };
         }
         if !self.is_in_transaction() {
@@ -98,7 +102,7 @@ impl Session {
 
     /// Outside a transaction a savepoint would begin one, and ends with its statement in MySQL.
     pub(super) async fn savepoint(&mut self, words: &str, name: &str) -> Result<(), Refusal> {
-        if self.is_lost {
+        if self.lost.is_some() {
             return Err(lost());
         }
         if !self.is_in_transaction() {
@@ -122,8 +126,8 @@ impl Session {
 
     /// The client hears that its transaction is gone. What the engine has left of it ends now.
     pub(super) async fn lose(&mut self) {
-        if self.is_in_transaction() {
-            self.is_lost = true;
+        if self.is_in_transaction() || self.lost.is_some() {
+            self.lost = Some(Lost::Told);
             self.forget_transaction().await;
         }
     }
@@ -141,6 +145,6 @@ fn no_savepoint(name: &str) -> Refusal {
 /// What it hears until it says ROLLBACK.
 pub(super) fn lost() -> Refusal {
     let message = "Deadlock found when trying to get lock; try restarting transaction (the transaction was rolled \
-                   back, because this node closed its database or it lasted too long)";
+                   back, after an earlier error, a time limit, or because this node closed its database)";
     Refusal::new(1213, "40001", message)
 }

@@ -2,7 +2,7 @@
 //!
 //! A table that came through this door has a row with its definition. Other clients can change tables and rows
 //! alike, so a definition counts only as long as its columns are those that the table has; else the
-//! table is described from its own text.
+//! table is described from its own text. Foreign keys are always those of that text, where the engine follows renames.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,12 +11,13 @@ use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
 use tidegate_engine::names;
 use tidegate_engine::schema::columns::{DeclaredColumn, declared_columns};
+use tidegate_engine::schema::rules::{Reference, Rules};
 use tidegate_engine::value::Value;
 
 use super::column_type::ColumnType;
 use super::definition::{ColumnDefinition, DefaultValue, Table};
 use super::grammar::GRAMMAR;
-use super::keys::{Key, KeyKind};
+use super::keys::{ForeignKey, Key, KeyKind};
 use super::mark::{called, is_temporary};
 
 /// The table that holds definitions.
@@ -31,8 +32,32 @@ pub struct Definitions {
     temporary: Vec<String>,
     /// Triggers, by table: a rebuild makes them anew.
     triggers: Vec<(String, String)>,
+    /// Indexes that other clients made.
+    indexes: Arc<Vec<Index>>,
+    /// By table, a rule of its text that no definition can say.
+    unsaid: Arc<BTreeMap<String, &'static str>>,
     /// The table that holds definitions is there.
     pub is_kept: bool,
+}
+
+/// An index that another client made.
+#[derive(Debug, Clone)]
+pub struct Index {
+    table: String,
+    /// Its name in the engine.
+    pub name: String,
+    /// Its text.
+    pub sql: String,
+}
+
+impl Index {
+    /// The key that stands for it in this definition.
+    pub fn key_in<'t>(&self, table: &'t Table) -> Option<&'t Key> {
+        table
+            .keys
+            .iter()
+            .find(|key| names::same(&key.name, key_name(&self.name)))
+    }
 }
 
 impl Definitions {
@@ -48,12 +73,6 @@ impl Definitions {
         let mut found = Self::default();
         let tables = Arc::make_mut(&mut found.tables);
         let [schema, definitions] = answers;
-        let text = |value: Option<&Value>| {
-            value
-                .and_then(Value::as_text)
-                .unwrap_or_default()
-                .to_owned()
-        };
         for row in schema {
             let (kind, name, sql) = (text(row.first()), text(row.get(1)), text(row.get(3)));
             let hidden = !names::is_user(&name) || names::same(&name, TABLE);
@@ -82,7 +101,84 @@ impl Definitions {
                 };
             }
         }
+        for row in schema {
+            let [kind, name, table, sql] = [0, 1, 2, 3].map(|at| text(row.get(at)));
+            if kind == "table" {
+                found.take_rules(&name, Rules::read(&sql).unwrap_or_default());
+            } else if kind == "index"
+                && !sql.is_empty()
+                && !name
+                    .to_lowercase()
+                    .starts_with(&(table.to_lowercase() + "."))
+            {
+                Arc::make_mut(&mut found.indexes).push(Index { table, name, sql });
+            }
+        }
         found
+    }
+
+    fn take_rules(&mut self, name: &str, rules: Rules) {
+        let Some(table) = self.stored(name) else {
+            return;
+        };
+        let (mut named, mut keys, mut unsaid) =
+            (table.foreign_keys.clone(), Vec::new(), rules.other);
+        for (number, reference) in (named.len() + 1..).zip(rules.references) {
+            let columns = reference.columns.join(",");
+            let known = named
+                .iter()
+                .position(|key| names::same(&key.columns.join(","), &columns));
+            let called = known.map_or(format!("{name}_ibfk_{number}"), |at| named.remove(at).name);
+            match self.foreign_key(called, reference) {
+                Some(key) => keys.push(key),
+                None => unsaid = Some("a foreign key to no primary key"),
+            }
+        }
+        let name = name.to_lowercase();
+        if let Some(table) = Arc::make_mut(&mut self.tables).get_mut(&name) {
+            table.foreign_keys = keys;
+        }
+        Arc::make_mut(&mut self.unsaid).extend(unsaid.map(|rule| (name, rule)));
+    }
+
+    fn foreign_key(&self, name: String, reference: Reference) -> Option<ForeignKey> {
+        let mut parent_columns = reference.parent_columns;
+        if parent_columns.is_empty() {
+            let mut keys = self.stored(&reference.parent)?.keys.iter();
+            let primary = keys.find(|key| key.kind == KeyKind::Primary)?;
+            parent_columns.extend(primary.parts.iter().map(|part| part.0.clone()));
+        }
+        Some(ForeignKey {
+            name,
+            columns: reference.columns,
+            parent: reference.parent,
+            parent_columns,
+            on_delete: reference.on_delete,
+            on_update: reference.on_update,
+        })
+    }
+
+    /// A rule of a table that would be lost if it were made anew from its definition.
+    pub fn unsaid(&self, table: &str) -> Option<&'static str> {
+        self.unsaid.get(&table.to_lowercase()).copied()
+    }
+
+    /// The indexes of a table that other clients made.
+    pub fn indexes_of_others<'d>(&'d self, table: &'d str) -> impl Iterator<Item = &'d Index> {
+        self.indexes
+            .iter()
+            .filter(move |index| names::same(&index.table, table))
+    }
+
+    /// The foreign keys that lead to a table, each with the table that has it.
+    pub fn references_to<'d>(
+        &'d self,
+        parent: &'d str,
+    ) -> impl Iterator<Item = (&'d Table, &'d ForeignKey)> {
+        let all = self
+            .tables()
+            .flat_map(|table| table.foreign_keys.iter().map(move |key| (table, key)));
+        all.filter(move |(_, key)| names::same(&key.parent, parent))
     }
 
     /// As a connection sees them that has these temporary tables.
@@ -143,11 +239,17 @@ impl Definitions {
         });
         Self {
             tables: Arc::new(tables.collect()),
-            temporary: Vec::new(),
-            triggers: Vec::new(),
             is_kept: true,
+            ..Self::default()
         }
     }
+}
+
+fn text(value: Option<&Value>) -> String {
+    value
+        .and_then(Value::as_text)
+        .unwrap_or_default()
+        .to_owned()
 }
 
 fn parse(definition: &str) -> Option<Table> {
@@ -271,7 +373,7 @@ fn index_key(name: &str, sql: &str) -> Option<Key> {
             )
         });
     Some(Key {
-        name: name.rsplit('.').next().unwrap_or(name).to_owned(),
+        name: key_name(name).to_owned(),
         kind: if head.to_ascii_uppercase().contains("UNIQUE") {
             KeyKind::Unique
         } else {
@@ -279,4 +381,8 @@ fn index_key(name: &str, sql: &str) -> Option<Key> {
         },
         parts: parts.collect(),
     })
+}
+
+fn key_name(index: &str) -> &str {
+    index.rsplit('.').next().unwrap_or(index)
 }

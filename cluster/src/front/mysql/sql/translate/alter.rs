@@ -185,6 +185,7 @@ impl Translator<'_> {
         new: &Table,
         from: &[Option<String>],
     ) -> Result<Vec<Step>, Refusal> {
+        self.check_rebuild(old, new)?;
         let (own, rebuilt) = (names::quote(&old.name), names::quote(REBUILT));
         let mut steps = vec![ddl(table_sql(new, REBUILT)?)];
         let strict = self.context.modes.strict;
@@ -229,7 +230,7 @@ impl Translator<'_> {
         }
         steps.push(ddl(format!("DROP TABLE {own}")));
         steps.push(ddl(format!("ALTER TABLE {rebuilt} RENAME TO {own}")));
-        steps.extend(index_steps(new));
+        steps.extend(self.indexes_again(old, new));
         steps.extend(self.context.definitions.triggers(&old.name).map(ddl));
         if !new.foreign_keys.is_empty() && self.context.foreign_key_checks {
             let mut check = ddl(format!("PRAGMA foreign_key_check({own})"));
@@ -237,6 +238,44 @@ impl Translator<'_> {
             steps.push(check);
         }
         Ok(steps)
+    }
+
+    /// An error where the new table would lack something that the client did not ask to be rid of.
+    fn check_rebuild(&self, old: &Table, new: &Table) -> Result<(), Refusal> {
+        let definitions = self.context.definitions;
+        if let Some(rule) = definitions.unsaid(&old.name) {
+            return Err(Refusal::unsupported(&format!(
+                "this ALTER TABLE of a table that was given {rule} in SQLite's words: change it with `tidegate sql`"
+            )));
+        }
+        for (child, key) in definitions.references_to(&old.name) {
+            if let Some(column) = key
+                .parent_columns
+                .iter()
+                .find(|column| new.find(column).is_none())
+            {
+                let message = format!(
+                    "Cannot drop column '{column}': needed in a foreign key constraint '{}' of table '{}' (RENAME COLUMN by itself gives it another name)",
+                    key.name, child.name
+                );
+                return Err(Refusal::new(1829, "HY000", message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Those of other clients from their own text, which may say more than a key, unless the statement changes them.
+    fn indexes_again(&self, old: &Table, new: &Table) -> Vec<Step> {
+        let (mut own, mut steps) = (new.clone(), Vec::new());
+        for index in self.context.definitions.indexes_of_others(&old.name) {
+            let key = index.key_in(new);
+            if key == index.key_in(old) {
+                own.keys.retain(|own| Some(own) != key);
+                steps.push(ddl(index.sql.as_str()));
+            }
+        }
+        steps.extend(index_steps(&own));
+        steps
     }
 
     fn rename(&self, table: &Table, to: &str) -> Result<Vec<Step>, Refusal> {
@@ -266,22 +305,6 @@ impl Translator<'_> {
             steps.push(ddl(format!("DELETE FROM {TABLE} WHERE name = {old}")));
         }
         steps.extend(self.keep_definition(&renamed));
-        // What others refer to has another name now.
-        for child in self.context.definitions.tables() {
-            let refers = child
-                .foreign_keys
-                .iter()
-                .any(|key| names::same(&key.parent, &table.name));
-            if refers && child.name != table.name {
-                let mut child = child.clone();
-                for key in &mut child.foreign_keys {
-                    if names::same(&key.parent, &table.name) {
-                        key.parent = to.to_owned();
-                    }
-                }
-                steps.extend(self.keep_definition(&child));
-            }
-        }
         Ok(steps)
     }
 

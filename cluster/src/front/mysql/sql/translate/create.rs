@@ -58,8 +58,24 @@ impl Translator<'_> {
 
     /// Writes the table's definition, and the table for definitions where there is none.
     pub(super) fn keep_definition(&self, table: &Table) -> Vec<Step> {
-        let first = (!self.context.definitions.is_kept).then(definitions_step);
-        first.into_iter().chain([definition_step(table)]).collect()
+        let definitions = self.context.definitions;
+        let mut steps = Vec::from_iter((!definitions.is_kept).then(definitions_step));
+        let old = definitions.stored(&table.name).unwrap_or(table);
+        for index in definitions.indexes_of_others(&table.name) {
+            if index.key_in(old).is_some() && index.key_in(table).is_none() {
+                steps.push(ddl(format!(
+                    "DROP INDEX IF EXISTS {}",
+                    names::quote(&index.name)
+                )));
+            }
+        }
+        steps.extend([
+            definition_step(table),
+            // Nodes read definitions anew when the engine's schema moves, which other words alone would not make it do.
+            ddl(format!("CREATE INDEX {TABLE}_moved ON {TABLE} (name)")),
+            ddl(format!("DROP INDEX {TABLE}_moved")),
+        ]);
+        steps
     }
 
     pub(super) fn plan_create_index(&mut self, create: &CreateIndex) -> Result<Plan, Refusal> {
@@ -175,22 +191,18 @@ impl Translator<'_> {
 
     /// MySQL keeps a table that others refer to; SQLite would delete their rows with it.
     fn check_parents(&self, dropped: &[Table]) -> Result<(), Refusal> {
-        let stays = |table: &&Table| !dropped.iter().any(|dropped| dropped.name == table.name);
-        for table in self.context.definitions.tables().filter(stays) {
-            for key in &table.foreign_keys {
-                if dropped
-                    .iter()
-                    .any(|dropped| names::same(&dropped.name, &key.parent))
-                {
-                    let message = format!(
-                        "Cannot drop table '{}' referenced by a foreign key constraint '{}' on table '{}'.",
-                        key.parent, key.name, table.name
-                    );
-                    return Err(Refusal::new(3730, "HY000", message));
-                }
-            }
-        }
-        Ok(())
+        let mut keys = dropped
+            .iter()
+            .flat_map(|table| self.context.definitions.references_to(&table.name));
+        let stays = |child: &Table| dropped.iter().all(|table| table.name != child.name);
+        let Some((child, key)) = keys.find(|(child, _)| stays(child)) else {
+            return Ok(());
+        };
+        let message = format!(
+            "Cannot drop table '{}' referenced by a foreign key constraint '{}' on table '{}'.",
+            key.parent, key.name, child.name
+        );
+        Err(Refusal::new(3730, "HY000", message))
     }
 
     /// With foreign keys a DROP empties the tables that refer to the dropped one.

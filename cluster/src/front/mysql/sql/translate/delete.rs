@@ -146,6 +146,17 @@ impl Translator<'_> {
         let mut steps = Vec::new();
         for target in &truncate.table_names {
             let table = self.table(&target.name)?;
+            // A DELETE would go on in the tables that refer to it.
+            let mut keys = self.context.definitions.references_to(&table.name);
+            if self.context.foreign_key_checks
+                && let Some((child, key)) = keys.find(|(child, _)| child.name != table.name)
+            {
+                let message = format!(
+                    "Cannot truncate a table referenced in a foreign key constraint (`{}`, CONSTRAINT `{}`)",
+                    child.name, key.name
+                );
+                return Err(Refusal::new(1701, "42000", message));
+            }
             let mut delete = ddl(format!("DELETE FROM {}", names::quote(&table.name)));
             delete.answers = Answers::Nothing;
             steps.push(delete);
