@@ -31,6 +31,8 @@ use super::folder::{BASES, Folder};
 use super::heads::Heads;
 use super::retention::Retention;
 use super::site::{Site, Trouble};
+use super::turn::{OVERLAP, Part, Turn};
+use crate::status::State;
 use chain::{Step, follow};
 use making::{Making, make};
 use work::Work;
@@ -61,6 +63,9 @@ pub struct Archive {
     maker: Maker,
     pace: Pace,
     course: Course,
+    turn: Turn,
+    /// Until then the node before this one goes first.
+    held: Option<Instant>,
     looked: Option<Instant>,
     proof_due: Option<Instant>,
     /// There was an archive since this process was started.
@@ -97,6 +102,8 @@ impl Archive {
             maker,
             pace,
             course: Course::Look,
+            turn: Turn::default(),
+            held: None,
             looked: None,
             proof_due: None,
             was_there: false,
@@ -129,6 +136,31 @@ impl Archive {
             .looked
             .map(|looked| now.saturating_duration_since(looked));
         since.is_none_or(|since| since >= self.pace.every)
+            && self.held.is_none_or(|held| now >= held)
+    }
+
+    /// What this node does in this second, which moves what [is due](Self::is_due).
+    pub(super) fn take_part(&mut self, is_ours: bool, state: State, now: Instant) -> Part {
+        let (part, goes_on) = (self.turn.part(is_ours, state, now), self.tip().is_some());
+        self.held = None;
+        match part {
+            Part::Comes(since) if goes_on && !self.is_alone => {
+                self.held = Some(since + OVERLAP.min(self.pace.every))
+            }
+            Part::Comes(_) => return Part::Writes,
+            // At once, and no base.
+            Part::Leaves { .. } if goes_on => (self.looked, self.is_well) = (None, false),
+            _ => {}
+        }
+        part
+    }
+
+    /// What was read of the database in that directory is written next, whether or not more can be read.
+    pub(super) fn make_ready(&mut self, dir: &Path) -> Result<(), String> {
+        match &mut self.course {
+            Course::GoOn(work) => work.make_ready(dir).map_err(|error| error.to_string()),
+            _ => Ok(()),
+        }
     }
 
     /// Finds out where the archive ends for a node that stands there, whose log is complete from `floor` on. After an
@@ -204,7 +236,7 @@ impl Archive {
             Course::GoOn(work) => work,
             Course::Begin(first) if first.is_none() => {
                 let read = Reader::first(store, stop).and_then(|read| {
-                    reading::sync(store)?;
+                    reading::sync(store.dir())?;
                     Ok(read)
                 });
                 *first = Some(Box::new(read.map_err(|error| error.to_string())?));

@@ -22,11 +22,13 @@ use super::archive::{Archive, Beside, Pace};
 use super::base::Maker;
 use super::exam::Examiner;
 use super::site::{self, Access};
-use super::turn;
+use super::turn::{self, Part};
 use crate::mounted::EngineSlot;
-use crate::status::{NodeStatus, StatusSender};
+use crate::status::StatusSender;
 
 const PERIOD: Duration = Duration::from_secs(1);
+/// A node that stops waits so long for the place to take its last seconds.
+const LAST_LINK_MAX: Duration = Duration::from_secs(2);
 
 /// What a node says of the archive.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -80,7 +82,7 @@ impl Archiver {
         loop {
             tokio::select! {
                 _ = tick.tick() => {}
-                () = stopping.cancelled() => return Ok(()),
+                () = stopping.cancelled() => return this.leave(async { archive }).await,
             }
             let (turn, before) = (this.clone(), archive.take());
             let mut work = tokio::task::spawn_blocking(move || turn.turn(before));
@@ -94,7 +96,7 @@ impl Archiver {
                         let reader = this.clone();
                         tokio::task::spawn_blocking(move || reader.read_on()).await.ok();
                     }
-                    () = stopping.cancelled() => return Ok(()),
+                    () = stopping.cancelled() => return this.leave(async { work.await.ok()?.0 }).await,
                 }
             };
             let problem = match outcome {
@@ -109,6 +111,23 @@ impl Archiver {
             this.tell(archive.as_ref(), problem.clone());
             told = problem;
         }
+    }
+
+    /// One more turn, behind the one that may be under way.
+    async fn leave(
+        self: Arc<Self>,
+        archive: impl Future<Output = Option<Archive>>,
+    ) -> Result<(), Infallible> {
+        let last = async {
+            let archive = archive.await?;
+            let turn = tokio::task::spawn_blocking(move || self.turn(Some(archive)).1);
+            turn.await.ok()?.err()
+        };
+        let failed = tokio::time::timeout(LAST_LINK_MAX, last).await;
+        if let Some(why) = failed.unwrap_or_else(|late| Some(late.to_string())) {
+            tracing::warn!(why, "the archive may lack the last seconds of this node");
+        }
+        Ok(())
     }
 
     /// The archive is being looked at or written, which takes long: what is committed meanwhile is read.
@@ -148,39 +167,50 @@ impl Archiver {
                 Err(why) => return (None, Err(why)),
             },
         };
-        let is_due = archive.is_due(Instant::now());
-        let outcome = self.go_on(&mut archive, &status);
+        let (now, is_ours) = (
+            Instant::now(),
+            turn::is_ours(&status, self.uploader.as_deref()),
+        );
+        let part = archive.take_part(is_ours, status.state, now);
+        let is_due = archive.is_due(now);
+        let outcome = self.go_on(&mut archive, part, now);
         (Some(archive), outcome.map(|()| is_due))
     }
 
-    fn go_on(&self, archive: &mut Archive, status: &NodeStatus) -> Result<(), String> {
-        let now = Instant::now();
-        let writes = turn::is_ours(status, self.uploader.as_deref());
-        self.set_beside(archive.beside().filter(|_| writes));
+    fn go_on(&self, archive: &mut Archive, part: Part, now: Instant) -> Result<(), String> {
+        let writes = matches!(part, Part::Comes(_) | Part::Writes);
+        let reads = writes || part == Part::Leaves { reads: true };
+        self.set_beside(archive.beside().filter(|_| reads));
         let looked = match archive.is_due(now) {
             true => {
                 let looked = self.look(archive, now);
                 looked.and_then(|()| archive.examine(now, writes))
             }
+            false if matches!(part, Part::Comes(_)) => self.look(archive, now),
             false => Ok(()),
         };
-        if !writes {
+        // Whoever leaves begins nothing anew.
+        if part == Part::Rests || !writes && archive.beside().is_none() {
             archive.rest(now);
             return looked;
         }
         // What cannot be written yet is read all the same.
         let prepared = looked.and_then(|()| archive.prepare());
-        let Some(engine) = self.engine.get() else {
-            return prepared;
-        };
-        let is_closing = || self.engine.get().is_none();
-        let head = engine.head().borrow().seq;
-        if prepared.is_ok() || archive.beside().is_some() {
-            archive.read(engine.store(), head, now, &is_closing)?;
+        match self.engine.get() {
+            None if writes => return prepared,
+            Some(engine) if reads && (prepared.is_ok() || archive.beside().is_some()) => {
+                let is_closing = || self.engine.get().is_none();
+                let head = engine.head().borrow().seq;
+                archive.read(engine.store(), head, now, &is_closing)?;
+            }
+            _ => {}
         }
-        drop(engine);
         prepared?;
-        self.set_beside(archive.beside());
+        if !writes {
+            // A replica that stops has closed its database already.
+            archive.make_ready(&self.scratch)?;
+        }
+        self.set_beside(archive.beside().filter(|_| reads));
         archive.write(now)
     }
 

@@ -2,8 +2,50 @@
 //!
 //! The ready replica that is first by name, so that the primary pays for nothing but some log; the primary when none
 //! is ready. Two nodes that know different things may both write for a while, which does no harm.
+//!
+//! A second can only be read while it is the newest, and only whoever has read it can write it. So turns overlap: the one
+//! that leaves writes each second for a while, and the one that comes lets it go first, and looks each second how far it is.
+
+use std::time::{Duration, Instant};
 
 use crate::status::{NodeStatus, Role, State};
+
+/// Longer than nodes take to hear of each other.
+pub(super) const OVERLAP: Duration = Duration::from_secs(5);
+
+/// What a node does for the archive in one second.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Part {
+    Rests,
+    /// Its turn began then.
+    Comes(Instant),
+    Writes,
+    /// It reads on only while its rows are above doubt.
+    Leaves {
+        reads: bool,
+    },
+}
+
+/// Whether it is this node's, and since when that is so. Nothing before its first one.
+#[derive(Default)]
+pub(super) struct Turn(Option<(bool, Instant)>);
+
+impl Turn {
+    pub(super) fn part(&mut self, is_ours: bool, state: State, now: Instant) -> Part {
+        if state == State::Diverged {
+            self.0 = None;
+        } else if is_ours != self.0.is_some_and(|(was_ours, _)| was_ours) {
+            self.0 = Some((is_ours, now));
+        }
+        let reads = matches!(state, State::Ready | State::Draining);
+        match self.0 {
+            Some((true, since)) if now - since < 3 * OVERLAP => Part::Comes(since),
+            Some((true, _)) => Part::Writes,
+            Some((false, since)) if now - since < OVERLAP => Part::Leaves { reads },
+            _ => Part::Rests,
+        }
+    }
+}
 
 /// True when it is this one. `only`: the node that may write, if that was said.
 pub fn is_ours(status: &NodeStatus, only: Option<&str>) -> bool {
@@ -66,6 +108,25 @@ mod tests {
         }
         let writers = nodes.into_iter().filter(|node| is_ours(node, None));
         writers.map(|node| node.node).collect()
+    }
+
+    #[test]
+    fn turns_overlap_but_not_with_rows_that_are_in_doubt() {
+        let (start, mut turn) = (Instant::now(), Turn::default());
+        let at = |second| start + Duration::from_secs(second);
+        for (second, is_ours, state, part) in [
+            (0, false, State::Ready, Part::Rests),
+            (1, true, State::Ready, Part::Comes(at(1))),
+            (20, true, State::Ready, Part::Writes),
+            (60, false, State::CatchingUp, Part::Leaves { reads: false }),
+            (64, false, State::Ready, Part::Leaves { reads: true }),
+            (65, false, State::Ready, Part::Rests),
+            (66, true, State::Ready, Part::Comes(at(66))),
+            (67, false, State::Diverged, Part::Rests),
+            (68, false, State::Draining, Part::Rests),
+        ] {
+            assert_eq!(turn.part(is_ours, state, at(second)), part, "at {second}");
+        }
     }
 
     #[test]

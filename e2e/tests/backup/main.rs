@@ -2,6 +2,7 @@
 
 mod beside;
 mod contents;
+mod turns;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

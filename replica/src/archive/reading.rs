@@ -5,9 +5,11 @@
 
 use std::fs::File;
 use std::io::ErrorKind;
+use std::path::Path;
 
 use tidegate_engine::batch::finals::FinalsKnown;
 use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::disk::DATABASE_FILE;
 use tidegate_engine::log::{meta, openings};
 use tidegate_engine::snapshot::Snapshot;
 use tidegate_engine::{BatchLimits, Error, ReadView, Result, Seq, Spool, Store};
@@ -133,8 +135,9 @@ impl Reading {
 }
 
 /// Makes durable what was read: with `synchronous = "normal"` the newest commits are in the kernel's memory only.
-pub fn sync(store: &Store) -> Result<()> {
-    let mut log = store.database_path().into_os_string();
+/// The database in that data directory may be closed by now.
+pub fn sync(dir: &Path) -> Result<()> {
+    let mut log = dir.join(DATABASE_FILE).into_os_string();
     log.push("-wal");
     match File::open(log) {
         Ok(log) => Ok(log.sync_all()?),

@@ -1,5 +1,6 @@
 //! What was read of a node and is not written yet, and the state from which it leads on.
 
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tidegate_engine::{Error, Seq, Spool, Store};
@@ -165,7 +166,8 @@ impl Work {
         is_due: bool,
         stop: &dyn Fn() -> bool,
     ) -> Result<bool, Error> {
-        let mut gathered = lock(&self.gathered);
+        let shared = self.gathered.clone();
+        let mut gathered = lock(&shared);
         if let Some(error) = gathered.failed.take() {
             return Err(error);
         }
@@ -175,13 +177,25 @@ impl Work {
         if reads {
             gathered.read(store, also, stop)?;
         }
-        if is_due && !gathered.read.states.is_empty() {
-            reading::sync(store)?;
+        if is_due {
+            self.take_from(&mut gathered, store.dir())?;
+        }
+        Ok(reads)
+    }
+
+    /// What was read is to be written next.
+    pub(super) fn make_ready(&mut self, dir: &Path) -> Result<(), Error> {
+        self.take_from(&mut lock(&self.gathered.clone()), dir)
+    }
+
+    fn take_from(&mut self, gathered: &mut Gathered, dir: &Path) -> Result<(), Error> {
+        if !gathered.read.states.is_empty() {
+            reading::sync(dir)?;
             self.ready.states.append(&mut gathered.read.states);
             self.ready.batches.append(&mut gathered.read.batches);
             self.last = gathered.last.take();
         }
-        Ok(reads)
+        Ok(())
     }
 
     /// What was collected, as a link without its contents; `None` if that is nothing.
