@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use tempfile::TempDir;
+use tidegate_e2e::listed::run;
 use tidegate_e2e::node::free_port;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions};
@@ -329,4 +330,17 @@ async fn what_temporary_tables_cannot_do_is_refused() -> Result<()> {
     drop(client);
     server.wait_for_temporary(0).await?;
     server.node.stop_in_order()
+}
+
+#[tokio::test]
+async fn a_numeric_column_of_sqlite_keeps_its_fractions() -> Result<()> {
+    let server = Server::start(&[]).await?;
+    run(&server.node, "CREATE TABLE t (d NUMERIC)").await?;
+    server
+        .login()
+        .await?
+        .run("INSERT INTO t VALUES (2.55)")
+        .await?;
+    ensure!(run(&server.node, "SELECT d FROM t").await?[0][0]["value"] == 2.55);
+    Ok(())
 }

@@ -37,3 +37,16 @@ echo "an empty table is rebuilt\n";
 $alter('ALTER TABLE tome DROP FOREIGN KEY stands', 'DELETE FROM rack', 'ALTER TABLE rack MODIFY a INT');
 run($db, ['INSERT INTO rack (a) VALUES (1)', 'SELECT * FROM tome', 'TRUNCATE tome']);
 $alter('DROP TABLE tome, rack');
+
+echo "what is committed without a COMMIT\n";
+$alter(
+    'CREATE TABLE kept (a INT, UNIQUE once (a))',
+    'CREATE TABLE refers (a INT, FOREIGN KEY (a) REFERENCES kept (a))',
+);
+foreach (['DROP TABLE IF EXISTS nothing', 'DROP INDEX once ON kept', 'DROP TEMPORARY TABLE IF EXISTS nothing'] as $n => $sql) {
+    run($db, ['BEGIN', "INSERT INTO kept VALUES ($n)", $sql, 'ROLLBACK']);
+}
+$leaves = connection();
+run($leaves, ['LOCK TABLES kept WRITE', 'INSERT INTO kept VALUES (7)', 'ROLLBACK', 'INSERT INTO kept VALUES (8)']);
+$leaves->close();
+run($db, ['LOCK TABLES kept WRITE', 'SELECT a FROM kept ORDER BY a', 'UNLOCK TABLES', 'DROP TABLE refers, kept']);

@@ -93,6 +93,7 @@ async fn a_rebuild_keeps_the_rules_of_other_clients_or_is_refused() -> Result<()
         ("INSERT INTO p VALUES (3, 1)", 1062),
         ("UPDATE t SET v = 1", 1062),
         ("TRUNCATE p", 1701),
+        ("ALTER TABLE p DROP PRIMARY KEY, ADD UNIQUE (id)", 1553),
         ("DROP TABLE p", 3730),
     ] {
         ensure!(error(&client.ask(sql).await?)? == number, "{sql}");
@@ -108,6 +109,8 @@ async fn a_rebuild_keeps_the_rules_of_other_clients_or_is_refused() -> Result<()
     for rule in [
         "w",
         "w INT UNIQUE",
+        "w NUMERIC",
+        "w TEXT, PRIMARY KEY (w COLLATE NOCASE)",
         "CHECK (v > 0)",
         "w INT DEFAULT (1 + 1)",
         "w INT REFERENCES p DEFERRABLE INITIALLY DEFERRED",

@@ -56,6 +56,14 @@ impl Rules {
                 .col_type
                 .is_none()
                 .then_some("a column without a type"));
+            let bare = column.col_type.as_ref().filter(|kind| kind.size.is_none());
+            if bare.is_some_and(|kind| {
+                ["NUMERIC", "DECIMAL", "DEC"]
+                    .iter()
+                    .any(|word| names::same(&kind.name, word))
+            }) {
+                other = Some("NUMERIC without a size");
+            }
             for named in &column.constraints {
                 other = other.or(rules.of_column(column.col_name.as_str(), &named.constraint));
             }
@@ -93,6 +101,13 @@ impl Rules {
     fn of_table(&mut self, constraint: &TableConstraint) -> Option<&'static str> {
         use TableConstraint as C;
         match constraint {
+            C::PrimaryKey { columns, .. }
+                if columns
+                    .iter()
+                    .any(|part| matches!(*part.expr, Expr::Collate(..))) =>
+            {
+                Some("a primary key with COLLATE")
+            }
             C::PrimaryKey {
                 conflict_clause, ..
             } => conflict_clause.map(|_| "ON CONFLICT"),

@@ -72,6 +72,7 @@ impl Connection {
                 false => Err(Broken::Gone),
             };
         }
+        self.session.leave().await;
         if let Err(Broken::Told(refusal)) = served {
             self.wire.tell(&refusal).await.ok();
         }

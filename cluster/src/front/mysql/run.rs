@@ -22,6 +22,7 @@ use super::sql::{Answers, Column, Context, Definitions, Place, Plan, Refusal, St
 use super::takeover::Patience;
 use super::transaction::Lost;
 use super::value::{ANY_TEXT, column, kind_of, settle};
+use super::words::words;
 
 /// Name of the savepoint around several steps.
 const SAVEPOINT: &str = "mysql_statement";
@@ -59,6 +60,9 @@ impl Session {
             return self.in_pieces(&pieces, given).await;
         }
         let mut plan = self.plan(shape, given).await?;
+        if !self.is_locked && commits_in_vain(shape, &plan) {
+            self.commit_open().await?;
+        }
         loop {
             return match &*plan {
                 Plan::Refuse(refusal) => Err(refusal.clone()),
@@ -195,7 +199,9 @@ impl Session {
             self.begin(Begin::Write).await?;
         }
         let mut outcome = Outcome::default();
+        self.is_half_way = true;
         let ran = self.framed(parts, anew, &mut outcome).await;
+        self.is_half_way = false;
         // What was set for the others is set back, whatever became of them.
         let set_back = self
             .steps(parts, Place::After, &mut Outcome::default())
@@ -463,4 +469,23 @@ fn writes(step: &Step) -> bool {
 fn before(steps: &[Step]) -> impl Iterator<Item = &str> {
     let before = steps.iter().filter(|step| step.place == Place::Before);
     before.map(|step| step.sql.as_str())
+}
+
+/// A definition commits what is open also when it has nothing to do, or cannot be done.
+fn commits_in_vain(shape: &str, plan: &Plan) -> bool {
+    if !matches!(plan, Plan::Nothing | Plan::Refuse(_))
+        || matches!(plan, Plan::Refuse(Refusal { number: 1064, .. }))
+    {
+        return false;
+    }
+    let words = words(shape, 2);
+    let is = |at: usize, wanted: &str| {
+        words
+            .get(at)
+            .is_some_and(|word| word.text.eq_ignore_ascii_case(wanted))
+    };
+    ["CREATE", "ALTER", "DROP", "RENAME", "TRUNCATE"]
+        .iter()
+        .any(|verb| is(0, verb))
+        && !is(1, "TEMPORARY")
 }

@@ -60,6 +60,8 @@ pub struct Session {
     pub(super) rows: Option<RowSession>,
     /// A transaction of `LOCK TABLES`.
     pub(super) is_locked: bool,
+    /// Steps of a statement are being taken, or were broken off.
+    pub(super) is_half_way: bool,
     /// A transaction was rolled back behind the client's back, who has not ended it yet.
     pub(super) lost: Option<Lost>,
     /// What its last session of rows had committed, and this node had not applied.
@@ -83,6 +85,7 @@ impl Session {
             database: None,
             rows: None,
             is_locked: false,
+            is_half_way: false,
             lost: None,
             awaited: None,
             last_id: 0,
@@ -94,6 +97,7 @@ impl Session {
 
     /// Forgets everything but who the client is, as CHANGE_USER asks.
     pub async fn renew(&mut self, client: Client) {
+        self.leave().await;
         let fresh = Self::new(self.door.clone(), client);
         let before = std::mem::replace(self, fresh);
         if let Some(rows) = before.rows {
@@ -235,6 +239,7 @@ impl Session {
                 self.commit_open().await?;
                 self.begin(kind).await?;
             }
+            Order::End { keeps: false, .. } if self.only_locks() && self.lost.is_none() => {}
             Order::End { keeps, chain } => {
                 self.end(keeps).await?;
                 if chain {

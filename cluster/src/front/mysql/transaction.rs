@@ -93,6 +93,24 @@ impl Session {
         }
     }
 
+    /// Only `LOCK TABLES` keeps a transaction open: its client takes each statement for committed.
+    pub(super) fn only_locks(&self) -> bool {
+        self.is_locked && self.variables.usual().autocommit
+    }
+
+    /// The client is gone, or begins anew.
+    pub(super) async fn leave(&mut self) {
+        if self.only_locks()
+            && !self.is_half_way
+            && let Err(refusal) = self.end(true).await
+        {
+            tracing::warn!(
+                error = refusal.number,
+                "a client left without UNLOCK TABLES, and what it wrote was not committed"
+            );
+        }
+    }
+
     /// Takes the lock again behind a statement that had to commit.
     pub(super) async fn lock_again(&mut self) -> Result<(), Refusal> {
         self.begin(Begin::Write).await?;

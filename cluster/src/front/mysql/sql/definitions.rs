@@ -329,6 +329,10 @@ fn kind_of(declared: &str) -> ColumnType {
         .iter()
         .find_map(|word| lower.strip_prefix(word))
         .unwrap_or(&lower);
+    if matches!(inner, "numeric" | "decimal" | "dec") {
+        // Any number in SQLite, and a whole one in MySQL.
+        return ColumnType::new("double");
+    }
     let read = |text: &str| {
         let parser = Parser::new(GRAMMAR).try_with_sql(text).ok();
         let data = parser.and_then(|mut parser| parser.parse_data_type().ok());

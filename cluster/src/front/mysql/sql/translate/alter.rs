@@ -11,7 +11,7 @@ use tidegate_engine::names;
 
 use super::super::definition::{ColumnDefinition, DefaultValue, Table, word_of};
 use super::super::definitions::TABLE;
-use super::super::keys::Key;
+use super::super::keys::{Key, KeyKind};
 use super::super::mark::is_temporary;
 use super::super::types::{Context, Plan, Refusal, Step};
 use super::create::{check_name, column_sql, drop_key, index_steps, next_id_steps, table_sql};
@@ -47,6 +47,7 @@ impl Translator<'_> {
             rename,
         } = change;
         new.settle()?;
+        self.check_keys_stay(&new)?;
         if rebuild {
             steps = self.rebuild(&old, &new, &from)?;
         }
@@ -259,6 +260,39 @@ impl Translator<'_> {
                     key.name, child.name
                 );
                 return Err(Refusal::new(1829, "HY000", message));
+            }
+        }
+        Ok(())
+    }
+
+    /// The engine needs a unique key where a foreign one leads, and one that names no columns follows the primary key.
+    pub(super) fn check_keys_stay(&self, new: &Table) -> Result<(), Refusal> {
+        let definitions = self.context.definitions;
+        let old = definitions.stored(&new.name).unwrap_or(new);
+        for (_, reference) in definitions.references_to(&new.name) {
+            let columns = &reference.parent_columns;
+            let serves = |key: &&Key| {
+                matches!(key.kind, KeyKind::Primary | KeyKind::Unique)
+                    && key.parts.len() == columns.len()
+                    && key
+                        .parts
+                        .iter()
+                        .zip(columns)
+                        .all(|(part, column)| names::same(&part.0, column))
+            };
+            if let Some(key) = old.keys.iter().find(serves)
+                && columns.iter().all(|column| new.find(column).is_some())
+                && !new
+                    .keys
+                    .iter()
+                    .filter(serves)
+                    .any(|now| now.kind == key.kind || now.kind == KeyKind::Primary)
+            {
+                let message = format!(
+                    "Cannot drop index '{}': needed in a foreign key constraint",
+                    key.name
+                );
+                return Err(Refusal::new(1553, "HY000", message));
             }
         }
         Ok(())

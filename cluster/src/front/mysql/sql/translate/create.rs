@@ -141,6 +141,7 @@ impl Translator<'_> {
                 let mut table = self.table(table)?.clone();
                 let name = dropped.first().map(bare).unwrap_or_default();
                 let mut steps = vec![drop_key(&mut table, &name)?];
+                self.check_keys_stay(&table)?;
                 steps.extend(self.keep_definition(&table));
                 return Ok(Plan::Run(steps));
             }
