@@ -151,7 +151,10 @@ fn large_bars(large: &Large) -> [Verdict; 7] {
         .map(|[answered, applied]| applied / answered)
         .collect();
     let replayed = large.replayed.iter();
-    let replayed: Vec<_> = replayed.map(|(rows, took)| *rows as f64 / took).collect();
+    // The difference of two restores: less than a second is noise, and may be below zero.
+    let replayed: Vec<_> = replayed
+        .map(|(rows, took)| *rows as f64 / took.max(1.0))
+        .collect();
     let copies = |bar, took: f64| {
         Verdict::at_most(bar, &[took / large.copied], 2.0, "× a copy with its sync")
     };
