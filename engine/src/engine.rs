@@ -17,6 +17,7 @@ use crate::change::Seq;
 use crate::clock;
 use crate::defaults;
 use crate::error::{Error, Result};
+use crate::locking::{LockWait, TransactionStats};
 use crate::log::logged;
 use crate::log::meta;
 use crate::log::openings::{self, NextEpoch, Opening};
@@ -389,14 +390,25 @@ impl Engine {
             floor: *shared.floor.borrow(),
             wal_bytes: shared.wal_bytes(),
             database_bytes: database.map_or(0, |meta| meta.len()),
-            write_queue_depth: shared.writes.len() as u64,
+            write_queue_depth: (shared.writes.len() + shared.locks.waiting()) as u64,
             read_queue_depth: shared.reads.len() as u64,
-            open_transactions: shared.transactions.len() as u64,
+            open_transactions: (shared.transactions.len() + Arc::strong_count(&shared.beginning)
+                - 1) as u64,
             open_reads: shared.store.gate().inside() as u64,
             in_sync_replicas: shared.acks.attached() as u64,
             ack_waiting: shared.acks.waiting() as u64,
             ..shared.counters.snapshot()
         }
+    }
+
+    /// The sessions that wait for a lock, the longest wait first.
+    pub fn lock_waits(&self) -> Vec<LockWait> {
+        self.shared.locks.waits()
+    }
+
+    /// The numbers about suspended transactions and locks.
+    pub fn transaction_stats(&self) -> TransactionStats {
+        self.shared.locks.stats()
     }
 
     /// Takes no more work, finishes what is queued, rolls open transactions back, empties the

@@ -12,6 +12,7 @@
 //! | `engine`, `session`, `ending`, `rights`, `options`, `result`, `error`, `stats` | the public interface |
 //! | `statement_gate`, `preflight` | which statements may run, and how they are rewritten |
 //! | `threads` | the threads that run them: one writer, readers, one for each open transaction |
+//! | `locking` | isolation levels, the lock table, and waits for locks |
 //! | `activity` | what each session is doing, kills, statement statistics and the slow query log |
 //! | `memory`, `supervision` | the memory that results and running statements may take |
 //! | `log`, `change` | the change log, epoch records, and consistent read views |
@@ -38,6 +39,7 @@ pub mod engine;
 pub mod gate;
 mod known_names;
 pub mod lease;
+pub mod locking;
 pub mod log;
 pub mod memory;
 mod opaque;

@@ -64,7 +64,8 @@ impl Rights {
         }
     }
 
-    fn require(self, needed: Self) -> Result<()> {
+    /// Refuses what needs more.
+    pub(crate) fn require(self, needed: Self) -> Result<()> {
         if needed <= self {
             return Ok(());
         }

@@ -8,6 +8,9 @@
 //! Methods are `async` and only wait; SQL never runs on the caller's thread. Dropping the
 //! future of a statement that is still running stops it.
 
+mod locks;
+mod steps;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -21,6 +24,7 @@ use crate::change::Seq;
 use crate::ending::Ending;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
+use crate::locking::{CONFLICT, DEADLOCK, is_lock_command};
 use crate::memory::Reservation;
 use crate::result::{Described, Params, ResultSet};
 use crate::rights::Rights;
@@ -30,13 +34,13 @@ use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::facts::Facts;
 use crate::threads::handing;
 use crate::threads::idempotency::{self, Once};
-use crate::threads::jobs::{ReadJob, RunStep, Step, WriteJob, WriterJob};
+use crate::threads::jobs::{ReadJob, Step, WriteJob, WriterJob};
 use crate::threads::known::Known;
 use crate::threads::read_queue::{Class, Waiting};
-use crate::threads::shared::{Role, Shared};
+use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
-use crate::threads::transaction_pool;
-use crate::threads::transactions::OpenTransaction;
+use crate::threads::transaction_link::OpenTransaction;
+use locks::SessionLocks;
 
 /// See the module's head.
 pub struct Session {
@@ -57,6 +61,7 @@ pub struct Session {
     /// Of the last result, until it is taken or the next statement begins.
     result_memory: Reservation,
     activity: Option<Activity>,
+    locks: SessionLocks,
 }
 
 /// What belongs to a client, whichever node runs its statements. A session that goes on
@@ -98,6 +103,7 @@ impl Session {
             rights: Rights::default(),
             result_memory: Reservation::default(),
             activity: None,
+            locks: SessionLocks::new(),
         }
     }
 
@@ -166,13 +172,14 @@ impl Session {
     /// Tells a statement's columns and parameters without running it.
     pub async fn describe(&mut self, sql: &str) -> Result<Described> {
         let (description, inspected) = match &self.transaction {
-            Some(transaction) => {
+            // One that is suspended has not changed the schema.
+            Some(transaction) if transaction.when_suspended(|_| ()).is_none() => {
                 let (respond, answer) = oneshot::channel();
                 let sql = sql.to_owned();
-                transaction.send(Step::Describe { sql, respond })?;
+                transaction.send(self.shared(), Step::Describe { sql, respond })?;
                 answer.await.map_err(|_| transaction.why_ended())??
             }
-            None => self.describe_outside(sql).await?,
+            _ => self.describe_outside(sql).await?,
         };
         Ok(Described::new(description, &inspected))
     }
@@ -207,6 +214,9 @@ impl Session {
 
     /// What a statement is, without running it, as far as the committed schema tells.
     pub fn classify(&self, sql: &str) -> Result<Kind> {
+        if is_lock_command(sql) {
+            return Ok(Kind::Read);
+        }
         let shared = self.shared();
         let inspected = shared.facts.get().inspect(sql, &shared.options.limits)?;
         Ok(inspected.kind.clone())
@@ -249,6 +259,9 @@ impl Session {
     ) -> (Asked, Result<ResultSet>) {
         let out_of_scope = || (Asked::Transaction, Err(idempotency::out_of_scope()));
         let key = self.key.take();
+        if is_lock_command(sql) {
+            return (Asked::Read, Box::pin(self.lock_command(sql, &params)).await);
+        }
         if let Some(why) = self.ended.clone() {
             return (Asked::Transaction, self.after_end(sql, why));
         }
@@ -271,8 +284,8 @@ impl Session {
                 self.ending.note(&kind);
             }
             let outcome = self.step(sql, params, want_rows).await;
-            if let Err(why @ (Error::TransactionTimeout(_) | Error::Fenced(_) | Error::Closed)) =
-                &outcome
+            if let Err(why) = &outcome
+                && is_not_its_own_doing(why)
                 && self.transaction.is_none()
                 && !self.ends_transaction(sql)
             {
@@ -305,18 +318,23 @@ impl Session {
             Kind::Begin(_) | Kind::Savepoint(_) if key.is_some() => out_of_scope(),
             Kind::Begin(BeginKind::Deferred) if self.rights == Rights::Read => (
                 Asked::Transaction,
-                self.open_transaction("BEGIN READONLY").await,
+                self.open_transaction("BEGIN READONLY", BeginKind::ReadOnly)
+                    .await,
             ),
             Kind::Begin(BeginKind::Deferred) if self.begin_immediate => (
                 Asked::Transaction,
-                self.open_transaction("BEGIN IMMEDIATE").await,
+                self.open_transaction("BEGIN IMMEDIATE", BeginKind::Immediate)
+                    .await,
             ),
             Kind::Begin(BeginKind::Deferred) | Kind::Savepoint(_) => {
                 // Its first write would be refused, and inside of a transaction nobody tries again.
                 self.shared().expect_replicas().await;
-                (Asked::Transaction, self.open_transaction(sql).await)
+                (
+                    Asked::Transaction,
+                    self.open_transaction(sql, BeginKind::Deferred).await,
+                )
             }
-            Kind::Begin(_) => (Asked::Transaction, self.open_transaction(sql).await),
+            Kind::Begin(kind) => (Asked::Transaction, self.open_transaction(sql, *kind).await),
             Kind::ForeignKeys(set) => (Asked::Read, Ok(self.foreign_keys(*set))),
             Kind::Commit => outside("cannot commit - no transaction is active"),
             Kind::Rollback => outside("cannot rollback - no transaction is active"),
@@ -418,21 +436,49 @@ impl Session {
         });
     }
 
+    /// Runs a write outside a transaction, again after each lock that it had to wait for.
     async fn write(
         &mut self,
-        statement: Statement,
+        mut statement: Statement,
         facts: Arc<Facts>,
         sql: &str,
         key: Option<String>,
     ) -> Result<ResultSet> {
         let _unanswered = self.shared().admit()?;
         let once = key.map(|key| Once::new(key, sql, &statement)).transpose()?;
-        let once = once.map(Box::new);
+        let (inspected, want_rows) = (statement.inspected.clone(), statement.want_rows);
+        let mut waits = None;
+        let outcome = loop {
+            let (cancel, once) = (statement.cancel.clone(), once.clone().map(Box::new));
+            let outcome = self.send_write(statement, facts.clone(), sql, once).await?;
+            let Some((claim, params)) = cancel.take_blocked(&outcome) else {
+                break outcome;
+            };
+            let waits = waits.get_or_insert_with(|| self.waits());
+            Box::pin(self.wait_for(waits, claim, sql.len() + params.size_bytes())).await?;
+            statement = self.statement(inspected.clone(), params, want_rows)?;
+        };
+        drop(waits);
+        let position = self.position_of(&outcome);
+        let outcome = outcome.map(|reply| self.keep(reply));
+        self.wait_for_replicas(position).await?;
+        outcome
+    }
+
+    /// The inner error is the writer's answer.
+    async fn send_write(
+        &mut self,
+        statement: Statement,
+        facts: Arc<Facts>,
+        sql: &str,
+        once: Option<Box<Once>>,
+    ) -> Result<Result<Reply>> {
         let guard = CancelOnDrop::new(statement.cancel.clone());
         let (respond, answer) = oneshot::channel();
         let bytes = statement.size_bytes();
         let job = WriteJob {
             statement,
+            owner: self.locks.owner,
             once,
             foreign_keys: self.foreign_keys,
             facts,
@@ -448,10 +494,7 @@ impl Session {
         }
         let outcome = guard.answer(answer).await?.ok_or_else(unanswered)?;
         self.result_memory = guard.disarm();
-        let position = self.position_of(&outcome);
-        let outcome = outcome.map(|reply| self.keep(reply));
-        self.wait_for_replicas(position).await?;
-        outcome
+        Ok(outcome)
     }
 
     /// What replicas must hold before a write is answered. A violated constraint tells of rows
@@ -489,65 +532,6 @@ impl Session {
             answered.fetch_add(1, Ordering::Relaxed);
         }
         Ok(())
-    }
-
-    async fn open_transaction(&mut self, sql: &str) -> Result<ResultSet> {
-        if self.shared().role() == Role::Closed {
-            return Err(Error::Closed);
-        }
-        let _unanswered = self.shared().admit()?;
-        let opened = transaction_pool::open(self.shared(), self.foreign_keys)?;
-        if let Some(activity) = &self.activity {
-            activity.note_transaction(opened.handle());
-        }
-        self.transaction = Some(opened);
-        self.step(sql, Params::default(), false).await
-    }
-
-    /// Runs a statement inside the open transaction.
-    async fn step(&mut self, sql: &str, params: Params, want_rows: bool) -> Result<ResultSet> {
-        let _unanswered = self.shared().unanswered.clone();
-        let Some(transaction) = &self.transaction else {
-            return Err(Error::Closed);
-        };
-        let cancel = self.new_cancel();
-        // Only the transaction knows whether it is still open behind a killed statement.
-        cancel.claim();
-        let guard = CancelOnDrop::new(cancel.clone());
-        let (respond, answer) = oneshot::channel();
-        let step = RunStep {
-            sql: sql.to_owned(),
-            params,
-            want_rows,
-            values: self.values,
-            schema_read_at: self.schema_read_at,
-            cancel,
-            respond,
-        };
-        if let Err(error) = transaction.send(Step::Run(step)) {
-            self.transaction = None;
-            return Err(error);
-        }
-        let answer = guard.answer(answer).await?;
-        self.result_memory = guard.disarm();
-        let Some(reply) = answer else {
-            let error = self.transaction.take().map(|t| t.why_ended());
-            return Err(error.unwrap_or(Error::Closed));
-        };
-        if !reply.open {
-            self.transaction = None;
-        }
-        let outcome = reply.outcome.map(|reply| self.keep(reply));
-        self.wait_for_replicas(reply.committed).await?;
-        if reply.open
-            && outcome.is_ok()
-            && let Err(error) = self.shared().check_current()
-        {
-            // The statement has run: sent again, as it may be now, it would run twice.
-            self.transaction = None;
-            return Err(error);
-        }
-        outcome
     }
 
     /// Answers, and on outside a transaction sets, whether foreign keys are enforced.
@@ -593,6 +577,17 @@ fn unanswered() -> Error {
          send it again"
             .into(),
     )
+}
+
+/// True for an error with which this node, and not the statement, has ended a transaction.
+fn is_not_its_own_doing(error: &Error) -> bool {
+    match error {
+        Error::TransactionGone { code, .. } => [CONFLICT, DEADLOCK].contains(code),
+        _ => matches!(
+            error,
+            Error::TransactionTimeout(_) | Error::Fenced(_) | Error::Closed
+        ),
+    }
 }
 
 /// Statements that a session carries out itself.

@@ -1,5 +1,6 @@
 //! The threads that run statements, and what they share.
 
+mod access;
 mod acks;
 pub(crate) mod cancel;
 pub(crate) mod checkpoint;
@@ -12,9 +13,11 @@ pub(crate) mod handing;
 pub mod idempotency;
 pub(crate) mod inline_reads;
 pub(crate) mod jobs;
+pub(crate) mod journal;
 pub(crate) mod keeper;
 mod keys;
 pub(crate) mod known;
+mod passing;
 pub(crate) mod queue;
 pub(crate) mod read_queue;
 pub(crate) mod reader;
@@ -22,7 +25,10 @@ mod rebuilds;
 mod rows;
 pub(crate) mod shared;
 pub(crate) mod statement;
+pub(crate) mod suspendable;
+mod touched;
 mod transaction;
+pub(crate) mod transaction_link;
 pub(crate) mod transaction_pool;
 mod transaction_thread;
 pub(crate) mod transactions;

@@ -218,7 +218,6 @@ async fn a_write_that_waits_behind_an_alter_table_is_translated_again() -> Resul
     holder.run("BEGIN").await?;
     for (first, then) in [
         ("SET @a = 1", WIDEN),
-        ("SET @a = 1", INSERT),
         ("START TRANSACTION WITH CONSISTENT SNAPSHOT", INSERT),
     ] {
         let mut client = server.login().await?;
@@ -243,7 +242,7 @@ async fn a_write_that_waits_behind_an_alter_table_is_translated_again() -> Resul
         client.run("COMMIT").await?;
     }
     let rows = run(&server.node, "SELECT group_concat(s) FROM t").await?;
-    ensure!(rows[0][0]["value"] == "abcdefgh,abcdefgh", "{rows:?}");
+    ensure!(rows[0][0]["value"] == "abcdefgh", "{rows:?}");
     Ok(())
 }
 

@@ -174,6 +174,7 @@ fn replaced(sql: &str, edits: impl IntoIterator<Item = (Range<usize>, String)>) 
     text + &sql[done..]
 }
 
-fn unquoted(name: &str) -> String {
+/// A name without its quotes.
+pub fn unquoted(name: &str) -> String {
     Name::from_string(name).as_str().to_owned()
 }

@@ -33,7 +33,7 @@ use tokio::sync::Notify;
 
 use crate::rights::Rights;
 use crate::threads::cancel::Cancel;
-use crate::threads::transactions::TransactionHandle;
+use crate::threads::transaction_link::TransactionHandle;
 pub use registry::{Listed, Viewer, find, find_forwarded, list, next_id};
 pub use running::{Outcome, Running, TEXT_BYTES_MAX};
 pub use shape::{Dialect, IsName};

@@ -11,6 +11,7 @@ use tc::types::IOResultOr;
 use tidegate_sql::builtins::{AS_NUMBER, AS_TEXT, OF_MAX, OF_MIN, PAIR};
 use turso_core as tc;
 
+use super::recording;
 use crate::collation::Collation;
 
 /// Opens a database with these functions.
@@ -35,7 +36,10 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         let function = tc::ExternalFunc::new_native_scalar(name.into(), arity, true, function)?;
         options = options.extension_function(function);
     }
-    Ok(options)
+    let (name, arity) = (recording::ROW_ID.into(), FunctionArity::Exact(1));
+    let compute: Compute = |args| recording::row_id(&args[0]);
+    let row_id = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
+    Ok(options.extension_function(row_id))
 }
 
 /// A value in a packed pair.

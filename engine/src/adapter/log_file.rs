@@ -22,7 +22,7 @@ use turso_core as tc;
 
 use super::held_frames::HeldFrames;
 use super::translate::contain;
-use super::{Connection, Database, spared};
+use super::{Connection, Database, recording, spared};
 use crate::error::Result;
 
 /// A longer log gives its place back.
@@ -113,7 +113,7 @@ impl tc::Clock for Disk {
     }
 
     fn current_time_wall_clock(&self) -> tc::WallClockInstant {
-        self.0.current_time_wall_clock()
+        recording::time(self.0.current_time_wall_clock())
     }
 }
 
@@ -137,6 +137,16 @@ impl tc::IO for Disk {
 
     fn remove_file(&self, path: &str) -> tc::Result<()> {
         self.0.remove_file(path)
+    }
+
+    fn generate_random_number(&self) -> i64 {
+        recording::note_draw();
+        self.0.generate_random_number()
+    }
+
+    fn fill_bytes(&self, bytes: &mut [u8]) {
+        self.0.fill_bytes(bytes);
+        recording::random_bytes(bytes);
     }
 
     fn supports_shared_wal_coordination(&self) -> bool {

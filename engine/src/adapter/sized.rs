@@ -138,6 +138,10 @@ impl Dialect for SizedDialect {
         Ok(parsed)
     }
 
+    fn random_value(&self, bits: i64) -> Value {
+        SqliteDialect.random_value(super::recording::random_number(bits))
+    }
+
     fn name(&self) -> &'static str {
         SqliteDialect.name()
     }

@@ -19,7 +19,9 @@ use tokio::sync::oneshot;
 use crate::activity::{Activity, Phase, WriteLockHold};
 use crate::adapter::InterruptHandle;
 use crate::error::{Error, Result};
+use crate::locking::table::Claim;
 use crate::memory::Reservation;
+use crate::result::Params;
 
 /// Why a statement was stopped from outside.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +54,8 @@ struct State {
     /// What the result of the last run needed and did not find.
     lacking: Option<usize>,
     phase: Phase,
+    /// The lock that it was undone for, and its parameters for the next try.
+    blocked: Option<Box<(Claim, Params)>>,
     /// A thread has taken it on, so only that thread knows what became of it.
     is_claimed: bool,
     /// Of the session that waits for the answer.
@@ -196,7 +200,18 @@ impl Cancel {
         self.lock().lacking = Some(bytes);
     }
 
-    /// That size, once.
+    /// The statement has left nothing behind, and may be sent again when it has this lock.
+    pub(crate) fn note_blocked(&self, claim: Claim, params: Params) {
+        self.lock().blocked = Some(Box::new((claim, params)));
+    }
+
+    /// That lock and the parameters, if this outcome says that the statement was blocked.
+    pub(crate) fn take_blocked<T>(&self, outcome: &Result<T>) -> Option<(Claim, Params)> {
+        let blocked = matches!(outcome, Err(Error::Busy)).then(|| self.lock().blocked.take());
+        blocked.flatten().map(|blocked| *blocked)
+    }
+
+    /// The size that was lacking, once.
     pub(crate) fn take_lacking(&self) -> Option<usize> {
         self.lock().lacking.take()
     }

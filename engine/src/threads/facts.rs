@@ -13,6 +13,7 @@ use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
+use crate::threads::access::Catalog;
 use crate::threads::known::Known;
 
 /// Statements remembered. When full, the memory starts anew: rare, and cheaper than order.
@@ -27,6 +28,7 @@ pub(crate) struct Facts {
     version: i64,
     facts: Opaque<SchemaFacts>,
     remembered: Mutex<Remembered>,
+    pub(super) catalog: Catalog,
     /// Of tables and columns, in lower case.
     names: OnceLock<FxHashSet<String>>,
 }
@@ -50,6 +52,7 @@ impl Facts {
             version,
             facts: Opaque::new(SchemaFacts::read(connection)?),
             remembered: Mutex::default(),
+            catalog: Catalog::default(),
             names: OnceLock::new(),
         })
     }

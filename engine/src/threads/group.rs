@@ -14,6 +14,7 @@
 //! - A COMMIT that was refused (by a deferred foreign key, for want of room or replicas) does not
 //!   say whose fault it was: each runs alone. One that failed is indeterminate for all, and never
 //!   run again.
+//! - A statement that meets a lock leaves no trace (see `passing`): the group goes on.
 //! - A panic retires the connection; its client gets the error, the others are run again.
 
 use std::sync::Arc;
@@ -30,6 +31,7 @@ use crate::threads::commit::CommitFailure;
 use crate::threads::handing::hand_out;
 use crate::threads::jobs::WriteJob;
 use crate::threads::keys;
+use crate::threads::passing;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, RunLimits};
 use crate::threads::write;
@@ -152,12 +154,8 @@ impl Groups {
         careful: bool,
         late: Option<Late<'_>>,
     ) -> (Ended, usize, Vec<Outcome>) {
-        let kind = usize::from(jobs[0].foreign_keys);
-        let connection = match self.connections[kind].take() {
-            Some(connection) => Ok(connection),
-            None => self.shared.store.capturing(jobs[0].foreign_keys),
-        };
-        let mut connection = match connection {
+        let foreign_keys = jobs[0].foreign_keys;
+        let mut connection = match self.take_connection(foreign_keys) {
             Ok(connection) => connection,
             Err(error) => return (Ended::Failed(error), 0, Vec::new()),
         };
@@ -172,12 +170,23 @@ impl Groups {
         if matches!(ended, Ended::Committed(_)) && is_ddl(&jobs[0]) {
             self.shared.refresh_facts(&mut connection);
         }
-        if connection.is_broken() {
+        self.put_back(foreign_keys, connection);
+        (ended, outcomes.len(), outcomes)
+    }
+
+    /// The writer's connection for this setting of foreign keys.
+    pub(crate) fn take_connection(&mut self, foreign_keys: bool) -> Result<Connection> {
+        let kept = self.connections[usize::from(foreign_keys)].take();
+        kept.map_or_else(|| self.shared.store.capturing(foreign_keys), Ok)
+    }
+
+    /// Keeps it for the next job, if it is fit for one.
+    pub(crate) fn put_back(&mut self, foreign_keys: bool, connection: Connection) {
+        if connection.is_broken() || connection.is_spoiled() || !connection.is_autocommit() {
             self.shared.retire(connection);
         } else {
-            self.connections[kind] = Some(connection);
+            self.connections[usize::from(foreign_keys)] = Some(connection);
         }
-        (ended, outcomes.len(), outcomes)
     }
 
     fn answer(&self, jobs: Vec<WriteJob>, mut outcomes: Vec<Outcome>, position: Seq) {
@@ -276,11 +285,7 @@ impl Attempt<'_> {
         if self.careful && !alone && self.connection.execute(SAVEPOINT, &[]).is_err() {
             return Next::Unclear;
         }
-        let gate = write::Gate {
-            facts: &job.facts,
-            limits: &self.shared.options.limits,
-        };
-        let outcome = write::run(self.connection, ledger, gate, &job.statement, limits);
+        let outcome = passing::run(self.shared, self.connection, ledger, job, limits);
         cancel.note(Phase::Committing);
         if self.connection.is_broken() || self.connection.is_autocommit() {
             let error = outcome.err().unwrap_or_else(|| Error::TransactionGone {
@@ -292,7 +297,10 @@ impl Attempt<'_> {
         if let Err(error) = self.record(job, &outcome) {
             return Next::Killed(error);
         }
-        let settled = |error| write::is_settled(error, self.connection, &job.statement);
+        let settled = |error: &Error| {
+            matches!(error, Error::Busy)
+                || write::is_settled(error, self.connection, &job.statement)
+        };
         let kept = outcome.as_ref().err().is_none_or(settled);
         match outcome {
             Err(error) if alone && !kept => return Next::Killed(error),
@@ -313,6 +321,7 @@ impl Attempt<'_> {
     /// A write with a key leaves all of itself and its record, or nothing.
     fn record(&mut self, job: &WriteJob, outcome: &Outcome) -> Result<()> {
         match (&job.once, outcome) {
+            (_, Err(Error::Busy)) => Ok(()),
             (Some(once), Ok(reply)) => once.record(self.connection, reply),
             (Some(_), Err(error)) if write::may_have_kept(self.connection, job.statement.sql()) => {
                 Err(error.clone())

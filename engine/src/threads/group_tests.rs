@@ -35,6 +35,7 @@ fn job(engine: &Engine, sql: &str) -> (WriteJob, oneshot::Receiver<Result<Reply>
             values: SessionValues::default(),
             cancel: Arc::default(),
         },
+        owner: 0,
         once: None,
         foreign_keys: true,
         facts: engine.shared().facts.get(),

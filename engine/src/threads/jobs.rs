@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 use crate::adapter::{Connection, Description};
 use crate::change::Seq;
 use crate::error::{Error, Result};
+use crate::locking::table::Owner;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::SessionValues;
 use crate::threads::cancel::Cancel;
@@ -19,6 +20,7 @@ use crate::threads::facts::Facts;
 use crate::threads::idempotency::Once;
 use crate::threads::known::Known;
 use crate::threads::statement::{Reply, Statement};
+use crate::threads::transaction_link::Start;
 
 /// Work for the writer.
 pub(crate) enum WriterJob {
@@ -26,6 +28,8 @@ pub(crate) enum WriterJob {
     Write(WriteJob),
     /// A loan of the permit.
     Lend(LendJob),
+    /// A suspended transaction with its next step.
+    Resume(Box<Start>),
     /// Work of the node itself on a connection without capture.
     Task(Task),
 }
@@ -33,6 +37,8 @@ pub(crate) enum WriterJob {
 /// A statement outside a transaction.
 pub(crate) struct WriteJob {
     pub(crate) statement: Statement,
+    /// Its session, whose own locks are not in its way.
+    pub(crate) owner: Owner,
     /// Its client may send it again.
     pub(crate) once: Option<Box<Once>>,
     pub(crate) foreign_keys: bool,
@@ -69,13 +75,14 @@ impl WriterJob {
         match self {
             Self::Write(job) => Some(job.queued),
             Self::Lend(job) => Some(job.queued),
-            Self::Task(_) => None,
+            Self::Resume(_) | Self::Task(_) => None,
         }
     }
 
-    /// False for the node's own work, which waits for no replica: it is what lets them in.
+    /// False for the node's own work, which waits for no replica: it is what lets them in. A transaction
+    /// that has begun is asked at its COMMIT.
     pub(crate) fn is_of_client(&self) -> bool {
-        !matches!(self, Self::Task(_))
+        !matches!(self, Self::Resume(_) | Self::Task(_))
     }
 
     /// Answers with an error, unexecuted.
@@ -83,6 +90,7 @@ impl WriterJob {
         match self {
             Self::Write(job) => drop(job.respond.send(Err(error))),
             Self::Lend(job) => drop(job.respond.send(Err(error))),
+            Self::Resume(start) => start.refuse(error),
             Self::Task(task) => task(Err(error)),
         }
     }
@@ -135,10 +143,18 @@ pub(crate) enum Step {
     Evict,
     /// The session was killed, for this reason: roll back.
     Kill(String),
+    /// Another writer waits for the write lock.
+    Wanted,
+}
+
+/// A statement for a transaction, and the way back for its answer.
+pub(crate) struct RunStep {
+    pub(crate) request: Request,
+    pub(crate) respond: oneshot::Sender<StepReply>,
 }
 
 /// A statement for a transaction, not yet inspected: its schema may differ from everybody's.
-pub(crate) struct RunStep {
+pub(crate) struct Request {
     pub(crate) sql: String,
     pub(crate) params: Params,
     pub(crate) want_rows: bool,
@@ -146,7 +162,20 @@ pub(crate) struct RunStep {
     /// It must not write if the schema has changed behind this position.
     pub(crate) schema_read_at: Option<u64>,
     pub(crate) cancel: Arc<Cancel>,
-    pub(crate) respond: oneshot::Sender<StepReply>,
+    /// It is an INSERT that takes its row ids from its recording.
+    pub(crate) reserves_ids: bool,
+}
+
+impl Request {
+    /// Moves it out, for a journal.
+    pub(crate) fn take(&mut self) -> Self {
+        Self {
+            sql: std::mem::take(&mut self.sql),
+            params: std::mem::take(&mut self.params),
+            cancel: self.cancel.clone(),
+            ..*self
+        }
+    }
 }
 
 /// The answer to a statement.

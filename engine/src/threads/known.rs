@@ -1,11 +1,12 @@
 //! A statement that was inspected, and what running it has taught.
 
 use std::ops::Deref;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use crate::adapter::Interval;
 use crate::statement_gate::Inspected;
+use crate::threads::access::Access;
 use crate::threads::read_queue::Class;
 
 /// After a run that was slow, readers do so many of the next ones. That may have been chance (the processor was taken
@@ -27,6 +28,8 @@ pub(crate) struct Known {
     was_quick: AtomicBool,
     /// How closely it is supervised. Found out when it first runs.
     pub(crate) interval: OnceLock<Interval>,
+    /// The tables that it can reach, without and with foreign keys. Found out when a lock depends on it.
+    pub(super) access: [OnceLock<Arc<Access>>; 2],
     /// The class of its last read on a reader thread.
     class: AtomicU8,
 }
@@ -41,6 +44,7 @@ impl Known {
             penalty: AtomicU32::new(ELSEWHERE_FIRST),
             was_quick: AtomicBool::new(false),
             interval: OnceLock::new(),
+            access: Default::default(),
             class: AtomicU8::new(Class::Long as u8),
         }
     }

@@ -61,13 +61,22 @@ impl<T> Queue<T> {
     /// Adds an entry. A single entry larger than the bound in bytes passes when the queue is
     /// empty, so that it can be refused, or run, by a caller that knows what it is.
     pub(crate) fn push(&self, entry: T, bytes: usize) -> Result<(), (T, Refused)> {
+        self.add(entry, bytes, true)
+    }
+
+    /// Adds an entry of a kind whose number is bounded elsewhere.
+    pub(crate) fn push_admitted(&self, entry: T) -> Result<(), (T, Refused)> {
+        self.add(entry, 0, false)
+    }
+
+    fn add(&self, entry: T, bytes: usize, is_bounded: bool) -> Result<(), (T, Refused)> {
         let mut state = self.lock();
         if state.closed {
             return Err((entry, Refused::Closed));
         }
         let too_many = state.entries.len() >= self.entries_max;
         let too_large = !state.entries.is_empty() && state.bytes + bytes > self.bytes_max;
-        if too_many || too_large {
+        if is_bounded && (too_many || too_large) {
             return Err((entry, Refused::Full));
         }
         state.bytes += bytes;

@@ -10,6 +10,7 @@ use crate::adapter::Connection;
 use crate::change::Seq;
 use crate::clock;
 use crate::error::{Error, Result};
+use crate::locking::manager::Locks;
 use crate::options::Options;
 use crate::result::Head;
 use crate::schema_position::LastChange;
@@ -23,6 +24,7 @@ use crate::threads::facts::CurrentFacts;
 use crate::threads::jobs::WriterJob;
 use crate::threads::queue::{Queue, Refused};
 use crate::threads::read_queue::{self, ReadQueue, Waiting};
+use crate::threads::transaction_link::Start;
 use crate::threads::transactions::Transactions;
 
 pub use tidegate_sql::STACK_BYTES;
@@ -61,6 +63,7 @@ pub(crate) struct Shared {
     /// What each reader thread is running, and behind them each connection of `here`.
     pub(crate) reading: Vec<Mutex<Option<Arc<Cancel>>>>,
     pub(crate) transactions: Transactions,
+    pub(crate) locks: Locks,
     pub(crate) head: watch::Sender<Head>,
     pub(crate) floor: watch::Sender<Seq>,
     /// The floor of the node that this one follows, as far as it was told; zero before.
@@ -78,6 +81,8 @@ pub(crate) struct Shared {
     pub(crate) committing: Mutex<Option<Instant>>,
     /// Shared with each write, and each step of a transaction, until it is answered.
     pub(crate) unanswered: Arc<()>,
+    /// Shared with each BEGIN that waits for its turn, which counts as an open transaction.
+    pub(crate) beginning: Arc<()>,
     role: AtomicU8,
     /// When it became the primary. While it closes it may still be answering what it was asked as that.
     led_since: OnceLock<Instant>,
@@ -104,6 +109,7 @@ impl Shared {
             reads: ReadQueue::new(&options),
             reading: (0..readers).map(|_| Mutex::new(None)).collect(),
             transactions: Transactions::new(options.transactions_max),
+            locks: Locks::default(),
             head: watch::Sender::new(Head {
                 seq: head,
                 committed_ms: clock::now_ms(),
@@ -118,6 +124,7 @@ impl Shared {
             panics: Mutex::new(Vec::new()),
             committing: Mutex::new(None),
             unanswered: Arc::default(),
+            beginning: Arc::default(),
             role: AtomicU8::new(Role::Starting as u8),
             led_since: OnceLock::new(),
             options,
@@ -255,12 +262,23 @@ impl Shared {
             self.check_replicas()?;
         }
         match self.writes.push(job, bytes) {
-            Ok(()) => Ok(()),
+            Ok(()) => {
+                self.transactions.want_write_lock();
+                Ok(())
+            }
             Err((_, Refused::Closed)) => Err(Error::Closed),
             Err((_, Refused::Full)) => Err(self.overloaded(
                 "write_queue",
                 "too many writes are waiting; try again in a moment",
             )),
+        }
+    }
+
+    /// Hands a suspended transaction with its next step to the writer. A full queue does not end it.
+    pub(crate) fn push_resume(&self, start: Box<Start>) {
+        match self.writes.push_admitted(WriterJob::Resume(start)) {
+            Ok(()) => self.transactions.want_write_lock(),
+            Err((job, _)) => job.refuse(Error::Closed),
         }
     }
 

@@ -1,7 +1,7 @@
 //! What each statement does in an interactive transaction.
 //!
 //! The write permit is taken at BEGIN IMMEDIATE, otherwise at the first write, and kept until
-//! the transaction ends; ROLLBACK TO does not give it back, COMMIT never waits for it. A
+//! the transaction ends or is suspended (see `suspendable`); ROLLBACK TO does not give it back, COMMIT never waits for it. A
 //! transaction that reads before it writes holds a pass of the read gate from its first read,
 //! because its snapshot keeps the log from being checkpointed.
 //!
@@ -31,11 +31,12 @@ use crate::result::ResultSet;
 use crate::statement_gate::{self, BeginKind, Kind};
 use crate::stats::Family;
 use crate::store::set_foreign_keys;
+use crate::threads::access::Table;
 use crate::threads::cancel::Cancel;
 use crate::threads::commit::CommitFailure;
 use crate::threads::facts::Facts;
 use crate::threads::group;
-use crate::threads::jobs::{LendJob, Permit, RunStep, WriterJob};
+use crate::threads::jobs::{LendJob, Permit, Request, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::Known;
 use crate::threads::rebuilds::{Rebuild, Wish};
@@ -59,6 +60,8 @@ pub(crate) struct Transaction<'a> {
     state: State,
     /// Where its writes were committed.
     committed: Option<Seq>,
+    /// What the gate made of the statement that ran last.
+    last_known: Option<Arc<Known>>,
 }
 
 /// What it holds.
@@ -87,7 +90,8 @@ struct Reading {
 struct Writing {
     ledger: Ledger,
     _hold: Option<WriteLockHold>,
-    _permit: Permit,
+    /// None on the writer, which needs no loan.
+    _permit: Option<Permit>,
 }
 
 impl<'a> Transaction<'a> {
@@ -106,6 +110,7 @@ impl<'a> Transaction<'a> {
             facts: shared.facts.get(),
             state: State::default(),
             committed: None,
+            last_known: None,
         }
     }
 
@@ -124,8 +129,55 @@ impl<'a> Transaction<'a> {
         self.state.writing.is_some()
     }
 
+    /// True when it was begun READONLY.
+    pub(crate) fn is_read_only(&self) -> bool {
+        self.state.read_only
+    }
+
+    /// True when the RELEASE of its outermost savepoint commits it.
+    pub(crate) fn is_opened_by_savepoint(&self) -> bool {
+        self.state.opened_by_savepoint
+    }
+
+    /// False once it has changed the schema, or how foreign keys are checked.
+    pub(crate) fn is_replayable(&self) -> bool {
+        let rebuild = &self.state.rebuild;
+        !(self.state.changed_schema || rebuild.is_deferring() || rebuild.has_gone_unchecked())
+    }
+
+    /// The head of the log before its first write, while it holds the write permit.
+    pub(crate) fn head_before(&self) -> Option<Seq> {
+        self.state
+            .writing
+            .as_ref()
+            .map(|writing| writing.ledger.before())
+    }
+
+    /// Its connection, and the schema under which its last statement was inspected.
+    pub(crate) fn parts(&mut self) -> (&mut Connection, &Facts) {
+        (&mut self.connection, &self.facts)
+    }
+
+    /// What the statement that has just run was, unless it did not pass the gate.
+    pub(crate) fn take_last_known(&mut self) -> Option<Arc<Known>> {
+        self.last_known.take()
+    }
+
+    /// Inspects a statement as [`Self::run`] would.
+    pub(crate) fn known(&mut self, sql: &str) -> Result<Arc<Known>> {
+        self.inspect_text(&Wish::sql_for(sql, &self.shared.options.limits))
+    }
+
+    /// Begins anew on the writer, for a replay.
+    pub(crate) fn resume(&mut self, cancel: &Cancel, opened_by_savepoint: bool) -> Result<()> {
+        self.begin_now("BEGIN IMMEDIATE")?;
+        self.state.opened_by_savepoint = opened_by_savepoint;
+        self.note_writing(None, cancel)
+    }
+
     /// Runs a statement, which must not take longer than `time_left`.
-    pub(crate) fn run(&mut self, step: &RunStep, time_left: Duration) -> Result<Reply> {
+    pub(crate) fn run(&mut self, step: &Request, time_left: Duration) -> Result<Reply> {
+        self.last_known = None;
         match Wish::of(&step.sql, &self.shared.options.limits) {
             Some(Wish::DeferKeys(set)) => Ok(Reply {
                 result: self.defer_keys(set),
@@ -162,7 +214,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// `sql` runs in the place of the step's own text.
-    fn run_one(&mut self, step: &RunStep, sql: &str, time_left: Duration) -> Result<Reply> {
+    fn run_one(&mut self, step: &Request, sql: &str, time_left: Duration) -> Result<Reply> {
         let statement = self.inspect(step, sql)?;
         let limits = RunLimits {
             time_max: self.shared.statement_time(time_left),
@@ -181,7 +233,7 @@ impl<'a> Transaction<'a> {
             Kind::ForeignKeys(None) => Ok(ResultSet::foreign_keys(self.foreign_keys)),
             Kind::ForeignKeys(Some(_)) => Ok(ResultSet::default()),
             Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. } => {
-                let written = self.write(step, sql, statement, limits);
+                let written = self.write(&statement, limits);
                 return written.map_err(|error| self.explain(error));
             }
         };
@@ -225,18 +277,28 @@ impl<'a> Transaction<'a> {
         self.connection
     }
 
-    fn inspect(&mut self, step: &RunStep, sql: &str) -> Result<Statement> {
+    fn inspect_text(&mut self, sql: &str) -> Result<Arc<Known>> {
         let facts = self.facts()?;
         let inspected = facts.inspect(sql, &self.shared.options.limits);
-        let inspected = inspected.inspect_err(|error| {
+        inspected.inspect_err(|error| {
             if let Error::Refused { reason, .. } = error {
                 self.shared.counters.count(Family::Refused, reason);
             }
-        })?;
-        let rewritten = inspected
+        })
+    }
+
+    fn inspect(&mut self, step: &Request, sql: &str) -> Result<Statement> {
+        let inspected = self.inspect_text(sql)?;
+        self.last_known = Some(inspected.clone());
+        let mut rewritten = inspected
             .uses_session_values
             .then(|| statement_gate::bind_session_values(&inspected.sql, &step.values))
             .transpose()?;
+        if step.reserves_ids {
+            let sql = rewritten.as_deref().unwrap_or(&inspected.sql);
+            let insert = Table::of_insert(&mut self.connection, &self.facts, &inspected, sql)?;
+            rewritten = insert.map(|(_, sql)| sql).or(rewritten);
+        }
         Ok(Statement {
             inspected,
             rewritten,
@@ -248,7 +310,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// The schema as this transaction sees it; everybody's, while it has no snapshot.
-    fn facts(&mut self) -> Result<Arc<Facts>> {
+    pub(crate) fn facts(&mut self) -> Result<Arc<Facts>> {
         if !self.stands() {
             self.facts = self.shared.facts.get();
         } else if !self.facts.are_of(&mut self.connection)? {
@@ -270,7 +332,7 @@ impl<'a> Transaction<'a> {
             BeginKind::Immediate => {
                 let permit = self.take_permit(cancel)?;
                 self.begin_now("BEGIN IMMEDIATE")?;
-                self.note_writing(permit, cancel)?;
+                self.note_writing(Some(permit), cancel)?;
             }
             BeginKind::Deferred | BeginKind::ReadOnly => self.state.pending = true,
         }
@@ -308,7 +370,7 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    fn note_writing(&mut self, permit: Permit, cancel: &Cancel) -> Result<()> {
+    fn note_writing(&mut self, permit: Option<Permit>, cancel: &Cancel) -> Result<()> {
         cancel.note(Phase::Running);
         let ledger = Ledger::begin(&mut self.connection)?;
         self.shared.transactions.set_holds_snapshot(self.id, false);
@@ -376,34 +438,23 @@ impl<'a> Transaction<'a> {
         statement::run_waiting(&mut self.connection, statement, limits)
     }
 
-    fn write(
-        &mut self,
-        step: &RunStep,
-        sql: &str,
-        mut statement: Statement,
-        limits: RunLimits,
-    ) -> Result<Reply> {
+    /// The permit has been taken: see [`Self::start_writing`].
+    fn write(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {
         if self.state.read_only {
             return Err(Error::Sql {
                 code: "SQLITE_READONLY",
                 message: "this transaction was begun READONLY".into(),
             });
         }
-        if !self.is_writing() {
-            self.start_writing(&step.cancel)?;
-            // The snapshot may be newer than the schema it was inspected under.
-            self.shared.schema_changed.check(step.schema_read_at)?;
-            statement = self.inspect(step, sql)?;
-        }
         let kind = &statement.inspected.kind;
         self.state.changed_schema |= matches!(kind, Kind::Ddl(_));
         let outcome = match kind {
             Kind::Write(info) if !info.returning && !info.sets_off_more => {
-                self.write_plain(&statement, limits)
+                self.write_plain(statement, limits)
             }
             // A RETURNING that is cut short, or a schema statement that fails half-way, must
             // leave nothing behind.
-            _ => self.write_guarded(&statement, limits),
+            _ => self.write_guarded(statement, limits),
         };
         if matches!(outcome, Err(Error::StaleSnapshot)) {
             self.keep_reading()?;
@@ -412,12 +463,14 @@ impl<'a> Transaction<'a> {
     }
 
     /// Takes the permit for the first write.
-    fn start_writing(&mut self, cancel: &Cancel) -> Result<()> {
-        let permit = self.take_permit(cancel)?;
+    pub(crate) fn start_writing(&mut self, step: &Request) -> Result<()> {
+        let permit = self.take_permit(&step.cancel)?;
         if self.state.pending {
             self.begin_now("BEGIN IMMEDIATE")?;
         }
-        self.note_writing(permit, cancel)
+        self.note_writing(Some(permit), &step.cancel)?;
+        // The schema may have changed while it waited.
+        self.shared.schema_changed.check(step.schema_read_at)
     }
 
     /// After a stale snapshot the transaction may go on reading, and others may write.
@@ -521,7 +574,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// An error that took the transaction with it says so.
-    fn explain(&self, error: Error) -> Error {
+    pub(crate) fn explain(&self, error: Error) -> Error {
         let is_about_statement = matches!(error, Error::Sql { .. } | Error::Corrupt(_));
         if self.is_open() || self.connection.is_broken() || !is_about_statement {
             return error;

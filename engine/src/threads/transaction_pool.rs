@@ -11,33 +11,50 @@ use std::time::Duration;
 
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
+use crate::locking::Isolation;
+use crate::locking::manager::Holder;
+use crate::locking::table::Owner;
+use crate::threads::journal::Journal;
 use crate::threads::queue::Popped;
 use crate::threads::shared::{Role, STACK_BYTES, Shared};
+use crate::threads::transaction_link::{self, OpenTransaction, Start};
 use crate::threads::transaction_thread;
-use crate::threads::transactions::{OpenTransaction, Start};
 
 /// A thread of the pool without work ends after this time, and its memory with it.
 const THREAD_IDLE_MAX: Duration = Duration::from_secs(60);
+/// What an open transaction takes before its first statement.
+const OPEN_BYTES: usize = 2 << 10;
 
-/// Opens a transaction. The first step must be a BEGIN or a SAVEPOINT.
-pub(crate) fn open(shared: &Arc<Shared>, foreign_keys: bool) -> Result<OpenTransaction> {
+/// Opens a transaction of the kind that its BEGIN has named. A concurrent one is suspended until its first statement;
+/// the first step of any other must be a BEGIN or a SAVEPOINT.
+pub(crate) fn open(
+    shared: &Arc<Shared>,
+    owner: Owner,
+    foreign_keys: bool,
+    named: Option<Isolation>,
+) -> Result<OpenTransaction> {
     let transactions = &shared.transactions;
-    let Some((open, start)) = transactions.register(foreign_keys) else {
+    let id = transactions.new_id();
+    let (holder, isolation) = (Holder { owner, id }, named.unwrap_or(Isolation::Serial));
+    let mut journal = Journal::new(isolation, named.is_some(), shared.locks.charge());
+    let has_memory = !journal.is_suspended || journal.charge.grow(OPEN_BYTES);
+    let (open, start) = transaction_link::pair(shared, holder, foreign_keys, journal);
+    if !has_memory || !transactions.register(&start) {
         return Err(shared.overloaded(
             "transactions",
             "too many transactions are open; try again in a moment",
         ));
-    };
-    let id = start.id;
-    // First the thread: without one a transaction would wait in the queue for ever.
-    let thread = match transactions.take_idle_thread() {
-        true => Ok(()),
-        false => spawn_thread(shared.clone()),
-    };
-    if let Err(error) = thread.and_then(|()| transactions.send_to_thread(start)) {
-        transactions.forget(id);
-        return Err(error);
     }
+    shared.locks.begin(holder, isolation);
+    if start.journal.is_suspended {
+        start.leave_thread(shared);
+        return Ok(open);
+    }
+    // First the thread: without one a transaction would wait in the queue for ever.
+    if !transactions.take_idle_thread() {
+        spawn_thread(shared.clone())?;
+    }
+    transactions.send_to_thread(start)?;
     Ok(open)
 }
 
@@ -107,19 +124,18 @@ impl Worker {
         }
     }
 
-    fn run(&mut self, start: Start) {
+    fn run(&mut self, start: Box<Start>) {
         let kind = match self.shared.role() {
-            Role::Primary => usize::from(start.foreign_keys),
+            Role::Primary => usize::from(start.inbox.foreign_keys),
             _ => READ_ONLY_CONNECTION,
         };
         match self.connection(kind) {
             Ok(connection) => {
-                let connection = transaction_thread::serve(&self.shared, connection, &start);
+                let connection = transaction_thread::serve(&self.shared, connection, start);
                 self.put_back(kind, connection);
             }
-            Err(error) => start.note_end(error),
+            Err(error) => start.inbox.link.note_end(error),
         }
-        self.shared.transactions.forget(start.id);
     }
 
     fn connection(&mut self, kind: usize) -> Result<Connection> {

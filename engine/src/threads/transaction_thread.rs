@@ -1,132 +1,182 @@
-//! The life of one interactive transaction on its thread.
+//! The life of one interactive transaction on a thread: one of the pool, or the writer after a suspension.
 //!
 //! The thread waits for the session's next statement no longer than the limits allow, runs it
-//! (see `transaction`), and answers. Whatever else ends the wait rolls back at once: a limit,
-//! a session that is gone, a checkpoint that must not wait any longer, the node's shutdown.
-//! A transaction that ended on its own accord leaves word, so that the session's next
-//! statement is told why and does not run outside by mistake.
+//! (see `suspendable`), and answers. When another writer waits, the transaction is suspended and
+//! leaves the thread. Whatever else ends the wait rolls back at once: a limit, a session that is
+//! gone, a checkpoint that must not wait any longer, the node's shutdown. A transaction that ended
+//! on its own accord leaves word, so that the session's next statement is told why and does not
+//! run outside by mistake.
 
-use std::sync::{Arc, mpsc};
-use std::time::Instant;
+use std::sync::Arc;
+use std::sync::mpsc::RecvTimeoutError;
+use std::time::{Duration, Instant};
 
 use crate::adapter::Connection;
-use crate::error::{Error, Result};
+use crate::error::Error;
 use crate::stats::Family;
 use crate::threads::jobs::{RunStep, Step, StepReply};
 use crate::threads::shared::Shared;
-use crate::threads::statement::Reply;
+use crate::threads::suspendable::Suspendable;
 use crate::threads::transaction::Transaction;
-use crate::threads::transactions::Start;
+use crate::threads::transaction_link::{Inbox, Start};
+use crate::threads::writer;
 
-/// Serves a transaction until it has ended, and gives the connection back.
-pub(crate) fn serve(shared: &Arc<Shared>, connection: Connection, start: &Start) -> Connection {
+/// Serves a transaction until it has ended or is suspended, and gives the connection back.
+pub(crate) fn serve(
+    shared: &Arc<Shared>,
+    connection: Connection,
+    mut start: Box<Start>,
+) -> Connection {
+    let Start {
+        inbox,
+        journal,
+        next,
+    } = &mut *start;
+    let transaction = Transaction::new(shared, connection, inbox.holder.id, inbox.foreign_keys);
     let mut life = Life {
         shared,
-        start,
-        began: Instant::now(),
-        transaction: Transaction::new(shared, connection, start.id, start.foreign_keys),
+        inbox,
+        since: Instant::now(),
+        transaction: Suspendable::new(shared, inbox.holder, transaction, journal),
     };
-    while life.serve_one() {}
-    life.transaction.into_connection()
+    let mut goes_on = next.take().is_none_or(|step| life.serve(step));
+    while goes_on && !life.transaction.journal().is_suspended {
+        goes_on = life.serve_one();
+    }
+    let connection = life.transaction.into_connection();
+    if goes_on {
+        start.leave_thread(shared);
+    }
+    connection
 }
 
 struct Life<'a> {
     shared: &'a Arc<Shared>,
-    start: &'a Start,
-    began: Instant,
-    transaction: Transaction<'a>,
+    inbox: &'a Inbox,
+    /// When it came to this thread.
+    since: Instant,
+    transaction: Suspendable<'a>,
 }
 
 impl Life<'_> {
-    /// Waits for one step and serves it. False when the transaction has ended.
+    /// Waits for one step and serves it, or suspends the transaction. False when it has ended.
     fn serve_one(&mut self) -> bool {
         let waits = Instant::now();
         loop {
             let idle_left = self.idle_limit().saturating_sub(waits.elapsed());
-            let limit = idle_left.min(self.time_left());
-            match self.start.steps.recv_timeout(limit) {
-                // The time for all of it is extended while nobody else waits to write.
-                Err(mpsc::RecvTimeoutError::Timeout)
-                    if waits.elapsed() < self.idle_limit() && !self.time_left().is_zero() => {}
-                step => return self.serve(step),
+            let mut limit = idle_left.min(self.time_left());
+            if self.is_write_lock_wanted() {
+                match (self.transaction.journal()).grace(self.since.elapsed(), waits.elapsed()) {
+                    Some(Duration::ZERO) => return self.suspend(),
+                    grace => limit = limit.min(grace.unwrap_or(writer::EXPIRE_EVERY)),
+                }
+                writer::expire(self.shared);
+            }
+            match self.inbox.steps.recv_timeout(limit) {
+                Ok(Step::Wanted) => {}
+                Ok(step) => return self.serve(step),
+                Err(RecvTimeoutError::Disconnected) => return self.give_up(Error::Closed),
+                // The time for all of it is extended while nobody waits for it.
+                Err(_) if waits.elapsed() < self.idle_limit() && !self.time_left().is_zero() => {}
+                // From now on those who wait for its locks look after its limits.
+                Err(_) if self.transaction.suspend() => return true,
+                Err(_) => return self.give_up(self.timed_out()),
             }
         }
     }
 
-    fn serve(&mut self, step: std::result::Result<Step, mpsc::RecvTimeoutError>) -> bool {
+    /// True when it holds the write lock and another writer waits. One that comes later sends [`Step::Wanted`].
+    fn is_write_lock_wanted(&self) -> bool {
+        if !self.transaction.is_writing() {
+            return false;
+        }
+        self.shared.transactions.note_writing(&self.inbox.link);
+        self.shared.writes.len() > 0
+    }
+
+    /// Suspends it, unless it turns out to be pinned. False when it has ended.
+    fn suspend(&mut self) -> bool {
+        self.transaction.suspend();
+        self.transaction.is_open()
+            || self.give_up(Error::TransactionTimeout(
+                "it could not be suspended".into(),
+            ))
+    }
+
+    fn serve(&mut self, step: Step) -> bool {
+        let has_no_snapshot =
+            self.transaction.is_writing() || self.transaction.journal().is_suspended;
         match step {
-            Ok(Step::Run(step)) => self.answer(step),
-            Ok(Step::Describe { sql, respond }) => {
+            Step::Run(step) => self.answer(step),
+            Step::Describe { sql, respond } => {
                 respond.send(self.transaction.describe(&sql)).ok();
                 true
             }
-            // The permit was taken since: no snapshot stands in the way any more.
-            Ok(Step::Evict) if self.transaction.is_writing() => true,
-            Ok(Step::Evict) => {
+            Step::Wanted => true,
+            // The write lock was taken since: no snapshot stands in the way any more.
+            Step::Evict if has_no_snapshot => true,
+            Step::Evict => {
                 let message = "its snapshot blocked a checkpoint of the write-ahead log";
                 self.give_up(self.ended("checkpoint", message))
             }
-            Ok(Step::Kill(why)) => self.give_up(Error::TransactionTimeout(why)),
-            Ok(Step::Close) | Err(mpsc::RecvTimeoutError::Disconnected) => {
-                self.give_up(Error::Closed)
-            }
-            Err(mpsc::RecvTimeoutError::Timeout) => self.give_up(self.timed_out()),
+            Step::Kill(why) => self.give_up(Error::TransactionTimeout(why)),
+            Step::Close => self.give_up(Error::Closed),
         }
     }
 
     /// Runs a statement and answers it. False when the transaction has ended.
-    fn answer(&mut self, step: RunStep) -> bool {
-        let transactions = &self.shared.transactions;
-        transactions.set_running(self.start.id, Some(step.cancel.clone()));
-        let mut outcome = self.transaction.run(&step, self.time_left());
-        transactions.set_running(self.start.id, None);
-        if self.transaction.is_open() && self.time_left().is_zero() {
-            outcome = self.overran();
+    fn answer(&mut self, RunStep { request, respond }: RunStep) -> bool {
+        let (transactions, id) = (&self.shared.transactions, self.inbox.holder.id);
+        transactions.set_running(id, Some(request.cancel.clone()));
+        let mut outcome = self.transaction.run(request, self.time_left());
+        transactions.set_running(id, None);
+        let mut open = self.transaction.is_open();
+        if open && self.time_left().is_zero() {
+            (outcome, open) = (Err(self.timed_out()), false);
         }
-        let open = self.transaction.is_open();
         let committed = self.transaction.committed();
         if !open {
-            // The permit is back, and the register right, before the client hears of it.
-            self.transaction.let_go();
-            transactions.forget(self.start.id);
+            // The locks are free, and the register right, before the client hears of it.
+            self.transaction.end();
+            self.inbox.finish();
         }
         let reply = StepReply {
             outcome,
             open,
             committed,
         };
-        step.respond.send(reply).ok();
+        respond.send(reply).ok();
         open
-    }
-
-    /// Out of time in the middle of a statement.
-    fn overran(&mut self) -> Result<Reply> {
-        let error = self.timed_out();
-        self.transaction.roll_back();
-        Err(error)
     }
 
     /// Rolls back without having been asked to, and leaves word why.
     fn give_up(&mut self, why: Error) -> bool {
-        self.transaction.roll_back();
-        self.transaction.let_go();
-        self.start.note_end(why);
+        self.transaction.end();
+        self.inbox.link.note_end(why);
         false
     }
 
-    /// A transaction that writes may go on for as long as nobody else waits to.
-    fn time_left(&self) -> std::time::Duration {
-        let all = self.shared.options.transaction_time_max;
-        let left = all.saturating_sub(self.began.elapsed());
-        let is_alone = self.transaction.is_writing() && self.shared.writes.len() == 0;
-        if left.is_zero() && is_alone {
-            all
-        } else {
-            left
+    /// A transaction that writes may go on for as long as nobody waits for it.
+    fn time_left(&self) -> Duration {
+        let (all, journal) = (
+            self.shared.options.transaction_time_max,
+            self.transaction.journal(),
+        );
+        let left = all.saturating_sub(journal.began.elapsed());
+        if !left.is_zero() || !(self.transaction.is_writing() || journal.is_suspended) {
+            return left;
         }
+        let keeps_write_lock = journal.pin.is_some() || !journal.may_yield;
+        let owner = self.inbox.holder.owner;
+        let is_awaited = (keeps_write_lock && self.shared.writes.len() > 0)
+            || self
+                .shared
+                .locks
+                .with_table(|table| table.is_awaited(owner));
+        if is_awaited { left } else { all }
     }
 
-    fn idle_limit(&self) -> std::time::Duration {
+    fn idle_limit(&self) -> Duration {
         if self.transaction.is_writing() {
             self.shared.options.transaction_permit_idle_max
         } else {

@@ -1,36 +1,28 @@
 //! The interactive transactions that are open, and those on their way to a thread.
 //!
-//! What a session holds is the sending end of a channel; this register holds another, through which a
-//! checkpoint or the shutdown of the node can ask a transaction to go. The threads themselves are in
-//! `transaction_pool`.
+//! Through this register a checkpoint, a session that waits for a lock, or the shutdown of the node
+//! can ask a transaction to go. The threads themselves are in `transaction_pool`.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::jobs::Step;
 use crate::threads::queue::{Popped, Queue};
+use crate::threads::transaction_link::{Link, Start};
 
-/// A session's end of its transaction. Dropping it rolls back.
-pub(crate) struct OpenTransaction {
-    steps: mpsc::Sender<Step>,
-    /// Why the thread ended it on its own, if it did.
-    ended: Arc<Mutex<Option<Error>>>,
-}
-
-/// For others than its session to end a transaction.
-pub(crate) struct TransactionHandle {
-    steps: mpsc::Sender<Step>,
-    ended: Arc<Mutex<Option<Error>>>,
-}
+/// Concurrent transactions that may be open at once. They have neither a thread nor a connection of their own.
+const CONCURRENT_MAX: usize = 10_000;
 
 /// All transactions that are open, and the count of threads that serve them.
 pub(crate) struct Transactions {
-    starting: Queue<Start>,
-    open: Mutex<HashMap<u64, Open>>,
+    starting: Queue<Box<Start>>,
+    register: Mutex<Register>,
+    /// See [`Self::note_writing`].
+    writing: Mutex<Option<Arc<Link>>>,
     /// Threads without a transaction that none is on its way to.
     idle_threads: AtomicU64,
     next_id: AtomicU64,
@@ -41,89 +33,26 @@ pub(crate) struct Transactions {
 
 /// What others must know of an open transaction to end it.
 struct Open {
-    steps: mpsc::Sender<Step>,
+    link: Arc<Link>,
     /// The statement that is running.
     running: Option<Arc<Cancel>>,
     /// True while it holds a snapshot without the permit.
     holds_snapshot: bool,
+    is_concurrent: bool,
 }
 
-/// A transaction on its way to a thread.
-pub(crate) struct Start {
-    /// Its number in the register.
-    pub(crate) id: u64,
-    /// Whether its session enforces foreign keys.
-    pub(crate) foreign_keys: bool,
-    /// What the session asks for.
-    pub(crate) steps: mpsc::Receiver<Step>,
-    ended: Arc<Mutex<Option<Error>>>,
-}
-
-impl Start {
-    /// Leaves word why the transaction ended without having been asked to.
-    pub(crate) fn note_end(&self, error: Error) {
-        let mut ended = self.ended.lock().unwrap_or_else(PoisonError::into_inner);
-        ended.get_or_insert(error);
-    }
-}
-
-impl Open {
-    fn end(&self, step: Step, reason: Reason) {
-        self.steps.send(step).ok();
-        if let Some(running) = &self.running {
-            running.cancel(reason);
-        }
-    }
-}
-
-impl TransactionHandle {
-    /// Has it rolled back, behind the statement that runs. Its client is told why.
-    pub(crate) fn kill(&self, why: String) {
-        self.steps.send(Step::Kill(why)).ok();
-    }
-
-    /// True when it was rolled back without its client having asked for that.
-    pub(crate) fn was_rolled_back(&self) -> bool {
-        let ended = self.ended.lock().unwrap_or_else(PoisonError::into_inner);
-        ended.is_some()
-    }
-}
-
-impl OpenTransaction {
-    /// Dropping the handle does nothing.
-    pub(crate) fn handle(&self) -> TransactionHandle {
-        TransactionHandle {
-            steps: self.steps.clone(),
-            ended: self.ended.clone(),
-        }
-    }
-
-    /// Sends a step. When the thread has ended the transaction, tells why.
-    pub(crate) fn send(&self, step: Step) -> Result<()> {
-        self.steps.send(step).map_err(|_| self.why_ended())
-    }
-
-    /// Why the transaction is no longer there.
-    pub(crate) fn why_ended(&self) -> Error {
-        let ended = self.ended.lock().unwrap_or_else(PoisonError::into_inner);
-        ended.clone().unwrap_or_else(|| Error::TransactionGone {
-            code: "SQLITE_ABORT",
-            message: "the transaction has ended".into(),
-        })
-    }
-}
-
-impl Drop for OpenTransaction {
-    fn drop(&mut self) {
-        self.steps.send(Step::Close).ok();
-    }
+#[derive(Default)]
+struct Register {
+    open: HashMap<u64, Open>,
+    concurrent: usize,
 }
 
 impl Transactions {
     pub(crate) fn new(max: usize) -> Self {
         Self {
             starting: Queue::new(max.max(1), usize::MAX),
-            open: Mutex::new(HashMap::new()),
+            register: Mutex::default(),
+            writing: Mutex::new(None),
             idle_threads: AtomicU64::new(0),
             next_id: AtomicU64::new(1),
             threads: Mutex::new(0),
@@ -134,21 +63,30 @@ impl Transactions {
 
     /// Transactions that are open.
     pub(crate) fn len(&self) -> usize {
-        self.lock().len()
+        self.lock().open.len()
     }
 
     /// Rolls back every transaction that holds a snapshot without the permit.
     pub(crate) fn evict_snapshots(&self) {
-        for open in self.lock().values().filter(|open| open.holds_snapshot) {
-            open.end(Step::Evict, Reason::Checkpoint);
+        for open in self.lock().open.values().filter(|open| open.holds_snapshot) {
+            open.link.tell(Step::Evict);
+            if let Some(running) = &open.running {
+                running.cancel(Reason::Checkpoint);
+            }
         }
     }
 
     /// Rolls back all and starts no more.
     pub(crate) fn close(&self) {
         self.starting.finish();
-        for open in self.lock().values() {
-            open.end(Step::Close, Reason::Closing);
+        let each = |open: &Open| (open.link.clone(), open.running.clone());
+        // A suspended one ends here, and takes itself off the register.
+        let all: Vec<_> = self.lock().open.values().map(each).collect();
+        for (link, running) in all {
+            link.end(Step::Close, Error::Closed);
+            if let Some(running) = running {
+                running.cancel(Reason::Closing);
+            }
         }
     }
 
@@ -176,32 +114,60 @@ impl Transactions {
         self.threads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Enters a new one: the session's end of it, and the other for a thread. `None` when too many are open.
-    pub(crate) fn register(&self, foreign_keys: bool) -> Option<(OpenTransaction, Start)> {
-        let (steps, received) = mpsc::channel();
-        let ended = Arc::new(Mutex::new(None));
-        let mut open = self.lock();
-        if open.len() >= self.max {
-            return None;
+    /// The number for a new one.
+    pub(crate) fn new_id(&self) -> u64 {
+        self.next_id.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// Enters a new one. False when too many of its kind are open.
+    pub(crate) fn register(&self, start: &Start) -> bool {
+        let is_concurrent = start.journal.is_suspended;
+        let mut register = self.lock();
+        let is_full = match is_concurrent {
+            true => register.concurrent >= CONCURRENT_MAX,
+            false => register.open.len() - register.concurrent >= self.max,
+        };
+        if is_full {
+            return false;
         }
-        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let entry = Open {
-            steps: steps.clone(),
+            link: start.inbox.link.clone(),
             running: None,
             holds_snapshot: false,
+            is_concurrent,
         };
-        open.insert(id, entry);
-        let start = Start {
-            id,
-            foreign_keys,
-            steps: received,
-            ended: ended.clone(),
-        };
-        Some((OpenTransaction { steps, ended }, start))
+        register.concurrent += usize::from(is_concurrent);
+        register.open.insert(start.inbox.holder.id, entry);
+        true
+    }
+
+    /// Has a transaction rolled back for this reason.
+    pub(crate) fn kill(&self, id: u64, why: String) {
+        let link = self.lock().open.get(&id).map(|open| open.link.clone());
+        if let Some(link) = link {
+            link.kill(why);
+        }
+    }
+
+    /// This transaction holds the write lock, and is told of the next writer that comes.
+    pub(crate) fn note_writing(&self, link: &Arc<Link>) {
+        *self.writing.lock().unwrap_or_else(PoisonError::into_inner) = Some(link.clone());
+    }
+
+    /// A writer has been queued.
+    pub(crate) fn want_write_lock(&self) {
+        let writing = self
+            .writing
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        if let Some(link) = writing {
+            link.tell(Step::Wanted);
+        }
     }
 
     /// Sends one to a thread that was taken or started for it.
-    pub(crate) fn send_to_thread(&self, start: Start) -> Result<()> {
+    pub(crate) fn send_to_thread(&self, start: Box<Start>) -> Result<()> {
         let pushed = self.starting.push(start, 0);
         pushed.map_err(|_| {
             self.note_idle_thread();
@@ -210,7 +176,7 @@ impl Transactions {
     }
 
     /// For a thread: its next transaction.
-    pub(crate) fn next(&self, wait_max: Duration) -> Popped<Start> {
+    pub(crate) fn next(&self, wait_max: Duration) -> Popped<Box<Start>> {
         self.starting.pop(wait_max)
     }
 
@@ -229,24 +195,26 @@ impl Transactions {
 
     /// Notes what a transaction is running.
     pub(crate) fn set_running(&self, id: u64, running: Option<Arc<Cancel>>) {
-        if let Some(open) = self.lock().get_mut(&id) {
+        if let Some(open) = self.lock().open.get_mut(&id) {
             open.running = running;
         }
     }
 
     /// Notes whether a transaction holds a snapshot without the permit.
     pub(crate) fn set_holds_snapshot(&self, id: u64, holds: bool) {
-        if let Some(open) = self.lock().get_mut(&id) {
+        if let Some(open) = self.lock().open.get_mut(&id) {
             open.holds_snapshot = holds;
         }
     }
 
     /// Strikes a transaction that has ended off the register.
     pub(crate) fn forget(&self, id: u64) {
-        self.lock().remove(&id);
+        let mut register = self.lock();
+        let open = register.open.remove(&id);
+        register.concurrent -= usize::from(open.as_ref().is_some_and(|open| open.is_concurrent));
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<u64, Open>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Register> {
+        self.register.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

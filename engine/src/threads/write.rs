@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use turso_parser::ast::Stmt;
 
-use crate::adapter::{Connection, Interval};
+use crate::adapter::{Connection, Interval, recording};
 use crate::ddl;
 use crate::error::{Error, Result};
 use crate::functions::upserts;
@@ -97,6 +97,7 @@ fn prepare(connection: &mut Connection, statement: &Statement) -> Result<Mark> {
         prime(connection, &statement.values)?;
     }
     upserts::forget_note();
+    recording::rewind_ids();
     Mark::of(connection, statement)
 }
 

@@ -7,6 +7,7 @@
 //! - **writes** outside transactions are run in groups, see `group`;
 //! - an interactive transaction asks for the permit with a **loan**: the writer hands it
 //!   over and waits until it comes back;
+//! - a transaction that was suspended is **resumed** on this thread, see `suspendable`;
 //! - **tasks** are the node's own: trimming, the floor, slots, openings;
 //! - between two jobs the writer checkpoints the write-ahead log when it is due.
 //!
@@ -37,10 +38,12 @@ use crate::threads::group::Groups;
 use crate::threads::jobs::{LendJob, Permit, Task, WriteJob, WriterJob};
 use crate::threads::queue::Popped;
 use crate::threads::shared::{STACK_BYTES, Shared};
+use crate::threads::transaction_link::Start;
+use crate::threads::transaction_thread;
 
 /// While the permit is lent, the queue is looked through this often for jobs that have
 /// waited too long.
-const EXPIRE_EVERY: Duration = Duration::from_millis(100);
+pub(crate) const EXPIRE_EVERY: Duration = Duration::from_millis(100);
 
 /// After so many commits of a single write each, writes come one at a time.
 const LONE_COMMITS: u32 = 16;
@@ -156,6 +159,7 @@ impl Turn {
         match job {
             WriterJob::Write(job) => self.run(job, is_open),
             WriterJob::Lend(job) => self.lend(job),
+            WriterJob::Resume(start) => self.resume(start),
             WriterJob::Task(task) => self.run_task(task),
         }
     }
@@ -188,7 +192,7 @@ impl Turn {
         }
         match job.queued() {
             Some(queued) if queued.elapsed() > self.shared.options.permit_wait_max => {
-                Err(waited_too_long(&self.shared))
+                Err(waited_too_long(&self.shared, None))
             }
             _ => Ok(()),
         }
@@ -203,19 +207,19 @@ impl Turn {
         }
         // Nothing is ever sent: the channel closes when the permit is dropped.
         while let Err(mpsc::RecvTimeoutError::Timeout) = returned.recv_timeout(EXPIRE_EVERY) {
-            self.expire();
+            expire(&self.shared);
         }
     }
 
-    /// Answers the jobs at the front of the queue that have waited too long.
-    fn expire(&self) {
-        let limit = self.shared.options.permit_wait_max;
-        let expired = self.shared.writes.take_while(|job, _| {
-            let queued = job.queued();
-            queued.is_some_and(|queued| queued.elapsed() > limit)
-        });
-        for job in expired {
-            job.refuse(waited_too_long(&self.shared));
+    /// Serves a suspended transaction until it ends or is suspended again.
+    fn resume(&mut self, start: Box<Start>) {
+        let foreign_keys = start.inbox.foreign_keys;
+        match self.groups.take_connection(foreign_keys) {
+            Ok(connection) => {
+                let connection = transaction_thread::serve(&self.shared, connection, start);
+                self.groups.put_back(foreign_keys, connection);
+            }
+            Err(error) => start.refuse(error),
         }
     }
 
@@ -279,10 +283,24 @@ fn may_join(job: &WriteJob) -> bool {
     }
 }
 
-fn waited_too_long(shared: &Shared) -> Error {
+/// Answers the jobs at the front of the queue that have waited too long.
+pub(crate) fn expire(shared: &Shared) {
+    let limit = shared.options.permit_wait_max;
+    let expired = shared.writes.take_while(|job, _| {
+        let queued = job.queued();
+        queued.is_some_and(|queued| queued.elapsed() > limit)
+    });
+    for job in expired {
+        job.refuse(waited_too_long(shared, None));
+    }
+}
+
+/// The error of a write that has waited too long: for the lock that is described, or else in the writer's queue.
+pub(crate) fn waited_too_long(shared: &Shared, lock: Option<String>) -> Error {
     let message =
         "the write waited too long for the write lock and was not executed; try again in a moment";
-    match describe_write_lock_holder(shared.options.permit_wait_max) {
+    let holder = describe_write_lock_holder(shared.options.permit_wait_max);
+    match holder.or(lock.map(|lock| format!("it needs {lock}"))) {
         Some(holder) => shared.overloaded("permit_wait", &format!("{message}: {holder}")),
         None => shared.overloaded("permit_wait", message),
     }

@@ -1,0 +1,159 @@
+//! What the program of a statement can reach, with the programs of its triggers and of the actions of foreign keys.
+//!
+//! The engine does not export the type of its instructions, so they are told by how they print.
+
+use std::collections::HashMap;
+use std::fmt::{self, Debug, Write};
+
+use turso_core as tc;
+
+use super::Connection;
+use super::translate::contain;
+use crate::error::Result;
+
+/// Functions that take the time or random values from elsewhere than `recording`.
+const VOLATILE_FUNCTIONS: [&str; 8] = [
+    "gen_random_uuid",
+    "time_now",
+    "time_since",
+    "time_until",
+    "uuid4",
+    "uuid4_str",
+    "uuid7",
+    "uuid7_str",
+];
+
+/// Tables and indexes are given by their root pages.
+#[derive(Debug, Default)]
+pub(crate) struct Program {
+    pub(crate) read: Vec<i64>,
+    pub(crate) written: Vec<i64>,
+    /// Tables for which the statement itself can choose row ids.
+    pub(crate) own_ids: Vec<i64>,
+    /// Tables for which its triggers can.
+    pub(crate) trigger_ids: Vec<i64>,
+    /// It makes one value of several rows.
+    pub(crate) aggregates: bool,
+    /// It calls a function whose value cannot be recorded.
+    pub(crate) is_volatile: bool,
+}
+
+/// A column of a unique index.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct UniqueColumn {
+    /// Its place in the table.
+    pub(crate) position: usize,
+    /// Texts that differ may be equal under its collation.
+    pub(crate) is_collated: bool,
+}
+
+impl Connection {
+    /// Prepares a statement anew, keeps it, and tells what it can reach.
+    pub(crate) fn program_of(&mut self, sql: &str) -> Result<Program> {
+        // One that was kept may be of an earlier schema.
+        drop(self.cache.take(sql));
+        let statement = self.take_statement(sql)?;
+        let program = contain(|| {
+            let mut scan = Scan::default();
+            for (instruction, _) in &statement.get_program().insns {
+                scan.instruction(instruction);
+            }
+            Ok(scan.program)
+        });
+        self.cache.put(sql, statement);
+        program
+    }
+
+    /// The unique indexes of a table that cover all its rows and hold no expression.
+    pub(crate) fn unique_keys(&self, table: &str) -> Vec<Vec<UniqueColumn>> {
+        let schema = self.inner.current_schema();
+        let indexes = schema.get_indices(tc::NamespaceId::ROOT, table);
+        let column = |column: &tc::schema::IndexColumn| {
+            column.expr.is_none().then(|| UniqueColumn {
+                position: column.pos_in_table,
+                is_collated: format!("{:?}", column.collation) != "Binary",
+            })
+        };
+        indexes
+            .filter(|index| index.unique && index.where_clause.is_none())
+            .filter_map(|index| index.columns.iter().map(column).collect())
+            .collect()
+    }
+}
+
+#[derive(Default)]
+struct Scan {
+    program: Program,
+    /// How many programs enclose the instruction.
+    depth: usize,
+    /// The root page of each cursor that writes, by depth and number.
+    cursors: HashMap<(usize, i64), i64>,
+    text: String,
+}
+
+/// Ends the printing of an instruction with its first word.
+struct FirstWord<'t>(&'t mut String);
+
+impl Write for FirstWord<'_> {
+    fn write_str(&mut self, word: &str) -> fmt::Result {
+        self.0.push_str(word);
+        Err(fmt::Error)
+    }
+}
+
+impl Scan {
+    fn instruction(&mut self, instruction: &impl Debug) {
+        self.text.clear();
+        write!(FirstWord(&mut self.text), "{instruction:?}").ok();
+        match self.text.as_str() {
+            "AggStep" | "AggFinal" | "Count" => self.program.aggregates = true,
+            "OpenRead" | "OpenWrite" | "ClearBtree" | "NewRowid" | "Function" | "Program" => {
+                let printed = format!("{instruction:?}");
+                let words = printed.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+                let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+                self.depth = 0;
+                for at in 0..words.len() {
+                    self.words(&words[at..]);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// A user's text in a trigger may look like an instruction. That can add tables, and never hides one.
+    fn words(&mut self, words: &[&str]) -> Option<()> {
+        let program = &mut self.program;
+        match words {
+            ["Program", "param_registers", ..] => self.depth += 1,
+            ["ignore_jump_target", ..] => self.depth = self.depth.saturating_sub(1),
+            ["OpenRead", "cursor_id", _, "root_page", root, ..] => {
+                program.read.push(root.parse().ok()?)
+            }
+            [
+                "OpenWrite",
+                "cursor_id",
+                cursor,
+                "root_page",
+                "Literal",
+                root,
+                ..,
+            ] => {
+                let root = root.parse().ok()?;
+                program.written.push(root);
+                self.cursors
+                    .insert((self.depth, cursor.parse().ok()?), root);
+            }
+            ["ClearBtree", "db", _, "root", root, ..] => program.written.push(root.parse().ok()?),
+            ["NewRowid", "cursor", cursor, ..] => {
+                let root = *self.cursors.get(&(self.depth, cursor.parse().ok()?))?;
+                match self.depth {
+                    0 => program.own_ids.push(root),
+                    _ => program.trigger_ids.push(root),
+                }
+            }
+            ["External", name, ..] => program.is_volatile |= VOLATILE_FUNCTIONS.contains(name),
+            _ => {}
+        }
+        Some(())
+    }
+}

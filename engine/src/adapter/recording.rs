@@ -1,0 +1,131 @@
+//! The time, random values and row ids of a statement, kept so that it can run again with the same ones.
+//!
+//! The engine asks for them on the thread that runs the statement, also for defaults and triggers. The salts of the
+//! write-ahead log are drawn as `random()` is, but do not pass the dialect, which is where `random()` is recorded.
+
+use std::cell::RefCell;
+
+use turso_core as tc;
+
+/// The function that gives the row id of an INSERT: its argument, or the next reserved id if that is NULL.
+pub(crate) const ROW_ID: &str = "_tidegate_row_id";
+/// Random bytes that are kept for one statement.
+const RANDOM_BYTES_MAX: usize = 1 << 20;
+
+/// What one statement was given.
+#[derive(Debug, Default)]
+pub(crate) struct Recording {
+    now: Option<tc::WallClockInstant>,
+    random: Vec<u8>,
+    first_id: Option<i64>,
+    is_incomplete: bool,
+}
+
+struct Playing {
+    recording: Recording,
+    random_used: usize,
+    next_id: Option<i64>,
+    /// Random numbers that were drawn and have not become the value of `random()`.
+    unrecorded_draws: i64,
+}
+
+thread_local! {
+    static PLAYING: RefCell<Option<Playing>> = const { RefCell::new(None) };
+}
+
+impl Recording {
+    /// For a statement whose row ids begin here.
+    pub(crate) fn with_ids_from(first_id: Option<i64>) -> Self {
+        Self {
+            first_id,
+            ..Self::default()
+        }
+    }
+
+    /// Runs a statement with the values that are recorded, and records those that are not yet.
+    pub(crate) fn play<T>(&mut self, run: impl FnOnce() -> T) -> T {
+        PLAYING.set(Some(Playing {
+            next_id: self.first_id,
+            recording: std::mem::take(self),
+            random_used: 0,
+            unrecorded_draws: 0,
+        }));
+        let done = run();
+        if let Some(playing) = PLAYING.take() {
+            *self = playing.recording;
+            self.is_incomplete |= playing.unrecorded_draws != 0;
+        }
+        done
+    }
+
+    /// True when the statement was given something that is not in here.
+    pub(crate) fn is_incomplete(&self) -> bool {
+        self.is_incomplete
+    }
+
+    pub(crate) fn size_bytes(&self) -> usize {
+        self.random.capacity()
+    }
+}
+
+/// The statement starts over, with the same ids.
+pub(crate) fn rewind_ids() {
+    playing(|playing| playing.next_id = playing.recording.first_id);
+}
+
+/// The time for a statement.
+pub(super) fn time(now: tc::WallClockInstant) -> tc::WallClockInstant {
+    playing(|playing| *playing.recording.now.get_or_insert(now)).unwrap_or(now)
+}
+
+/// Replaces fresh random bytes with the recorded ones, or records them.
+pub(super) fn random_bytes(fresh: &mut [u8]) {
+    playing(|playing| {
+        let (recording, start) = (&mut playing.recording, playing.random_used);
+        let end = start + fresh.len();
+        if let Some(recorded) = recording.random.get(start..end) {
+            fresh.copy_from_slice(recorded);
+        } else if start == recording.random.len() && end <= RANDOM_BYTES_MAX {
+            recording.random.extend_from_slice(fresh);
+        } else {
+            recording.is_incomplete = true;
+        }
+        playing.random_used = end;
+    });
+}
+
+/// The engine has drawn a number: for `random()`, for a salt, or for a row of a table whose highest id is taken.
+pub(super) fn note_draw() {
+    playing(|playing| playing.unrecorded_draws += 1);
+}
+
+/// The value of `random()`.
+pub(super) fn random_number(fresh: i64) -> i64 {
+    playing(|playing| playing.unrecorded_draws -= 1);
+    let mut bytes = fresh.to_le_bytes();
+    random_bytes(&mut bytes);
+    i64::from_le_bytes(bytes)
+}
+
+/// See [`ROW_ID`]. Without an id to give, NULL leaves the choice to the engine.
+pub(super) fn row_id(given: &tc::Value) -> tc::Value {
+    let chosen = playing(|playing| {
+        let next = playing.next_id?;
+        let id = match given {
+            tc::Value::Null => next,
+            tc::Value::Numeric(tc::Numeric::Integer(id)) => *id,
+            tc::Value::Numeric(tc::Numeric::Float(id)) => f64::from(*id) as i64,
+            tc::Value::Text(text) => text.as_str().trim().parse().ok()?,
+            tc::Value::Blob(_) => return None,
+        };
+        playing.next_id = id.checked_add(1).map(|after| after.max(next));
+        matches!(given, tc::Value::Null).then_some(id)
+    });
+    chosen
+        .flatten()
+        .map_or_else(|| given.clone(), tc::Value::from_i64)
+}
+
+fn playing<T>(work: impl FnOnce(&mut Playing) -> T) -> Option<T> {
+    PLAYING.with_borrow_mut(|playing| playing.as_mut().map(work))
+}

@@ -1,0 +1,255 @@
+//! Concurrent transactions and locks, as the crates above ask for them.
+//!
+//! Each request is an SQL text with parameters, so it reaches the primary as any statement does. A primary of an
+//! earlier version runs the transactions serially and refuses the [`LockCommand`]s.
+//!
+//! Locks turn conflicts into waits. They are not what keeps the data correct: a suspended transaction goes on only if
+//! its replay gives the same answers and rows. Decision 160 has the reasons.
+
+pub(crate) mod manager;
+pub(crate) mod rewrite;
+pub(crate) mod table;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use turso_parser::token::TokenType;
+
+use crate::error::{Error, Result};
+use crate::result::Params;
+use crate::stored_text::words;
+use crate::value::Value;
+
+/// The code of a transaction that was rolled back because its replay gave other answers or rows.
+pub const CONFLICT: &str = "SQLITE_BUSY_SNAPSHOT";
+/// The code of a wait that was ended to break a deadlock.
+pub const DEADLOCK: &str = "TIDEGATE_DEADLOCK";
+/// The code of a statement that waited too long for a lock. Its transaction stays open.
+pub const LOCK_TIMEOUT: &str = "TIDEGATE_LOCK_TIMEOUT";
+/// The code of a locking read that would have had to wait. Its transaction stays open.
+pub const LOCK_NOWAIT: &str = "TIDEGATE_LOCK_NOWAIT";
+
+const COMMAND_PREFIX: &str = "PRAGMA tidegate_lock_";
+const GET: &str = "PRAGMA tidegate_lock_get";
+const RELEASE: &str = "PRAGMA tidegate_lock_release";
+const RELEASE_ALL: &str = "PRAGMA tidegate_lock_release_all";
+const HOLDER: &str = "PRAGMA tidegate_lock_holder";
+const LOCK_TABLES: &str = "PRAGMA tidegate_lock_tables";
+const UNLOCK_TABLES: &str = "PRAGMA tidegate_lock_release_tables";
+
+const LOCKING_READS: [(&str, LockMode, OnLocked); 6] = {
+    use {LockMode::*, OnLocked::*};
+    [
+        ("/*tidegate:update*/", Exclusive, Wait),
+        ("/*tidegate:update nowait*/", Exclusive, Fail),
+        ("/*tidegate:update skip*/", Exclusive, Skip),
+        ("/*tidegate:share*/", Shared, Wait),
+        ("/*tidegate:share nowait*/", Shared, Fail),
+        ("/*tidegate:share skip*/", Shared, Skip),
+    ]
+};
+
+/// How a transaction that may write relates to others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Isolation {
+    /// One after another, without conflicts.
+    Serial,
+    /// Concurrent. It is rolled back if anything that it has read or written has changed.
+    Serializable,
+    /// Concurrent. Plain reads see the newest commit and protect nothing.
+    ReadCommitted,
+}
+
+/// Whether others may hold the same lock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LockMode {
+    /// Other readers may.
+    Shared,
+    /// Nobody may.
+    Exclusive,
+}
+
+/// What a locking read does about a row that another transaction has locked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OnLocked {
+    /// It waits.
+    Wait,
+    /// `NOWAIT`
+    Fail,
+    /// `SKIP LOCKED`
+    Skip,
+}
+
+/// A request about locks that belong to the session and outlast its transactions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LockCommand {
+    /// Takes a named lock, or takes it once more. Answers 1, or 0 at the timeout.
+    Get {
+        /// The lock.
+        name: String,
+        /// How long to wait for it.
+        timeout: Duration,
+    },
+    /// Releases a named lock once. Answers 1, 0 if another session holds it, NULL if none does.
+    Release {
+        /// The lock.
+        name: String,
+    },
+    /// Releases all named locks. Answers how often they had been taken.
+    ReleaseAll,
+    /// Answers the [owner](crate::Session::lock_owner) of a named lock, or NULL.
+    Holder {
+        /// The lock.
+        name: String,
+    },
+    /// Locks tables, in the place of those that the session had locked.
+    LockTables {
+        /// Their names in the engine.
+        tables: Vec<(String, LockMode)>,
+        /// Serial transactions of other sessions wait too.
+        serial: bool,
+    },
+    /// Releases them.
+    UnlockTables,
+}
+
+/// A session that waits for a lock.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct LockWait {
+    /// Its [owner number](crate::Session::lock_owner).
+    pub waiter: u64,
+    /// The sessions that it waits for.
+    pub holders: Vec<u64>,
+    /// What it waits for, in words.
+    pub resource: String,
+    /// For how long.
+    pub waited: Duration,
+}
+
+/// Numbers about suspended transactions and locks.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct TransactionStats {
+    /// Transactions that are suspended now.
+    pub suspended: u64,
+    /// Sessions that wait for a lock now.
+    pub waiting: u64,
+    /// Locks that are held now.
+    pub locks: u64,
+    /// Bytes that journals and locks take now.
+    pub memory_bytes: u64,
+    /// Counts of `suspend`, `resume`, `conflict`, `deadlock`, `lock_wait` and `lock_timeout`.
+    pub events: BTreeMap<&'static str, u64>,
+    /// Transactions that had to keep the write lock, by reason.
+    pub pinned: BTreeMap<&'static str, u64>,
+}
+
+impl Isolation {
+    /// The statement that begins such a transaction.
+    pub fn begin_sql(self) -> &'static str {
+        match self {
+            Self::Serial => "BEGIN IMMEDIATE TRANSACTION tidegate_serial",
+            Self::Serializable => "BEGIN IMMEDIATE TRANSACTION tidegate_serializable",
+            Self::ReadCommitted => "BEGIN IMMEDIATE TRANSACTION tidegate_read_committed",
+        }
+    }
+
+    /// The isolation that a BEGIN names.
+    pub(crate) fn named_by(sql: &str) -> Option<Self> {
+        let all = [Self::Serial, Self::Serializable, Self::ReadCommitted];
+        all.into_iter().find(|kind| kind.begin_sql() == sql)
+    }
+}
+
+impl LockCommand {
+    /// The statement that carries it.
+    pub fn to_statement(&self) -> (&'static str, Params) {
+        let (sql, values) = match self {
+            Self::Get { name, timeout } => {
+                let ms = i64::try_from(timeout.as_millis()).unwrap_or(i64::MAX);
+                (GET, vec![name.as_str().into(), ms.into()])
+            }
+            Self::Release { name } => (RELEASE, vec![name.as_str().into()]),
+            Self::ReleaseAll => (RELEASE_ALL, Vec::new()),
+            Self::Holder { name } => (HOLDER, vec![name.as_str().into()]),
+            Self::LockTables { tables, serial } => {
+                let mut values = vec![Value::Integer(i64::from(*serial))];
+                for (name, mode) in tables {
+                    let writes = i64::from(*mode == LockMode::Exclusive);
+                    values.extend([name.as_str().into(), Value::Integer(writes)]);
+                }
+                (LOCK_TABLES, values)
+            }
+            Self::UnlockTables => (UNLOCK_TABLES, Vec::new()),
+        };
+        (sql, Params::positional(values))
+    }
+
+    /// The reverse of [`Self::to_statement`].
+    pub(crate) fn parse(sql: &str, params: &Params) -> Result<Self> {
+        use Value::{Integer, Text};
+        let table = |pair: &[Value]| match pair {
+            [Text(name), Integer(0)] => Some((name.clone(), LockMode::Shared)),
+            [Text(name), Integer(1)] => Some((name.clone(), LockMode::Exclusive)),
+            _ => None,
+        };
+        let command = match (sql, params.positional.as_slice()) {
+            (GET, [Text(name), Integer(ms)]) => u64::try_from(*ms).ok().map(|ms| Self::Get {
+                name: name.clone(),
+                timeout: Duration::from_millis(ms),
+            }),
+            (RELEASE, [Text(name)]) => Some(Self::Release { name: name.clone() }),
+            (RELEASE_ALL, []) => Some(Self::ReleaseAll),
+            (HOLDER, [Text(name)]) => Some(Self::Holder { name: name.clone() }),
+            (LOCK_TABLES, [Integer(serial), pairs @ ..]) => {
+                let tables: Option<Vec<_>> = pairs.chunks(2).map(table).collect();
+                let serial = *serial != 0;
+                tables.map(|tables| Self::LockTables { tables, serial })
+            }
+            (UNLOCK_TABLES, []) => Some(Self::UnlockTables),
+            _ => None,
+        };
+        command.ok_or_else(|| Error::Sql {
+            code: "SQLITE_MISUSE",
+            message: "this lock command is unknown, or its parameters do not fit it".into(),
+        })
+    }
+}
+
+impl From<LockMode> for table::Mode {
+    fn from(mode: LockMode) -> Self {
+        match mode {
+            LockMode::Shared => Self::Shared,
+            LockMode::Exclusive => Self::Exclusive,
+        }
+    }
+}
+
+/// True for the text of a [`LockCommand`].
+pub fn is_lock_command(sql: &str) -> bool {
+    sql.starts_with(COMMAND_PREFIX)
+}
+
+/// For a BEGIN that takes the write lock: false if it is EXCLUSIVE, or names its [`Isolation`] already.
+pub fn may_be_concurrent(sql: &str) -> bool {
+    Isolation::named_by(sql).is_none()
+        && !words(sql).any(|(kind, _)| kind == TokenType::TK_EXCLUSIVE)
+}
+
+/// A SELECT that locks what it reads until its transaction ends.
+pub fn locking_read(select: &str, mode: LockMode, on_locked: OnLocked) -> String {
+    let mut all = LOCKING_READS.iter();
+    let found = all.find(|(_, m, o)| (*m, *o) == (mode, on_locked));
+    let (comment, ..) = found.expect("each combination is listed");
+    format!("{comment}{select}")
+}
+
+/// How a text made by [`locking_read`] locks.
+pub(crate) fn locks_of_read(sql: &str) -> Option<(LockMode, OnLocked)> {
+    let mut all = LOCKING_READS.iter();
+    let (_, mode, on_locked) = all.find(|(comment, ..)| sql.starts_with(comment))?;
+    Some((*mode, *on_locked))
+}

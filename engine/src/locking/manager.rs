@@ -1,0 +1,460 @@
+//! The locks of one engine: the lock table behind a mutex, the sessions that wait, and the limits.
+//!
+//! A suspended transaction has no thread that could time it out. Those who wait for its locks do that, so a
+//! transaction that nobody waits for is never rolled back for being idle.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
+
+use crate::activity::Activity;
+use crate::error::{Error, Result};
+use crate::locking::table::{Claim, LockTable, Mode, Name, Owner, Resource, Scope, Wake, Yields};
+use crate::locking::{Isolation, LockWait, TransactionStats};
+use crate::memory;
+use crate::options::Options;
+
+/// Journals and locks share this part of the memory limit.
+const MEMORY_DIVISOR: usize = 16;
+/// Their bytes where no limit is set.
+const BYTES_MAX_DEFAULT: usize = 64 << 20;
+/// Bytes of one transaction's journal and locks, and at most a quarter of what all share.
+const TRANSACTION_BYTES_MAX: usize = 8 << 20;
+/// About what one lock takes.
+pub(crate) const LOCK_BYTES: usize = 256;
+/// A serial transaction that keeps somebody waiting this long is worth a line in the log.
+const SERIAL_WAIT_LOGGED: Duration = Duration::from_secs(1);
+
+/// See the module's head.
+#[derive(Default)]
+pub(crate) struct Locks {
+    state: Mutex<State>,
+    bytes: Arc<AtomicUsize>,
+}
+
+/// A transaction, as the holder of locks.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Holder {
+    pub(crate) owner: Owner,
+    /// Its number in the register: a session may begin its next transaction before the last has been cleared away.
+    pub(crate) id: u64,
+}
+
+/// A suspended transaction that has lost its locks to a time limit, and is to be ended.
+pub(crate) struct Expired {
+    pub(crate) id: u64,
+    /// For metrics.
+    pub(crate) word: &'static str,
+    pub(crate) message: String,
+}
+
+/// Memory of a journal or of locks, counted until this is dropped.
+pub(crate) struct Charge {
+    total: Arc<AtomicUsize>,
+    bytes: usize,
+}
+
+#[derive(Default)]
+struct State {
+    table: LockTable,
+    transactions: HashMap<Owner, Open>,
+    waiters: HashMap<Owner, Waiter>,
+    waiting_bytes: usize,
+    /// Of the sessions that may hold locks.
+    activities: HashMap<Owner, Activity>,
+    events: BTreeMap<&'static str, u64>,
+    pinned: BTreeMap<&'static str, u64>,
+    has_logged_serial_wait: bool,
+}
+
+struct Open {
+    id: u64,
+    isolation: Isolation,
+    began: Instant,
+    /// Since its last statement was answered.
+    idle_since: Option<Instant>,
+    is_suspended: bool,
+    has_written: bool,
+    /// It has no locks, and its time begins when it is resumed: it had only read and was in the way of a writer, or
+    /// it is concurrent and has not run yet.
+    is_unlocked: bool,
+    /// Why it was rolled back while it was suspended.
+    ended: Option<Error>,
+}
+
+struct Waiter {
+    wake: oneshot::Sender<Wake>,
+    since: Instant,
+    bytes: usize,
+}
+
+/// A number for a new session.
+pub(crate) fn new_owner() -> Owner {
+    static NEXT: AtomicU64 = AtomicU64::new(1);
+    NEXT.fetch_add(1, Ordering::Relaxed)
+}
+
+impl Charge {
+    /// Counts more. False, and nothing is counted, when that is beyond a limit.
+    pub(crate) fn grow(&mut self, bytes: usize) -> bool {
+        let all = memory::limit().map_or(BYTES_MAX_DEFAULT, |limit| limit / MEMORY_DIVISOR);
+        let add = |total: usize| Some(total + bytes).filter(|total| *total <= all);
+        let fits = self.bytes + bytes <= TRANSACTION_BYTES_MAX.min(all / 4)
+            && (self.total)
+                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, add)
+                .is_ok();
+        self.bytes += if fits { bytes } else { 0 };
+        fits
+    }
+
+    /// Counts less.
+    pub(crate) fn shrink(&mut self, bytes: usize) {
+        let bytes = bytes.min(self.bytes);
+        self.bytes -= bytes;
+        self.total.fetch_sub(bytes, Ordering::Relaxed);
+    }
+}
+
+impl Drop for Charge {
+    fn drop(&mut self) {
+        self.shrink(self.bytes);
+    }
+}
+
+impl Open {
+    /// The limit that it is beyond, as a word for metrics and a message.
+    fn overdue(&self, now: Instant, options: &Options) -> Option<(&'static str, String)> {
+        let (word, idle_max) = match self.isolation {
+            Isolation::Serial => ("permit_idle", options.transaction_permit_idle_max),
+            _ => ("idle", options.transaction_idle_max),
+        };
+        let time_max = options.transaction_time_max;
+        if self.idle_since.is_some_and(|since| now - since >= idle_max) {
+            let message = format!(
+                "it was idle for {idle_max:?} while holding a lock that another session waited for"
+            );
+            Some((word, message))
+        } else if now - self.began >= time_max {
+            Some(("total", format!("it was open for longer than {time_max:?}")))
+        } else {
+            None
+        }
+    }
+}
+
+impl Locks {
+    /// Nothing is counted yet.
+    pub(crate) fn charge(&self) -> Charge {
+        Charge {
+            total: self.bytes.clone(),
+            bytes: 0,
+        }
+    }
+
+    /// Reads or changes the table, and wakes those whose waits that ends.
+    pub(crate) fn with_table<T>(&self, work: impl FnOnce(&mut LockTable) -> T) -> T {
+        self.with_state(|state| work(&mut state.table))
+    }
+
+    /// A session has begun a transaction. A concurrent one begins suspended.
+    pub(crate) fn begin(&self, holder: Holder, isolation: Isolation) {
+        let open = Open {
+            id: holder.id,
+            isolation,
+            began: Instant::now(),
+            idle_since: None,
+            is_suspended: isolation != Isolation::Serial,
+            has_written: false,
+            is_unlocked: isolation != Isolation::Serial,
+            ended: None,
+        };
+        self.with_state(|state| {
+            state.table.release(holder.owner, Scope::Transaction);
+            state.transactions.insert(holder.owner, open);
+        });
+    }
+
+    /// The transaction has ended. Calling it again does nothing.
+    pub(crate) fn end(&self, holder: Holder) {
+        self.with_state(|state| {
+            if state.open(holder).is_some() {
+                state.transactions.remove(&holder.owner);
+                state.table.release(holder.owner, Scope::Transaction);
+            }
+        });
+    }
+
+    /// Takes locks for a transaction, all or none. One that has ended takes nothing.
+    pub(crate) fn acquire(
+        &self,
+        holder: Holder,
+        claims: &[Claim],
+        yields: Yields,
+    ) -> Result<(), Claim> {
+        self.with_state(|state| match state.open(holder) {
+            Some(_) => (state.table).acquire(holder.owner, claims, Scope::Transaction, yields),
+            None => Ok(()),
+        })
+    }
+
+    /// Releases the locks of a transaction that stays open.
+    pub(crate) fn release(&self, holder: Holder) {
+        self.with_state(|state| {
+            if state.open(holder).is_some() {
+                state.table.release(holder.owner, Scope::Transaction);
+            }
+        });
+    }
+
+    /// The transaction was rolled back in the engine, and may be replayed.
+    pub(crate) fn note_suspended(&self, holder: Holder, has_written: bool) {
+        if let Some(open) = self.lock().open(holder) {
+            (open.is_suspended, open.has_written) = (true, has_written);
+        }
+    }
+
+    /// From now on those who wait leave the transaction alone. True if it has lost its locks meanwhile.
+    pub(crate) fn resume(&self, holder: Holder) -> Result<bool> {
+        let mut state = self.lock();
+        let open = state.open(holder).ok_or(Error::Closed)?;
+        if let Some(why) = &open.ended {
+            return Err(why.clone());
+        }
+        open.is_suspended = false;
+        if open.is_unlocked {
+            open.began = Instant::now();
+        }
+        Ok(std::mem::take(&mut open.is_unlocked))
+    }
+
+    /// A statement of a transaction begins. Fails if the transaction was rolled back while it was suspended.
+    pub(crate) fn begin_statement(&self, owner: Owner) -> Result<()> {
+        let mut state = self.lock();
+        let Some(open) = state.transactions.get_mut(&owner) else {
+            return Ok(());
+        };
+        open.idle_since = None;
+        open.ended.clone().map_or(Ok(()), Err)
+    }
+
+    /// A statement was answered or abandoned: its wait and its grants end.
+    pub(crate) fn end_statement(&self, owner: Owner) {
+        self.with_state(|state| {
+            state.stop_waiting(owner);
+            state.table.release(owner, Scope::Statement);
+            if let Some(open) = state.transactions.get_mut(&owner) {
+                open.idle_since = Some(Instant::now());
+            }
+        });
+    }
+
+    /// A session is gone.
+    pub(crate) fn forget(&self, owner: Owner) {
+        let activity = self.with_state(|state| {
+            state.table.release(owner, Scope::Session);
+            state.activities.remove(&owner)
+        });
+        // Not under the mutex, which is taken while an activity is locked.
+        drop(activity);
+    }
+
+    /// Queues a session with a statement of so many bytes. `None` when too many wait.
+    pub(crate) fn enqueue(
+        &self,
+        owner: Owner,
+        claim: Claim,
+        bytes: usize,
+        options: &Options,
+    ) -> Option<oneshot::Receiver<Wake>> {
+        self.with_state(|state| {
+            state.stop_waiting(owner);
+            let is_full = state.waiters.len() >= options.write_queue_max
+                || (state.waiting_bytes > 0
+                    && state.waiting_bytes + bytes > options.queue_bytes_max);
+            let claims = std::slice::from_ref(&claim);
+            let must_wait = state.table.check(owner, claims, Yields::ToAll).is_err();
+            if must_wait && is_full {
+                return None;
+            }
+            if must_wait {
+                state.count("lock_wait");
+            }
+            let (wake, woken) = oneshot::channel();
+            let since = Instant::now();
+            state.waiters.insert(owner, Waiter { wake, since, bytes });
+            state.waiting_bytes += bytes;
+            // A serial transaction loses last, and of concurrent ones the youngest first.
+            let rank = |owner| match state.transactions.get(&owner) {
+                Some(open) if open.isolation == Isolation::Serial => (0, open.id),
+                None => (1, owner),
+                Some(open) => (2, open.id),
+            };
+            state.table.wait(owner, claim, rank);
+            Some(woken)
+        })
+    }
+
+    /// Rolls back the suspended transactions that a session waits for and that are beyond their limits.
+    pub(crate) fn expire_holders(&self, waiter: Owner, options: &Options) -> Vec<Expired> {
+        self.with_state(|state| {
+            let Some(claim) = state.table.wanted_by(waiter) else {
+                return Vec::new();
+            };
+            let holders = state.table.holders(waiter, claim).into_iter();
+            let holders = holders.filter(|(_, scope)| *scope == Scope::Transaction);
+            let expire = |(holder, _)| {
+                state.log_serial_wait(waiter, holder);
+                state.expire(holder, options)
+            };
+            holders.filter_map(expire).collect()
+        })
+    }
+
+    /// A lock and who stands against it, in words.
+    pub(crate) fn describe(&self, owner: Owner, claim: &Claim) -> String {
+        let state = self.lock();
+        let Some((holder, _)) = state.table.holders(owner, claim).first().copied() else {
+            return claim.resource.to_string();
+        };
+        let activity = state.activities.get(&holder).cloned();
+        drop(state);
+        match activity {
+            Some(activity) => format!("{}, held by {}", claim.resource, activity.describe()),
+            None => format!("{}, held by another session", claim.resource),
+        }
+    }
+
+    /// The session that holds a named lock.
+    pub(crate) fn holder_of(&self, name: Name) -> Option<Owner> {
+        /// No session has this number.
+        const NOBODY: Owner = 0;
+        let claim = Resource::Named(name).claim(Mode::Exclusive);
+        let holders = self.lock().table.holders(NOBODY, &claim);
+        holders.first().map(|(owner, _)| *owner)
+    }
+
+    /// How errors name a session.
+    pub(crate) fn note_activity(&self, owner: Owner, activity: Activity) {
+        self.lock().activities.insert(owner, activity);
+    }
+
+    /// Counts one of [`TransactionStats::events`].
+    pub(crate) fn count(&self, event: &'static str) {
+        self.lock().count(event);
+    }
+
+    /// Counts a transaction that has to keep the write lock.
+    pub(crate) fn count_pinned(&self, reason: &'static str) {
+        *self.lock().pinned.entry(reason).or_default() += 1;
+    }
+
+    /// Sessions that wait.
+    pub(crate) fn waiting(&self) -> usize {
+        self.lock().waiters.len()
+    }
+
+    /// Who waits for whom, the longest wait first.
+    pub(crate) fn waits(&self) -> Vec<LockWait> {
+        let state = self.lock();
+        let wait = |(owner, waiter): (&Owner, &Waiter)| {
+            Some(LockWait {
+                waiter: *owner,
+                holders: state.table.blockers(*owner),
+                resource: state.table.wanted_by(*owner)?.resource.to_string(),
+                waited: waiter.since.elapsed(),
+            })
+        };
+        let mut waits: Vec<LockWait> = state.waiters.iter().filter_map(wait).collect();
+        waits.sort_by_key(|wait| std::cmp::Reverse(wait.waited));
+        waits
+    }
+
+    pub(crate) fn stats(&self) -> TransactionStats {
+        let state = self.lock();
+        let open = state.transactions.values();
+        let suspended = open.filter(|open| open.is_suspended && open.ended.is_none());
+        TransactionStats {
+            suspended: suspended.count() as u64,
+            waiting: state.waiters.len() as u64,
+            locks: state.table.locks() as u64,
+            memory_bytes: self.bytes.load(Ordering::Relaxed) as u64,
+            events: state.events.clone(),
+            pinned: state.pinned.clone(),
+        }
+    }
+
+    fn with_state<T>(&self, work: impl FnOnce(&mut State) -> T) -> T {
+        let mut state = self.lock();
+        let done = work(&mut state);
+        for (owner, wake) in state.table.take_woken() {
+            if wake == Wake::Deadlock {
+                state.count("deadlock");
+            }
+            if let Some(waiter) = state.take_waiter(owner) {
+                waiter.wake.send(wake).ok();
+            }
+        }
+        done
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    fn open(&mut self, holder: Holder) -> Option<&mut Open> {
+        let open = self.transactions.get_mut(&holder.owner);
+        open.filter(|open| open.id == holder.id)
+    }
+
+    fn count(&mut self, event: &'static str) {
+        *self.events.entry(event).or_default() += 1;
+    }
+
+    fn take_waiter(&mut self, owner: Owner) -> Option<Waiter> {
+        let waiter = self.waiters.remove(&owner)?;
+        self.waiting_bytes -= waiter.bytes;
+        Some(waiter)
+    }
+
+    /// A session that waited learns of it because the sender is dropped.
+    fn stop_waiting(&mut self, owner: Owner) {
+        self.table.cancel(owner);
+        self.take_waiter(owner);
+    }
+
+    fn expire(&mut self, owner: Owner, options: &Options) -> Option<Expired> {
+        let open = self.transactions.get_mut(&owner)?;
+        if !open.is_suspended || open.ended.is_some() || open.is_unlocked {
+            return None;
+        }
+        let (word, message) = open.overdue(Instant::now(), options)?;
+        open.is_unlocked = open.isolation == Isolation::Serial && !open.has_written;
+        let (survives, id) = (open.is_unlocked, open.id);
+        if !survives {
+            open.ended = Some(Error::TransactionTimeout(message.clone()));
+        }
+        self.stop_waiting(owner);
+        self.table.release(owner, Scope::Transaction);
+        (!survives).then_some(Expired { id, word, message })
+    }
+
+    fn log_serial_wait(&mut self, waiter: Owner, holder: Owner) {
+        let is_serial = |open: &Open| open.isolation == Isolation::Serial;
+        let is_long = |waiter: &Waiter| waiter.since.elapsed() >= SERIAL_WAIT_LOGGED;
+        if !self.has_logged_serial_wait
+            && self.transactions.get(&holder).is_some_and(is_serial)
+            && self.waiters.get(&waiter).is_some_and(is_long)
+        {
+            self.has_logged_serial_wait = true;
+            tracing::info!(
+                "a serial transaction has kept a writer waiting for a second; with \
+                 sql.transactions = \"concurrent\" writers wait only for the rows that they share"
+            );
+        }
+    }
+}

@@ -1,0 +1,398 @@
+//! A session's waits for locks, and the locks that it holds beyond its transactions.
+//!
+//! A wait takes no thread: the statement was undone, and the session sends it again when it is granted the lock.
+
+use std::collections::HashMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
+
+use super::Session;
+use crate::activity::Phase;
+use crate::adapter::Connection;
+use crate::ddl::fold;
+use crate::error::{Error, Result};
+use crate::locking::manager::{Charge, LOCK_BYTES, new_owner};
+use crate::locking::table::{Claim, Mode, Name, Owner, Resource, Scope, Wake, Yields};
+use crate::locking::{DEADLOCK, LOCK_TIMEOUT, LockCommand, LockMode};
+use crate::result::{Params, ResultSet};
+use crate::rights::Rights;
+use crate::stats::Family;
+use crate::threads::jobs::WriterJob;
+use crate::threads::shared::Shared;
+use crate::threads::suspendable::TURN;
+use crate::threads::writer::waited_too_long;
+use crate::value::Value;
+
+/// A waiter looks this often whether the holder is beyond its limits, and whether this node still takes writes.
+const POLL: Duration = Duration::from_millis(50);
+/// Bytes of the name of a lock.
+const NAME_BYTES_MAX: usize = 192;
+/// Named locks of one session.
+const NAMES_MAX: usize = 1_024;
+/// What a named lock takes.
+const NAME_COST: usize = LOCK_BYTES + NAME_BYTES_MAX;
+
+/// What a session has to do with locks.
+pub(super) struct SessionLocks {
+    pub(super) owner: Owner,
+    timeout: Option<Duration>,
+    /// Its named locks, and how often it has taken each.
+    names: HashMap<Name, i64>,
+    has_tables: bool,
+    charge: Option<Charge>,
+    /// The lock manager knows of it, and must be told when it is gone.
+    is_known: bool,
+}
+
+/// The waits of one statement. Dropping it ends them, and gives back the locks that were granted and not taken.
+pub(super) struct Waits {
+    shared: Arc<Shared>,
+    owner: Owner,
+    first: Option<Instant>,
+}
+
+/// How a wait ended.
+enum Waited {
+    Retry,
+    Deadlock,
+    TimedOut,
+}
+
+impl SessionLocks {
+    pub(super) fn new() -> Self {
+        Self {
+            owner: new_owner(),
+            timeout: None,
+            names: HashMap::new(),
+            has_tables: false,
+            charge: None,
+            is_known: false,
+        }
+    }
+}
+
+impl Drop for Waits {
+    fn drop(&mut self) {
+        self.shared.locks.end_statement(self.owner);
+    }
+}
+
+impl Drop for Session {
+    fn drop(&mut self) {
+        if self.locks.is_known {
+            self.shared().locks.forget(self.locks.owner);
+        }
+    }
+}
+
+impl Session {
+    /// The number by which [`Engine::lock_waits`](crate::Engine::lock_waits) knows it.
+    pub fn lock_owner(&self) -> u64 {
+        self.locks.owner
+    }
+
+    /// A statement that has waited this long for locks fails with [`LOCK_TIMEOUT`]. Without a limit it waits as long
+    /// as for the write lock, and is then refused as overloaded.
+    pub fn set_lock_timeout(&mut self, limit: Option<Duration>) {
+        self.locks.timeout = limit;
+    }
+
+    /// True while it holds a named lock or has locked tables.
+    pub fn holds_session_locks(&self) -> bool {
+        self.locks.has_tables || !self.locks.names.is_empty()
+    }
+
+    /// Before it takes locks: errors of others name it as their holder.
+    pub(super) fn introduce(&mut self) {
+        if !std::mem::replace(&mut self.locks.is_known, true)
+            && let Some(activity) = &self.activity
+        {
+            self.shared()
+                .locks
+                .note_activity(self.locks.owner, activity.clone());
+        }
+    }
+
+    /// Takes a lock for the present statement, if that needs no wait.
+    pub(super) fn is_granted(&self, claim: &Claim) -> bool {
+        let (owner, claims) = (self.locks.owner, std::slice::from_ref(claim));
+        let locks = &self.shared().locks;
+        locks.with_table(|table| {
+            table
+                .acquire(owner, claims, Scope::Statement, Yields::ToAll)
+                .is_ok()
+        })
+    }
+
+    pub(super) fn waits(&self) -> Waits {
+        Waits {
+            shared: self.shared().clone(),
+            owner: self.locks.owner,
+            first: None,
+        }
+    }
+
+    /// Waits until a statement of so many bytes may be sent again. A deadlock ends the open transaction.
+    pub(super) async fn wait_for(
+        &mut self,
+        waits: &mut Waits,
+        claim: Claim,
+        bytes: usize,
+    ) -> Result<()> {
+        let shared = waits.shared.clone();
+        let limit = self.locks.timeout.unwrap_or(shared.options.permit_wait_max);
+        let waited = self.wait(waits, claim.clone(), bytes, limit).await?;
+        let lock = || shared.locks.describe(waits.owner, &claim);
+        match waited {
+            Waited::Retry => Ok(()),
+            Waited::Deadlock => {
+                let (code, message) = (DEADLOCK, deadlock(&lock()));
+                Err(match self.transaction.take() {
+                    Some(_) => Error::TransactionGone { code, message },
+                    None => Error::Sql { code, message },
+                })
+            }
+            Waited::TimedOut if self.locks.timeout.is_none() => {
+                Err(waited_too_long(&shared, Some(lock())))
+            }
+            Waited::TimedOut => {
+                shared.locks.count("lock_timeout");
+                Err(Error::Sql {
+                    code: LOCK_TIMEOUT,
+                    message: format!(
+                        "the statement waited {limit:?} for {}, and was not executed",
+                        lock()
+                    ),
+                })
+            }
+        }
+    }
+
+    async fn wait(
+        &mut self,
+        waits: &mut Waits,
+        claim: Claim,
+        bytes: usize,
+        limit: Duration,
+    ) -> Result<Waited> {
+        let (shared, owner) = (&waits.shared, waits.owner);
+        let first = *waits.first.get_or_insert_with(Instant::now);
+        let Some(mut woken) = shared.locks.enqueue(owner, claim, bytes, &shared.options) else {
+            let message = "too many writes are waiting; try again in a moment";
+            return Err(shared.overloaded("write_queue", message));
+        };
+        // Without a wake the transaction has been rolled back, which the next try is told.
+        let waited = |wake: Option<Wake>| match wake {
+            Some(Wake::Deadlock) => Waited::Deadlock,
+            Some(Wake::Retry) | None => Waited::Retry,
+        };
+        if let Ok(wake) = woken.try_recv() {
+            return Ok(waited(Some(wake)));
+        }
+        let cancel = self.new_cancel();
+        cancel.note(Phase::WaitingForLock);
+        let mut answer = pin!(cancel.answer(woken));
+        loop {
+            let poll = POLL.min(limit.saturating_sub(first.elapsed()));
+            if let Ok(wake) = tokio::time::timeout(poll, answer.as_mut()).await {
+                shared
+                    .counters
+                    .permit_wait_seconds
+                    .observe_time(first.elapsed());
+                return wake.map(waited);
+            }
+            shared.check_writable()?;
+            if first.elapsed() >= limit {
+                return Ok(Waited::TimedOut);
+            }
+            for expired in shared.locks.expire_holders(owner, &shared.options) {
+                shared
+                    .counters
+                    .count(Family::TransactionEnded, expired.word);
+                shared.transactions.kill(expired.id, expired.message);
+            }
+        }
+    }
+
+    pub(super) async fn lock_command(&mut self, sql: &str, params: &Params) -> Result<ResultSet> {
+        let command = LockCommand::parse(sql, params)?;
+        // Another primary knows nothing of these locks. To give them back is always right.
+        if matches!(
+            command,
+            LockCommand::Get { .. } | LockCommand::Holder { .. } | LockCommand::LockTables { .. }
+        ) {
+            self.shared().check_writable()?;
+        }
+        self.introduce();
+        let value = match command {
+            LockCommand::Get { name, timeout } => {
+                Some(self.get_lock(name_of(&name)?, timeout).await?)
+            }
+            LockCommand::Release { name } => self.release_lock(&name_of(&name)?),
+            LockCommand::ReleaseAll => {
+                self.release(|resource| matches!(resource, Resource::Named(_)));
+                self.locks.charge = None;
+                Some(self.locks.names.drain().map(|(_, count)| count).sum())
+            }
+            LockCommand::Holder { name } => {
+                let holder = self.shared().locks.holder_of(name_of(&name)?);
+                holder.and_then(|owner| i64::try_from(owner).ok())
+            }
+            LockCommand::LockTables { tables, serial } => {
+                self.lock_tables(&tables, serial).await?;
+                return Ok(ResultSet::default());
+            }
+            LockCommand::UnlockTables => {
+                self.unlock_tables();
+                return Ok(ResultSet::default());
+            }
+        };
+        Ok(ResultSet {
+            rows: vec![vec![value.map_or(Value::Null, Value::Integer)]],
+            ..ResultSet::flag("lock", false)
+        })
+    }
+
+    async fn get_lock(&mut self, name: Name, timeout: Duration) -> Result<i64> {
+        if let Some(count) = self.locks.names.get_mut(&name) {
+            *count += 1;
+            return Ok(1);
+        }
+        if self.locks.names.len() >= NAMES_MAX {
+            return Err(Error::TooLarge(format!(
+                "a session may hold {NAMES_MAX} named locks at most"
+            )));
+        }
+        let claims = [Resource::Named(name.clone()).claim(Mode::Exclusive)];
+        let (shared, mut waits) = (self.shared().clone(), self.waits());
+        // To wait here is not to be idle in a transaction.
+        shared.locks.begin_statement(waits.owner).ok();
+        while let Err(claim) = acquire(&shared, waits.owner, &claims) {
+            match self.wait(&mut waits, claim.clone(), 0, timeout).await? {
+                Waited::Retry => {}
+                Waited::TimedOut => return Ok(0),
+                Waited::Deadlock => {
+                    let message = deadlock(&shared.locks.describe(waits.owner, &claim));
+                    return Err(Error::Sql {
+                        code: DEADLOCK,
+                        message,
+                    });
+                }
+            }
+        }
+        if !(self
+            .locks
+            .charge
+            .get_or_insert_with(|| shared.locks.charge()))
+        .grow(NAME_COST)
+        {
+            self.release(|resource| *resource == claims[0].resource);
+            let message =
+                "there is no memory for another lock (node.memory); try again in a moment";
+            return Err(shared.overloaded("locks", message));
+        }
+        self.locks.names.insert(name, 1);
+        Ok(1)
+    }
+
+    fn release_lock(&mut self, name: &Name) -> Option<i64> {
+        let Some(count) = self.locks.names.get_mut(name) else {
+            return self.shared().locks.holder_of(name.clone()).map(|_| 0);
+        };
+        *count -= 1;
+        if *count == 0 {
+            self.locks.names.remove(name);
+            self.release(|resource| matches!(resource, Resource::Named(held) if held == name));
+            if let Some(charge) = &mut self.locks.charge {
+                charge.shrink(NAME_COST);
+            }
+        }
+        Some(1)
+    }
+
+    /// The writer takes the locks: a transaction that has the write lock may not have entered its own yet.
+    async fn lock_tables(&mut self, tables: &[(String, LockMode)], serial: bool) -> Result<()> {
+        self.rights.require(Rights::Write)?;
+        let misuse = |message| Error::Sql {
+            code: "SQLITE_ERROR",
+            message,
+        };
+        if self.transaction.is_some() {
+            return Err(misuse("cannot lock tables within a transaction".into()));
+        }
+        self.unlock_tables();
+        let (shared, mut waits) = (self.shared().clone(), self.waits());
+        let mut claims: Vec<Claim> = serial.then_some(TURN).into_iter().collect();
+        for (name, mode) in tables {
+            let facts = shared.facts.get();
+            if facts.of_gate().table(name).is_none() {
+                return Err(misuse(format!("no such table: {name}")));
+            }
+            claims.push(Resource::Table(fold(name).into()).claim((*mode).into()));
+        }
+        claims.sort_by(|a, b| a.resource.cmp(&b.resource));
+        self.locks.has_tables = true;
+        loop {
+            let (respond, answer) = oneshot::channel();
+            let (of_task, claims, owner) = (shared.clone(), claims.clone(), waits.owner);
+            let task = move |turn: Result<&mut Connection>| {
+                // A session that has stopped waiting must not be left with locks.
+                if let Err(Ok(Ok(()))) =
+                    respond.send(turn.map(|_| acquire(&of_task, owner, &claims)))
+                {
+                    release(&of_task, owner, is_of_tables);
+                }
+            };
+            let mut taken = shared
+                .push_write(WriterJob::Task(Box::new(task)), 0)
+                .map(Ok);
+            if taken.is_ok() {
+                taken = answer.await.unwrap_or(Err(Error::Closed));
+            }
+            let waited = match taken {
+                Ok(Ok(())) => return Ok(()),
+                Ok(Err(claim)) => self.wait_for(&mut waits, claim, 0).await,
+                Err(error) => Err(error),
+            };
+            waited.inspect_err(|_| self.locks.has_tables = false)?;
+        }
+    }
+
+    fn unlock_tables(&mut self) {
+        self.locks.has_tables = false;
+        self.release(is_of_tables);
+    }
+
+    fn release(&self, is_meant: impl Fn(&Resource) -> bool) {
+        release(self.shared(), self.locks.owner, is_meant);
+    }
+}
+
+fn acquire(shared: &Shared, owner: Owner, claims: &[Claim]) -> Result<(), Claim> {
+    (shared.locks).with_table(|table| table.acquire(owner, claims, Scope::Session, Yields::ToAll))
+}
+
+fn release(shared: &Shared, owner: Owner, is_meant: impl Fn(&Resource) -> bool) {
+    (shared.locks).with_table(|table| table.release_where(owner, Scope::Session, is_meant));
+}
+
+fn is_of_tables(resource: &Resource) -> bool {
+    !matches!(resource, Resource::Named(_))
+}
+
+fn name_of(name: &str) -> Result<Name> {
+    match name.len() {
+        1..=NAME_BYTES_MAX => Ok(name.into()),
+        _ => Err(Error::Sql {
+            code: "SQLITE_RANGE",
+            message: format!("the name of a lock has 1 to {NAME_BYTES_MAX} bytes"),
+        }),
+    }
+}
+
+fn deadlock(lock: &str) -> String {
+    format!("a deadlock was found while waiting for {lock}; try again")
+}

@@ -1,0 +1,197 @@
+//! A session's side of its interactive transaction: beginning it, and sending it statements.
+
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+
+use super::Session;
+use crate::error::{Error, Result};
+use crate::locking::{Isolation, LOCK_NOWAIT, OnLocked, locks_of_read};
+use crate::result::{Params, ResultSet};
+use crate::statement_gate::{BeginKind, Kind};
+use crate::threads::cancel::{Cancel, CancelOnDrop};
+use crate::threads::jobs::{Request, RunStep, Step, StepReply};
+use crate::threads::shared::Role;
+use crate::threads::suspendable::TURN;
+use crate::threads::transaction_pool;
+
+/// What a suspended transaction needs no replay for.
+enum Shortcut {
+    Rollback,
+    /// It has written nothing, and all that it read was true at its last statement.
+    Commit,
+    /// It has written nothing, and sees the newest commit.
+    Read,
+}
+
+impl Session {
+    pub(super) async fn open_transaction(
+        &mut self,
+        sql: &str,
+        kind: BeginKind,
+    ) -> Result<ResultSet> {
+        if self.shared().role() == Role::Closed {
+            return Err(Error::Closed);
+        }
+        let _unanswered = self.shared().admit()?;
+        let named = Isolation::named_by(sql);
+        let is_concurrent = named.is_some_and(|isolation| isolation != Isolation::Serial);
+        self.introduce();
+        let mut waits = self.waits();
+        if kind == BeginKind::Immediate {
+            self.shared().check_writable()?;
+            self.shared().check_replicas()?;
+            // The turn is granted for this statement; a waiter takes no thread.
+            while !is_concurrent && !self.is_granted(&TURN) {
+                let _beginning = self.shared().beginning.clone();
+                Box::pin(self.wait_for(&mut waits, TURN, 0)).await?;
+            }
+        }
+        let opened =
+            transaction_pool::open(self.shared(), self.locks.owner, self.foreign_keys, named)?;
+        if let Some(activity) = &self.activity {
+            activity.note_transaction(opened.handle());
+        }
+        self.transaction = Some(opened);
+        match is_concurrent {
+            true => Ok(ResultSet::default()),
+            false => self.step(sql, Params::default(), false).await,
+        }
+    }
+
+    /// Runs a statement inside the open transaction, again after each lock that it had to wait for.
+    pub(super) async fn step(
+        &mut self,
+        sql: &str,
+        mut params: Params,
+        want_rows: bool,
+    ) -> Result<ResultSet> {
+        let _unanswered = self.shared().unanswered.clone();
+        let mut waits = self.waits();
+        if let Err(why) = self.shared().locks.begin_statement(self.locks.owner) {
+            self.transaction = None;
+            return Err(why);
+        }
+        if let Some(shortcut) = self.shortcut(sql) {
+            return self.take_shortcut(shortcut, sql, params, want_rows).await;
+        }
+        let reply = loop {
+            let cancel = self.new_cancel();
+            let reply = self
+                .send_step(sql, params, want_rows, cancel.clone())
+                .await?;
+            let Some((claim, returned)) = cancel.take_blocked(&reply.outcome) else {
+                break reply;
+            };
+            if matches!(locks_of_read(sql), Some((_, OnLocked::Fail))) {
+                let lock = self.shared().locks.describe(self.locks.owner, &claim);
+                return Err(Error::Sql {
+                    code: LOCK_NOWAIT,
+                    message: format!(
+                        "the statement would have to wait for {lock}, and NOWAIT is set"
+                    ),
+                });
+            }
+            params = returned;
+            let bytes = sql.len() + params.size_bytes();
+            Box::pin(self.wait_for(&mut waits, claim, bytes)).await?;
+        };
+        drop(waits);
+        let outcome = reply.outcome.map(|reply| self.keep(reply));
+        self.wait_for_replicas(reply.committed).await?;
+        if reply.open
+            && outcome.is_ok()
+            && let Err(error) = self.shared().check_current()
+        {
+            // The statement has run: sent again, as it may be now, it would run twice.
+            self.transaction = None;
+            return Err(error);
+        }
+        outcome
+    }
+
+    async fn send_step(
+        &mut self,
+        sql: &str,
+        params: Params,
+        want_rows: bool,
+        cancel: Arc<Cancel>,
+    ) -> Result<StepReply> {
+        let Some(transaction) = &self.transaction else {
+            return Err(Error::Closed);
+        };
+        // Only the transaction knows whether it is still open behind a killed statement.
+        cancel.claim();
+        let guard = CancelOnDrop::new(cancel.clone());
+        let (respond, answer) = oneshot::channel();
+        let request = Request {
+            sql: sql.to_owned(),
+            params,
+            want_rows,
+            values: self.values,
+            schema_read_at: self.schema_read_at,
+            cancel,
+            reserves_ids: false,
+        };
+        if let Err(error) = transaction.send(self.shared(), Step::Run(RunStep { request, respond }))
+        {
+            self.transaction = None;
+            return Err(error);
+        }
+        let answer = guard.answer(answer).await?;
+        self.result_memory = guard.disarm();
+        let Some(reply) = answer else {
+            let error = self.transaction.take().map(|t| t.why_ended());
+            return Err(error.unwrap_or(Error::Closed));
+        };
+        if !reply.open {
+            self.transaction = None;
+        }
+        Ok(reply)
+    }
+
+    fn shortcut(&self, sql: &str) -> Option<Shortcut> {
+        let transaction = self.transaction.as_ref()?;
+        let (isolation, has_written) =
+            transaction.when_suspended(|j| (j.isolation, j.has_written))?;
+        let is_locking = locks_of_read(sql).is_some();
+        match self.classify(sql).ok()? {
+            Kind::Rollback => Some(Shortcut::Rollback),
+            _ if has_written => None,
+            Kind::Commit => Some(Shortcut::Commit),
+            Kind::Read if isolation == Isolation::ReadCommitted && !is_locking => {
+                Some(Shortcut::Read)
+            }
+            _ => None,
+        }
+    }
+
+    async fn take_shortcut(
+        &mut self,
+        shortcut: Shortcut,
+        sql: &str,
+        params: Params,
+        want_rows: bool,
+    ) -> Result<ResultSet> {
+        let position = match shortcut {
+            Shortcut::Read => {
+                let inspected = self.inspect(&self.shared().facts.get(), sql)?;
+                let result = self
+                    .read(self.statement(inspected, params, want_rows)?)
+                    .await?;
+                return Ok(ResultSet {
+                    position: None,
+                    ..result
+                });
+            }
+            Shortcut::Rollback => None,
+            Shortcut::Commit => Some(self.shared().head.borrow().seq),
+        };
+        self.transaction = None;
+        self.wait_for_replicas(position).await?;
+        Ok(ResultSet {
+            position,
+            ..ResultSet::default()
+        })
+    }
+}

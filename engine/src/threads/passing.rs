@@ -1,0 +1,114 @@
+//! A write outside a transaction, while suspended transactions or sessions hold locks.
+//!
+//! It commits before any of them goes on, so it only looks at the locks and takes none. Where one stands in its way it
+//! leaves nothing behind and is answered with [`Error::Busy`]; its session waits for that lock and sends it again.
+
+use crate::adapter::Connection;
+use crate::adapter::recording::Recording;
+use crate::ddl::fold;
+use crate::error::{Error, Result};
+use crate::locking::table::{Claim, Mode, Name, Yields};
+use crate::log::logged::{self, Ledger};
+use crate::statement_gate::Kind;
+use crate::threads::access::{Access, Pin, Table};
+use crate::threads::jobs::WriteJob;
+use crate::threads::shared::Shared;
+use crate::threads::statement::{Reply, RunLimits, Statement};
+use crate::threads::suspendable::TURN;
+use crate::threads::touched::Touched;
+use crate::threads::{keys, write};
+
+/// Runs the statement of a job as [`write::run`] does, unless a lock stands in its way.
+pub(crate) fn run(
+    shared: &Shared,
+    connection: &mut Connection,
+    ledger: &mut Ledger,
+    job: &WriteJob,
+    limits: RunLimits,
+) -> Result<Reply> {
+    let (facts, known) = (&*job.facts, &*job.statement.inspected);
+    let gate = write::Gate {
+        facts,
+        limits: &shared.options.limits,
+    };
+    let is_contended = shared
+        .locks
+        .with_table(|table| table.is_contended(job.owner));
+    if !is_contended && matches!(known.kind, Kind::Write(_)) {
+        return write::run(connection, ledger, gate, &job.statement, limits);
+    }
+    let check = |claims: &[Claim]| {
+        let checked =
+            (shared.locks).with_table(|table| table.check(job.owner, claims, Yields::ToAll));
+        checked.map_err(|claim| {
+            (job.statement.cancel).note_blocked(claim, job.statement.params.clone());
+            Error::Busy
+        })
+    };
+    let reserving = above_locked_rows(shared, connection, job)?;
+    let (statement, first_id) = match &reserving {
+        Some((statement, first_id)) => (statement, *first_id),
+        None => (&job.statement, None),
+    };
+    let access = Access::of(connection, facts, known, statement.sql())?;
+    if matches!(access.pin, Some(Pin::Schema | Pin::Catalog)) {
+        check(&[TURN])?;
+    }
+    check(&access.intent_claims(reserving.is_some()))?;
+    let has_locked_rows =
+        |table: &Name| shared.locks.with_table(|t| t.highest_row(table).is_some());
+    if access.pin == Some(Pin::Schema) || !access.written.iter().any(has_locked_rows) {
+        let run = || write::run(connection, ledger, gate, statement, limits);
+        return Recording::with_ids_from(first_id).play(run);
+    }
+    let (mut mark, before) = (logged::head(connection)?, ledger.clone());
+    let checked = keys::undone_on_error(connection, |connection| {
+        let run = || write::run(connection, ledger, gate, statement, limits);
+        let outcome = match Recording::with_ids_from(first_id).play(run) {
+            // Only OR FAIL keeps rows, and not under an idempotency key.
+            Err(error)
+                if job.once.is_some() || !write::is_settled(&error, connection, statement) =>
+            {
+                return Err(error);
+            }
+            Err(error) if connection.is_autocommit() => return Err(error),
+            outcome => outcome,
+        };
+        check(&match Touched::since(connection, &mut mark)? {
+            Some(rows) => rows.write_claims(connection, facts)?,
+            None => access.claims(Mode::IntentShared, Mode::Exclusive),
+        })?;
+        Ok(outcome)
+    });
+    checked.inspect_err(|_| *ledger = before)?
+}
+
+/// An INSERT into a table with locked rows, in the form that skips their ids, and its first id.
+fn above_locked_rows(
+    shared: &Shared,
+    connection: &mut Connection,
+    job: &WriteJob,
+) -> Result<Option<(Statement, Option<i64>)>> {
+    let statement = &job.statement;
+    let Kind::Write(info) = &statement.inspected.kind else {
+        return Ok(None);
+    };
+    let name = fold(&info.table).into();
+    let Some(locked) = shared.locks.with_table(|table| table.highest_row(&name)) else {
+        return Ok(None);
+    };
+    let insert = Table::of_insert(
+        connection,
+        &job.facts,
+        &statement.inspected,
+        statement.sql(),
+    )?;
+    let Some((table, sql)) = insert else {
+        return Ok(None);
+    };
+    let statement = Statement {
+        rewritten: Some(sql),
+        ..statement.clone()
+    };
+    Ok(Some((statement, table.next_id(connection, Some(locked))?)))
+}

@@ -1,0 +1,330 @@
+//! A transaction that can give up the write lock between two statements.
+//!
+//! To **suspend** it is to roll it back in the engine and keep its `journal` and its locks. To **resume** it is to
+//! replay the journal; it goes on only if nothing differs. So what commits is one real execution under the write lock.
+//! A transaction that cannot be replayed is **pinned**: it keeps the write lock and never waits for another lock.
+//!
+//! A statement that needs a lock which somebody holds is undone, by suspending the transaction without it. It is
+//! answered with [`Error::Busy`], and its session waits for the lock and sends it again.
+//!
+//! This file has what all kinds share; `serial` and `concurrent` say which locks each kind takes.
+
+mod concurrent;
+mod serial;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crate::adapter::recording::Recording;
+use crate::adapter::{Connection, Description};
+use crate::change::Seq;
+use crate::error::{Error, Result};
+use crate::locking::manager::{Holder, LOCK_BYTES};
+use crate::locking::table::{Claim, Mode, Resource, Yields};
+use crate::locking::{CONFLICT, Isolation, LOCK_TIMEOUT};
+use crate::statement_gate::Kind;
+use crate::threads::access::Pin;
+use crate::threads::cancel::Cancel;
+use crate::threads::jobs::Request;
+use crate::threads::journal::{Entry, Journal, Recorded, digest_of};
+use crate::threads::known::Known;
+use crate::threads::shared::Shared;
+use crate::threads::statement::Reply;
+use crate::threads::transaction::Transaction;
+
+/// A transaction whose replay would take longer is pinned.
+const REPLAY_TIME_MAX: Duration = Duration::from_secs(5);
+/// The turn of serial and pinned transactions.
+pub(crate) const TURN: Claim = Claim {
+    resource: Resource::Turn,
+    mode: Mode::Exclusive,
+};
+
+/// See the module's head.
+pub(crate) struct Suspendable<'a> {
+    shared: &'a Arc<Shared>,
+    holder: Holder,
+    transaction: Transaction<'a>,
+    journal: &'a mut Journal,
+}
+
+/// Why a statement has no result.
+enum Stop {
+    /// It must wait for this lock.
+    Blocked(Claim),
+    Failed(Error),
+}
+
+/// A statement that has just run.
+struct Ran {
+    outcome: Result<Reply>,
+    recording: Recording,
+    took: Duration,
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Self {
+        Self::Failed(error)
+    }
+}
+
+impl<'a> Suspendable<'a> {
+    pub(crate) fn new(
+        shared: &'a Arc<Shared>,
+        holder: Holder,
+        transaction: Transaction<'a>,
+        journal: &'a mut Journal,
+    ) -> Self {
+        Self {
+            shared,
+            holder,
+            transaction,
+            journal,
+        }
+    }
+
+    /// True from its beginning to its end, as the client sees it.
+    pub(crate) fn is_open(&self) -> bool {
+        self.journal.is_suspended || self.transaction.is_open()
+    }
+
+    /// True while it holds the write lock.
+    pub(crate) fn is_writing(&self) -> bool {
+        self.transaction.is_writing()
+    }
+
+    pub(crate) fn journal(&self) -> &Journal {
+        self.journal
+    }
+
+    /// Where its writes were committed, once they are.
+    pub(crate) fn committed(&self) -> Option<Seq> {
+        self.transaction.committed()
+    }
+
+    /// Tells a statement's columns and parameters under the transaction's schema.
+    pub(crate) fn describe(&mut self, sql: &str) -> Result<(Description, Arc<Known>)> {
+        self.transaction.describe(sql)
+    }
+
+    /// Rolls back what is left of it, and gives back the write lock.
+    pub(crate) fn end(&mut self) {
+        self.journal.is_suspended = false;
+        self.transaction.roll_back();
+        self.transaction.let_go();
+    }
+
+    pub(crate) fn into_connection(self) -> Connection {
+        self.transaction.into_connection()
+    }
+
+    /// Runs a statement, which must not take longer than `time_left`. A suspended transaction must be on the writer.
+    pub(crate) fn run(&mut self, mut request: Request, time_left: Duration) -> Result<Reply> {
+        let resumed = match self.journal.is_suspended {
+            true => self.resume(&request.cancel, time_left),
+            false => Ok(()),
+        };
+        let outcome = resumed.and_then(|()| match self.journal.isolation {
+            Isolation::Serial => self.run_serial(&mut request, time_left),
+            _ => self.run_concurrent(&mut request, time_left),
+        });
+        match outcome {
+            Ok(reply) => Ok(reply),
+            Err(Stop::Failed(error)) if self.is_open() => Err(error),
+            Err(Stop::Failed(error)) => Err(self.transaction.explain(error)),
+            Err(Stop::Blocked(claim)) => {
+                if self.is_writing() {
+                    self.set_aside();
+                }
+                request.cancel.note_blocked(claim, request.params);
+                Err(Error::Busy)
+            }
+        }
+    }
+
+    /// Gives up the write lock. False when it has to keep it, or has ended on an error.
+    pub(crate) fn suspend(&mut self) -> bool {
+        let may_yield = self.journal.may_yield && self.journal.pin.is_none() && self.is_writing();
+        if may_yield && self.journal.isolation == Isolation::Serial && self.seal().is_err() {
+            self.pin(Pin::Error);
+        }
+        let suspends = may_yield && self.journal.pin.is_none();
+        if suspends {
+            self.set_aside();
+        }
+        suspends
+    }
+
+    /// Rolls back in the engine. All that the journal does not hold is undone.
+    fn set_aside(&mut self) {
+        self.journal.opened_by_savepoint = self.transaction.is_opened_by_savepoint();
+        self.end();
+        self.stay_suspended();
+        self.shared.locks.count("suspend");
+    }
+
+    fn stay_suspended(&mut self) {
+        self.journal.is_suspended = true;
+        let has_written = self.journal.has_written;
+        self.shared.locks.note_suspended(self.holder, has_written);
+    }
+
+    fn resume(&mut self, cancel: &Arc<Cancel>, time_left: Duration) -> Result<(), Stop> {
+        let locks = &self.shared.locks;
+        self.journal.is_suspended = false;
+        if locks.resume(self.holder)? {
+            (self.journal.locked, self.journal.began) = (0, Instant::now());
+        }
+        if self.journal.isolation == Isolation::Serial
+            && let Err(claim) = locks.acquire(self.holder, &[TURN], Yields::ToAll)
+        {
+            self.stay_suspended();
+            return Err(Stop::Blocked(claim));
+        }
+        if !self.journal.entries.is_empty() {
+            locks.count("resume");
+        }
+        let begun = self
+            .transaction
+            .resume(cancel, self.journal.opened_by_savepoint);
+        match begun.and_then(|()| {
+            self.journal
+                .replay(&mut self.transaction, cancel, time_left)
+        }) {
+            Ok(true) => Ok(()),
+            Ok(false) => Err(self.conflict().into()),
+            Err(error) => Err(self.replay_failed(error).into()),
+        }
+    }
+
+    fn replay_failed(&mut self, error: Error) -> Error {
+        self.end();
+        match error {
+            // These say nothing about the data: the new statement has not run, and the transaction stands.
+            Error::Overloaded(_) => {
+                self.stay_suspended();
+                error
+            }
+            _ if error.code() == "SQLITE_INTERRUPT" => {
+                self.stay_suspended();
+                Error::Interrupted
+            }
+            Error::Closed => error,
+            Error::Io(_) | Error::Panicked(_) | Error::NoSpace(_) | Error::Corrupt(_) => {
+                Error::TransactionTimeout(format!("it could not be resumed: {error}"))
+            }
+            _ => self.conflict(),
+        }
+    }
+
+    fn conflict(&mut self) -> Error {
+        self.end();
+        self.shared.locks.count("conflict");
+        Error::TransactionGone {
+            code: CONFLICT,
+            message: "another transaction has changed what this one read or wrote: run it again"
+                .into(),
+        }
+    }
+
+    fn pin(&mut self, reason: Pin) {
+        if self.journal.pin.is_none() {
+            self.journal.pin = Some(reason);
+            (self.journal.entries, self.journal.locked) = (Vec::new(), 0);
+            self.shared.locks.count_pinned(reason.word());
+        }
+    }
+
+    /// Takes locks. A pinned transaction needs none: a transaction whose rows it changes learns of that at its replay.
+    /// It is refused where a session has locked a table.
+    fn acquire(&mut self, claims: &[Claim]) -> Result<(), Stop> {
+        let (locks, owner) = (&self.shared.locks, self.holder.owner);
+        if self.journal.pin.is_none() {
+            return (locks.acquire(self.holder, claims, Yields::ToAll)).map_err(Stop::Blocked);
+        }
+        let checked = locks.with_table(|table| table.check(owner, claims, Yields::ToSessions));
+        checked.map_err(|claim| {
+            Stop::Failed(Error::Sql {
+                code: LOCK_TIMEOUT,
+                message: format!(
+                    "this transaction holds the write lock and cannot wait for {}; the statement was not executed",
+                    locks.describe(owner, &claim)
+                ),
+            })
+        })
+    }
+
+    fn execute(&mut self, request: &Request, mut recording: Recording, time_left: Duration) -> Ran {
+        let started = Instant::now();
+        let outcome = recording.play(|| self.transaction.run(request, time_left));
+        Ran {
+            outcome,
+            recording,
+            took: started.elapsed(),
+        }
+    }
+
+    /// Counts the memory for a statement and its locks. Tells why it cannot be in the journal, if that is so.
+    fn charge(&mut self, request: &Request, ran: &Ran, locks: usize) -> Result<usize, Pin> {
+        let bytes = 2 * size_of::<Recorded>()
+            + request.sql.len()
+            + request.params.size_bytes()
+            + size_of_val(request.params.positional.as_slice())
+            + size_of_val(request.params.named.as_slice())
+            + ran.recording.size_bytes()
+            + locks * LOCK_BYTES;
+        if !self.transaction.is_replayable() {
+            Err(Pin::Schema)
+        } else if ran.recording.is_incomplete() {
+            Err(Pin::Volatile)
+        } else if self.journal.cost + ran.took > REPLAY_TIME_MAX {
+            Err(Pin::Time)
+        } else {
+            self.journal
+                .charge
+                .grow(bytes)
+                .then_some(bytes)
+                .ok_or(Pin::Size)
+        }
+    }
+
+    /// Adds a statement to the journal, and gives its outcome.
+    fn record(
+        &mut self,
+        request: &mut Request,
+        kind: &Kind,
+        ran: Ran,
+        rows: Option<u128>,
+    ) -> Result<Reply> {
+        // A COMMIT that was refused has changed nothing, and in a replay it might succeed.
+        if ran.outcome.is_err() && matches!(kind, Kind::Commit | Kind::Release(_)) {
+            return ran.outcome;
+        }
+        let undoes = matches!(kind, Kind::RollbackTo(_));
+        self.journal.cost += ran.took;
+        self.journal.has_written |= is_write(kind);
+        self.journal
+            .entries
+            .push(Entry::Statement(Box::new(Recorded {
+                request: request.take(),
+                recording: ran.recording,
+                answer: digest_of(&ran.outcome),
+                rows,
+                undoes,
+            })));
+        if undoes && self.journal.note_undone(&mut self.transaction).is_err() {
+            self.end();
+            return Err(Error::TransactionTimeout(
+                "its change log cannot be read".into(),
+            ));
+        }
+        ran.outcome
+    }
+}
+
+fn is_write(kind: &Kind) -> bool {
+    matches!(
+        kind,
+        Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. }
+    )
+}

@@ -1,0 +1,212 @@
+//! The way from a session to its transaction, wherever that is.
+//!
+//! A transaction is on a thread, on its way to one, or suspended. In the first two cases a step goes into its
+//! channel. A suspended one lies in the [`Link`], and its next step takes it along to the writer.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+
+use crate::error::{Error, Result};
+use crate::locking::manager::Holder;
+use crate::threads::jobs::Step;
+use crate::threads::journal::Journal;
+use crate::threads::shared::Shared;
+
+/// A session's end of its transaction. Dropping it rolls back.
+pub(crate) struct OpenTransaction {
+    link: Arc<Link>,
+}
+
+/// For others than its session to end a transaction.
+pub(crate) struct TransactionHandle {
+    link: Arc<Link>,
+}
+
+/// What the session, the register and the thread of a transaction share.
+pub(crate) struct Link {
+    steps: mpsc::Sender<Step>,
+    /// Locked while a step is sent, so that none is left in the channel of a transaction without a thread.
+    suspended: Mutex<Option<Box<Start>>>,
+    /// Why it ended without having been asked to, if it did.
+    ended: Mutex<Option<Error>>,
+}
+
+/// A transaction that is not on a thread. Dropping it ends the transaction.
+pub(crate) struct Start {
+    pub(crate) inbox: Inbox,
+    pub(crate) journal: Journal,
+    /// To be served before the steps in the channel.
+    pub(crate) next: Option<Step>,
+}
+
+/// The transaction's end of the link.
+pub(crate) struct Inbox {
+    pub(crate) holder: Holder,
+    /// Whether its session enforces foreign keys.
+    pub(crate) foreign_keys: bool,
+    pub(crate) link: Arc<Link>,
+    pub(crate) steps: mpsc::Receiver<Step>,
+    shared: Weak<Shared>,
+}
+
+/// Both ends of a new transaction.
+pub(crate) fn pair(
+    shared: &Arc<Shared>,
+    holder: Holder,
+    foreign_keys: bool,
+    journal: Journal,
+) -> (OpenTransaction, Box<Start>) {
+    let (sender, steps) = mpsc::channel();
+    let link = Arc::new(Link {
+        steps: sender,
+        suspended: Mutex::new(None),
+        ended: Mutex::new(None),
+    });
+    let inbox = Inbox {
+        holder,
+        foreign_keys,
+        link: link.clone(),
+        steps,
+        shared: Arc::downgrade(shared),
+    };
+    let start = Start {
+        inbox,
+        journal,
+        next: None,
+    };
+    (OpenTransaction { link }, Box::new(start))
+}
+
+impl OpenTransaction {
+    /// Dropping the handle does nothing.
+    pub(crate) fn handle(&self) -> TransactionHandle {
+        TransactionHandle {
+            link: self.link.clone(),
+        }
+    }
+
+    /// Sends a step. When the transaction has ended, tells why.
+    pub(crate) fn send(&self, shared: &Shared, step: Step) -> Result<()> {
+        let mut suspended = self.link.lock_suspended();
+        let Some(mut start) = suspended.take() else {
+            return self.link.steps.send(step).map_err(|_| self.why_ended());
+        };
+        drop(suspended);
+        start.next = Some(step);
+        shared.push_resume(start);
+        Ok(())
+    }
+
+    /// Looks at its journal, if it is suspended.
+    pub(crate) fn when_suspended<T>(&self, look: impl FnOnce(&Journal) -> T) -> Option<T> {
+        self.link
+            .lock_suspended()
+            .as_ref()
+            .map(|start| look(&start.journal))
+    }
+
+    /// Why the transaction is no longer there.
+    pub(crate) fn why_ended(&self) -> Error {
+        let ended = self.link.lock_ended().clone();
+        ended.unwrap_or_else(|| Error::TransactionGone {
+            code: "SQLITE_ABORT",
+            message: "the transaction has ended".into(),
+        })
+    }
+}
+
+impl Drop for OpenTransaction {
+    fn drop(&mut self) {
+        self.link.end(Step::Close, Error::Closed);
+    }
+}
+
+impl TransactionHandle {
+    /// Has it rolled back, behind the statement that runs. Its client is told why.
+    pub(crate) fn kill(&self, why: String) {
+        self.link.kill(why);
+    }
+
+    /// True when it was rolled back without its client having asked for that.
+    pub(crate) fn was_rolled_back(&self) -> bool {
+        self.link.lock_ended().is_some()
+    }
+}
+
+impl Link {
+    /// Ends a suspended transaction for this reason, and sends the step to any other.
+    pub(crate) fn end(&self, step: Step, why: Error) {
+        let mut suspended = self.lock_suspended();
+        let Some(start) = suspended.take() else {
+            self.steps.send(step).ok();
+            return;
+        };
+        self.note_end(why);
+        // Under the lock: no step may be accepted for it in between.
+        drop(start);
+    }
+
+    /// Has it rolled back for this reason.
+    pub(crate) fn kill(&self, why: String) {
+        self.end(Step::Kill(why.clone()), Error::TransactionTimeout(why));
+    }
+
+    /// Sends a step that means nothing to a suspended transaction.
+    pub(crate) fn tell(&self, step: Step) {
+        self.steps.send(step).ok();
+    }
+
+    /// Leaves word why the transaction ended without having been asked to.
+    pub(crate) fn note_end(&self, error: Error) {
+        self.lock_ended().get_or_insert(error);
+    }
+
+    fn lock_suspended(&self) -> MutexGuard<'_, Option<Box<Start>>> {
+        self.suspended
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn lock_ended(&self) -> MutexGuard<'_, Option<Error>> {
+        self.ended.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Start {
+    /// The transaction is suspended: it lies in its link, or queues for the writer if its next step has come.
+    pub(crate) fn leave_thread(mut self: Box<Self>, shared: &Shared) {
+        let link = self.inbox.link.clone();
+        let mut suspended = link.lock_suspended();
+        let matters = |step: &Step| !matches!(step, Step::Wanted | Step::Evict);
+        self.next = self.inbox.steps.try_iter().find(matters);
+        if self.next.is_none() {
+            *suspended = Some(self);
+        } else {
+            drop(suspended);
+            shared.push_resume(self);
+        }
+    }
+
+    /// Ends the transaction for this reason.
+    pub(crate) fn refuse(&self, error: Error) {
+        self.inbox.link.note_end(match error {
+            Error::Fenced(_) | Error::Closed | Error::Fatal(_) => error,
+            other => Error::TransactionTimeout(format!("it could not be resumed: {other}")),
+        });
+    }
+}
+
+impl Inbox {
+    /// Releases the transaction's locks and strikes it off the register.
+    pub(crate) fn finish(&self) {
+        if let Some(shared) = self.shared.upgrade() {
+            shared.locks.end(self.holder);
+            shared.transactions.forget(self.holder.id);
+        }
+    }
+}
+
+impl Drop for Inbox {
+    fn drop(&mut self) {
+        self.finish();
+    }
+}
