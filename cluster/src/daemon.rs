@@ -37,7 +37,7 @@ use tonic::service::Routes;
 use crate::admin::{self, Admin};
 use crate::autosize::{Limits, Sizes};
 use crate::backup::archiver::Archiver;
-use crate::config::{ClusterConfig, Config, Extra, Mode};
+use crate::config::{ClusterConfig, Config, Extra, Mode, Transactions};
 use crate::control::assignment::Charge;
 use crate::control::files::{CONTROL_DIR, Files};
 use crate::control::service::Service;
@@ -130,6 +130,7 @@ const DIAL_WAIT_MAX: Duration = Duration::from_millis(200);
 /// The parts of a running node.
 struct Node {
     config: Config,
+    transactions: Transactions,
     sizes: Sizes,
     status: StatusSender,
     id: NodeId,
@@ -193,6 +194,7 @@ impl Node {
         let status = watch::Sender::new(status);
         let dashboard = || Arc::new(Dashboard::new(&config, status.subscribe(), settings));
         Ok(Self {
+            transactions: extra.transactions,
             dashboard: extra.dashboard.then(dashboard),
             config,
             sizes,
@@ -332,15 +334,18 @@ impl Node {
 
     /// How clients' writes reach the primary from a replica.
     fn forwarder(&self, role: &RoleHandle) -> Arc<Forwarder> {
-        Arc::new(Forwarder::new(
-            role.primary.clone(),
-            self.config.node.id.clone(),
-            self.status.subscribe(),
-            self.slot.clone(),
-            self.settings,
-            ForwardLimits::default(),
-            self.tasks.stopping(),
-        ))
+        Arc::new(
+            Forwarder::new(
+                role.primary.clone(),
+                self.config.node.id.clone(),
+                self.status.subscribe(),
+                self.slot.clone(),
+                self.settings,
+                ForwardLimits::default(),
+                self.tasks.stopping(),
+            )
+            .with_transactions(self.transactions),
+        )
     }
 
     /// Before the node has a role: nodes that start together ask each other first.

@@ -1,6 +1,7 @@
 //! `/metrics`: OpenMetrics text, made at each scrape from the status value and the engine's
 //! counters. Names and units are fixed; labels are bounded words and names of nodes.
 
+mod locks;
 mod out;
 mod replication;
 
@@ -16,6 +17,7 @@ use prometheus_client::encoding::text::encode;
 use prometheus_client::registry::Registry;
 use tidegate_engine::Stats;
 use tidegate_engine::activity;
+use tidegate_engine::locking::TransactionStats;
 
 use crate::front::mysql::counts::COUNTS;
 use crate::status::readiness::{self, Bounds, Check};
@@ -48,6 +50,16 @@ impl Metrics {
 
     /// All metrics of a node with this status, and of its engine once that is open.
     pub fn text(&self, status: NodeStatus, bounds: &Bounds, engine: Option<Stats>) -> String {
+        self.text_with_locks(status, bounds, engine, None)
+    }
+
+    pub(crate) fn text_with_locks(
+        &self,
+        status: NodeStatus,
+        bounds: &Bounds,
+        engine: Option<Stats>,
+        locks: Option<TransactionStats>,
+    ) -> String {
         let checks = readiness::checks(&status, bounds, Instant::now());
         let (to_ready, to_unready) = self.observe(&checks);
         let scrape = Scrape {
@@ -56,6 +68,7 @@ impl Metrics {
             to_ready,
             to_unready,
             stats: engine,
+            locks,
             insecure_listen: self.insecure_listen,
         };
         let mut registry = Registry::with_prefix("tidegate");
@@ -92,6 +105,7 @@ struct Scrape {
     to_ready: u64,
     to_unready: u64,
     stats: Option<Stats>,
+    locks: Option<TransactionStats>,
     insecure_listen: bool,
 }
 
@@ -100,6 +114,9 @@ impl Collector for Scrape {
         let mut out = Out(encoder);
         self.node(&mut out)?;
         replication::write(&mut out, &self.status)?;
+        if let Some(stats) = &self.locks {
+            locks::write(&mut out, stats)?;
+        }
         match &self.stats {
             Some(stats) => engine(&mut out, stats),
             None => Ok(()),

@@ -19,6 +19,8 @@ mod schema_changes;
 mod sessions;
 #[path = "mysql/text.rs"]
 mod text;
+#[path = "mysql/transactions.rs"]
+mod transactions;
 
 use std::time::{Duration, Instant};
 

@@ -248,7 +248,7 @@ pub fn locking_read(select: &str, mode: LockMode, on_locked: OnLocked) -> String
 }
 
 /// How a text made by [`locking_read`] locks.
-pub(crate) fn locks_of_read(sql: &str) -> Option<(LockMode, OnLocked)> {
+pub fn locks_of_read(sql: &str) -> Option<(LockMode, OnLocked)> {
     let mut all = LOCKING_READS.iter();
     let (_, mode, on_locked) = all.find(|(comment, ..)| sql.starts_with(comment))?;
     Some((*mode, *on_locked))

@@ -134,6 +134,12 @@ pub const CODES: &[Code] = &[
         true,
         "The transaction's snapshot is stale: roll back and run it again.",
     ),
+    code(
+        "TIDEGATE_DEADLOCK",
+        409,
+        true,
+        "The transaction was rolled back to break a deadlock: roll back and run it again.",
+    ),
     code("SQLITE_BUSY", 503, true, "The database is busy."),
     code(
         "SQLITE_INTERRUPT",

@@ -19,9 +19,11 @@
 mod forwarder;
 mod handover;
 mod local;
+mod locks;
 mod place;
 mod schema;
 mod tracking;
+mod transactions;
 
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use handover::ends_with_takeover;
@@ -33,6 +35,7 @@ use std::time::Instant;
 
 use tidegate_engine::activity::{Activity, Outcome};
 use tidegate_engine::ending::Ending;
+use tidegate_engine::locking::is_lock_command;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
@@ -43,10 +46,12 @@ use tidegate_replica::sessions::activity::describe;
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
 use tidegate_replica::wire::{Answer, Call, Failure, Step};
 
+use crate::config::Transactions;
 use crate::error::WireError;
 use crate::results;
 use forwarder::while_it_leads;
 use local::Local;
+use locks::Locks;
 use place::{Place, Stake, may_end_transaction, place_outside, stake_inside};
 
 /// A client's session.
@@ -70,6 +75,9 @@ pub struct Session {
     result_memory: Reservation,
     /// See `tracking`.
     activity: Option<Activity>,
+    /// What Hrana's BEGIN IMMEDIATE begins.
+    transactions: Transactions,
+    locks: Locks,
 }
 
 /// The transaction at the primary.
@@ -88,6 +96,11 @@ impl Session {
 
     fn of(local: Local, forwarder: Option<Arc<Forwarder>>) -> Self {
         Self {
+            transactions: forwarder
+                .as_ref()
+                .map(|way| way.transactions)
+                .unwrap_or_default(),
+            locks: Locks::default(),
             local,
             forwarder,
             forwarded: Forwarded::None,
@@ -146,7 +159,7 @@ impl Session {
 
     /// The transaction is open behind this statement, too, if it succeeds.
     pub fn goes_on_behind(&self, sql: &str) -> bool {
-        !may_end_transaction(self.local.classify(sql).as_ref().ok())
+        !transactions::is_own(sql) && !may_end_transaction(self.local.classify(sql).as_ref().ok())
     }
 
     /// False while this node has not applied what this session has committed.
@@ -243,6 +256,9 @@ impl Session {
         if matches!(self.forwarded, Forwarded::Lost) {
             return self.after_loss(sql).map(drop);
         }
+        if Box::pin(self.run_script_in_steps(sql)).await? {
+            return Ok(());
+        }
         if !self.is_script_for_primary(sql)? {
             return Ok(self.local.open()?.execute_script(sql).await?);
         }
@@ -281,6 +297,7 @@ impl Session {
 
     /// Tells a statement's columns and parameters without running it.
     pub async fn describe(&mut self, sql: &str) -> Result<Described, WireError> {
+        let sql = self.text_to_describe(sql);
         match self.forwarded {
             Forwarded::None => return Ok(self.local.open()?.describe(sql).await?),
             Forwarded::Lost => return Err(lost()),
@@ -314,6 +331,9 @@ impl Session {
                 },
             );
         }
+        if is_lock_command(sql) && forwarder.is_needed() {
+            return Place::There(Stake::Nothing);
+        }
         if !self.local.is_autocommit() || !forwarder.is_needed() {
             return Place::Here;
         }
@@ -334,7 +354,7 @@ impl Session {
             }
             kind => kind,
         };
-        place_outside(&kind, self.awaited.is_some())
+        place_outside(&kind, self.awaited.is_some() || self.holds_locks())
     }
 
     fn is_script_for_primary(&mut self, sql: &str) -> Result<bool, WireError> {
@@ -407,6 +427,13 @@ impl Session {
                 self.forwarded = Forwarded::Lost;
                 (open.0, open.1, None)
             }
+            _ if self.holds_locks() => {
+                let mut held = self.locks.remote.take().ok_or_else(locks::lost)?;
+                if !held.1.is_alive().await {
+                    return Err(locks::lost());
+                }
+                (held.0, held.1, Some(self.local.state()))
+            }
             _ => {
                 // Whoever is frozen or cut off does not answer, and this node may be chosen to take its
                 // place meanwhile: for that its database must be closed, which this session holds open.
@@ -432,6 +459,11 @@ impl Session {
             Call::Script(_) | Call::Batch(_) => forwarder.limits.script_deadline,
             _ => forwarder.limits.answer_deadline,
         };
+        let deadline = deadline + self.locks.timeout.unwrap_or_default();
+        let may_hold_locks = self.holds_locks()
+            || matches!(&call, Call::Execute { sql, .. } if is_lock_command(sql));
+        remote.extension_mut().lock_timeout_ms =
+            self.locks.timeout.map(|limit| limit.as_millis() as u64);
         remote.expect_schema(self.schema_read_at);
         remote.extension_mut().client = self.activity.as_ref().map(describe);
         let asking = remote.ask(state, call, deadline);
@@ -451,7 +483,10 @@ impl Session {
         match answer.is_autocommit {
             true => {
                 self.forwarded = Forwarded::None;
-                forwarder.keep(of, remote);
+                match may_hold_locks {
+                    true => self.locks.remote = Some(Box::new((of, remote))),
+                    false => forwarder.keep(of, remote),
+                }
             }
             false => self.forwarded = Forwarded::Open(Box::new((of, remote))),
         }
@@ -480,6 +515,8 @@ impl Session {
             CallError::TooLarge(..) => {
                 if inside {
                     self.forwarded = Forwarded::Open(Box::new(remote));
+                } else if self.holds_locks() {
+                    self.locks.remote = Some(Box::new(remote));
                 }
                 WireError::new("TIDEGATE_TOO_LARGE", format!("{error}. Nothing was run"))
             }

@@ -45,6 +45,9 @@ pub struct DevArgs {
     /// MySQL port of the primary, such as 3306; the replica uses the next one. Default: no MySQL listener
     #[arg(long)]
     mysql_port: Option<u16>,
+    /// Whether transactions run one after another; use `concurrent` for MySQL applications. Default: serial
+    #[arg(long, value_parser = ["serial", "concurrent"])]
+    transactions: Option<String>,
 }
 
 /// Lines of a log that are held back.
@@ -119,6 +122,7 @@ struct Member {
     pid: Arc<AtomicU32>,
     ports: [u16; 3],
     mysql: Option<u16>,
+    transactions: Option<String>,
     other: (&'static str, u16),
     is_primary: bool,
     log: Arc<Log>,
@@ -180,6 +184,7 @@ impl Member {
             pid: Arc::default(),
             ports: [args.client_port, args.peer_port, args.health_port].map(|p| p + index),
             mysql: args.mysql_port.map(|port| port + index),
+            transactions: args.transactions.clone(),
             other: (other, args.peer_port + 1 - index),
             is_primary: index == 0,
             log: Arc::new(Log::new(args.verbose)),
@@ -237,6 +242,9 @@ impl Member {
             .arg(std::path::absolute(&self.data_dir)?);
         command.args(["--client-addr", &client, "--peer-addr", &peer]);
         command.args(["--health-addr", &health]);
+        if let Some(mode) = &self.transactions {
+            command.args(["--transactions", mode]);
+        }
         if let Some(port) = self.mysql {
             command.args(["--mysql-addr", &format!("127.0.0.1:{port}")]);
         }

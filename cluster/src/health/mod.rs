@@ -58,7 +58,8 @@ impl Metrics {
             stats.admission_rejected.extend(refused);
             stats.admission_rejected.extend([in_vain]);
         }
-        self.text(health.status(), &health.bounds, engine)
+        let locks = health.engine.get().map(|engine| engine.transaction_stats());
+        self.text_with_locks(health.status(), &health.bounds, engine, locks)
     }
 }
 

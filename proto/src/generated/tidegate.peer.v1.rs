@@ -926,7 +926,6 @@ pub mod session_request {
 /// Further fields of SessionRequest, numbered from 11. The two messages are encoded one after the
 /// other and sent in SessionParts, however small they are. A primary ignores the fields that it
 /// does not know.
-#[non_exhaustive]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionRequestExtension {
     /// With SessionExecute: the statement was derived from the schema at this position of the log.
@@ -940,10 +939,12 @@ pub struct SessionRequestExtension {
     /// Carried out before the call, which is an empty SessionExecute.
     #[prost(message, optional, tag = "41")]
     pub kill: ::core::option::Option<SessionKill>,
+    /// How long the call may wait for locks. Without it the primary's own limit applies.
+    #[prost(uint64, optional, tag = "50")]
+    pub lock_timeout_ms: ::core::option::Option<u64>,
 }
 /// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
 /// to a replica whose request asked for it: other callers expect a small reply in one piece.
-#[non_exhaustive]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionReplyExtension {
     /// The request's `kill` was understood.

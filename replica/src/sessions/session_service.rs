@@ -5,6 +5,7 @@
 //! A statement whose replica is gone is stopped.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tidegate_engine::log::meta;
 use tidegate_engine::memory::Reservation;
@@ -66,6 +67,7 @@ impl IncomingSession {
         }
         while let Some((request, extension)) = self.receive(&mut joiner).await {
             session.expect_schema(extension.schema_read_at);
+            session.set_lock_timeout(extension.lock_timeout_ms.map(Duration::from_millis));
             served.serve(&mut session, extension.client, request.rights);
             let mut reply = pb::SessionReplyExtension::default();
             if let Some(kill) = &extension.kill {

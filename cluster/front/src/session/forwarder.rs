@@ -16,6 +16,7 @@ use tonic::transport::Channel;
 
 use super::handover::Gap;
 use super::{not_ready, wire};
+use crate::config::Transactions;
 use crate::error::WireError;
 use crate::mounted::EngineSlot;
 use crate::status::StatusReceiver;
@@ -63,6 +64,8 @@ pub struct Forwarder {
     pub(super) engine: EngineSlot,
     settings: Settings,
     pub(super) limits: ForwardLimits,
+    /// What the sessions begin with.
+    pub(super) transactions: Transactions,
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
@@ -91,11 +94,21 @@ impl Forwarder {
             engine,
             settings,
             limits,
+            transactions: Transactions::default(),
             stopping,
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
             gap: Mutex::default(),
             closing: Mutex::default(),
+        }
+    }
+
+    /// The same for sessions that begin with these transactions.
+    #[must_use]
+    pub fn with_transactions(self, transactions: Transactions) -> Self {
+        Self {
+            transactions,
+            ..self
         }
     }
 

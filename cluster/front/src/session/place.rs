@@ -21,9 +21,11 @@ pub(super) enum Stake {
 }
 
 /// Where a statement outside a transaction runs on a replica.
-pub(super) fn place_outside(kind: &Kind, is_behind: bool) -> Place {
+pub(super) fn place_outside(kind: &Kind, reads_there: bool) -> Place {
     match kind {
-        Kind::Read if is_behind => Place::There(Stake::Nothing),
+        Kind::Read | Kind::Begin(BeginKind::ReadOnly) if reads_there => {
+            Place::There(Stake::Nothing)
+        }
         Kind::Begin(BeginKind::Deferred | BeginKind::Immediate) | Kind::Savepoint(_) => {
             Place::There(Stake::Nothing)
         }

@@ -132,7 +132,7 @@ fn without_locations(tokens: Vec<Token>) -> Vec<TokenWithSpan> {
 }
 
 fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, Refusal> {
-    without_share_lock(&mut tokens);
+    respell_share_locks(&mut tokens);
     without_modifiers(&mut tokens)?;
     joined_update(&mut tokens);
     let statements = parser(tokens, modes)
@@ -192,19 +192,25 @@ fn joined_update(tokens: &mut [TokenWithSpan]) {
     }
 }
 
-/// `LOCK IN SHARE MODE` at the end means nothing here, and the parser does not know it.
-fn without_share_lock(tokens: &mut Vec<TokenWithSpan>) {
-    let is_word = |token: &TokenWithSpan, word: &str| matches!(&token.token, Token::Word(found) if found.value.eq_ignore_ascii_case(word));
-    let places: Vec<usize> = (0..tokens.len())
-        .filter(|at| tokens[*at].token != Token::SemiColon)
-        .collect();
-    if let [.., a, b, c, d] = places.as_slice()
-        && [(a, "LOCK"), (b, "IN"), (c, "SHARE"), (d, "MODE")]
-            .iter()
-            .all(|(at, word)| is_word(&tokens[**at], word))
-    {
-        tokens.truncate(*a);
+/// The parser knows `LOCK IN SHARE MODE` only as `FOR SHARE`.
+fn respell_share_locks(tokens: &mut Vec<TokenWithSpan>) {
+    let is_word = |(token, word): (&TokenWithSpan, &str)| matches!(&token.token, Token::Word(found) if found.quote_style.is_none() && found.value.eq_ignore_ascii_case(word));
+    let mut kept: Vec<TokenWithSpan> = Vec::with_capacity(tokens.len());
+    for token in tokens.drain(..) {
+        kept.push(token);
+        if let Some(at) = kept.len().checked_sub(4)
+            && kept[at..]
+                .iter()
+                .zip(["LOCK", "IN", "SHARE", "MODE"])
+                .all(is_word)
+        {
+            kept.truncate(at);
+            kept.extend(
+                ["FOR", "SHARE"].map(|word| TokenWithSpan::wrap(Token::make_keyword(word))),
+            );
+        }
     }
+    *tokens = kept;
 }
 
 fn syntax(error: &ParserError) -> Refusal {

@@ -221,7 +221,7 @@ fn what_is_not_known_to_mean_the_same_is_refused_by_name() {
         ("CREATE TABLE posts (id int)", 1050),
         ("SELECT @a := 1", 1235),
         ("SELECT MATCH (title) AGAINST ('x') FROM posts", 1235),
-        ("SELECT GET_LOCK('a', 1)", 1235),
+        ("SELECT 0 AND GET_LOCK('a', 1)", 1235),
         ("INSERT INTO posts (id, nope) VALUES (1, 2)", 1054),
         ("INSERT INTO posts (id) VALUES (1, 2)", 1136),
         ("DROP TABLE nothing", 1051),

@@ -89,7 +89,9 @@ impl Connection {
 
     /// The client has asked for its end, or it was killed.
     fn is_over(&self) -> bool {
-        self.session.is_released || self.session.activity.is_terminated()
+        self.session.is_released
+            || self.session.has_lost_locks()
+            || self.session.activity.is_terminated()
     }
 
     async fn welcome(&mut self, database: Option<String>) -> Result<(), Broken> {
@@ -112,7 +114,12 @@ impl Connection {
             tokio::select! {
                 begins = self.wire.begins() => return begins && !activity.is_terminated(),
                 () = activity.terminated() => return false,
-                () = engine.closed(), if self.session.holds_engine() => self.session.release(),
+                () = engine.closed(), if self.session.holds_engine() => {
+                    self.session.release();
+                    if self.session.has_lost_locks() {
+                        return false;
+                    }
+                }
                 () = stopping.cancelled() => return false,
                 () = &mut late => return false,
             }

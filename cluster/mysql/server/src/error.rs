@@ -97,13 +97,16 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> Refusal {
         ),
         "SQLITE_CONSTRAINT_CHECK" => said(3819, "HY000", "Check constraint is violated."),
         "SQLITE_BUSY_SNAPSHOT"
+        | "TIDEGATE_DEADLOCK"
         | "TIDEGATE_TXN_TIMEOUT"
         | "TIDEGATE_FENCED"
         | "STREAM_LOST"
         | "STREAM_EXPIRED" => said(1213, "40001", deadlock),
-        "TIDEGATE_OVERLOADED" | "TIDEGATE_NOT_ENOUGH_REPLICAS" | "SQLITE_BUSY" => {
-            said(1205, "HY000", timeout)
-        }
+        "TIDEGATE_LOCK_TIMEOUT"
+        | "TIDEGATE_LOCK_NOWAIT"
+        | "TIDEGATE_OVERLOADED"
+        | "TIDEGATE_NOT_ENOUGH_REPLICAS"
+        | "SQLITE_BUSY" => said(1205, "HY000", timeout),
         "TIDEGATE_NOT_READY" => said(1053, "08S01", "Server shutdown in progress"),
         "TIDEGATE_READ_ONLY" | "SQLITE_READONLY" => said(1792, "25006", READ_ONLY),
         SCHEMA_CHANGED => schema_changed(),

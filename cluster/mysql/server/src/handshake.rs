@@ -31,6 +31,10 @@ const LOGIN_MAX: Duration = Duration::from_secs(10);
 /// No packet of a login is longer.
 const LOGIN_BYTES_MAX: usize = 64 << 10;
 
+/// libmariadb logs in with this when it could not load [`PLUGIN`], as happens while another of its threads does. It
+/// must be asked to change, even without a password: it answers an OK with another empty packet.
+const PLACEHOLDER_PLUGIN: &str = "dummy_fallback_auth";
+
 /// Read from a socket at once.
 const READ_BYTES: usize = 8 << 10;
 
@@ -192,7 +196,8 @@ impl Proof<'_> {
     ) -> Result<(Who, Credential), Broken> {
         charsets::check_login(login.collation)?;
         let mut proof = login.proof.clone();
-        if !proof.is_empty() && login.plugin.as_deref() != Some(PLUGIN) {
+        let plugin = login.plugin.as_deref();
+        if plugin == Some(PLACEHOLDER_PLUGIN) || (!proof.is_empty() && plugin != Some(PLUGIN)) {
             wire.send(|out| login::change_plugin(out, self.nonce))
                 .await?;
             proof = wire.login_packet().await?;

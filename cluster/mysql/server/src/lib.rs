@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `listener`, `handshake`, `connection` | sockets, login, and the command loop |
 //! | `session`, `transaction`, `run`, `prepared`, `takeover` | one client's statements, run through the session that all protocols share |
+//! | `reading`, `locks` | the snapshot of a concurrent transaction; locking reads, table locks and named locks |
 //! | `set`, `user_variables` | statements that the session answers itself |
 //! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
 //! | `processes` | PROCESSLIST, KILL and time limits |
@@ -25,10 +26,12 @@ mod duplicate;
 mod error;
 mod handshake;
 mod listener;
+mod locks;
 mod planning;
 mod plans;
 mod prepared;
 mod processes;
+mod reading;
 mod run;
 mod session;
 mod set;
@@ -69,6 +72,7 @@ pub struct MysqlDoor {
     config: MysqlConfig,
     plans: Plans,
     claims: Claims,
+    snapshots: reading::Snapshots,
 }
 
 impl MysqlDoor {
@@ -80,6 +84,7 @@ impl MysqlDoor {
             config,
             plans: Plans::default(),
             claims: Claims::default(),
+            snapshots: reading::Snapshots::default(),
         }
     }
 
@@ -95,6 +100,10 @@ impl MysqlDoor {
         vec![
             ("max_allowed_packet", self.config.packet_max.to_string()),
             ("max_connections", self.config.connections_max.to_string()),
+            (
+                "tidegate_transactions",
+                self.front.transactions().as_str().to_owned(),
+            ),
             ("port", port.unwrap_or_default().to_string()),
         ]
     }

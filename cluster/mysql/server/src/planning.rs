@@ -6,11 +6,13 @@
 //! ordinary write costs no round trip more, and a replica need not catch up first.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tidegate_engine::Value;
 
 use super::MysqlDoor;
 use super::error::{ends_transaction, is_schema_changed, schema_changed};
+use super::locks::mark_locking_reads;
 use super::orders::Begin;
 use super::plans::Key;
 use super::reply::Answer;
@@ -127,6 +129,9 @@ impl Session {
         if matches!(verb, Verb::Reads | Verb::Writes) {
             self.begin_implicitly().await?;
         }
+        if self.is_in_concurrent_transaction() && matches!(verb, Verb::Reads | Verb::Writes) {
+            return self.planned_when_current(shape, given).await;
+        }
         let is_alone = verb == Verb::Writes && !self.is_in_transaction();
         if is_alone {
             self.begin(Begin::Write).await?;
@@ -139,6 +144,24 @@ impl Session {
             self.end(answer.is_ok()).await?;
         }
         answer
+    }
+
+    /// A concurrent transaction does not keep the schema from changing, so it waits until this node has the new one.
+    async fn planned_when_current(
+        &mut self,
+        shape: &str,
+        given: &[Value],
+    ) -> Result<Answer, Refusal> {
+        const PAUSE: Duration = Duration::from_millis(20);
+        const TRIES_MAX: usize = 250;
+        for _ in 0..TRIES_MAX {
+            let schema = self.local_schema().await?;
+            match self.planned_for(&schema, shape, given).await {
+                Err(refusal) if is_schema_changed(&refusal) => tokio::time::sleep(PAUSE).await,
+                answer => return answer,
+            }
+        }
+        Err(schema_changed())
     }
 
     /// This node's, unless the open transaction has found it outdated.
@@ -163,7 +186,8 @@ impl Session {
             self.forget_transaction().await;
         }
         let definitions = seen?;
-        self.transaction.definitions = self.is_in_transaction().then(|| definitions.clone());
+        let stay = self.is_in_transaction() && !self.is_in_concurrent_transaction();
+        self.transaction.definitions = stay.then(|| definitions.clone());
         Ok(Schema {
             definitions,
             read_at: None,
@@ -232,11 +256,7 @@ impl Session {
             lacks_decimals: self.lacks_decimals,
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(Content::of).collect(),
-            temporary: self
-                .temporary
-                .iter()
-                .map(|own| own.stored.clone())
-                .collect(),
+            temporary: self.temporary_names(),
         };
         if let Some(found) = self.door.plans.find(&key, definitions) {
             return found;
@@ -269,7 +289,7 @@ fn make(
         true => plan_without_decimals,
         false => plan_for_values,
     };
-    let made = Arc::new(plan(
+    let mut made = plan(
         &key.shape,
         &Context {
             database: &door.config.database,
@@ -281,7 +301,9 @@ fn make(
             definitions: &definitions.with_temporary(&key.temporary),
         },
         &key.contents,
-    ));
+    );
+    mark_locking_reads(&key.shape, &mut made);
+    let made = Arc::new(made);
     door.plans.keep(key, &made, definitions);
     made
 }

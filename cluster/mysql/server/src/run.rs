@@ -12,8 +12,9 @@ use tidegate_engine::{ResultSet, Value};
 
 use super::bulk::{Piece, pieces};
 use super::duplicate;
-use super::error::is_interrupted;
+use super::error::{ends_transaction, is_interrupted};
 use super::literals::Statement;
+use super::locks::is_locking;
 use super::orders::{Begin, Order};
 use super::planning::{Schema, Verb};
 use super::prepared::given;
@@ -28,12 +29,17 @@ use super::written::Written;
 /// Name of the savepoint around several steps.
 const SAVEPOINT: &str = "mysql_statement";
 
+/// A statement outside a transaction is tried so often in a concurrent frame, and then in one that cannot conflict.
+const CONCURRENT_TRIES: usize = 3;
+
 /// What holds several steps together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Frame {
     /// Nothing: there is one, or all of them read.
     None,
     Transaction,
+    /// A transaction that waits only for the holders of its rows.
+    Concurrent,
     Savepoint,
 }
 
@@ -112,6 +118,7 @@ impl Session {
             }
         }
         self.begin_implicitly().await?;
+        self.begin_writing().await?;
         self.transaction.next_read_only = None;
         let frame = match self.is_in_transaction() {
             true => Frame::Savepoint,
@@ -224,6 +231,9 @@ impl Session {
         } else if steps().any(uses_tables) {
             self.begin_implicitly().await?;
             self.transaction.next_read_only = None;
+            if steps().any(|step| writes(step) || is_locking(step)) {
+                Box::pin(self.begin_writing()).await?;
+            }
         }
         let mut outcome = Outcome {
             read_at,
@@ -257,7 +267,17 @@ impl Session {
         self.steps(parts, Place::Before, outcome).await?;
         let inside = parts.iter().flat_map(|(steps, _)| *steps);
         let inside: Vec<&Step> = inside.filter(|step| step.place == Place::Inside).collect();
-        let frame = match anew.is_some() || (inside.len() > 1 && inside.into_iter().any(writes)) {
+        let is_compound = inside.len() > 1 && inside.iter().any(|step| writes(step));
+        if anew.is_none()
+            && (is_compound || (inside.iter().any(|step| is_locking(step)) && !self.is_read_only()))
+            && !inside.iter().any(|step| step.is_ddl)
+            && !self.is_in_transaction()
+            && self.is_concurrent()
+            && Box::pin(self.framed_concurrently(parts, outcome)).await?
+        {
+            return Ok(());
+        }
+        let frame = match anew.is_some() || is_compound {
             false => Frame::None,
             true if !self.is_in_transaction() => Frame::Transaction,
             true => Frame::Savepoint,
@@ -271,6 +291,29 @@ impl Session {
         };
         let ended = self.close_frame(frame, ran.is_ok()).await;
         ran.and(ended)
+    }
+
+    /// False when each try was rolled back: a client that began no transaction does not expect 1213.
+    async fn framed_concurrently(
+        &mut self,
+        parts: &[Part<'_>],
+        outcome: &mut Outcome,
+    ) -> Result<bool, Refusal> {
+        for _ in 0..CONCURRENT_TRIES {
+            self.open_frame(Frame::Concurrent).await?;
+            let ran = self.steps(parts, Place::Inside, outcome).await;
+            let ended = self.close_frame(Frame::Concurrent, ran.is_ok()).await;
+            match ran.and(ended) {
+                Err(refusal) if ends_transaction(&refusal) => {
+                    *outcome = Outcome {
+                        read_at: outcome.read_at,
+                        ..Outcome::default()
+                    };
+                }
+                ran => return ran.map(|()| true),
+            }
+        }
+        Ok(false)
     }
 
     /// The steps for the tables as the open transaction sees them, unless they need others before it.
@@ -296,6 +339,7 @@ impl Session {
         match frame {
             Frame::None => Ok(()),
             Frame::Transaction => self.begin(Begin::Write).await,
+            Frame::Concurrent => self.begin_concurrent_frame().await,
             Frame::Savepoint => self.run(&format!("SAVEPOINT {SAVEPOINT}")).await,
         }
     }
@@ -303,7 +347,7 @@ impl Session {
     async fn close_frame(&mut self, frame: Frame, keeps: bool) -> Result<(), Refusal> {
         match (frame, keeps) {
             (Frame::None, _) => Ok(()),
-            (Frame::Transaction, keeps) => self.end(keeps).await,
+            (Frame::Transaction | Frame::Concurrent, keeps) => self.end(keeps).await,
             (Frame::Savepoint, true) => self.run(&format!("RELEASE {SAVEPOINT}")).await,
             (Frame::Savepoint, false) => {
                 // Where the transaction is gone there is nothing to go back to.
@@ -366,7 +410,18 @@ impl Session {
                     false => one.value(given, &moment),
                 });
             let values = values.collect::<Result<Vec<_>, _>>()?;
+            if self.reads_repeatably() && uses_tables(step) {
+                break Box::pin(self.read_repeatably(&step.sql, values)).await;
+            }
             match self.execute(&step.sql, values, wants_rows).await {
+                // Only its snapshot has ended, which this step does not need.
+                Err(refusal)
+                    if ends_transaction(&refusal)
+                        && self.reads_repeatably()
+                        && self.has_engine_transaction() =>
+                {
+                    self.run("ROLLBACK").await?;
+                }
                 Err(_) if self.may_try_again(&mut patience).await => {}
                 ran => break ran,
             }
@@ -405,6 +460,13 @@ impl Session {
                     _ => None,
                 };
                 Err(named.unwrap_or_else(|| Refusal::new(1452, "23000", message)))
+            }
+            Ok(result) if step.calls_lock_function() => {
+                let row = result.rows.concat();
+                outcome
+                    .kept
+                    .push(Box::pin(self.call_lock_function(&row)).await?);
+                Ok(())
             }
             Ok(result) => self.note(&step.answers, result, given, outcome),
         }

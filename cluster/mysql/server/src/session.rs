@@ -68,7 +68,11 @@ pub struct Session {
     database: Option<String>,
     /// Open while the engine is, from the first statement that needs it.
     pub(super) rows: Option<RowSession>,
-    /// A transaction of `LOCK TABLES`.
+    /// It held locks when it had to let go of the engine.
+    pub(super) dropped_locks: bool,
+    /// The client has set `innodb_lock_wait_timeout`.
+    pub(super) has_lock_timeout: bool,
+    /// A transaction stands for the locks of `LOCK TABLES`.
     pub(super) is_locked: bool,
     /// Steps of a statement are being taken, or were broken off.
     pub(super) is_half_way: bool,
@@ -117,6 +121,8 @@ impl Session {
             temporary: Vec::new(),
             database: None,
             rows: None,
+            dropped_locks: false,
+            has_lock_timeout: false,
             is_locked: false,
             is_half_way: false,
             lost: None,
@@ -187,7 +193,8 @@ impl Session {
 
     /// Lets go of it; an open transaction is lost.
     pub fn release(&mut self) {
-        if self.is_in_transaction() {
+        self.dropped_locks |= self.holds_locks();
+        if self.has_engine_transaction() && self.transaction.reading.is_none() {
             self.lost = Some(Lost::Untold);
             self.activity.note_no_transaction();
         }
@@ -284,7 +291,10 @@ impl Session {
             Order::Begin {
                 read_only,
                 snapshot,
-            } => self.start(read_only, snapshot).await?,
+            } => {
+                Box::pin(self.unlock_tables()).await?;
+                self.start(read_only, snapshot).await?;
+            }
             Order::End {
                 keeps,
                 chain,
@@ -293,13 +303,8 @@ impl Session {
                 self.finish(keeps, chain).await?;
                 self.is_released = release;
             }
-            Order::Lock { writes, tables } => {
-                self.commit_open().await?;
-                self.check_tables(&tables).await?;
-                self.lock(writes).await?;
-            }
-            Order::Unlock if self.is_locked => self.end(true).await?,
-            Order::Unlock => {}
+            Order::Lock { tables, wait_s } => Box::pin(self.lock_tables(&tables, wait_s)).await?,
+            Order::Unlock => Box::pin(self.unlock_tables()).await?,
             Order::Use(name) => self.choose(&name)?,
             Order::Set(assignments) => self.set(assignments, given).await?,
             Order::Ask(items) => return self.ask(&items),
@@ -370,6 +375,10 @@ impl Session {
 
     /// The session that runs statements, opened where there is none.
     pub(super) fn rows(&mut self) -> Result<&mut RowSession, Refusal> {
+        if self.dropped_locks {
+            let message = "Server shutdown in progress (this node closed its database, which ended this session's locks)";
+            return Err(Refusal::new(1053, "08S01", message));
+        }
         if self.rows.is_none() {
             let opened = self.door.front.open_session(&self.client.who);
             let mut rows = opened.map_err(|error| self.refusal(&error, ""))?;
@@ -395,7 +404,9 @@ impl Session {
     ) -> Result<ResultSet, Refusal> {
         let params = Params::positional(values);
         // A refused COMMIT has ended its transaction, and would find none the next time.
-        self.nobody_could = !self.is_in_transaction();
+        self.nobody_could = !self.has_engine_transaction();
+        let lock_timeout = self.lock_timeout();
+        self.rows()?.set_lock_timeout(lock_timeout);
         let read_at = self.schema_read_at;
         let outcome = self
             .rows()?

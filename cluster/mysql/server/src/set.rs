@@ -108,8 +108,18 @@ impl Session {
                 self.transaction.next_read_only = None;
                 &READ_ONLY
             }
-            // What a transaction sees here is at least what any level promises.
-            name if ISOLATION.contains(&name) && is_for_next => &[],
+            "innodb_lock_wait_timeout" => {
+                self.has_lock_timeout = value.is_some();
+                &["innodb_lock_wait_timeout"]
+            }
+            "tidegate_transactions" if value.is_none() => {
+                let of_node = Value::from(self.door.front.transactions().as_str());
+                return self.variables.set(&name, Some(&of_node));
+            }
+            name if ISOLATION.contains(&name) && is_for_next => {
+                self.transaction.next_isolation = value.map(variables::text_of);
+                &[]
+            }
             name if ISOLATION.contains(&name) => &ISOLATION,
             name => return self.variables.set(name, value),
         };

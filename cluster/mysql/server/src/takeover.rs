@@ -64,7 +64,7 @@ impl Session {
 
     /// After an error: true when nothing was run, and it may be tried again now.
     pub(super) async fn may_try_again(&mut self, patience: &mut Patience) -> bool {
-        if !self.nobody_could || self.is_in_transaction() {
+        if !self.nobody_could || self.has_engine_transaction() || self.holds_locks() {
             return false;
         }
         let state = self.rows.as_ref().map(|rows| rows.state());

@@ -100,6 +100,14 @@ impl Session {
         Ok(Answer::NOTHING)
     }
 
+    /// The names of its temporary tables in the engine.
+    pub(super) fn temporary_names(&self) -> Vec<String> {
+        self.temporary
+            .iter()
+            .map(|own| own.stored.clone())
+            .collect()
+    }
+
     async fn create_temporary(&mut self, table: &Table) -> Result<(), Refusal> {
         // In MySQL it neither commits nor is rolled back. Here it would have to do one of the two.
         if self.is_in_transaction() {

@@ -1,8 +1,8 @@
 //! When transactions begin and end.
 //!
-//! BEGIN takes the write lock at once. PHP reads, then writes, and does not expect to be told that its
-//! snapshot is stale. `LOCK TABLES … WRITE` is such a transaction too and `UNLOCK TABLES` its COMMIT, so that
-//! a dump is read in with one commit a table. Definitions of tables commit what is open.
+//! A serial transaction takes its turn at BEGIN: PHP reads, then writes, and does not expect to be told that its
+//! snapshot is stale. A concurrent one reads on this node (`reading`) until it writes or locks. Definitions of tables
+//! commit what is open.
 //!
 //! READ ONLY has MySQL's three scopes: the session, the next transaction, and the one that says so as it starts. A
 //! statement outside of a transaction is one.
@@ -13,11 +13,13 @@
 use std::sync::Arc;
 
 use tidegate_engine::Rights;
+use tidegate_engine::locking::Isolation;
 use tidegate_engine::session::SessionState;
 
 use super::error::{ends_transaction, read_only};
 use super::orders::Begin;
 use super::planning::Verb;
+use super::reading::Reading;
 use super::session::Session;
 use super::sql::{Definitions, Mark, Plan, Refusal};
 
@@ -37,6 +39,16 @@ pub(super) struct Transaction {
     pub(super) definitions: Option<Arc<Definitions>>,
     /// What `SET TRANSACTION` has said.
     pub(super) next_read_only: Option<bool>,
+    pub(super) next_isolation: Option<String>,
+    is_concurrent: bool,
+    /// While a concurrent one has neither written nor locked.
+    pub(super) reading: Option<Reading>,
+}
+
+impl Transaction {
+    fn note_begin(&mut self, kind: Begin, is_concurrent: bool) {
+        (self.begun, self.is_concurrent, self.definitions) = (kind, is_concurrent, None);
+    }
 }
 
 impl Session {
@@ -89,7 +101,15 @@ impl Session {
             false => Begin::Write,
         };
         self.commit_open().await?;
-        self.begin(kind).await
+        let of_session = self
+            .variables
+            .system("transaction_isolation")
+            .map(str::to_owned);
+        let level = self.transaction.next_isolation.take().or(of_session);
+        match kind {
+            Begin::Write => self.begin_at(&level.unwrap_or_default()).await,
+            _ => self.begin(kind).await,
+        }
     }
 
     /// Without autocommit a statement about tables begins a transaction.
@@ -116,26 +136,50 @@ impl Session {
         }
     }
 
-    /// LOCK TABLES.
-    pub(super) async fn lock(&mut self, writes: bool) -> Result<(), Refusal> {
-        self.commit_open().await?;
-        if writes && self.is_read_only() {
-            return Err(read_only());
+    /// A transaction is open for the client.
+    pub(super) fn is_in_transaction(&self) -> bool {
+        self.transaction.reading.is_some() || self.has_engine_transaction()
+    }
+
+    /// The engine has a transaction open for it, which may be only a snapshot.
+    pub(super) fn has_engine_transaction(&self) -> bool {
+        self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit())
+    }
+
+    pub(super) fn is_in_concurrent_transaction(&self) -> bool {
+        self.transaction.is_concurrent && self.is_in_transaction()
+    }
+
+    /// A token that only reads gets no locks, and needs none.
+    pub(super) fn is_concurrent(&self) -> bool {
+        self.variables.usual().is_concurrent && self.client.who.role.rights() != Rights::Read
+    }
+
+    /// Begins the client's transaction that may write, at this isolation level.
+    async fn begin_at(&mut self, level: &str) -> Result<(), Refusal> {
+        if self.client.who.role.rights() == Rights::Read {
+            return self.begin(Begin::Write).await;
         }
-        self.begin(if writes { Begin::Write } else { Begin::Read })
-            .await?;
-        self.is_locked = true;
+        let level = level.to_ascii_uppercase();
+        let is_concurrent = self.is_concurrent() && level != "SERIALIZABLE";
+        self.transaction.note_begin(Begin::Write, is_concurrent);
+        if !is_concurrent {
+            return self.run(Isolation::Serial.begin_sql()).await;
+        }
+        let memory = self.door.front.bodies.retained();
+        self.transaction.reading = Some(Reading::new(!level.starts_with("READ"), memory));
         Ok(())
     }
 
-    /// The engine has a transaction open for it.
-    pub(super) fn is_in_transaction(&self) -> bool {
-        self.rows.as_ref().is_some_and(|rows| !rows.is_autocommit())
+    /// Begins a concurrent transaction around the steps of one statement.
+    pub(super) async fn begin_concurrent_frame(&mut self) -> Result<(), Refusal> {
+        self.transaction.note_begin(Begin::Write, true);
+        self.run(Isolation::ReadCommitted.begin_sql()).await
     }
 
     /// Begins a transaction where none is open.
     pub(super) async fn begin(&mut self, kind: Begin) -> Result<(), Refusal> {
-        (self.transaction.begun, self.transaction.definitions) = (kind, None);
+        self.transaction.note_begin(kind, false);
         let only_reads = self.client.who.role.rights() == Rights::Read;
         let words = match kind {
             Begin::Read => "BEGIN READONLY",
@@ -172,6 +216,9 @@ impl Session {
     pub(super) async fn end(&mut self, keeps: bool) -> Result<(), Refusal> {
         self.is_locked = false;
         self.transaction.next_read_only = None;
+        if let Some(_slot) = self.transaction.reading.take() {
+            self.forget_transaction().await;
+        }
         if self.lost.take().is_some() {
             return if keeps { Err(lost()) } else { Ok(()) };
         }
@@ -191,10 +238,12 @@ impl Session {
 
     /// After this no transaction is open.
     pub(super) async fn forget_transaction(&mut self) {
+        let _slot = self.transaction.reading.take();
         if self.is_in_transaction() {
             self.run("ROLLBACK").await.ok();
         }
         if self.is_in_transaction() {
+            self.dropped_locks |= self.holds_locks();
             self.rows = None;
         }
     }
@@ -230,15 +279,18 @@ impl Session {
             return Err(lost());
         }
         if !self.is_in_transaction() {
-            return match words {
-                "SAVEPOINT" if self.variables.usual().autocommit => Ok(()),
-                "SAVEPOINT" => {
-                    self.begin_implicitly().await?;
-                    self.run(&format!("SAVEPOINT {}", quoted(name))).await
-                }
-                _ => Err(no_savepoint(name)),
-            };
+            match words {
+                "SAVEPOINT" if self.variables.usual().autocommit => return Ok(()),
+                "SAVEPOINT" => self.begin_implicitly().await?,
+                _ => return Err(no_savepoint(name)),
+            }
         }
+        if let Some(reading) = &mut self.transaction.reading
+            && reading.savepoint(words, name)?
+        {
+            return Ok(());
+        }
+        self.begin_writing().await?;
         let ran = self.run(&format!("{words} {}", quoted(name))).await;
         ran.map_err(
             |refusal| match refusal.message.contains("no such savepoint") {
@@ -258,11 +310,11 @@ impl Session {
 }
 
 /// A name of a savepoint as the engine reads it.
-fn quoted(name: &str) -> String {
+pub(super) fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-fn no_savepoint(name: &str) -> Refusal {
+pub(super) fn no_savepoint(name: &str) -> Refusal {
     Refusal::new(1305, "42000", format!("SAVEPOINT {name} does not exist"))
 }
 

@@ -187,16 +187,16 @@ fn end(rest: &mut Rest<'_>, keeps: bool) -> Option<Order> {
 
 fn lock(rest: &mut Rest<'_>) -> Option<Order> {
     rest.tables()?;
-    let mut tables = vec![table_name(rest.0)];
-    let mut writes = table_lock(rest)?;
+    let mut tables = vec![(table_name(rest.0), table_lock(rest)?)];
     while rest.take(&[","]) {
-        tables.push(table_name(rest.0));
-        writes |= table_lock(rest)?;
+        tables.push((table_name(rest.0), table_lock(rest)?));
     }
-    if !rest.take(&["NOWAIT"]) && rest.take(&["WAIT"]) {
-        rest.name()?;
-    }
-    Some(Order::Lock { writes, tables })
+    let wait_s = match () {
+        () if rest.take(&["NOWAIT"]) => Some(0),
+        () if rest.take(&["WAIT"]) => Some(rest.name()?.parse::<f64>().ok()?.ceil() as u64),
+        () => None,
+    };
+    Some(Order::Lock { tables, wait_s })
 }
 
 /// The name that these words begin with, as it is written. A dot belongs to a plain word, or is one.

@@ -42,10 +42,10 @@ pub enum Order {
     Use(String),
     /// `LOCK TABLES`: WRITE or READ.
     Lock {
-        /// For any of them.
-        writes: bool,
-        /// Their names, as they are written.
-        tables: Vec<String>,
+        /// Their names as they are written, each with true for WRITE.
+        tables: Vec<(String, bool)>,
+        /// `WAIT n`; 0 for NOWAIT.
+        wait_s: Option<u64>,
     },
     /// `UNLOCK TABLES`.
     Unlock,

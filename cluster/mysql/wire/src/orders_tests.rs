@@ -41,15 +41,15 @@ fn transactions_begin_and_end_in_many_words() {
         (
             "LOCK TABLES `t` WRITE",
             Order::Lock {
-                writes: true,
-                tables: vec!["`t`".into()],
+                wait_s: None,
+                tables: vec![("`t`".into(), true)],
             },
         ),
         (
             "LOCK TABLES t a READ /*!32311 LOCAL */, `d`.`u` AS b READ",
             Order::Lock {
-                writes: false,
-                tables: vec!["t".into(), "`d`.`u`".into()],
+                wait_s: None,
+                tables: vec![("t".into(), false), ("`d`.`u`".into(), false)],
             },
         ),
         ("UNLOCK TABLES", Order::Unlock),

@@ -110,6 +110,11 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("sql_warnings", "0", Rule::Switch),
     ("storage_engine", "InnoDB", Rule::Free),
     ("system_time_zone", "UTC", Rule::Fact),
+    (
+        "tidegate_transactions",
+        "serial",
+        Rule::Only(&["serial", "concurrent"]),
+    ),
     ("time_zone", "SYSTEM", Rule::Zone),
     ("timestamp", "0", Rule::Free),
     ("transaction_isolation", "REPEATABLE-READ", Rule::Free),
@@ -147,6 +152,10 @@ pub struct Usual {
     pub wait_timeout_s: u64,
     /// What the client has set for the time, since 1970.
     pub timestamp_us: Option<i64>,
+    /// `tidegate_transactions` is `concurrent`.
+    pub is_concurrent: bool,
+    /// `innodb_lock_wait_timeout`.
+    pub lock_wait: Duration,
     /// `max_execution_time`.
     pub select_time_max: Option<Duration>,
     /// MariaDB's `max_statement_time`.
@@ -265,6 +274,10 @@ impl Variables {
             .map(Duration::from_millis);
         let statement_time = time_limit::seconds(text("max_statement_time"));
         self.usual = Usual {
+            is_concurrent: text("tidegate_transactions").eq_ignore_ascii_case("concurrent"),
+            lock_wait: Duration::from_secs(
+                text("innodb_lock_wait_timeout").parse().unwrap_or_default(),
+            ),
             select_time_max: select_time.ok().filter(|time| !time.is_zero()),
             statement_time_max: statement_time.filter(|time| !time.is_zero()),
             autocommit: self.is_on("autocommit"),

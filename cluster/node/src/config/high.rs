@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-pub use extra::Extra;
+pub use extra::{Extra, Transactions};
 pub use tidegate_engine::store::Synchronous;
 
 use super::Problems;

@@ -24,7 +24,7 @@ pub mod units;
 pub use flags::ConfigFlags;
 pub use high::{
     BackupConfig, ClusterConfig, Config, Extra, HttpConfig, ListenConfig, LogConfig, LogFormat,
-    Mode, MysqlConfig, NodeConfig, RoleSetting, SqlConfig, Synchronous,
+    Mode, MysqlConfig, NodeConfig, RoleSetting, SqlConfig, Synchronous, Transactions,
 };
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use low::{Low, Origin, Typed};

@@ -30,6 +30,9 @@ impl Translator<'_> {
         if !is_plain {
             return Err(Refusal::unsupported(&format!("this form of {name}()")));
         }
+        if let Some(result) = self.lock_result(&name, function)? {
+            return Ok(result);
+        }
         let none = FunctionArgumentList {
             duplicate_treatment: None,
             args: Vec::new(),

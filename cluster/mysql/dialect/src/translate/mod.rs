@@ -24,6 +24,7 @@ mod insert_checks;
 mod insert_ids;
 mod listed;
 mod moments;
+mod named_locks;
 mod operators;
 mod options;
 mod order;
@@ -100,6 +101,8 @@ pub struct Translator<'a> {
     fits: HashMap<(String, bool, bool), (ColumnDefinition, Arc<Fit>)>,
     /// What the statement's parameters hold; a missing one is plain.
     contents: &'a [Content],
+    /// The addresses of the calls in [`named_locks`], in the order of their steps.
+    lock_calls: Vec<usize>,
     /// Done so far: see [`budget`].
     work: Cell<usize>,
     /// Expressions around the one that is being written.
@@ -142,6 +145,7 @@ impl<'a> Translator<'a> {
             is_recursive: false,
             fits: HashMap::new(),
             contents: &[],
+            lock_calls: Vec::new(),
             work: Cell::new(0),
             depth: 0,
         }

@@ -34,6 +34,7 @@ impl Translator<'_> {
                 .is_some_and(|m| m.sql_calc_found_rows),
             _ => false,
         };
+        let mut steps = self.lock_steps(query)?;
         let (sql, mut outputs) = self.query(query, false)?;
         for (at, title) in titles::placed(titles, outputs.len()) {
             outputs[at].0 = title;
@@ -42,7 +43,7 @@ impl Translator<'_> {
             .iter()
             .map(|(name, typed)| column(name, typed))
             .collect();
-        let mut steps = vec![self.step(sql, Answers::Rows(columns))];
+        steps.push(self.step(sql, Answers::Rows(columns)));
         if counts {
             let all = Query {
                 order_by: None,
@@ -90,7 +91,7 @@ impl Translator<'_> {
         if !is_plain {
             return Err(Refusal::unsupported("this form of SELECT"));
         }
-        // Locks are not needed: a transaction that writes holds the only permit.
+        // The server reads the locking clauses.
         let seen = self.with.len();
         let with = query
             .with

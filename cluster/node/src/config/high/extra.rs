@@ -14,6 +14,34 @@ pub struct Extra {
     pub dashboard: bool,
     /// Threshold of the slow query log.
     pub slow_statement: Duration,
+    /// What sessions begin with.
+    pub transactions: Transactions,
+}
+
+/// How transactions that may write relate to each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Transactions {
+    /// They run one after another, and never conflict.
+    #[default]
+    Serial,
+    /// Each waits only for the holders of its rows.
+    Concurrent,
+}
+
+impl Transactions {
+    /// From its name, in either case.
+    pub fn parse(text: &str) -> Option<Self> {
+        let mut all = [Self::Serial, Self::Concurrent].into_iter();
+        all.find(|mode| mode.as_str().eq_ignore_ascii_case(text))
+    }
+
+    /// Its name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Serial => "serial",
+            Self::Concurrent => "concurrent",
+        }
+    }
 }
 
 impl Extra {
@@ -34,6 +62,7 @@ impl Extra {
         Self {
             dashboard: read.flag("http.dashboard"),
             slow_statement: read.duration("log.slow_statement"),
+            transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
         }
     }
 }

@@ -298,6 +298,15 @@ pub const KEYS: &[Key] = &[
          executed.",
     ),
     node(
+        "sql.transactions",
+        "transactions",
+        Kind::Choice(&["serial", "concurrent"]),
+        "\"serial\"",
+        "`serial`: transactions that may write run one after another, and never conflict. `concurrent`: each waits \
+         only for the rows it needs, and may have to be retried; use it for MySQL applications. See \
+         docs/transactions.md.",
+    ),
+    node(
         "sql.transaction_idle",
         "transaction-idle",
         Kind::Duration,

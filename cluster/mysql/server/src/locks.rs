@@ -1,0 +1,234 @@
+//! Locking reads, LOCK TABLES and named locks, in the engine's terms.
+//!
+//! Table locks and named locks last as long as the session on the primary. A connection that loses them is closed:
+//! its client would otherwise go on as if it still held them.
+
+use std::time::Duration;
+
+use tidegate_engine::functions::convert;
+use tidegate_engine::locking::{LockCommand, LockMode, OnLocked, locking_read};
+use tidegate_engine::{Rights, Value};
+use tidegate_front::error::WireError;
+use tidegate_front::session::ends_with_takeover;
+
+use super::error::read_only;
+use super::orders::Begin;
+use super::planning::Verb;
+use super::session::Session;
+use super::sql::{Answers, Plan, Refusal, Step};
+use super::takeover::Patience;
+use super::words::words;
+
+/// The engine's limit for the name of a lock.
+const NAME_BYTES_MAX: usize = 192;
+
+/// Makes locking reads of the steps that need locks.
+pub(super) fn mark_locking_reads(shape: &str, plan: &mut Plan) {
+    let Plan::Run(steps) = plan else {
+        return;
+    };
+    let verb = Verb::of(shape);
+    let clause = (verb == Verb::Reads).then(|| clause_of(shape)).flatten();
+    for step in steps {
+        let (mode, on_locked) = match (&step.answers, clause) {
+            (Answers::Rows(_), Some(clause)) => clause,
+            // The steps behind it write according to what it has read.
+            (Answers::Keep, _) if verb == Verb::Writes => (LockMode::Exclusive, OnLocked::Wait),
+            _ => continue,
+        };
+        step.sql = locking_read(&step.sql, mode, on_locked);
+    }
+}
+
+/// True for a step that [`mark_locking_reads`] has changed.
+pub(super) fn is_locking(step: &Step) -> bool {
+    tidegate_engine::locking::locks_of_read(&step.sql).is_some()
+}
+
+/// The strongest locking clause of a query.
+fn clause_of(shape: &str) -> Option<(LockMode, OnLocked)> {
+    let (all, mut found) = (words(shape, usize::MAX), None);
+    let is = |at: usize, text: &str| all.get(at).is_some_and(|word| word.is(text));
+    for at in 0..all.len() {
+        let shares = is(at, "FOR") && is(at + 1, "SHARE");
+        if is(at, "FOR") && is(at + 1, "UPDATE") {
+            found = Some((LockMode::Exclusive, OnLocked::Wait));
+        } else if shares || (is(at, "LOCK") && is(at + 1, "IN")) {
+            found = found.or(Some((LockMode::Shared, OnLocked::Wait)));
+        } else if is(at, "NOWAIT") {
+            found = found.map(|(mode, _)| (mode, OnLocked::Fail));
+        } else if is(at, "SKIP") && is(at + 1, "LOCKED") {
+            found = found.map(|(mode, _)| (mode, OnLocked::Skip));
+        }
+    }
+    found
+}
+
+impl Session {
+    /// True when it has been granted a named lock or a table lock.
+    pub(super) fn holds_locks(&self) -> bool {
+        self.rows.as_ref().is_some_and(|rows| rows.holds_locks())
+    }
+
+    /// True when the connection has to be closed, because they are gone.
+    pub(super) fn has_lost_locks(&self) -> bool {
+        self.dropped_locks || self.rows.as_ref().is_some_and(|rows| rows.has_lost_locks())
+    }
+
+    /// `innodb_lock_wait_timeout`. A serial session that has not set it waits for `sql.permit_wait`.
+    pub(super) fn lock_timeout(&self) -> Option<Duration> {
+        let usual = self.variables.usual();
+        (usual.is_concurrent || self.has_lock_timeout).then_some(usual.lock_wait)
+    }
+
+    /// LOCK TABLES. Each name is SQL, and has true for WRITE.
+    pub(super) async fn lock_tables(
+        &mut self,
+        tables: &[(String, bool)],
+        wait_s: Option<u64>,
+    ) -> Result<(), Refusal> {
+        self.commit_open().await?;
+        self.unlock_tables().await?;
+        let names: Vec<String> = tables.iter().map(|(name, _)| name.clone()).collect();
+        self.check_tables(&names).await?;
+        let writes = tables.iter().any(|(_, writes)| *writes);
+        if writes && self.is_read_only() {
+            return Err(read_only());
+        }
+        let is_concurrent = self.variables.usual().is_concurrent;
+        // A dump by a serial session, or with a token that only reads, gets a snapshot and blocks no writer.
+        if self.client.who.role.rights() == Rights::Read || !(writes || is_concurrent) {
+            return self.lock_by_transaction(writes).await;
+        }
+        let definitions = self.local_schema().await?.definitions;
+        let definitions = definitions.with_temporary(&self.temporary_names());
+        let stored = tables.iter().filter_map(|(written, writes)| {
+            let last = words(written, usize::MAX).pop()?;
+            let name = match last.text.rsplit_once('.') {
+                Some((_, name)) if !last.text.starts_with('`') => name.to_owned(),
+                _ => last.name(),
+            };
+            let mode = if *writes {
+                LockMode::Exclusive
+            } else {
+                LockMode::Shared
+            };
+            match definitions.table(&name) {
+                Some(table) => (!table.is_view).then(|| (table.name.clone(), mode)),
+                None => Some((name, mode)),
+            }
+        });
+        let command = LockCommand::LockTables {
+            tables: stored.collect(),
+            serial: !is_concurrent,
+        };
+        let limit = wait_s.map(Duration::from_secs).or(self.lock_timeout());
+        match self.lock_command(command, limit).await? {
+            Ok(_) => Ok(()),
+            Err(error) if is_unknown(&error) => self.lock_by_transaction(writes).await,
+            Err(error) => Err(self.refusal(&error, "")),
+        }
+    }
+
+    /// A transaction stands for the locks, as it must with a primary of an earlier release.
+    async fn lock_by_transaction(&mut self, writes: bool) -> Result<(), Refusal> {
+        self.begin(if writes { Begin::Write } else { Begin::Read })
+            .await?;
+        self.is_locked = true;
+        Ok(())
+    }
+
+    /// UNLOCK TABLES. It commits only where tables are locked.
+    pub(super) async fn unlock_tables(&mut self) -> Result<(), Refusal> {
+        if self.is_locked {
+            return self.end(true).await;
+        }
+        if !self.rows.as_ref().is_some_and(|rows| rows.holds_tables()) {
+            return Ok(());
+        }
+        let committed = self.commit_open().await;
+        let unlocked = self.lock_command(LockCommand::UnlockTables, None).await?;
+        committed.and(unlocked.map(drop).map_err(|error| self.refusal(&error, "")))
+    }
+
+    /// The result of the call that this row describes; see [`Step::calls_lock_function`].
+    pub(super) async fn call_lock_function(&mut self, row: &[Value]) -> Result<Value, Refusal> {
+        let function = row.first().and_then(Value::as_text).unwrap_or_default();
+        let name = match row.get(1) {
+            Some(name) => lock_name(name)?,
+            None => String::new(),
+        };
+        let command = match (function, name.clone()) {
+            ("get_lock", name) => {
+                let seconds = row.get(2).and_then(convert::number).unwrap_or_default();
+                // A negative time means no limit.
+                let timeout = Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX);
+                self.begin_writing().await?;
+                LockCommand::Get { name, timeout }
+            }
+            ("release_lock", name) => LockCommand::Release { name },
+            ("release_all_locks", _) => LockCommand::ReleaseAll,
+            (_, name) => LockCommand::Holder { name },
+        };
+        let answer = self.lock_command(command, None).await?;
+        let answer = answer.map_err(|error| self.refusal_of_named_lock(&error))?;
+        let own = i64::from(self.client.connection);
+        let answer = match function {
+            "is_free_lock" => Some(i64::from(answer.is_none())),
+            "is_used_lock" if self.rows()?.holds_lock(&name) => Some(own),
+            // The primary's number for another session may be this node's number for this one.
+            "is_used_lock" if answer == Some(own) => Some(i64::from(u32::MAX)),
+            _ => answer,
+        };
+        Ok(answer.map_or(Value::Null, Value::Integer))
+    }
+
+    fn refusal_of_named_lock(&self, error: &WireError) -> Refusal {
+        if error.code == tidegate_engine::locking::DEADLOCK {
+            let message = format!(
+                "Deadlock found when trying to get user-level lock ({})",
+                error.message
+            );
+            return Refusal::new(3058, "HY000", message);
+        }
+        match is_unknown(error) {
+            true => Refusal::unsupported("named locks while the primary runs an earlier release"),
+            false => self.refusal(error, ""),
+        }
+    }
+
+    /// The inner error is the primary's answer.
+    async fn lock_command(
+        &mut self,
+        command: LockCommand,
+        limit: Option<Duration>,
+    ) -> Result<Result<Option<i64>, WireError>, Refusal> {
+        let mut patience = Patience::default();
+        loop {
+            let rows = self.rows()?;
+            rows.set_lock_timeout(limit);
+            let answer = rows.lock(command.clone()).await;
+            self.nobody_could = answer.as_ref().is_err_and(ends_with_takeover);
+            if !self.may_try_again(&mut patience).await {
+                return Ok(answer);
+            }
+        }
+    }
+}
+
+/// How a primary of an earlier release answers a lock command.
+fn is_unknown(error: &WireError) -> bool {
+    error.code == "TIDEGATE_REFUSED"
+}
+
+/// In lower case, as MySQL compares them.
+fn lock_name(value: &Value) -> Result<String, Refusal> {
+    let name = convert::text(value).unwrap_or_default().to_lowercase();
+    if (1..=NAME_BYTES_MAX).contains(&name.len()) {
+        return Ok(name);
+    }
+    let message = format!(
+        "Incorrect user-level lock name '{name:.64}' (a name has 1 to {NAME_BYTES_MAX} bytes)"
+    );
+    Err(Refusal::new(3057, "42000", message))
+}

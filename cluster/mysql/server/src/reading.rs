@@ -1,0 +1,207 @@
+//! A concurrent transaction before its first write or lock.
+//!
+//! It reads one snapshot on this node, and the primary knows nothing of it. A snapshot takes a thread and holds up
+//! checkpoints, so it may be ended, and not every transaction can keep one between its statements. The transaction
+//! then takes a new one and repeats its reads. It goes on if they give the same rows, and ends with 1213 otherwise.
+
+use std::sync::{Arc, OnceLock};
+
+use tidegate_engine::locking::Isolation;
+use tidegate_engine::{ResultSet, Value};
+use tidegate_front::retained::Retained;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use xxhash_rust::xxh3::Xxh3;
+
+use super::error::ends_transaction;
+use super::session::Session;
+use super::sql::Refusal;
+use super::transaction::{no_savepoint, quoted};
+
+/// What a transaction remembers of its reads, and of its savepoints.
+const BYTES_MAX: usize = 256 << 10;
+/// What a read takes beside its text and values.
+const READ_BYTES: usize = 128;
+
+/// The snapshots of all connections. They leave a part of `sql.transactions_max` to other transactions.
+#[derive(Default)]
+pub(super) struct Snapshots {
+    /// Those that last between statements, and those for one statement.
+    slots: OnceLock<[Arc<Semaphore>; 2]>,
+}
+
+/// See the module's head.
+pub(super) struct Reading {
+    /// False under READ COMMITTED.
+    is_repeatable: bool,
+    slot: Option<OwnedSemaphorePermit>,
+    /// `None` when they were too many.
+    reads: Option<Vec<(String, Vec<Value>, u128)>>,
+    bytes: usize,
+    memory: Retained,
+    savepoints: Vec<String>,
+}
+
+impl Reading {
+    pub(super) fn new(is_repeatable: bool, memory: Retained) -> Self {
+        Self {
+            is_repeatable,
+            slot: None,
+            reads: Some(Vec::new()),
+            bytes: 0,
+            memory,
+            savepoints: Vec::new(),
+        }
+    }
+
+    /// Carries out SAVEPOINT, ROLLBACK TO or RELEASE. False when there are too many to remember.
+    pub(super) fn savepoint(&mut self, words: &str, name: &str) -> Result<bool, Refusal> {
+        const SAVEPOINTS_MAX: usize = 16;
+        if words == "SAVEPOINT" {
+            let has_place = self.savepoints.len() < SAVEPOINTS_MAX;
+            self.savepoints.extend(has_place.then(|| name.to_owned()));
+            return Ok(has_place);
+        }
+        let mut known = self.savepoints.iter();
+        let at = known.rposition(|known| known.eq_ignore_ascii_case(name));
+        let at = at.ok_or_else(|| no_savepoint(name))?;
+        self.savepoints
+            .truncate(at + usize::from(words != "RELEASE"));
+        Ok(true)
+    }
+
+    fn remember(&mut self, sql: &str, values: Vec<Value>, result: &ResultSet) {
+        self.bytes += READ_BYTES + sql.len() + values.iter().map(Value::size_bytes).sum::<usize>();
+        match &mut self.reads {
+            Some(reads) if self.bytes <= BYTES_MAX && self.memory.resize(self.bytes) => {
+                reads.push((sql.to_owned(), values, digest(result)));
+            }
+            _ => self.reads = None,
+        }
+    }
+}
+
+impl Session {
+    /// Before a write or a lock: the transaction leaves its snapshot, and begins on the primary.
+    pub(super) async fn begin_writing(&mut self) -> Result<(), Refusal> {
+        let Some(reading) = self.transaction.reading.take() else {
+            return Ok(());
+        };
+        self.forget_transaction().await;
+        let mut begun = self.run(Isolation::ReadCommitted.begin_sql()).await;
+        for name in &reading.savepoints {
+            if begun.is_ok() {
+                begun = self.run(&format!("SAVEPOINT {}", quoted(name))).await;
+            }
+        }
+        if begun.is_err() {
+            // The client's transaction is as it was.
+            self.forget_transaction().await;
+            self.transaction.reading = Some(reading);
+        }
+        begun
+    }
+
+    /// True when reads of tables have to pass [`Self::read_repeatably`].
+    pub(super) fn reads_repeatably(&self) -> bool {
+        let reading = self.transaction.reading.as_ref();
+        reading.is_some_and(|reading| reading.is_repeatable)
+    }
+
+    /// Runs a read in a snapshot in which all earlier reads of the transaction are true.
+    pub(super) async fn read_repeatably(
+        &mut self,
+        sql: &str,
+        values: Vec<Value>,
+    ) -> Result<ResultSet, Refusal> {
+        let mut outcome = None;
+        if self.has_engine_transaction() {
+            let ran = self.execute(sql, values.clone(), true).await;
+            outcome = (!ran.as_ref().is_err_and(ends_transaction)).then_some(ran);
+        }
+        let result = match outcome {
+            Some(outcome) => outcome?,
+            None => self.read_in_new_snapshot(sql, values.clone()).await?,
+        };
+        if let Some(reading) = &mut self.transaction.reading {
+            reading.remember(sql, values, &result);
+        }
+        Ok(result)
+    }
+
+    async fn read_in_new_snapshot(
+        &mut self,
+        sql: &str,
+        values: Vec<Value>,
+    ) -> Result<ResultSet, Refusal> {
+        let [lasting, brief] = self.snapshot_slots();
+        let mut reading = self.transaction.reading.take().ok_or_else(changed)?;
+        self.forget_transaction().await;
+        reading.slot = (reading.slot.take()).or_else(|| lasting.try_acquire_owned().ok());
+        let _brief = match reading.slot {
+            Some(_) => None,
+            None => brief.acquire_owned().await.ok(),
+        };
+        let read_at = self.schema_read_at.take();
+        let repeated = self.repeat(&reading).await;
+        self.schema_read_at = read_at;
+        let keeps = repeated.is_ok() && reading.slot.is_some();
+        let outcome = match repeated {
+            Ok(()) => self.execute(sql, values, true).await,
+            Err(refusal) => Err(refusal),
+        };
+        if !keeps {
+            self.schema_read_at = None;
+            self.forget_transaction().await;
+        }
+        self.transaction.reading = Some(reading);
+        outcome
+    }
+
+    /// Takes a snapshot, and checks the earlier reads in it.
+    async fn repeat(&mut self, reading: &Reading) -> Result<(), Refusal> {
+        let reads = reading.reads.as_ref().ok_or_else(changed)?;
+        self.run("BEGIN READONLY").await?;
+        for (sql, values, before) in reads {
+            let again = self.execute(sql, values.clone(), true).await?;
+            drop(self.take_result_memory());
+            if digest(&again) != *before {
+                return Err(changed());
+            }
+        }
+        Ok(())
+    }
+
+    fn snapshot_slots(&self) -> [Arc<Semaphore>; 2] {
+        let slots = self.door.snapshots.slots.get_or_init(|| {
+            let engine = self.door.front.engine.get();
+            let all = engine.map_or(16, |engine| engine.options().transactions_max);
+            [all - all.div_ceil(4), all.div_ceil(8).max(1)]
+                .map(|count| Arc::new(Semaphore::new(count)))
+        });
+        slots.clone()
+    }
+}
+
+fn digest(result: &ResultSet) -> u128 {
+    let mut hasher = Xxh3::new();
+    for value in result.rows.iter().flatten() {
+        let (tag, number, bytes): (u8, u64, &[u8]) = match value {
+            Value::Null => (0, 0, &[]),
+            Value::Integer(number) => (1, number.cast_unsigned(), &[]),
+            Value::Real(number) => (2, number.to_bits(), &[]),
+            Value::Text(text) => (3, text.len() as u64, text.as_bytes()),
+            Value::Blob(bytes) => (4, bytes.len() as u64, bytes),
+        };
+        hasher.update(&[tag]);
+        hasher.update(&number.to_le_bytes());
+        hasher.update(bytes);
+    }
+    hasher.digest128()
+}
+
+fn changed() -> Refusal {
+    let message = "Deadlock found when trying to get lock; try restarting transaction (its snapshot could not be \
+                   kept, and what it has read may have changed: commit sooner, use READ COMMITTED, or raise \
+                   sql.transactions_max)";
+    Refusal::new(1213, "40001", message)
+}
