@@ -41,6 +41,15 @@ async fn a_pair_killed_under_load_ends_equal_and_loses_nothing_acknowledged() ->
 }
 
 #[tokio::test]
+async fn concurrent_transactions_through_both_nodes_lose_nothing_acknowledged() -> Result<()> {
+    storm(Options {
+        extra: vec!["--transactions=concurrent".to_owned()],
+        ..short()
+    })
+    .await
+}
+
+#[tokio::test]
 async fn clients_of_both_nodes_lose_nothing_acknowledged() -> Result<()> {
     storm(short()).await
 }
