@@ -14,7 +14,7 @@ use tidegate_engine::activity::statistics::{self, SHAPES_MAX, Totals};
 use tidegate_engine::activity::{self, Listed, Scope, Viewer, millis, slow_log};
 use tidegate_front::authentication::sender;
 use tidegate_front::kill::{KillError, Killed, viewer};
-use tidegate_front::{Door, error_reply};
+use tidegate_front::{Frontend, error_reply};
 
 /// Sessions in one answer.
 const SESSIONS_MAX: usize = 500;
@@ -57,16 +57,16 @@ enum KillScope {
 }
 
 /// The routes.
-pub(crate) fn router(door: Arc<Door>) -> Router {
+pub(crate) fn router(frontend: Arc<Frontend>) -> Router {
     Router::new()
         .route("/admin/v1/activity", get(sessions))
         .route("/admin/v1/kill", post(kill))
         .route("/admin/v1/statements", get(statements))
         .route("/admin/v1/statements/reset", post(reset))
-        .with_state(door)
+        .with_state(frontend)
 }
 
-async fn sessions(State(door): State<Arc<Door>>, extensions: Extensions) -> Response<Body> {
+async fn sessions(State(frontend): State<Arc<Frontend>>, extensions: Extensions) -> Response<Body> {
     let who = match sender(&extensions) {
         Ok(who) => who,
         Err(error) => return error_reply(&error),
@@ -79,7 +79,7 @@ async fn sessions(State(door): State<Arc<Door>>, extensions: Extensions) -> Resp
     let write_lock = activity::write_lock_holder()
         .map(|(holder, held)| json!({"session": holder.id(), "held_ms": millis(held)}));
     let body = json!({
-        "node": door.status.borrow().node,
+        "node": frontend.status.borrow().node,
         "sees_all": viewer == Viewer::Admin,
         "write_lock": write_lock,
         "omitted": omitted,
@@ -124,7 +124,7 @@ fn session(session: &Listed) -> Value {
 }
 
 async fn kill(
-    State(door): State<Arc<Door>>,
+    State(frontend): State<Arc<Frontend>>,
     extensions: Extensions,
     body: String,
 ) -> Response<Body> {
@@ -150,7 +150,7 @@ async fn kill(
         KillScope::Statement => Scope::Statement,
         KillScope::Session => Scope::Session,
     };
-    let killed = match door.kill(&who, id, scope, statement).await {
+    let killed = match frontend.kill(&who, id, scope, statement).await {
         Ok(killed) => killed,
         Err(error @ KillError::Unknown(_)) => {
             return told(StatusCode::NOT_FOUND, error.to_string());
@@ -184,7 +184,7 @@ async fn kill(
     (status, Json(body)).into_response()
 }
 
-async fn statements(State(door): State<Arc<Door>>, uri: Uri) -> Response<Body> {
+async fn statements(State(frontend): State<Arc<Frontend>>, uri: Uri) -> Response<Body> {
     let (measure, limit) = match read_query(uri.query().unwrap_or_default()) {
         Ok(asked) => asked,
         Err(why) => return told(StatusCode::BAD_REQUEST, why),
@@ -193,7 +193,7 @@ async fn statements(State(door): State<Arc<Door>>, uri: Uri) -> Response<Body> {
     let shapes = &mut snapshot.shapes;
     shapes.sort_by_key(|totals| std::cmp::Reverse((measure(totals), totals.total)));
     let body = json!({
-        "node": door.status.borrow().node,
+        "node": frontend.status.borrow().node,
         "since_ms": millis(snapshot.age),
         "shapes": shapes.len(),
         "calls": shapes.iter().map(|totals| totals.calls).sum::<u64>(),

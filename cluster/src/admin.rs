@@ -13,6 +13,7 @@ use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tidegate_node::blocking::blocking;
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::followers::Followers;
@@ -21,12 +22,11 @@ use tokio::sync::{mpsc, watch};
 
 use crate::backup::copy::{self, Refused};
 use crate::backup::renewal;
-use crate::blocking::blocking;
 use crate::config::BackupConfig;
 use crate::control::Control;
 use crate::history;
 use crate::mounted::EngineSlot;
-use crate::orders::{self, Asked, Order, Outcome};
+use crate::orders::{self, AdminCommand, Asked, Outcome};
 use crate::roles::promotion::Accept;
 use crate::status::{NodeStatus, Role, State as NodeState, StatusReceiver};
 
@@ -174,7 +174,7 @@ async fn promote(State(admin): State<Arc<Admin>>, body: String) -> Response<Body
             let accepts_loss = matches!(accept, Some(Accept::Any));
             moved(control.move_to(&own, accepts_loss).await)
         }
-        None => admin.order(Order::Promote { accept, dry_run }).await,
+        None => admin.order(AdminCommand::Promote { accept, dry_run }).await,
     }
 }
 
@@ -200,7 +200,7 @@ async fn switchover(State(admin): State<Arc<Admin>>, body: String) -> Response<B
     };
     match &admin.control {
         Some(control) => moved(control.move_to(&to, accept_loss).await),
-        None => admin.order(Order::SwitchOver { to }).await,
+        None => admin.order(AdminCommand::SwitchOver { to }).await,
     }
 }
 
@@ -213,14 +213,14 @@ fn moved(outcome: Result<String, String>) -> Response<Body> {
 
 /// Makes this primary, or former primary, a replica. 409 when it is one.
 async fn demote(State(admin): State<Arc<Admin>>) -> Response<Body> {
-    admin.order(Order::Demote).await
+    admin.order(AdminCommand::Demote).await
 }
 
 /// Makes this node unready while it goes on serving; `{"off": true}` ends that.
 async fn drain(State(admin): State<Arc<Admin>>, body: String) -> Response<Body> {
     match read_body::<Drain>(&body) {
         Err(bad) => *bad,
-        Ok(Drain { off }) => admin.order(Order::Drain { off }).await,
+        Ok(Drain { off }) => admin.order(AdminCommand::Drain { off }).await,
     }
 }
 
@@ -337,7 +337,7 @@ impl Admin {
     }
 
     /// Has the keeper of this node's role do something, and waits.
-    async fn order(&self, order: Order) -> Response<Body> {
+    async fn order(&self, order: AdminCommand) -> Response<Body> {
         if self.status.borrow().role == Role::Witness {
             let why = "a witness holds no rows, so it cannot change its role or be drained";
             return told(StatusCode::CONFLICT, why.to_owned());

@@ -11,13 +11,16 @@
 mod mysql;
 mod stopping;
 
-pub use crate::error::Error;
+pub use tidegate_node::error::Error;
 
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::{Extension, Router};
 use tidegate_engine::{Lease, Seq};
+use tidegate_node::options::{engine_options, to_usize};
+use tidegate_node::scratch;
+use tidegate_node::unfinished::Unfinished;
 use tidegate_replica::backoff::BackoffLimits;
 use tidegate_replica::follower::mount::Mount;
 use tidegate_replica::ids::{BootId, NodeId};
@@ -38,34 +41,31 @@ use crate::admin::{self, Admin};
 use crate::autosize::{Limits, Sizes};
 use crate::backup::archiver::Archiver;
 use crate::config::{ClusterConfig, Config, Extra, Mode, Transactions};
-use crate::control::assignment::Charge;
+use crate::control::assignment::Assignment;
 use crate::control::files::{CONTROL_DIR, Files};
 use crate::control::service::Service;
 use crate::control::{self, Control, Links};
 use crate::dashboard::{self, Dashboard};
-use crate::front::authentication::Entry;
+use crate::front::authentication::Authentication;
 use crate::front::body::BodyBudget;
 use crate::front::hrana::streams::Streams;
-use crate::front::local::{LocalDoor, SOCKET};
+use crate::front::local::{LocalListener, SOCKET};
 use crate::front::session::{ForwardLimits, Forwarder};
-use crate::front::{self, Door, listener};
+use crate::front::{self, Frontend, listener};
 use crate::guards::Guards;
 use crate::health::{self, Health, PeerVersions};
 use crate::metrics::Metrics;
 use crate::monitor;
 use crate::mounted::EngineSlot;
-use crate::options::{engine_options, to_usize};
 use crate::reload;
 use crate::roles::peers::{self, Asker, Sightings};
 use crate::roles::{self, RoleHandle, RoleKeeper};
-use crate::scratch;
 use crate::signals::Signals;
 use crate::status::readiness::Bounds;
 use crate::status::replication_status::{self, LagBounds};
 use crate::status::{NodeStatus, StatusSender};
 use crate::tasks::Tasks;
 use crate::tls;
-use crate::unfinished::Unfinished;
 
 /// Runs a node until a signal, a fault, or if asked the end of standard input ends it.
 pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> {
@@ -150,7 +150,7 @@ struct Node {
     lease: Lease,
     promise: Promise,
     dashboard: Option<Arc<Dashboard>>,
-    door: OnceLock<Arc<Door>>,
+    frontend: OnceLock<Arc<Frontend>>,
     health: OnceLock<Arc<Health>>,
     /// Everything but those below.
     tasks: Tasks,
@@ -211,7 +211,7 @@ impl Node {
             lease,
             promise: Promise::default(),
             bounds: LagBounds::default(),
-            door: OnceLock::new(),
+            frontend: OnceLock::new(),
             health: OnceLock::new(),
             tasks: Tasks::new(),
             feeding: Tasks::new(),
@@ -263,7 +263,10 @@ impl Node {
     }
 
     /// In a managed cluster: this member's part in deciding who leads.
-    async fn control(&self, charges: mpsc::Sender<Charge>) -> Result<Option<Arc<Control>>, Error> {
+    async fn control(
+        &self,
+        charges: mpsc::Sender<Assignment>,
+    ) -> Result<Option<Arc<Control>>, Error> {
         let cluster = &self.config.cluster;
         if cluster.mode != Mode::Managed {
             return Ok(None);
@@ -284,7 +287,7 @@ impl Node {
     /// What enters this node's role, and what others need of it.
     fn role_keeper(
         &self,
-        charges: mpsc::Receiver<Charge>,
+        charges: mpsc::Receiver<Assignment>,
         control: Option<&Arc<Control>>,
     ) -> (RoleKeeper, RoleHandle) {
         RoleKeeper::new(roles::Parts {
@@ -438,7 +441,7 @@ impl Node {
 
     fn serve_clients(&self, socket: TcpListener, role: &RoleHandle, control: Option<Arc<Control>>) {
         let http = self.config.http.clone();
-        let door = Arc::new(Door {
+        let frontend = Arc::new(Frontend {
             engine: self.slot.clone(),
             forwarder: Some(self.forwarder(role)),
             streams: Streams::new(&self.config.node.id, http.streams_max, http.stream_idle),
@@ -453,8 +456,8 @@ impl Node {
             config: http,
         });
         let limits = listener::Limits {
-            connections_max: door.config.connections_max,
-            keep_alive: door.config.keep_alive,
+            connections_max: frontend.config.connections_max,
+            keep_alive: frontend.config.keep_alive,
         };
         let health = self.health.get().expect("the health listener comes first");
         let admin = Arc::new(Admin {
@@ -468,10 +471,10 @@ impl Node {
         });
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
         let others = probes.merge(admin::router(admin));
-        let others = others.merge(crate::activity::router(door.clone()));
-        let entry = self.guards.desk.map(Entry::new);
+        let others = others.merge(crate::activity::router(frontend.clone()));
+        let auth = self.guards.desk.map(Authentication::new);
         let with =
-            |more: Router| front::router_with(door.clone(), entry, others.clone().merge(more));
+            |more: Router| front::router_with(frontend.clone(), auth, others.clone().merge(more));
         let routes = match &self.dashboard {
             Some(ui) => {
                 let Extension(versions) = self.peer_versions();
@@ -483,23 +486,23 @@ impl Node {
             None => with(dashboard::turned_off()),
         };
         self.serve_locally(routes.clone(), limits);
-        let routes = front::direct::around(routes, door.clone(), entry);
+        let routes = front::direct::around(routes, frontend.clone(), auth);
         let serve = listener::serve_with(socket, self.guards, routes, limits, self.tasks.clone());
         self.tasks.spawn("client listener", serve);
-        self.tasks.spawn("stream expiry", expire(door.clone()));
+        self.tasks.spawn("stream expiry", expire(frontend.clone()));
         // Outlives the others: closing the engine waits until nobody holds it.
-        let release = release(door.clone(), self.slot.clone(), self.probes.stopping());
+        let release = release(frontend.clone(), self.slot.clone(), self.probes.stopping());
         self.probes.spawn("stream release", release);
-        self.door.set(door).ok();
+        self.frontend.set(frontend).ok();
         self.status.send_modify(|status| status.started = true);
         health.test_now.notify_one();
     }
 
-    /// A node goes on without this door: it is a convenience of its own machine.
+    /// A node goes on without this listener: it is only a local convenience.
     fn serve_locally(&self, routes: Router, limits: listener::Limits) {
-        match LocalDoor::open(&self.config.node.data_dir) {
-            Ok(door) => {
-                let serve = door.serve(routes, limits, self.tasks.clone());
+        match LocalListener::open(&self.config.node.data_dir) {
+            Ok(listener) => {
+                let serve = listener.serve(routes, limits, self.tasks.clone());
                 self.tasks.spawn("local socket listener", serve);
             }
             Err(error) => tracing::warn!(
@@ -572,14 +575,14 @@ async fn fatal(mut slot: EngineSlot) -> String {
 /// Has all streams let go of the engine for as long as it is closed. A request under way
 /// puts its own back a moment later.
 async fn release(
-    door: Arc<Door>,
+    frontend: Arc<Frontend>,
     mut slot: EngineSlot,
     stopping: CancellationToken,
 ) -> Result<(), std::convert::Infallible> {
     const PERIOD: Duration = Duration::from_millis(50);
     loop {
         tokio::select! {
-            () = slot.closed() => door.streams.let_go(),
+            () = slot.closed() => frontend.streams.let_go(),
             () = stopping.cancelled() => return Ok(()),
         }
         tokio::select! {
@@ -589,14 +592,14 @@ async fn release(
     }
 }
 
-async fn expire(door: Arc<Door>) -> Result<(), std::convert::Infallible> {
+async fn expire(frontend: Arc<Frontend>) -> Result<(), std::convert::Infallible> {
     let mut tick = tokio::time::interval(Duration::from_secs(1));
     loop {
         tokio::select! {
             _ = tick.tick() => {
-                door.streams.expire(Instant::now());
+                frontend.streams.expire(Instant::now());
             }
-            () = door.stopping.cancelled() => return Ok(()),
+            () = frontend.stopping.cancelled() => return Ok(()),
         }
     }
 }

@@ -31,7 +31,6 @@ pub use tidegate_backup as backup;
 pub use tidegate_control::{control, orders, roles};
 pub use tidegate_front::guards;
 pub use tidegate_node::{autosize, config, history, identity, mounted, status, tasks};
-use tidegate_node::{blocking, error, options, scratch, unfinished};
 
 /// The listeners for clients.
 pub mod front {

@@ -199,7 +199,7 @@ impl Scrape {
         self.own(out)
     }
 
-    /// What belongs to this node alone: its lease, its disk, its doors.
+    /// What belongs to this node alone: its lease, its disk, its listeners.
     fn own(&self, out: &mut Out<'_>) -> Result<(), std::fmt::Error> {
         let status = &self.status;
         let lease = status.control.as_ref();
@@ -274,7 +274,7 @@ fn statements(out: &mut Out<'_>) -> Result<(), std::fmt::Error> {
     )
 }
 
-/// The door for clients of MySQL. All zero where there is none.
+/// The MySQL listener. All zero where there is none.
 fn mysql(out: &mut Out<'_>) -> Result<(), std::fmt::Error> {
     let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     out.gauge(

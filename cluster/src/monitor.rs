@@ -12,11 +12,11 @@ use tidegate_engine::{Engine, Error, Params, disk};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::Desk;
+use crate::auth::Authenticator;
 use crate::health::Health;
 use crate::status::readiness;
 use crate::status::{Disk, Probe, Quarantine, Role, StatusSender};
-use crate::tls::{DoorTls, PeerTls};
+use crate::tls::{ClientTls, PeerTls};
 
 const PERIOD: Duration = Duration::from_secs(1);
 
@@ -76,8 +76,8 @@ fn note(
             status.probes.capture = test_capture(&engine, status.role);
         }
         status.tls = health.guards.peers.map(PeerTls::status);
-        status.client_tls = health.guards.door.map(DoorTls::status);
-        status.auth = health.guards.desk.map(Desk::status);
+        status.client_tls = health.guards.door.map(ClientTls::status);
+        status.auth = health.guards.desk.map(Authenticator::status);
         status.quarantine = Quarantine {
             files: set_aside.len() as u64,
             transactions: set_aside.iter().map(|file| file.counts.transactions).sum(),

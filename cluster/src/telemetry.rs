@@ -33,7 +33,7 @@ pub enum Error {
     /// The filter does not parse.
     #[error("log.level: {0}")]
     Filter(#[from] tracing_subscriber::filter::ParseError),
-    /// Somebody installed another one before.
+    /// Another one may have been installed before.
     #[error("logging: {0}")]
     Init(#[from] TryInitError),
 }

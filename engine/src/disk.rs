@@ -150,7 +150,7 @@ pub fn lock_dir(dir: &Path) -> Result<File> {
             return Err(Error::Io(format!("cannot lock {}: {e}", path.display())));
         }
     }
-    // Over what was there, which takes no room: reads go on after a restart on a full disk.
+    // Over what was there, which takes no disk space: reads go on after a restart on a full disk.
     let line = format!("{:<10}\n", std::process::id());
     if let Err(error) = file.write_all(line.as_bytes()) {
         tracing::warn!(%error, "{} does not name this process", path.display());

@@ -140,7 +140,7 @@ impl Engine {
         Ok(opening)
     }
 
-    /// Makes this node a replica: clients only read, and the applier feeds it. Whoever applies
+    /// Makes this node a replica: clients only read, and the applier feeds it. The caller that applies
     /// calls [`Self::note_applied`] and [`Self::maintain`] on the same thread.
     pub fn start_replica(&self) -> Result<Applier> {
         if self.role() != Role::Starting {
@@ -209,7 +209,7 @@ impl Engine {
         self.shared.set_winding_down(None);
     }
 
-    /// Why nothing that this node writes would be there after a restart, if that is so: somebody
+    /// Why nothing that this node writes would be there after a restart, if that is so: another process
     /// removed, moved or replaced its files. Then it commits nothing; reads go on. Known within half
     /// a second.
     pub fn lost_files(&self) -> Option<String> {
@@ -348,7 +348,7 @@ impl Engine {
         &self.shared.options
     }
 
-    /// Runs work of the node itself (trimming, slots, the floor) with the write permit, on a
+    /// Runs work of the node itself (trimming, slots, the floor) with the write lock, on a
     /// connection whose writes are not captured. On a replica that is between two batches.
     /// Blocks until it is done: call it from a thread that may.
     pub fn with_permit<T: Send + 'static>(

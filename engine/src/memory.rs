@@ -1,6 +1,6 @@
 //! The memory limit of this process, and the part of it that results may take.
 //!
-//! A result is counted from its first rows until its last byte is written to a socket. Whoever has
+//! A result is counted from its first rows until its last byte is written to a socket. A request that has
 //! it keeps a [`Reservation`], which is released when dropped. The limit belongs to the process and
 //! not to an engine: a result may outlive the engine that made it.
 //!

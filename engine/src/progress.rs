@@ -1,4 +1,4 @@
-//! How far a database on its way is: a few numbers that whoever moves it counts up, and whoever
+//! How far a database on its way is: a few numbers that the task that moves it counts up, and whatever
 //! shows it reads at any time.
 
 use std::fmt;

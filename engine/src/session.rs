@@ -70,7 +70,7 @@ pub struct Session {
 pub struct SessionState {
     /// Foreign keys are enforced.
     pub foreign_keys: bool,
-    /// A plain BEGIN takes the write permit at once.
+    /// A plain BEGIN takes the write lock at once.
     pub begin_immediate: bool,
     /// What the session functions answer.
     pub values: SessionValues,
@@ -190,7 +190,7 @@ impl Session {
         self.transaction.is_none() && self.ended.is_none()
     }
 
-    /// Makes a plain BEGIN take the write permit at once, for clients that read before they
+    /// Makes a plain BEGIN take the write lock at once, for clients that read before they
     /// write and would rather wait than be told that their snapshot is stale.
     pub fn set_begin_immediate(&mut self, on: bool) {
         self.begin_immediate = on;
@@ -499,7 +499,7 @@ impl Session {
 
     /// What replicas must hold before a write is answered. A violated constraint tells of rows
     /// that are there, and may have kept some (OR FAIL), so that answer waits for them too:
-    /// whoever asks again after an indeterminate answer relies on it.
+    /// a client that retries after an indeterminate answer relies on it.
     fn position_of(&self, outcome: &Result<Reply>) -> Option<Seq> {
         match outcome {
             Ok(reply) => reply.result.position,

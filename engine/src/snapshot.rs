@@ -232,7 +232,7 @@ pub fn copy_pages(
 }
 
 impl Installer {
-    /// Makes room for a snapshot beside the database it will replace. The store of this
+    /// Prepares a place for a snapshot beside the database it will replace. The store of this
     /// directory may be open, but must not be opened again before the snapshot is installed.
     pub fn begin(data_dir: &Path, expected_bytes: u64) -> Result<Self> {
         let staging = Staging::begin(data_dir, expected_bytes)?;

@@ -55,7 +55,7 @@ pub struct Stats {
     pub sql_seconds: BTreeMap<&'static str, Histogram>,
     /// Statements by kind and outcome (`ok`, `error`).
     pub sql_requests: BTreeMap<(&'static str, &'static str), u64>,
-    /// Requests turned away for want of room, by queue.
+    /// Requests refused because a queue was full, by queue.
     pub admission_rejected: BTreeMap<&'static str, u64>,
     /// Statements refused by the gate, by reason.
     pub statements_refused: BTreeMap<&'static str, u64>,

@@ -280,7 +280,7 @@ impl Store {
         connection.close()?;
         match settled {
             Ok(true) => Ok(()),
-            // The next best, for as long as there is no room for it.
+            // The next best, for as long as the best does not fit.
             Ok(false) | Err(Error::NoSpace(_)) => Ok(File::open(&log)?.sync_all()?),
             Err(error) => Err(error),
         }

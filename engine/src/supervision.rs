@@ -15,7 +15,6 @@ use std::time::{Duration, Instant};
 use crate::error::{Error, Result};
 use crate::memory;
 use crate::memory::usage::{ThreadUsage, resident_bytes};
-use crate::threads::cancel::Cancel;
 
 /// The kernel is asked this often. In this time a thread can fill a few megabytes.
 const INTERVAL: Duration = Duration::from_millis(1);
@@ -26,6 +25,14 @@ const VALUE_BYTES_MAX: usize = 1_000_000_000;
 
 /// Is told the CPU time and the elapsed time of a statement. False stops it.
 pub(crate) type TimeSlice = Box<dyn FnMut(Duration, Duration) -> bool>;
+
+/// Requests from other threads to stop a statement. The sessions that make them are above the adapter that asks.
+pub(crate) trait Cancellation {
+    /// True once it is to stop for any reason.
+    fn is_cancelled(&self) -> bool;
+    /// True once it was killed.
+    fn is_killed(&self) -> bool;
+}
 
 thread_local! {
     static RUN: RefCell<Option<Run>> = const { RefCell::new(None) };
@@ -43,9 +50,9 @@ struct Run {
     /// Its time limit. The engine's own does not reach into a trigger.
     deadline: Option<Instant>,
     /// The engine drops an interrupt that arrives while it still prepares the statement.
-    cancel: Option<Arc<Cancel>>,
+    cancel: Option<Arc<dyn Cancellation>>,
     /// Of a schema statement, which only a kill stops.
-    kill: Option<Arc<Cancel>>,
+    kill: Option<Arc<dyn Cancellation>>,
     /// Between two checks it may take so many times what it has.
     growth: usize,
     /// Of its result, which has a budget of its own.
@@ -100,12 +107,12 @@ pub(crate) fn note_large_values(growth: usize) {
 }
 
 /// The statement is stopped at this time, or when it is cancelled.
-pub(crate) fn stop_at(deadline: Option<Instant>, cancel: Arc<Cancel>) {
+pub(crate) fn stop_at(deadline: Option<Instant>, cancel: Arc<dyn Cancellation>) {
     with_run(|run| (run.deadline, run.cancel) = (deadline, Some(cancel)));
 }
 
 /// The statement is stopped when it is killed; what undoes it afterwards is not.
-pub(crate) fn stop_when_killed(cancel: Arc<Cancel>) {
+pub(crate) fn stop_when_killed(cancel: Arc<dyn Cancellation>) {
     with_run(|run| run.kill = Some(cancel));
 }
 
@@ -182,7 +189,13 @@ impl Run {
         self.due = Some(now + INTERVAL);
         let is_late = self.deadline.is_some_and(|deadline| now >= deadline);
         let is_killed = self.kill.take_if(|cancel| cancel.is_killed()).is_some();
-        if is_late || is_killed || self.cancel.as_deref().is_some_and(Cancel::is_cancelled) {
+        if is_late
+            || is_killed
+            || self
+                .cancel
+                .as_ref()
+                .is_some_and(|cancel| cancel.is_cancelled())
+        {
             return true;
         }
         let start = self.start.get_or_insert_with(Start::now);

@@ -40,7 +40,7 @@ const CONNECTION_WINDOW: u32 = 8 << 20;
 /// before each further try of its own, so that a network which has healed would go unnoticed.
 const CONNECT_MAX: Duration = Duration::from_millis(1_500);
 
-/// What to tell whoever wants TLS between nodes and has not set it up.
+/// The hint for an operator who requires TLS between nodes and has not set it up.
 pub const WITHOUT_TLS: &str = "this node has no certificate for TLS between nodes: set tls.peer_cert, tls.peer_key and tls.peer_ca, or use \
      http://";
 

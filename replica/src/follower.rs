@@ -55,7 +55,7 @@ mod streaming;
 /// Requests that may wait for the follower.
 const REQUESTS_MAX: usize = 8;
 
-/// Whom to follow, as the value of whoever knows it.
+/// Whom to follow, published by the task that knows it.
 pub type SourceAddress = watch::Receiver<Option<String>>;
 
 /// An address that does not change.
@@ -141,7 +141,7 @@ enum Next {
     /// A snapshot first.
     Snapshot,
     /// The source's side, because an operator wants it.
-    Mend,
+    Repair,
     /// What this node has changed since this position is set aside and has to go.
     Rejoin(Seq),
     /// Nothing, until the process stops.
@@ -207,7 +207,7 @@ impl Follower {
         loop {
             let begun = Instant::now();
             let next = match self.repair.is_some() && self.finds_source() {
-                true => Next::Mend,
+                true => Next::Repair,
                 false => match self.ensure_open(&mut open).await {
                     Ok(node) => self.attempt(node, &stop).await,
                     Err(error) => self.failed(error),
@@ -218,10 +218,10 @@ impl Follower {
                 // A repair that waits for a source.
                 Next::Rest if self.repair.is_some() => self.pause(begun, &stop).await,
                 Next::Rest => self.rest(&stop).await,
-                Next::Snapshot | Next::Rejoin(_) | Next::Mend => {
+                Next::Snapshot | Next::Rejoin(_) | Next::Repair => {
                     let done = match next {
                         Next::Rejoin(fork) => self.rejoin(&mut open, fork, &stop).await,
-                        Next::Mend => self.mend(&mut open, &stop).await,
+                        Next::Repair => self.mend(&mut open, &stop).await,
                         _ => self.take_snapshot(&mut open, &stop).await,
                     };
                     if let Err(error) = done {
@@ -292,7 +292,7 @@ impl Follower {
             return self.come_to_rest(node).await;
         }
         if self.repair.is_some() {
-            return Next::Mend;
+            return Next::Repair;
         }
         if let Some(why) = node.engine.lost_files() {
             return self.failed(EngineError::Fatal(why));
@@ -415,7 +415,7 @@ impl Follower {
             }
             Ended::Repair(why) => {
                 self.begin_repair(why);
-                Next::Mend
+                Next::Repair
             }
             Ended::Failed(error) => self.failed(error),
         }

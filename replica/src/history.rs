@@ -269,7 +269,7 @@ fn on_unknown_opening(
 }
 
 /// A writer that is behind its follower has a problem of its own; a source that follows
-/// somebody itself is merely not as far yet.
+/// a primary itself is merely not as far yet.
 fn behind(facts: SourceFacts, problem: Refusal) -> Refusal {
     if facts.may_write {
         problem

@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_that_returns_has_been_behind_since_it_was_level() {
+    fn a_follower_that_returns_has_been_behind_since_it_had_caught_up() {
         let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         let mut clock = LevelClock::new(start);

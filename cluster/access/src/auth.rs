@@ -17,6 +17,10 @@ mod role;
 mod routes;
 pub mod tokens;
 
-pub use authenticator::{AuthStatus, Desk, Sources, Unknown, Who};
+pub use authenticator::{AuthStatus, Authenticator, Sources, Unknown, Who};
 pub use role::Role;
 pub use routes::{Need, need};
+
+// Released name.
+#[doc(hidden)]
+pub use Authenticator as Desk;

@@ -2,14 +2,14 @@
 
 /// A running cluster comes to TLS and to tokens in two steps: first everybody may, then everybody must.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Demand {
+pub enum Enforcement {
     /// A peer that cannot yet is served all the same.
     Prefer,
     /// Nobody else is served.
     Require,
 }
 
-impl Demand {
+impl Enforcement {
     /// The word of the configuration.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -18,3 +18,7 @@ impl Demand {
         }
     }
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Enforcement as Demand;

@@ -17,7 +17,7 @@ const PER_SECOND_MAX: u32 = 10;
 
 /// When what was last said, and of whom.
 #[derive(Debug)]
-pub struct News(Mutex<Told>);
+pub struct LogThrottle(Mutex<Told>);
 
 #[derive(Debug)]
 struct Told {
@@ -26,13 +26,13 @@ struct Told {
     second: (Option<Instant>, u32),
 }
 
-impl Default for News {
+impl Default for LogThrottle {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl News {
+impl LogThrottle {
     /// Nothing was said yet.
     pub const fn new() -> Self {
         Self(Mutex::new(Told {
@@ -76,12 +76,12 @@ mod tests {
 
     #[test]
     fn the_same_is_said_once_a_minute_and_a_flood_of_news_is_cut() {
-        let (news, now) = (News::new(), Instant::now());
-        assert!(news.is_at(now, None, "a") && !news.is_at(now, None, "a"));
-        assert!(news.is_at(now, Some([10, 0, 0, 1].into()), "a"));
-        let said = (0..1_000).filter(|n| news.is_at(now, None, &n.to_string()));
+        let (throttle, now) = (LogThrottle::new(), Instant::now());
+        assert!(throttle.is_at(now, None, "a") && !throttle.is_at(now, None, "a"));
+        assert!(throttle.is_at(now, Some([10, 0, 0, 1].into()), "a"));
+        let said = (0..1_000).filter(|n| throttle.is_at(now, None, &n.to_string()));
         assert_eq!(said.count(), 8);
-        assert!(!news.is_at(now + Duration::from_secs(59), None, "a"));
-        assert!(news.is_at(now + SILENT_FOR, None, "a"));
+        assert!(!throttle.is_at(now + Duration::from_secs(59), None, "a"));
+        assert!(throttle.is_at(now + SILENT_FOR, None, "a"));
     }
 }

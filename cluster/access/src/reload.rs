@@ -18,7 +18,7 @@ const PERIOD: Duration = Duration::from_secs(10);
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// Something made of files, and what they held.
-pub struct Renewed<C, T> {
+pub struct Reloadable<C, T> {
     current: RwLock<(C, Arc<T>)>,
     /// Why newer files are not in use.
     problem: Mutex<Option<String>>,
@@ -32,7 +32,7 @@ pub trait Renew: Send + Sync {
     fn renew(&self);
 }
 
-impl<C: PartialEq, T> Renewed<C, T> {
+impl<C: PartialEq, T> Reloadable<C, T> {
     /// Of what the files hold at the start.
     pub fn new(contents: C, made: T) -> Self {
         Self {
@@ -125,3 +125,7 @@ pub async fn watch(all: Vec<&'static dyn Renew>, stop: CancellationToken) -> std
         tokio::task::spawn_blocking(renewing).await.ok();
     }
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Reloadable as Renewed;

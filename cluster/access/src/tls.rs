@@ -31,5 +31,9 @@ mod revalidation_tests;
 mod tests;
 
 pub use accept::incoming;
-pub use clients::{DoorFiles, DoorTls, Entered};
+pub use clients::{ClientTls, ClientTlsFiles, Entered};
 pub use peers::{PeerTls, TlsStatus};
+
+// Released name.
+#[doc(hidden)]
+pub use {ClientTls as DoorTls, ClientTlsFiles as DoorFiles};

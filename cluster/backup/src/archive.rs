@@ -1,7 +1,7 @@
 //! The archive as one node sees it: where it stands, and how it goes on.
 //!
 //! What is written already is found by name, link after link, for as long as it is on the history of this node. So
-//! whoever comes next goes on where the last one ended, a node that others overtook notices, and what only a former
+//! the next writer continues where the last one ended, a node that others overtook notices, and what only a former
 //! primary had is left beside. A state is read in a short view each second with changes; a link takes those of some
 //! seconds. A new base is made from the same view as the link that ends there.
 //!
@@ -27,19 +27,19 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::{Error as EngineError, Seq, Store};
 pub use tidegate_node::config::backup::Pace;
+use tidegate_node::status::State;
 use tidegate_replica::archive::line::Place;
 use tidegate_replica::archive::reading::{self, Also, Reader, Reading};
 use tidegate_replica::history::Standing;
 
 use super::base::Maker;
-use super::exam::Examiner;
+use super::destination::Destination;
 use super::folder::{BASES, Folder};
 use super::heads::Heads;
 use super::retention::Retention;
-use super::site::Site;
 use super::turn::{OVERLAP, Part, Turn};
+use super::verification::Verifier;
 use crate::Error;
-use crate::status::State;
 use audit::Auditor;
 use chain::{Step, follow};
 use making::{Making, make};
@@ -73,7 +73,7 @@ pub struct Archive {
     is_prepared: bool,
     making: Making,
     retention: Retention,
-    examiner: Examiner,
+    examiner: Verifier,
     auditor: Auditor,
     repair: Repair,
     /// What was written last was written. A base costs too much to be read for a folder that takes nothing.
@@ -93,11 +93,17 @@ enum Course {
 }
 
 impl Archive {
-    /// Of this node's cluster. `is_alone`: no other node writes, whatever happens. `scratch`: where there is room for
+    /// Of this node's cluster. `is_alone`: no other node writes, whatever happens. `scratch`: a directory with space for
     /// the whole database.
-    pub fn new(site: &Site, maker: Maker, pace: Pace, is_alone: bool, scratch: &Path) -> Self {
+    pub fn new(
+        destination: &Destination,
+        maker: Maker,
+        pace: Pace,
+        is_alone: bool,
+        scratch: &Path,
+    ) -> Self {
         Self {
-            folder: Folder::new(site, &maker.cluster),
+            folder: Folder::new(destination, &maker.cluster),
             maker,
             pace,
             course: Course::Look,
@@ -110,7 +116,7 @@ impl Archive {
             is_prepared: false,
             making: Making::default(),
             retention: Retention::new(pace.keep),
-            examiner: Examiner::new(pace.exam_every, scratch),
+            examiner: Verifier::new(pace.exam_every, scratch),
             auditor: Auditor::default(),
             repair: Repair::default(),
             is_well: false,
@@ -364,12 +370,12 @@ impl Archive {
         self.examiner.go_on(&self.folder, now, writes)
     }
 
-    /// How exams went.
-    pub fn examiner(&self) -> &Examiner {
+    /// The results of restore verification.
+    pub fn examiner(&self) -> &Verifier {
         &self.examiner
     }
 
-    /// For whoever reads on while this one writes.
+    /// For readers that continue while this one writes.
     pub fn beside(&self) -> Option<Beside> {
         match &self.course {
             Course::GoOn(work) => Some(work.beside()),

@@ -1,7 +1,7 @@
-//! The task that has the archive go on: on every node, whoever writes.
+//! The task that continues the archive. It runs on every node, whichever of them writes.
 //!
 //! Each node looks into the folder by itself. So each keeps its log from where the archive ends, and any of them can
-//! go on from there without a gap; and each says until when the archive reaches, whoever died.
+//! go on from there without a gap; and each says until when the archive reaches, whichever node died.
 //!
 //! Once a second: the folder may be slow or gone, so a turn runs on a thread of its own, holds the database only while
 //! it reads from it, and what fails is told and tried again. A turn that takes longer is no reason to miss a second:
@@ -13,7 +13,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::{Seq, clock};
+use tidegate_node::mounted::EngineSlot;
 pub use tidegate_node::status::BackupStatus;
+use tidegate_node::status::{State, StatusSender};
 use tidegate_replica::archive::reading;
 use tidegate_replica::settings::Settings;
 use tidegate_replica::source::followers::Followers;
@@ -23,13 +25,11 @@ use tokio_util::sync::CancellationToken;
 use super::archive::{Archive, Beside, Pace, Tip};
 use super::base::Maker;
 use super::clock::is_future;
-use super::exam::Examiner;
+use super::destination::{self, Access};
 use super::sharing::{self, Sharing};
-use super::site::{self, Access};
 use super::stall::{Own, Stall};
 use super::turn::{self, Part};
-use crate::mounted::EngineSlot;
-use crate::status::{State, StatusSender};
+use super::verification::Verifier;
 
 const PERIOD: Duration = Duration::from_secs(1);
 /// A node that stops waits so long for the place to take its last seconds.
@@ -47,7 +47,7 @@ pub struct Archiver {
     pub pace: Pace,
     /// Longest time for which the log is kept for an archive that stands still.
     pub keep_age: Duration,
-    /// The data directory: there is room.
+    /// The data directory: it has space.
     pub scratch: PathBuf,
     /// The database.
     pub engine: EngineSlot,
@@ -178,10 +178,10 @@ impl Archiver {
         let is_alone = self.uploader.is_some();
         let mut archive = match known {
             Some(archive) => archive,
-            None => match site::open(&self.to, &self.access) {
-                Ok(site) => {
+            None => match destination::open(&self.to, &self.access) {
+                Ok(destination) => {
                     let maker = Maker::of(&status);
-                    Archive::new(&site, maker, self.pace, is_alone, &self.scratch)
+                    Archive::new(&destination, maker, self.pace, is_alone, &self.scratch)
                 }
                 Err(why) => return (None, Err(why)),
             },
@@ -209,7 +209,7 @@ impl Archiver {
             false if matches!(part, Part::Comes(_)) => self.look(archive, now),
             false => Ok(()),
         };
-        // Whoever leaves begins nothing anew.
+        // A node that is shutting down starts nothing new.
         if part == Part::Rests || !writes && archive.beside().is_none() {
             archive.rest(now);
             return looked;
@@ -257,7 +257,7 @@ impl Archiver {
             )
         });
         let repaired = archive.and_then(|archive| archive.recent_repair(now));
-        let misplaced = || site::doubt(&self.to, &self.access);
+        let misplaced = || destination::doubt(&self.to, &self.access);
         let cause = stall.not_shared().or(stalled);
         cause.or(repaired).or(ahead).or_else(misplaced)
     }
@@ -298,7 +298,7 @@ impl Archiver {
             .map(|tip| sharing::name(&tip.base));
         self.followers.name_base_backup(base);
         let problem = problem.or(damage);
-        let problem = problem.or(examiner.and_then(Examiner::problem).map(str::to_owned));
+        let problem = problem.or(examiner.and_then(Verifier::problem).map(str::to_owned));
         let now = Instant::now();
         // Without a database nothing is known of what the archive lacks.
         let own = self.engine.get();
@@ -337,7 +337,7 @@ impl Archiver {
                 position,
                 recoverable_ms,
                 still_since,
-                proven_ms: examiner.map_or(0, Examiner::passed_ms),
+                proven_ms: examiner.map_or(0, Verifier::passed_ms),
                 problem: problem.or(notice),
             });
         });

@@ -5,11 +5,10 @@ use tidegate_engine::Seq;
 use tidegate_engine::checks::digest::RangeDigest;
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::snapshot::Content;
+use tidegate_node::status::NodeStatus;
 use tidegate_replica::archive::line::Mark;
 use tidegate_replica::archive::reading::Reading;
 use xxhash_rust::xxh3::xxh3_128;
-
-use crate::status::NodeStatus;
 
 /// The version of this form.
 pub const FORMAT: u32 = 2;
@@ -46,7 +45,7 @@ pub struct Base {
     /// What it holds.
     #[serde(flatten)]
     pub holds: Holds,
-    /// Hash of the way to it, if links lead here; see [`Link::way`](super::link::Link::way).
+    /// Hash of the way to it, if links lead here; see [`LogSegment::way`](super::segment::LogSegment::way).
     #[serde(default)]
     pub follows: String,
     /// Hash of each piece, in order; empty while it is on its way.

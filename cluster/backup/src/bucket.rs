@@ -30,8 +30,8 @@ pub use tidegate_node::config::backup::check_bucket as check;
 use tidegate_node::config::backup::host;
 
 use super::credentials;
+use super::destination::{Access, BUCKET, GLIMPSE, Objects, Part};
 use super::pieces::PIECE_BYTES;
-use super::site::{Access, BUCKET, GLIMPSE, Objects, Part};
 
 /// A store may say nothing for this long.
 const SILENCE_MAX: Duration = Duration::from_secs(60);

@@ -10,16 +10,16 @@ use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Response, header};
 use serde_json::{Value, json};
 use tidegate_engine::snapshot::CHUNK_BYTES;
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::{NodeStatus, State};
 use tidegate_replica::archive::reading::{Reader, Reading};
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 
 use super::base::{Base, Maker};
+use super::destination::{self, Access};
 use super::folder::{COPIES, Folder};
 use super::found::Found;
-use super::site::{self, Access};
-use crate::mounted::EngineSlot;
-use crate::status::{NodeStatus, State};
 
 /// Chunks that wait for a slow reader.
 const CHUNKS_MAX: usize = 4;
@@ -88,7 +88,7 @@ pub async fn put(
         let cluster = maker.cluster.clone();
         // The whole database is read for it: not in vain, if that can be known.
         let opening = aside(move || {
-            let folder = Folder::new(&site::open(&to, &access)?, &cluster);
+            let folder = Folder::new(&destination::open(&to, &access)?, &cluster);
             folder.prepare(true).map(|()| folder)
         });
         let folder = opening.await.map_err(Refused::ByPlace)?;

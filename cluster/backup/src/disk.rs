@@ -6,7 +6,7 @@ use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use super::site::{Objects, Part, fresh};
+use super::destination::{Objects, Part, fresh};
 
 /// Behind the name of what is not ready yet.
 const NEW: &str = ".new-";
@@ -66,7 +66,7 @@ impl Objects for Disk {
         new.push(format!("{NEW}{}", fresh()?));
         let new = PathBuf::from(new);
         let created = create(&path, &new, &content);
-        // Also when there was no room for it.
+        // Also when there was no space for it.
         fs::remove_file(&new).ok();
         match created {
             Ok(()) => Ok(true),

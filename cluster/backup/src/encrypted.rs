@@ -10,7 +10,7 @@
 //! of another. Frames are numbered, and the last one says so: none can be left out. Names can be read by anybody who
 //! sees them: they hold positions and times.
 //!
-//! Whoever has new keys keeps the old ones, behind the new. GCM cannot tell a wrong key from a damaged first frame, so
+//! After a key rotation the old keys stay in the file, after the new ones. GCM cannot tell a wrong key from a damaged first frame, so
 //! both are [`Error::WrongKey`] here; a caller that has opened other objects of the same base backup takes it for damage.
 
 use std::fs::File;
@@ -20,7 +20,7 @@ use std::path::Path;
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::hkdf::{HKDF_SHA256, Prk, Salt};
 
-use super::site::{Objects, Part, Site};
+use super::destination::{Destination, Objects, Part};
 use crate::Error;
 
 #[doc(hidden)]
@@ -37,17 +37,17 @@ const KEYS_MAX: usize = 64;
 
 /// See the module's head.
 pub struct Encrypted {
-    site: Site,
+    destination: Destination,
     /// The first writes, all of them read.
     keys: Vec<[u8; 32]>,
 }
 
-/// An error when these are bytes of something encrypted: whoever reads them has no key.
-pub fn refuse_encrypted(site: &Site, name: &str, bytes: &[u8]) -> Result<(), Error> {
+/// An error when these are bytes of something encrypted: the reader has no key.
+pub fn refuse_encrypted(destination: &Destination, name: &str, bytes: &[u8]) -> Result<(), Error> {
     match bytes.starts_with(MAGIC) {
         true => Err(Error::WrongKey(format!(
             "wrong_key: {} is encrypted: pass its key file (backup.key_file, --backup-key-file)",
-            site.place(name)
+            destination.place(name)
         ))),
         false => Ok(()),
     }
@@ -55,7 +55,7 @@ pub fn refuse_encrypted(site: &Site, name: &str, bytes: &[u8]) -> Result<(), Err
 
 impl Encrypted {
     /// With the keys in a file: 64 hexadecimal digits in each line.
-    pub fn new(site: Site, file: &Path) -> Result<Self, String> {
+    pub fn new(destination: Destination, file: &Path) -> Result<Self, String> {
         let wrong = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
         let mut text = String::new();
         File::open(file)
@@ -65,7 +65,7 @@ impl Encrypted {
         let lines = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
         let keys: Option<Vec<[u8; 32]>> = lines.map(key).collect();
         match keys {
-            Some(keys) if (1..=KEYS_MAX).contains(&keys.len()) => Ok(Self { site, keys }),
+            Some(keys) if (1..=KEYS_MAX).contains(&keys.len()) => Ok(Self { destination, keys }),
             _ => Err(wrong(&format!(
                 "must contain keys of 64 hexadecimal digits, one per line, {KEYS_MAX} at most"
             ))),
@@ -88,7 +88,7 @@ impl Encrypted {
                 return Ok(key);
             }
         }
-        let at = self.site.place(name);
+        let at = self.destination.place(name);
         Err(Error::WrongKey(match magic == MAGIC {
             true => format!(
                 "wrong_key: no key decrypts {at}. Keep old keys in the key file, after the new one"
@@ -102,15 +102,15 @@ impl Encrypted {
 
 impl Objects for Encrypted {
     fn place(&self, name: &str) -> String {
-        self.site.place(name)
+        self.destination.place(name)
     }
 
     fn names(&self, below: &str) -> Result<Vec<String>, String> {
-        self.site.names(below)
+        self.destination.names(below)
     }
 
     fn names_from(&self, below: &str, first: &str) -> Result<Vec<String>, String> {
-        self.site.names_from(below, first)
+        self.destination.names_from(below, first)
     }
 
     fn read(&self, name: &str, from: u64, most: usize) -> Result<Option<Part>, String> {
@@ -124,7 +124,7 @@ impl Objects for Encrypted {
         // The first frame says which key it is; as a rule it is wanted anyway.
         let wanted = if frame == 0 { frames } else { 1 };
         let first = self
-            .site
+            .destination
             .fetch(name, 0, HEAD_BYTES + wanted * STORED_BYTES)?;
         let Some(first) = first else {
             return Ok(None);
@@ -140,7 +140,7 @@ impl Objects for Encrypted {
             _ => {
                 let at = HEAD_BYTES as u64 + frame * STORED_BYTES as u64;
                 let more = match at < first.total {
-                    true => self.site.fetch(name, at, frames * STORED_BYTES)?,
+                    true => self.destination.fetch(name, at, frames * STORED_BYTES)?,
                     false => None,
                 };
                 more.map(|part| part.bytes).unwrap_or_default()
@@ -150,7 +150,7 @@ impl Objects for Encrypted {
         for (number, sealed) in (frame..).zip(body.chunks(STORED_BYTES)) {
             let mut sealed = sealed.to_vec();
             let opened = open(&key, number, number + 1 == count, &mut sealed);
-            bytes.extend_from_slice(opened.ok_or_else(|| Error::changed(&self.site, name))?);
+            bytes.extend_from_slice(opened.ok_or_else(|| Error::changed(&self.destination, name))?);
         }
         bytes.drain(..skipped.min(bytes.len()));
         bytes.truncate(most);
@@ -173,19 +173,19 @@ impl Objects for Encrypted {
                 .map_err(|_| "encryption failed".to_owned())?;
             sealed.extend_from_slice(&frame);
         }
-        self.site.create(name, sealed)
+        self.destination.create(name, sealed)
     }
 
     fn remove(&self, name: &str) -> Result<(), String> {
-        self.site.remove(name)
+        self.destination.remove(name)
     }
 
     fn prepare(&self, cluster: &str, is_alone: bool) -> Result<(), String> {
-        self.site.prepare(cluster, is_alone)
+        self.destination.prepare(cluster, is_alone)
     }
 
     fn piece_bytes(&self) -> usize {
-        self.site.piece_bytes()
+        self.destination.piece_bytes()
     }
 }
 
@@ -235,7 +235,7 @@ mod tests {
     #[test]
     fn any_part_comes_back_and_nothing_that_was_moved_cut_or_changed() {
         let dir = tempfile::tempdir().expect("a directory");
-        let site = with(dir.path(), &"5a".repeat(32));
+        let destination = with(dir.path(), &"5a".repeat(32));
         let lengths = [
             0,
             1,
@@ -247,8 +247,8 @@ mod tests {
         for length in lengths {
             let content: Vec<u8> = (0..length).map(|at| (at / 251) as u8).collect();
             let name = format!("a/{length}");
-            assert_eq!(site.create(&name, content.clone()), Ok(true));
-            assert_eq!(site.create(&name, Vec::new()), Ok(false));
+            assert_eq!(destination.create(&name, content.clone()), Ok(true));
+            assert_eq!(destination.create(&name, Vec::new()), Ok(false));
             for (from, most) in [
                 (0, length + 1),
                 (0, 7),
@@ -256,7 +256,7 @@ mod tests {
                 (FRAME_BYTES, 9),
             ] {
                 let from = from.min(length);
-                let part = site
+                let part = destination
                     .read(&name, from as u64, most)
                     .expect("whole")
                     .expect("there");
@@ -270,10 +270,10 @@ mod tests {
             let cut = stored[..stored.len() - TAG_BYTES - length % FRAME_BYTES].to_vec();
             for other in [changed, cut] {
                 std::fs::write(&file, other).expect("room");
-                assert!(site.read(&name, 0, length + 1).is_err(), "{length}");
+                assert!(destination.read(&name, 0, length + 1).is_err(), "{length}");
             }
             std::fs::write(dir.path().join("a/moved"), stored).expect("room");
-            assert!(site.read("a/moved", 0, 1).is_err());
+            assert!(destination.read("a/moved", 0, 1).is_err());
         }
     }
 

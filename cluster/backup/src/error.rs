@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::site::Site;
+use crate::destination::Destination;
 
 /// Ends the message about an object whose bytes differ from those that were written.
 pub(crate) const CHANGED: &str = "differs from what was written";
@@ -32,12 +32,12 @@ pub enum Error {
 }
 
 impl Error {
-    pub(crate) fn missing(site: &Site, name: &str) -> Self {
-        Self::Damaged(format!("{} is missing", site.place(name)))
+    pub(crate) fn missing(destination: &Destination, name: &str) -> Self {
+        Self::Damaged(format!("{} is missing", destination.place(name)))
     }
 
-    pub(crate) fn changed(site: &Site, name: &str) -> Self {
-        Self::Damaged(format!("{} {CHANGED}", site.place(name)))
+    pub(crate) fn changed(destination: &Destination, name: &str) -> Self {
+        Self::Damaged(format!("{} {CHANGED}", destination.place(name)))
     }
 
     pub(crate) fn failed(why: impl std::fmt::Display) -> Self {
@@ -70,7 +70,7 @@ impl Error {
     }
 }
 
-/// [`Objects`](crate::site::Objects) reports its failures as text, which proves nothing about an object.
+/// [`Objects`](crate::destination::Objects) reports its failures as text, which proves nothing about an object.
 impl From<String> for Error {
     fn from(why: String) -> Self {
         Self::Unavailable(why)
@@ -96,10 +96,10 @@ mod tests {
     use std::path::Path;
 
     use super::*;
+    use crate::destination::{Access, open};
     use crate::pieces::{Content, Packer, Piece};
-    use crate::site::{Access, open};
 
-    fn site(dir: &Path, digit: &str) -> Site {
+    fn destination(dir: &Path, digit: &str) -> Destination {
         let keys = dir.join(format!("key-{digit}"));
         std::fs::write(&keys, digit.repeat(64)).expect("a key file");
         let access = Access {
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn the_cause_of_a_failed_read_survives_encryption_and_a_reader() {
         let dir = tempfile::tempdir().expect("a directory");
-        let (ours, theirs) = (site(dir.path(), "a"), site(dir.path(), "b"));
+        let (ours, theirs) = (destination(dir.path(), "a"), destination(dir.path(), "b"));
         let mut packer = Packer::new(&ours, "piece-".to_owned());
         // Random bytes do not compress, so the piece has a second frame.
         let mut content = vec![0; 100_000];
@@ -120,8 +120,8 @@ mod tests {
         packer.write(&content).expect("written");
         let pieces = Piece::all("piece-", &packer.finish().expect("stored"), true);
         packer.keep();
-        let read = |site: &Site| {
-            let mut reader = Content::new(site, Vec::new(), pieces.clone());
+        let read = |destination: &Destination| {
+            let mut reader = Content::new(destination, Vec::new(), pieces.clone());
             reader.read_to_end(&mut Vec::new()).map_err(Error::from)
         };
         assert_eq!(read(&ours), Ok(content.len()));

@@ -6,7 +6,7 @@
 //! <cluster id>/log/<state>                  a link that begins there
 //! <cluster id>/log/<state>.<word>-0000 …    its contents, where they are long
 //! <cluster id>/kept/<state>                 the base with which the archive begins: what was before is given up
-//! <cluster id>/exam/<time>                  when the archive was proven against itself
+//! <cluster id>/exam/<time>                  when a restore verification passed
 //! <cluster id>/renew/<state>.<seal>         a request for a base backup that supersedes this one
 //! <cluster id>/copy/<state>/…               a backup that an operator asked for, like a base: no link goes on from it
 //! ```
@@ -21,10 +21,10 @@ use tidegate_replica::archive::reading::Reading;
 use tidegate_replica::ids::ClusterId;
 
 use super::base::{Base, Maker};
+use super::destination::{Destination, HEADS, exists, fresh, read_ahead};
 use super::found::{BASE, Found, Writer};
-use super::link::{Link, Stored};
 use super::pieces::{Packer, hash};
-use super::site::{HEADS, Site, exists, fresh, read_ahead};
+use super::segment::{LogSegment, Stored};
 use crate::Error;
 
 /// Where the archive has its bases, and where backups lie that an operator asked for.
@@ -43,7 +43,7 @@ pub(super) const RENEW: &str = "renew";
 /// The part of a place that belongs to one cluster.
 #[derive(Clone)]
 pub struct Folder {
-    site: Site,
+    destination: Destination,
     cluster: String,
 }
 
@@ -60,23 +60,23 @@ pub fn single(at: &str) -> Option<(&str, String)> {
 
 impl Folder {
     /// Of this cluster; need not be there yet.
-    pub fn new(site: &Site, cluster: &str) -> Self {
+    pub fn new(destination: &Destination, cluster: &str) -> Self {
         Self {
-            site: site.clone(),
+            destination: destination.clone(),
             cluster: cluster.to_owned(),
         }
     }
 
     /// Every cluster that has a part in it, by id.
-    pub fn all(site: &Site) -> Result<Vec<Self>, String> {
-        let mut all = site.names("")?;
+    pub fn all(destination: &Destination) -> Result<Vec<Self>, String> {
+        let mut all = destination.names("")?;
         all.retain(|name| ClusterId::parse(name).is_some());
         all.sort();
         let mut found = Vec::new();
         for cluster in all {
-            let below = site.names(&cluster)?;
+            let below = destination.names(&cluster)?;
             if below.iter().any(|name| name == BASES || name == COPIES) {
-                found.push(Self::new(site, &cluster));
+                found.push(Self::new(destination, &cluster));
             }
         }
         Ok(found)
@@ -88,13 +88,13 @@ impl Folder {
     }
 
     /// Where everything lies.
-    pub fn site(&self) -> &Site {
-        &self.site
+    pub fn site(&self) -> &Destination {
+        &self.destination
     }
 
     /// An error when nothing can be made in it. `is_alone`: no other node writes.
     pub fn prepare(&self, is_alone: bool) -> Result<(), String> {
-        self.site.prepare(&self.cluster, is_alone)
+        self.destination.prepare(&self.cluster, is_alone)
     }
 
     /// The bases with which the archive began, the present one last. None before something was given up.
@@ -108,7 +108,7 @@ impl Folder {
     }
 
     pub(super) fn marks(&self, kind: &str) -> Result<BTreeSet<Mark>, String> {
-        let names = self.site.names(&self.below(kind))?;
+        let names = self.destination.names(&self.below(kind))?;
         Ok(names.iter().filter_map(|name| name.parse().ok()).collect())
     }
 
@@ -126,7 +126,7 @@ impl Folder {
         }
         let mut there = BTreeSet::new();
         let mut all = marks.iter();
-        let is_there = |mark: &Mark| exists(&self.site, &self.base_name(kind, *mark));
+        let is_there = |mark: &Mark| exists(&self.destination, &self.base_name(kind, *mark));
         read_ahead(HEADS, &marks, is_there, |is_there| {
             let mark = all.next().copied();
             there.extend(mark.filter(|_| is_there.as_ref().is_ok_and(|there| *there)));
@@ -139,7 +139,7 @@ impl Folder {
     pub fn links(&self, from: Seq) -> Result<BTreeSet<Mark>, String> {
         let first = Mark::new(from.max(self.first()?).get(), 0);
         let names = self
-            .site
+            .destination
             .names_from(&self.below(LINKS), &first.to_string())?;
         Ok(names.iter().filter_map(|name| name.parse().ok()).collect())
     }
@@ -156,26 +156,26 @@ impl Folder {
 
     /// Where people find a base.
     pub fn base_place(&self, mark: Mark) -> String {
-        self.site.place(&self.base_name(BASES, mark))
+        self.destination.place(&self.base_name(BASES, mark))
     }
 
     /// Where people find a link.
     pub fn link_place(&self, mark: Mark) -> String {
-        self.site.place(&self.link_name(mark))
+        self.destination.place(&self.link_name(mark))
     }
 
     /// True when something has this name.
     pub fn is_there(&self, name: &str) -> Result<bool, String> {
-        Ok(exists(&self.site, name)?)
+        Ok(exists(&self.destination, name)?)
     }
 
     /// A base, if it is whole and lies where it belongs.
     pub fn base_backup(&self, kind: &str, mark: Mark) -> Result<Found, Error> {
         let name = self.base_name(kind, mark);
-        let found = Found::open(&self.site, &name)?;
+        let found = Found::open(&self.destination, &name)?;
         match found.base.cluster == self.cluster && found.base.mark() == mark {
             true => Ok(found),
-            false => Err(Error::changed(&self.site, &name)),
+            false => Err(Error::changed(&self.destination, &name)),
         }
     }
 
@@ -190,7 +190,7 @@ impl Folder {
     ) -> Result<Found, String> {
         let base = Base::new(maker, reading, follows)?;
         let copy = reading.copy.as_ref().ok_or("no pages were read")?;
-        let Some(mut writer) = Writer::begin(&self.site, kind, base.clone())? else {
+        let Some(mut writer) = Writer::begin(&self.destination, kind, base.clone())? else {
             return Ok(self.base_backup(kind, base.mark())?);
         };
         let (mut offset, mut chunk) = (0, vec![0; 1 << 20]);
@@ -205,13 +205,21 @@ impl Folder {
 
     /// What a link says of itself, if it is there. Its contents are read when they are asked for.
     pub fn segment(&self, mark: Mark) -> Result<Option<Stored>, Error> {
-        Stored::load(&self.site, &self.link_name(mark), (&self.cluster, mark))
+        Stored::load(
+            &self.destination,
+            &self.link_name(mark),
+            (&self.cluster, mark),
+        )
     }
 
     /// Creates a link of these batches, and gives it back as it lies there. `None` when another one has its name.
-    pub fn add_link(&self, link: Link, batches: &[Spool]) -> Result<Option<Link>, String> {
+    pub fn add_link(
+        &self,
+        link: LogSegment,
+        batches: &[Spool],
+    ) -> Result<Option<LogSegment>, String> {
         let (name, word) = (self.link_name(link.mark()), fresh()?);
-        let mut packer = Packer::new(&self.site, format!("{name}.{word}-"));
+        let mut packer = Packer::new(&self.destination, format!("{name}.{word}-"));
         for batch in batches {
             packer.copy(batch.reader())?;
         }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use tidegate_replica::archive::line::POSITION_MAX;
 
 use super::base::{Base, FORMAT, PLAIN};
+use super::destination::{Destination, GLIMPSE, PIECES, exists, fresh, is_fresh, read_ahead};
 use super::encrypted::refuse_encrypted;
 use super::pieces::{Packer, Piece, stream};
-use super::site::{GLIMPSE, PIECES, Site, exists, fresh, is_fresh, read_ahead};
 use crate::Error;
 use crate::error::CHANGED;
 
@@ -20,7 +20,7 @@ const WITNESSES_MAX: usize = 4;
 
 /// A base that is being written.
 pub struct Writer {
-    site: Site,
+    destination: Destination,
     name: String,
     base: Base,
     packer: Packer,
@@ -31,7 +31,7 @@ pub struct Writer {
 /// One that is there.
 #[derive(Clone)]
 pub struct Found {
-    site: Site,
+    destination: Destination,
     name: String,
     /// What it says of itself.
     pub base: Base,
@@ -40,20 +40,24 @@ pub struct Found {
 impl Writer {
     /// Begins one of this kind ([`BASES`](super::folder::BASES)). `None` when the same state lies there already,
     /// and was read back whole. A damaged one is replaced.
-    pub fn begin(site: &Site, kind: &str, base: Base) -> Result<Option<Self>, String> {
+    pub fn begin(
+        destination: &Destination,
+        kind: &str,
+        base: Base,
+    ) -> Result<Option<Self>, String> {
         let dir = format!("{}/{kind}/{}", base.cluster, base.mark());
         let name = format!("{dir}/{BASE}");
-        let replaces = exists(site, &name)?;
+        let replaces = exists(destination, &name)?;
         if replaces {
-            let Some(why) = damage_of(site, &name)? else {
+            let Some(why) = damage_of(destination, &name)? else {
                 return Ok(None);
             };
             tracing::warn!(why, "replacing a damaged backup of the same position");
         }
         let upload = fresh()?;
         Ok(Some(Self {
-            packer: Packer::new(site, format!("{dir}/{upload}-")),
-            site: site.clone(),
+            packer: Packer::new(destination, format!("{dir}/{upload}-")),
+            destination: destination.clone(),
             name,
             base: Base { upload, ..base },
             replaces,
@@ -71,32 +75,39 @@ impl Writer {
         self.base.pieces = self.packer.finish()?;
         let base = self.base.sealed();
         let text = serde_json::to_vec_pretty(&base).map_err(|error| error.to_string())?;
-        let (site, name) = (self.site, self.name);
+        let (destination, name) = (self.destination, self.name);
         // Another node may have repaired it during the upload.
-        if self.replaces && exists(&site, &name)? && damage_of(&site, &name)?.is_some() {
+        if self.replaces
+            && exists(&destination, &name)?
+            && damage_of(&destination, &name)?.is_some()
+        {
             // Only now that all new pieces are there. The old ones stay until retention takes them.
-            site.remove(&name)?;
+            destination.remove(&name)?;
         }
         if !self.packer.commit(&name, text)? {
             // Another one has made it of the same state; or this one has, and did not hear of it.
-            let found = Found::open(&site, &name)?;
+            let found = Found::open(&destination, &name)?;
             if found.base.upload != base.upload {
                 self.packer.discard();
             }
             return Ok(found);
         }
-        Ok(Found { site, name, base })
+        Ok(Found {
+            destination,
+            name,
+            base,
+        })
     }
 }
 
 impl Found {
     /// What it says of itself.
-    pub fn open(site: &Site, name: &str) -> Result<Self, Error> {
-        let at = site.place(name);
-        let text = site.fetch(name, 0, BASE_BYTES_MAX);
-        let text = text.map_err(|error| unreadable(site, name, error))?;
-        let text = text.ok_or_else(|| Error::missing(site, name))?;
-        refuse_encrypted(site, name, &text.bytes)?;
+    pub fn open(destination: &Destination, name: &str) -> Result<Self, Error> {
+        let at = destination.place(name);
+        let text = destination.fetch(name, 0, BASE_BYTES_MAX);
+        let text = text.map_err(|error| unreadable(destination, name, error))?;
+        let text = text.ok_or_else(|| Error::missing(destination, name))?;
+        refuse_encrypted(destination, name, &text.bytes)?;
         let base = serde_json::from_slice(&text.bytes)
             .map_err(|error| Error::Damaged(format!("{at}: {error}: it {CHANGED}")));
         let base: Base = base?;
@@ -107,10 +118,10 @@ impl Found {
             )));
         }
         if !base.is_whole() || base.position > POSITION_MAX || !is_fresh(&base.upload) {
-            return Err(Error::changed(site, name));
+            return Err(Error::changed(destination, name));
         }
         Ok(Self {
-            site: site.clone(),
+            destination: destination.clone(),
             name: name.to_owned(),
             base,
         })
@@ -118,19 +129,19 @@ impl Found {
 
     /// Where people find it.
     pub fn dir(&self) -> String {
-        let site = self.site.place(&self.name);
-        let dir = site.strip_suffix(BASE).unwrap_or(&site);
+        let destination = self.destination.place(&self.name);
+        let dir = destination.strip_suffix(BASE).unwrap_or(&destination);
         dir.trim_end_matches('/').to_owned()
     }
 
     /// Hands the database to `sink`, piece by piece, each checked.
     pub fn stream(&self, sink: &mut dyn FnMut(&[u8]) -> Result<(), Error>) -> Result<(), Error> {
-        stream(&self.site, &self.all_pieces(), sink)
+        stream(&self.destination, &self.all_pieces(), sink)
     }
 
     /// Reads every piece back.
     pub(super) fn check(&self) -> Result<(), Error> {
-        let check = |piece: &Piece| piece.check(&self.site).map(drop);
+        let check = |piece: &Piece| piece.check(&self.destination).map(drop);
         read_ahead(PIECES, &self.all_pieces(), check, |checked| checked)
     }
 
@@ -139,11 +150,11 @@ impl Found {
         let dir = self.name.rsplit_once('/').map_or("", |(dir, _)| dir);
         let pieces = self.all_pieces();
         let names = pieces.iter().map(|piece| piece.name.clone());
-        require_listed(&self.site, self.site.names(dir)?, names)
+        require_listed(&self.destination, self.destination.names(dir)?, names)
     }
 
-    pub(super) fn site(&self) -> &Site {
-        &self.site
+    pub(super) fn site(&self) -> &Destination {
+        &self.destination
     }
 
     pub(super) fn all_pieces(&self) -> Vec<Piece> {
@@ -158,8 +169,8 @@ impl Found {
 }
 
 /// Reads a base backup back, and says why it has to be replaced, if it has.
-fn damage_of(site: &Site, name: &str) -> Result<Option<String>, Error> {
-    match Found::open(site, name).and_then(|found| found.check()) {
+fn damage_of(destination: &Destination, name: &str) -> Result<Option<String>, Error> {
+    match Found::open(destination, name).and_then(|found| found.check()) {
         Ok(()) => Ok(None),
         Err(Error::Damaged(why)) => Ok(Some(why)),
         // That includes a backup of a later version, which is never replaced.
@@ -170,34 +181,34 @@ fn damage_of(site: &Site, name: &str) -> Result<Option<String>, Error> {
 /// An error when one of these objects is missing. `listed`: the last parts of the names that a listing gave. Some
 /// stores list only a part of what they have, so the first few that it lacks are asked for by name.
 pub(super) fn require_listed(
-    site: &Site,
+    destination: &Destination,
     listed: Vec<String>,
     names: impl Iterator<Item = String>,
 ) -> Result<(), Error> {
     let listed = BTreeSet::from_iter(listed);
     let is_listed = |name: &str| listed.contains(name.rsplit('/').next().unwrap_or(name));
     for name in names.filter(|name| !is_listed(name)).take(PIECES) {
-        if !exists(site, &name)? {
-            return Err(Error::missing(site, &name));
+        if !exists(destination, &name)? {
+            return Err(Error::missing(destination, &name));
         }
     }
     Ok(())
 }
 
 /// A `base.json` that no key opens is damaged if a key opens a piece beside it.
-fn unreadable(site: &Site, name: &str, error: Error) -> Error {
+fn unreadable(destination: &Destination, name: &str, error: Error) -> Error {
     let dir = name.rsplit_once('/').map_or("", |(dir, _)| dir);
     let has_witness = || {
-        let names = site.names(dir).unwrap_or_default();
+        let names = destination.names(dir).unwrap_or_default();
         let pieces = names.iter().filter(|name| !name.starts_with(BASE));
         let opens = |piece: &String| {
-            let read = site.read(&format!("{dir}/{piece}"), 0, GLIMPSE);
+            let read = destination.read(&format!("{dir}/{piece}"), 0, GLIMPSE);
             read.is_ok_and(|part| part.is_some())
         };
         pieces.take(WITNESSES_MAX).any(opens)
     };
     match error {
-        Error::WrongKey(_) if !dir.is_empty() && has_witness() => Error::changed(site, name),
+        Error::WrongKey(_) if !dir.is_empty() && has_witness() => Error::changed(destination, name),
         error => error,
     }
 }

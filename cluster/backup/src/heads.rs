@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_replica::archive::line::Mark;
 
+use super::destination::{HEADS, read_ahead};
 use super::folder::Folder;
-use super::link::Link;
-use super::site::{HEADS, read_ahead};
+use super::segment::LogSegment;
 use crate::Error;
 
 /// So many are held at a time.
@@ -18,7 +18,7 @@ pub struct Heads<'a> {
     folder: &'a Folder,
     /// Those that are known to be there.
     links: BTreeSet<Mark>,
-    read: BTreeMap<Mark, Result<Option<Link>, Error>>,
+    read: BTreeMap<Mark, Result<Option<LogSegment>, Error>>,
 }
 
 impl<'a> Heads<'a> {
@@ -42,7 +42,7 @@ impl<'a> Heads<'a> {
     }
 
     /// What a link says of itself, if it is there. Those behind it in the order of names will be asked for next.
-    pub fn header(&mut self, mark: Mark) -> Result<Option<Link>, Error> {
+    pub fn header(&mut self, mark: Mark) -> Result<Option<LogSegment>, Error> {
         if !self.links.contains(&mark) {
             return read(self.folder, mark);
         }
@@ -64,6 +64,6 @@ impl<'a> Heads<'a> {
     }
 }
 
-fn read(folder: &Folder, mark: Mark) -> Result<Option<Link>, Error> {
+fn read(folder: &Folder, mark: Mark) -> Result<Option<LogSegment>, Error> {
     Ok(folder.segment(mark)?.map(|stored| stored.link))
 }

@@ -1,17 +1,17 @@
 //! Backups, continuous archiving and point-in-time recovery.
 //!
-//! An archive consists of base backups (`Base`) and log segments (`Link`), in a backup destination (`Site`).
+//! An archive consists of base backups (`Base`) and log segments (`LogSegment`), in a backup destination (`Destination`).
 //!
 //! | module | contents |
 //! |---|---|
-//! | `base`, `link` | the metadata of base backups and log segments |
-//! | `site`, `disk`, `bucket`, `credentials`, `encrypted` | destinations: a directory or an S3 bucket, optionally encrypted |
+//! | `base`, `segment` | the metadata of base backups and log segments |
+//! | `destination`, `disk`, `bucket`, `credentials`, `encrypted` | destinations: a directory or an S3 bucket, optionally encrypted |
 //! | `folder`, `found`, `heads`, `pieces` | object names; reading and writing objects |
 //! | `archive`, `archiver`, `turn` | continuous archiving, its task, and which node does it |
 //! | `clock`, `stall`, `sharing` | alarms for wrong commit times, and for an archive that does not advance or is not shared |
 //! | `renewal`, `copy` | requests for a new base backup; on-demand backups |
 //! | `plan`, `restore` | choosing the objects for a recovery target, and restoring them |
-//! | `exam`, `survey` | restore verification; listing and checking a destination |
+//! | `verification`, `survey` | restore verification; listing and checking a destination |
 //! | `retention` | removing expired backups |
 //! | `error`, `released` | the error type; released signatures that report errors as text |
 //!
@@ -27,26 +27,28 @@ pub mod bucket;
 pub mod clock;
 pub mod copy;
 pub mod credentials;
+pub mod destination;
 pub mod disk;
 pub mod encrypted;
 mod error;
-pub mod exam;
 pub mod folder;
 pub mod found;
 pub mod heads;
-pub mod link;
 pub mod pieces;
 pub mod plan;
 mod released;
 pub mod renewal;
 pub mod restore;
 pub mod retention;
+pub mod segment;
 mod sharing;
-pub mod site;
 mod stall;
 pub mod survey;
 pub mod turn;
+pub mod verification;
 
 pub use error::Error;
 
-use tidegate_node::{autosize, mounted, status};
+// Released name.
+#[doc(hidden)]
+pub use {destination as site, segment as link, verification as exam};

@@ -9,7 +9,7 @@ use std::vec::IntoIter;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::base::hex;
-use super::site::{PIECES, Site, read_ahead};
+use super::destination::{Destination, PIECES, read_ahead};
 use crate::Error;
 
 #[doc(hidden)]
@@ -24,7 +24,7 @@ const LEVEL: i32 = 3;
 
 /// Takes a content and creates its pieces. What it has created is removed when it is dropped before its end.
 pub struct Packer {
-    site: Site,
+    destination: Destination,
     /// What stands before their numbers.
     before: String,
     filled: Vec<u8>,
@@ -47,16 +47,16 @@ pub struct Piece {
 
 /// A content, from its pieces.
 pub struct Content {
-    site: Site,
+    destination: Destination,
     pieces: IntoIter<Piece>,
     open: Cursor<Vec<u8>>,
 }
 
 impl Packer {
     /// Whose names begin so.
-    pub fn new(site: &Site, before: String) -> Self {
+    pub fn new(destination: &Destination, before: String) -> Self {
         Self {
-            site: site.clone(),
+            destination: destination.clone(),
             before,
             filled: Vec::new(),
             hashes: Vec::new(),
@@ -66,7 +66,7 @@ impl Packer {
 
     /// Takes more of it.
     pub fn write(&mut self, mut bytes: &[u8]) -> Result<(), String> {
-        let piece_bytes = self.site.piece_bytes();
+        let piece_bytes = self.destination.piece_bytes();
         while !bytes.is_empty() {
             // What fits into one piece stays here until the end.
             if self.filled.len() == piece_bytes {
@@ -113,7 +113,7 @@ impl Packer {
     /// upload that failed, or found its name taken, may have been stored all the same.
     pub(super) fn commit(&mut self, name: &str, head: Vec<u8>) -> Result<bool, String> {
         self.is_done = true;
-        self.site.create(name, head)
+        self.destination.create(name, head)
     }
 
     /// Removes the pieces, after the object of that name was read and names another upload.
@@ -126,7 +126,7 @@ impl Packer {
         self.filled.clear();
         self.hashes.push(hash(&stored));
         // Nobody else has this name: it is there when the answer to a first attempt was lost.
-        self.site.create(&name, stored).map(drop)
+        self.destination.create(&name, stored).map(drop)
     }
 }
 
@@ -134,7 +134,7 @@ impl Drop for Packer {
     fn drop(&mut self) {
         if !self.is_done {
             for index in 0..self.hashes.len() {
-                self.site.remove(&name(&self.before, index)).ok();
+                self.destination.remove(&name(&self.before, index)).ok();
             }
         }
     }
@@ -154,41 +154,43 @@ impl Piece {
     }
 
     /// What it holds, if that is what was written.
-    pub fn fetch(&self, site: &Site) -> Result<Vec<u8>, Error> {
-        self.unpack(site, self.stored(site)?)
+    pub fn fetch(&self, destination: &Destination) -> Result<Vec<u8>, Error> {
+        self.unpack(destination, self.stored(destination)?)
     }
 
     /// Compares it with its hash, and says how many bytes were read for that.
-    pub(super) fn check(&self, site: &Site) -> Result<u64, Error> {
-        let stored = self.stored(site).map_err(Error::with_right_keys)?;
+    pub(super) fn check(&self, destination: &Destination) -> Result<u64, Error> {
+        let stored = self.stored(destination).map_err(Error::with_right_keys)?;
         match hash(&stored) == self.hash {
             true => Ok(stored.len() as u64),
-            false => Err(Error::changed(site, &self.name)),
+            false => Err(Error::changed(destination, &self.name)),
         }
     }
 
-    fn stored(&self, site: &Site) -> Result<Vec<u8>, Error> {
-        let part = site.fetch(&self.name, self.from, STORED_BYTES_MAX)?;
-        Ok(part.ok_or_else(|| Error::missing(site, &self.name))?.bytes)
+    fn stored(&self, destination: &Destination) -> Result<Vec<u8>, Error> {
+        let part = destination.fetch(&self.name, self.from, STORED_BYTES_MAX)?;
+        Ok(part
+            .ok_or_else(|| Error::missing(destination, &self.name))?
+            .bytes)
     }
 
     /// The same of bytes that were read already.
-    pub fn unpack(&self, site: &Site, stored: Vec<u8>) -> Result<Vec<u8>, Error> {
+    pub fn unpack(&self, destination: &Destination, stored: Vec<u8>) -> Result<Vec<u8>, Error> {
         let is_whole = hash(&stored) == self.hash;
         let opened = match self.is_packed {
             true if is_whole => zstd::bulk::decompress(&stored, PIECE_BYTES).ok(),
             false if is_whole => Some(stored),
             _ => None,
         };
-        opened.ok_or_else(|| Error::changed(site, &self.name))
+        opened.ok_or_else(|| Error::changed(destination, &self.name))
     }
 }
 
 impl Content {
     /// Begins with what was read already.
-    pub fn new(site: &Site, opened: Vec<u8>, pieces: Vec<Piece>) -> Self {
+    pub fn new(destination: &Destination, opened: Vec<u8>, pieces: Vec<Piece>) -> Self {
         Self {
-            site: site.clone(),
+            destination: destination.clone(),
             pieces: pieces.into_iter(),
             open: Cursor::new(opened),
         }
@@ -206,21 +208,25 @@ impl Read for Content {
             let Some(piece) = self.pieces.next() else {
                 return Ok(0);
             };
-            self.open = Cursor::new(piece.fetch(&self.site).map_err(std::io::Error::other)?);
+            self.open = Cursor::new(
+                piece
+                    .fetch(&self.destination)
+                    .map_err(std::io::Error::other)?,
+            );
         }
     }
 }
 
 /// Hands over one after the other, and reads some ahead meanwhile.
 pub fn stream(
-    site: &Site,
+    destination: &Destination,
     pieces: &[Piece],
     sink: &mut dyn FnMut(&[u8]) -> Result<(), Error>,
 ) -> Result<(), Error> {
     read_ahead(
         PIECES,
         pieces,
-        |piece| piece.fetch(site),
+        |piece| piece.fetch(destination),
         |read| sink(&read?),
     )
 }
@@ -240,17 +246,17 @@ fn pack(plain: &[u8]) -> Result<Vec<u8>, String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::site::{Access, open};
+    use super::super::destination::{Access, open};
     use super::*;
 
     #[test]
     fn a_content_comes_back_from_its_pieces_and_one_that_broke_off_leaves_none() {
         let dir = tempfile::tempdir().expect("a directory");
-        let site = open(dir.path().to_str().expect("UTF-8"), &Access::default());
-        let site = site.expect("a folder");
+        let destination = open(dir.path().to_str().expect("UTF-8"), &Access::default());
+        let destination = destination.expect("a folder");
         let content: Vec<u8> = (0..PIECE_BYTES + 5).map(|at| (at >> 7) as u8).collect();
         let pack = |before: &str| {
-            let mut packer = Packer::new(&site, before.to_owned());
+            let mut packer = Packer::new(&destination, before.to_owned());
             packer.copy(&content[..]).expect("room");
             assert!(packer.small().is_none());
             let hashes = packer.finish().expect("room");
@@ -259,7 +265,7 @@ mod tests {
         let (packer, hashes) = pack("a/kept-");
         packer.keep();
         drop(pack("a/dropped-"));
-        assert_eq!(site.names("a").map(|names| names.len()), Ok(2));
+        assert_eq!(destination.names("a").map(|names| names.len()), Ok(2));
 
         let pieces = Piece::all("a/kept-", &hashes, true);
         let (mut again, mut read) = (Vec::new(), Vec::new());
@@ -267,8 +273,8 @@ mod tests {
             again.extend_from_slice(part);
             Ok(())
         };
-        read_all(&site, &pieces, sink).expect("whole");
-        let mut reader = Content::new(&site, Vec::new(), pieces);
+        read_all(&destination, &pieces, sink).expect("whole");
+        let mut reader = Content::new(&destination, Vec::new(), pieces);
         reader.read_to_end(&mut read).expect("whole");
         assert!(again == content && read == content);
     }
@@ -276,8 +282,8 @@ mod tests {
     #[test]
     fn a_piece_that_would_inflate_to_more_than_one_is_refused() {
         let dir = tempfile::tempdir().expect("a directory");
-        let site = open(dir.path().to_str().expect("UTF-8"), &Access::default());
-        let site = site.expect("a folder");
+        let destination = open(dir.path().to_str().expect("UTF-8"), &Access::default());
+        let destination = destination.expect("a folder");
         let stored = pack(&vec![0; PIECE_BYTES + 1]).expect("packed");
         let piece = Piece {
             name: "bomb".to_owned(),
@@ -285,6 +291,6 @@ mod tests {
             hash: hash(&stored),
             is_packed: true,
         };
-        assert!(stored.len() < 10_000 && piece.open(&site, stored).is_err());
+        assert!(stored.len() < 10_000 && piece.open(&destination, stored).is_err());
     }
 }

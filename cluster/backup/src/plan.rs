@@ -10,11 +10,11 @@ use tidegate_engine::Seq;
 use tidegate_replica::archive::line::Mark;
 
 use super::clock::{self, Order};
+use super::destination::{HEADS, read_ahead};
 use super::folder::{BASES, COPIES, Folder};
 use super::found::Found;
 use super::heads::Heads;
-use super::link::{Link, State};
-use super::site::{HEADS, read_ahead};
+use super::segment::{LogSegment, State};
 use crate::Error;
 
 /// What is wanted.
@@ -41,7 +41,7 @@ pub struct Point {
 #[derive(Debug, Clone)]
 pub struct Stage {
     /// The link.
-    pub link: Link,
+    pub link: LogSegment,
     /// How many of its states are passed.
     pub states: usize,
 }
@@ -342,7 +342,7 @@ fn choose(
 }
 
 /// The link that goes on from there.
-fn next(links: &mut Heads<'_>, at: Mark, way: &str) -> Result<Option<Link>, Error> {
+fn next(links: &mut Heads<'_>, at: Mark, way: &str) -> Result<Option<LogSegment>, Error> {
     let mut other = None;
     for mark in at.next(links.links()).collect::<Vec<_>>() {
         match links.header(mark)? {

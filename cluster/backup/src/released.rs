@@ -8,15 +8,15 @@ use tidegate_engine::Spool;
 use tidegate_engine::snapshot::restored::Restoring;
 use tidegate_replica::archive::line::Mark;
 
+use crate::destination::{self, Destination};
 use crate::folder::Folder;
 use crate::found::Found;
 use crate::heads::Heads;
-use crate::link::{Link, State, Stored};
 use crate::pieces::{self, Piece};
 use crate::plan::{Plan, Target};
 use crate::restore::{self, Becomes, Proven};
-use crate::site::{self, Site};
-use crate::{Error, encrypted, exam};
+use crate::segment::{LogSegment, State, Stored};
+use crate::{Error, encrypted, verification};
 
 type Text<T> = Result<T, String>;
 
@@ -66,8 +66,8 @@ impl Folder {
 
 impl Found {
     /// See [`Self::open`].
-    pub fn read(site: &Site, name: &str) -> Result<Self, Trouble> {
-        Ok(Self::open(site, name)?)
+    pub fn read(destination: &Destination, name: &str) -> Result<Self, Trouble> {
+        Ok(Self::open(destination, name)?)
     }
 
     /// See [`Self::stream`].
@@ -78,20 +78,20 @@ impl Found {
 
 impl Heads<'_> {
     /// See [`Self::header`].
-    pub fn get(&mut self, mark: Mark) -> Result<Option<Link>, Trouble> {
+    pub fn get(&mut self, mark: Mark) -> Result<Option<LogSegment>, Trouble> {
         Ok(self.header(mark)?)
     }
 }
 
 impl Piece {
     /// See [`Self::fetch`].
-    pub fn read(&self, site: &Site) -> Text<Vec<u8>> {
-        Ok(self.fetch(site)?)
+    pub fn read(&self, destination: &Destination) -> Text<Vec<u8>> {
+        Ok(self.fetch(destination)?)
     }
 
     /// See [`Self::unpack`].
-    pub fn open(&self, site: &Site, stored: Vec<u8>) -> Text<Vec<u8>> {
-        Ok(self.unpack(site, stored)?)
+    pub fn open(&self, destination: &Destination, stored: Vec<u8>) -> Text<Vec<u8>> {
+        Ok(self.unpack(destination, stored)?)
     }
 }
 
@@ -109,8 +109,12 @@ impl Plan {
 
 impl Stored {
     /// See [`Self::load`].
-    pub fn open(site: &Site, name: &str, is: (&str, Mark)) -> Result<Option<Self>, Trouble> {
-        Ok(Self::load(site, name, is)?)
+    pub fn open(
+        destination: &Destination,
+        name: &str,
+        is: (&str, Mark),
+    ) -> Result<Option<Self>, Trouble> {
+        Ok(Self::load(destination, name, is)?)
     }
 
     /// See [`Self::reader`].
@@ -129,33 +133,37 @@ impl Stored {
     }
 }
 
-/// See [`site::read_ahead`].
+/// See [`destination::read_ahead`].
 pub fn ahead<T: Sync, R: Send>(
     lanes: usize,
     all: &[T],
     work: impl Fn(&T) -> R + Sync,
     mut take: impl FnMut(R) -> Text<()>,
 ) -> Text<()> {
-    Ok(site::read_ahead(lanes, all, work, |done| Ok(take(done)?))?)
+    Ok(destination::read_ahead(lanes, all, work, |done| {
+        Ok(take(done)?)
+    })?)
 }
 
 /// See [`pieces::stream`].
 pub fn read_all(
-    site: &Site,
+    destination: &Destination,
     pieces: &[Piece],
     sink: &mut dyn FnMut(&[u8]) -> Text<()>,
 ) -> Text<()> {
-    Ok(pieces::stream(site, pieces, &mut |bytes| Ok(sink(bytes)?))?)
+    Ok(pieces::stream(destination, pieces, &mut |bytes| {
+        Ok(sink(bytes)?)
+    })?)
 }
 
 /// The message about an object whose hash differs from the recorded one.
-pub fn damaged(site: &Site, name: &str) -> String {
-    Error::changed(site, name).into()
+pub fn damaged(destination: &Destination, name: &str) -> String {
+    Error::changed(destination, name).into()
 }
 
 /// See [`encrypted::refuse_encrypted`].
-pub fn require_plain(site: &Site, name: &str, bytes: &[u8]) -> Text<()> {
-    Ok(encrypted::refuse_encrypted(site, name, bytes)?)
+pub fn require_plain(destination: &Destination, name: &str, bytes: &[u8]) -> Text<()> {
+    Ok(encrypted::refuse_encrypted(destination, name, bytes)?)
 }
 
 /// See [`restore::restore`].
@@ -168,12 +176,12 @@ pub fn replay(folder: &Folder, plan: &Plan, dir: &Path) -> Text<(Restoring, Prov
     Ok(restore::stage(folder, plan, dir)?)
 }
 
-/// See [`exam::verify_base`].
+/// See [`verification::verify_base`].
 pub fn examine(folder: &Folder, mark: Mark, scratch: &Path) -> Text<()> {
-    Ok(exam::verify_base(folder, mark, scratch)?)
+    Ok(verification::verify_base(folder, mark, scratch)?)
 }
 
-/// See [`exam::verify_latest`].
+/// See [`verification::verify_latest`].
 pub fn examine_end(folder: &Folder, scratch: &Path) -> Text<()> {
-    Ok(exam::verify_latest(folder, scratch)?)
+    Ok(verification::verify_latest(folder, scratch)?)
 }

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use super::base::Base;
 use super::copy::aside;
+use super::destination::{self, Access};
 use super::folder::{BASES, Folder, RENEW};
 use super::found::Found;
-use super::site::{self, Access};
 use crate::Error;
 
 /// So much of a reason is read.
@@ -49,7 +49,8 @@ pub async fn force(
     cluster: String,
     position: u64,
 ) -> Result<Option<Found>, String> {
-    let folder = aside(move || Ok(Folder::new(&site::open(&to, &access)?, &cluster))).await?;
+    let folder =
+        aside(move || Ok(Folder::new(&destination::open(&to, &access)?, &cluster))).await?;
     let (began, mut asked) = (Instant::now(), None);
     while began.elapsed() < WAIT_MAX {
         let folder = folder.clone();

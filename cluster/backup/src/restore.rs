@@ -8,15 +8,15 @@ use std::path::{Path, PathBuf};
 use tidegate_engine::Seq;
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
+use tidegate_node::autosize::Limits;
 use tidegate_replica::archive::replay::Replay;
 
 use super::base::Holds;
+use super::destination::{PIECES, read_ahead};
 use super::folder::Folder;
-use super::link::{State, Stored};
 use super::plan::{Plan, Point, Stage};
-use super::site::{PIECES, read_ahead};
+use super::segment::{State, Stored};
 use crate::Error;
-use crate::autosize::Limits;
 
 #[doc(hidden)]
 pub use crate::released::{replay, run};

@@ -16,9 +16,9 @@ use tidegate_engine::{Seq, clock};
 use tidegate_replica::archive::line::Mark;
 
 use super::clock::Order;
+use super::destination::{HEADS, read_ahead};
 use super::folder::{BASES, Folder, KEPT, LINKS, RENEW};
 use super::found::BASE;
-use super::site::{HEADS, read_ahead};
 use crate::Error;
 
 /// From when it was said until it is done.
@@ -169,21 +169,25 @@ fn read(folder: &Folder, mark: Mark) -> Result<Kept, Error> {
 
 /// The objects before a position, in the order in which they are removed.
 fn names_before(folder: &Folder, first: Seq) -> Result<Vec<String>, Error> {
-    let site = folder.site();
+    let destination = folder.site();
     let is_before = |name: &&String| {
         let at = name.get(..DIGITS).and_then(|digits| digits.parse().ok());
         at.is_some_and(|at| Seq::new(at) < first)
     };
     let mut old = Vec::new();
-    for base in site.names(&folder.below(BASES))?.iter().filter(is_before) {
+    for base in destination
+        .names(&folder.below(BASES))?
+        .iter()
+        .filter(is_before)
+    {
         let dir = format!("{}/{base}", folder.below(BASES));
-        let mut names = site.names(&dir)?;
+        let mut names = destination.names(&dir)?;
         // What says that it is one goes first.
         names.sort_by_key(|name| name != BASE);
         old.extend(names.iter().map(|name| format!("{dir}/{name}")));
     }
     for kind in [LINKS, RENEW, KEPT] {
-        let names = site.names_from(&folder.below(kind), "")?;
+        let names = destination.names_from(&folder.below(kind), "")?;
         let names = names.iter().filter(is_before);
         old.extend(names.map(|name| format!("{}/{name}", folder.below(kind))));
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
+use tidegate_node::status::{NodeStatus, Role};
 use tidegate_replica::archive::line::Mark;
 use tidegate_replica::dial;
 use tidegate_replica::settings::Settings;
@@ -14,9 +15,8 @@ use tokio::sync::watch;
 
 use super::base::Base;
 use super::copy::aside;
+use super::destination::{self, Access, Trouble};
 use super::folder::{BASES, Folder};
-use super::site::{self, Access, Trouble};
-use crate::status::{NodeStatus, Role};
 
 /// A peer that has named no base backup yet is asked again after this time.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -92,7 +92,7 @@ impl Sharing {
         let (mark, seal) = (mark.parse::<Mark>().ok()?, seal.to_owned());
         let (to, access) = (self.to.clone(), self.access.clone());
         let is_here = aside(move || {
-            let folder = Folder::new(&site::open(&to, &access)?, &cluster);
+            let folder = Folder::new(&destination::open(&to, &access)?, &cluster);
             match folder.base(BASES, mark) {
                 Ok(found) => Ok(found.base.seal == seal),
                 Err(Trouble::Damaged(_)) => Ok(false),

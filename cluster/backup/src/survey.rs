@@ -11,10 +11,10 @@ use tidegate_engine::Seq;
 use tidegate_replica::archive::line::Mark;
 
 use super::base::Base;
+use super::destination::{HEADS, PIECES, read_ahead};
 use super::folder::{BASES, COPIES, Folder};
-use super::link::Link;
 use super::plan::Point;
-use super::site::{HEADS, PIECES, read_ahead};
+use super::segment::LogSegment;
 use crate::Error;
 
 /// A stretch of which every second can be restored.
@@ -187,7 +187,7 @@ impl Lines {
     }
 
     /// They come in the order of their beginnings, so what one follows was there before.
-    fn take_link(&mut self, folder: &Folder, bases: &BTreeSet<Mark>, link: &Link) {
+    fn take_link(&mut self, folder: &Folder, bases: &BTreeSet<Mark>, link: &LogSegment) {
         let Some(last) = link.end() else { return };
         let base = link.base.parse::<Mark>().ok();
         // One of two writers may not have heard of the newest base, and name one that was given up since.
@@ -227,7 +227,7 @@ impl Lines {
     }
 
     /// A later epoch may go on from the middle of a link.
-    fn in_the_middle(&self, folder: &Folder, link: &Link) -> Option<Option<Point>> {
+    fn in_the_middle(&self, folder: &Folder, link: &LogSegment) -> Option<Option<Point>> {
         let before = self.begun.range(..Mark::new(link.from, 0)).rev();
         let earlier = before.filter(|(mark, _)| mark.epoch.get() < link.epoch);
         earlier.take(EPOCHS_MAX).find_map(|(mark, from)| {
@@ -238,14 +238,14 @@ impl Lines {
     }
 
     /// What was before may have been removed for good, up to a base.
-    fn first_kept(&self, link: &Link) -> Option<Option<Point>> {
+    fn first_kept(&self, link: &LogSegment) -> Option<Option<Point>> {
         let base = self.bases.get(&link.follows);
         let is_first = |at: &&Point| self.ends.is_empty() || Seq::new(at.position) == self.first;
         base.filter(is_first).map(|_| self.start(&link.follows))
     }
 
     /// The name of the link that must have led to this one: it began where another one ends.
-    fn before(&self, folder: &Folder, link: &Link) -> String {
+    fn before(&self, folder: &Folder, link: &LogSegment) -> String {
         let ends = self.ends.values().map(|end| end.to.position);
         let ends = ends.chain(self.bases.values().map(|at| at.position));
         match ends.filter(|position| *position < link.from).max() {
@@ -278,7 +278,7 @@ impl Lines {
     }
 }
 
-fn read(folder: &Folder, mark: Mark, contents: Option<&Path>) -> Result<Link, Error> {
+fn read(folder: &Folder, mark: Mark, contents: Option<&Path>) -> Result<LogSegment, Error> {
     let stored = folder.segment(mark)?;
     let mut stored = stored.ok_or_else(|| format!("{} is gone", folder.link_place(mark)))?;
     if let Some(scratch) = contents {

@@ -9,7 +9,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::status::{NodeStatus, Role, State};
+use tidegate_node::status::{NodeStatus, Role, State};
 
 /// Longer than nodes take to hear of each other.
 pub(super) const OVERLAP: Duration = Duration::from_secs(5);
@@ -75,7 +75,7 @@ pub fn is_ours(status: &NodeStatus, only: Option<&str>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::status::PeerStatus;
+    use tidegate_node::status::PeerStatus;
 
     fn node(name: &str, role: Role, state: State) -> NodeStatus {
         let mut status = NodeStatus::starting(name, "shop");

@@ -11,5 +11,3 @@
 pub mod control;
 pub mod orders;
 pub mod roles;
-
-use tidegate_node::{blocking, config, error, identity, mounted, status, tasks};

@@ -10,14 +10,14 @@ use crate::roles::promotion::{Accept, Loss};
 /// An order, and where its outcome goes.
 pub struct Asked {
     /// What to do.
-    pub order: Order,
+    pub order: AdminCommand,
     /// Told when it is done.
     pub answer: oneshot::Sender<Told>,
 }
 
 /// Has the keeper of this node's role carry out an order, and waits. An error: why it is not told
 /// how that ended.
-pub async fn ask(keeper: &mpsc::Sender<Asked>, order: Order) -> Result<Told, &'static str> {
+pub async fn ask(keeper: &mpsc::Sender<Asked>, order: AdminCommand) -> Result<Told, &'static str> {
     let (answer, answered) = oneshot::channel();
     keeper
         .try_send(Asked { order, answer })
@@ -27,7 +27,7 @@ pub async fn ask(keeper: &mpsc::Sender<Asked>, order: Order) -> Result<Told, &'s
 
 /// What may be ordered.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Order {
+pub enum AdminCommand {
     /// Become the primary of a new epoch.
     Promote {
         /// The loss that the operator takes.
@@ -94,3 +94,7 @@ impl Told {
         self
     }
 }
+
+// Released name.
+#[doc(hidden)]
+pub use AdminCommand as Order;

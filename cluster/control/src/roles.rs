@@ -48,21 +48,21 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use tidegate_node::blocking::blocking;
+use tidegate_node::config::{ClusterConfig, Mode, RoleSetting};
+use tidegate_node::error::Error;
+use tidegate_node::identity::{self, Identity};
+use tidegate_node::mounted::EngineSlot;
 use tidegate_node::seen::IN_A_MOMENT;
+use tidegate_node::status::replication_status::{self, LagBounds};
+use tidegate_node::status::{Role, State, StatusSender};
+use tidegate_node::tasks::Tasks;
 
-use crate::blocking::blocking;
-use crate::config::{ClusterConfig, Mode, RoleSetting};
 use crate::control::Links;
 use crate::control::quorum::MemberId;
-use crate::error::Error;
-use crate::identity::{self, Identity};
-use crate::mounted::EngineSlot;
 use crate::roles::peer_conflicts::{Findings, Leader, Own, Verdict};
 use crate::roles::peers::{Asker, Sightings};
-use crate::status::replication_status::{self, LagBounds};
-use crate::status::{Role, State, StatusSender};
-use crate::tasks::Tasks;
-use managed::Charge;
+use managed::Assignment;
 
 /// What the keeper works with.
 pub struct Parts {
@@ -97,7 +97,7 @@ pub struct Parts {
     /// What it has promised there.
     pub promise: Promise,
     /// What the control plane has it do; nothing comes in a static cluster.
-    pub charges: mpsc::Receiver<Charge>,
+    pub charges: mpsc::Receiver<Assignment>,
 }
 
 /// What others need of the keeper.
@@ -116,7 +116,7 @@ pub struct RoleKeeper {
     parts: Parts,
     primary: watch::Sender<Option<String>>,
     follower: watch::Sender<Option<FollowerHandle>>,
-    duty: Duty,
+    duty: Task,
     orders: mpsc::Receiver<orders::Asked>,
     /// The tasks of the present role.
     inside: Inside,
@@ -143,7 +143,7 @@ struct Inside {
 
 /// What the node is doing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Duty {
+enum Task {
     /// Nothing yet.
     None,
     /// Takes writes, or would if nothing stood against it.
@@ -171,7 +171,7 @@ impl RoleKeeper {
             parts,
             primary,
             follower,
-            duty: Duty::None,
+            duty: Task::None,
             verdict: Verdict::Free,
             leads_since: None,
             charged: 0,
@@ -245,9 +245,9 @@ impl RoleKeeper {
         self.tell_peers(&seen, &findings);
         match self.duty {
             _ if !is_open || self.is_managed() => {}
-            Duty::Following => self.note_leader(&findings),
-            Duty::Leading | Duty::Standing => self.object(findings.verdict),
-            Duty::None => {}
+            Task::Following => self.note_leader(&findings),
+            Task::Leading | Task::Standing => self.object(findings.verdict),
+            Task::None => {}
         }
         findings.leader
     }
@@ -303,7 +303,7 @@ impl RoleKeeper {
             self.inside.stop.clone(),
         );
         self.inside.spawn(&self.parts.tasks, "followers", watch);
-        self.duty = Duty::Leading;
+        self.duty = Task::Leading;
         self.leads_since = Some(Instant::now());
         self.show();
         Ok(())
@@ -319,7 +319,7 @@ impl RoleKeeper {
                 status.epoch = identity.epoch;
             }
         });
-        self.duty = Duty::Standing;
+        self.duty = Task::Standing;
         self.object(verdict);
     }
 
@@ -361,7 +361,7 @@ impl RoleKeeper {
         );
         self.inside.spawn(&self.parts.tasks, "following", watch);
         self.follower.send_replace(Some(handle));
-        self.duty = Duty::Following;
+        self.duty = Task::Following;
         Ok(())
     }
 

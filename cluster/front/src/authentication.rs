@@ -9,18 +9,18 @@ use axum::http::{Extensions, HeaderMap, HeaderValue, Response, header};
 use axum::middleware::Next;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use tidegate_access::auth::{Authenticator, Need, Role, Unknown, Who, need};
+use tidegate_access::log_throttle::LogThrottle;
 
 use super::error::WireError;
-use super::error_reply;
 use super::listener::Place;
-use crate::auth::{Desk, Need, Role, Unknown, Who, need};
-use crate::log_throttle::News;
+use super::reply::error_reply;
 
-/// Marks what comes through the socket in the data directory: whoever opens that may read the rows anyway.
+/// Marks what comes through the socket in the data directory: a user who can open it may read the rows anyway.
 #[derive(Debug, Clone, Copy)]
 pub struct Local;
 
-/// Marks every request where nobody is asked who he is.
+/// Marks every request on a listener without authentication.
 #[derive(Debug, Clone, Copy)]
 pub struct Anybody;
 
@@ -29,21 +29,21 @@ pub struct Anybody;
 pub struct Relayed(pub Who);
 
 /// About those who were not let in, or asked for more than they may.
-static DENIALS: News = News::new();
+static DENIALS: LogThrottle = LogThrottle::new();
 
-/// So much of a path is told: whoever calls it writes it.
+/// So much of a path is logged: the client chooses it.
 const PATH_TOLD_MAX: usize = 100;
 
 /// Dashboards read it every second, so it leaves no audit line.
 const POLLED: &str = "/admin/v1/statements";
 
-/// Where clients are asked.
+/// Authenticates the requests of the client listener.
 #[derive(Clone, Copy)]
-pub struct Entry {
-    desk: &'static Desk,
+pub struct Authentication {
+    authenticator: &'static Authenticator,
 }
 
-/// Who is at the other end of a WebSocket, as far as he has said.
+/// Who is at the other end of a WebSocket, as far as it has authenticated.
 pub struct Caller {
     asked: Asked,
     credential: Option<String>,
@@ -53,21 +53,17 @@ pub struct Caller {
 enum Asked {
     Nobody,
     Local,
-    By(Arc<Entry>),
+    By(Arc<Authentication>),
 }
 
 impl Caller {
     /// What the request said that became the WebSocket.
     pub fn of(extensions: &Extensions, headers: &HeaderMap) -> Result<Self, WireError> {
-        let entry = extensions.get::<Arc<Entry>>();
-        let asked = match (
-            extensions.get::<Anybody>(),
-            extensions.get::<Local>(),
-            entry,
-        ) {
+        let auth = extensions.get::<Arc<Authentication>>();
+        let asked = match (extensions.get::<Anybody>(), extensions.get::<Local>(), auth) {
             (Some(_), ..) => Asked::Nobody,
             (None, Some(_), _) => Asked::Local,
-            (None, None, Some(entry)) => Asked::By(entry.clone()),
+            (None, None, Some(auth)) => Asked::By(auth.clone()),
             (None, None, None) => return Err(told(&Unknown::Missing)),
         };
         Ok(Self {
@@ -82,12 +78,12 @@ impl Caller {
         self.address
     }
 
-    /// He has to say who he is.
+    /// The client must authenticate.
     pub fn is_asked(&self) -> bool {
         matches!(self.asked, Asked::By(_))
     }
 
-    /// He says more in his `hello`.
+    /// The client may send a token in its `hello`.
     pub fn says(&mut self, credential: Option<String>) {
         if credential.is_some() {
             self.credential = credential;
@@ -99,9 +95,9 @@ impl Caller {
         match &self.asked {
             Asked::Nobody => Ok(Who::ANYBODY),
             Asked::Local => Ok(Who::local()),
-            Asked::By(entry) => {
-                let known = entry.desk.identify(self.credential.as_deref());
-                known.map_err(|why| entry.deny(self.address, "a WebSocket", &why))
+            Asked::By(auth) => {
+                let known = auth.authenticator.identify(self.credential.as_deref());
+                known.map_err(|why| auth.deny(self.address, "a WebSocket", &why))
             }
         }
     }
@@ -109,13 +105,13 @@ impl Caller {
 
 /// Lets a request pass, with the one who sent it, or answers it.
 pub async fn ask(
-    State(entry): State<Arc<Entry>>,
+    State(auth): State<Arc<Authentication>>,
     mut request: Request,
     next: Next,
 ) -> Response<Body> {
     let asked = need(request.uri().path());
     let address = address_of(request.extensions());
-    let who = match entry.admit(asked, &request, address) {
+    let who = match auth.admit(asked, &request, address) {
         Ok(who) => who,
         Err(error) => return denied(&error),
     };
@@ -131,7 +127,7 @@ pub async fn ask(
         request.extensions_mut().insert(who);
     }
     if asked == Need::Hello {
-        request.extensions_mut().insert(entry);
+        request.extensions_mut().insert(auth);
     }
     let response = next.run(request).await;
     if let Some((name, method, path)) = order {
@@ -142,13 +138,13 @@ pub async fn ask(
     response
 }
 
-impl Entry {
-    /// One that asks at this desk.
-    pub fn new(desk: &'static Desk) -> Self {
-        Self { desk }
+impl Authentication {
+    /// Checks requests with this authenticator.
+    pub fn new(authenticator: &'static Authenticator) -> Self {
+        Self { authenticator }
     }
 
-    /// Who sent a request that needs a role, if he has it.
+    /// Who sent a request that needs a role, if the client has that role.
     pub(super) fn sender_at(
         &self,
         request: &Request,
@@ -179,14 +175,15 @@ impl Entry {
         let who = match request.extensions().get::<Relayed>() {
             // A user without a name came through a node that requires no token, which this one may.
             Some(Relayed(who)) if who.name.is_some() => Ok(who.clone()),
-            _ => self.desk.identify(credential.as_deref()),
+            _ => self.authenticator.identify(credential.as_deref()),
         };
         let who = who.map_err(|why| self.deny(address, path, &why))?;
-        authorize(&who, role, path, address).inspect_err(|_| self.desk.note_forbidden())?;
+        authorize(&who, role, path, address)
+            .inspect_err(|_| self.authenticator.note_forbidden())?;
         Ok(Some(who))
     }
 
-    /// What is wrong is for the log; whoever asks hears no more than he must.
+    /// What is wrong is for the log; the client is told no more than it needs.
     fn deny(&self, address: Option<IpAddr>, what: &str, why: &Unknown) -> WireError {
         let reason = match why {
             Unknown::Missing => "no token was sent".to_owned(),
@@ -254,7 +251,7 @@ pub(crate) fn address_of(extensions: &Extensions) -> Option<IpAddr> {
 /// as password.
 fn credential(headers: &HeaderMap) -> Option<String> {
     let value = headers.get(header::AUTHORIZATION)?;
-    // Whoever sends something strange is refused, and not taken for somebody who sent nothing.
+    // Malformed credentials are refused, not treated as absent.
     let text = value.to_str().unwrap_or("?").trim();
     let (scheme, rest) = text.split_once(' ').unwrap_or((text, ""));
     let rest = rest.trim();
@@ -292,6 +289,10 @@ pub(super) fn denied(error: &WireError) -> Response<Body> {
     }
     response
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Authentication as Entry;
 
 #[cfg(test)]
 mod tests {

@@ -9,27 +9,27 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::Request;
 use axum::http::{Method, header};
+use tidegate_access::auth::Who;
 
-use super::Door;
-use super::authentication::{self, Entry};
+use super::Frontend;
+use super::authentication::{self, Authentication};
 use super::hrana::{Dialect, pipeline};
 use super::listener::Routes;
-use crate::auth::Who;
 
-/// A router of this door and entry, with the way around it.
-pub fn around(router: Router, door: Arc<Door>, entry: Option<Entry>) -> Routes {
+/// A router for this frontend, with the fast path around it.
+pub fn around(router: Router, frontend: Arc<Frontend>, auth: Option<Authentication>) -> Routes {
     Routes::from(router).behind(move |request, place| {
         let dialect = dialect(request)?;
         let request = std::mem::take(request);
         let address = place.address();
-        let who = match &entry {
-            Some(entry) => entry.sender_at(&request, address),
+        let who = match &auth {
+            Some(auth) => auth.sender_at(&request, address),
             None => Ok(Who::ANYBODY),
         };
-        let door = door.clone();
+        let frontend = frontend.clone();
         Some(Box::pin(async move {
             Ok(match who {
-                Ok(who) => pipeline::answer_for(&door, (&who, address), request, dialect).await,
+                Ok(who) => pipeline::answer_for(&frontend, (&who, address), request, dialect).await,
                 Err(error) => authentication::denied(&error),
             })
         }))

@@ -1,10 +1,10 @@
 //! Everything that decides who gets in.
 
-use crate::auth::Desk;
-use crate::config::Config;
-use crate::reload::Renew;
 use crate::shares::Shares;
-use crate::tls::{DoorTls, PeerTls};
+use tidegate_access::auth::Authenticator;
+use tidegate_access::reload::Renew;
+use tidegate_access::tls::{ClientTls, PeerTls};
+use tidegate_node::config::Config;
 use tidegate_node::error::Error;
 
 /// Each is there when it is configured, and for as long as the process lives.
@@ -13,9 +13,9 @@ pub struct Guards {
     /// Certificates between nodes.
     pub peers: Option<&'static PeerTls>,
     /// The certificate that clients are shown.
-    pub door: Option<&'static DoorTls>,
+    pub door: Option<&'static ClientTls>,
     /// Where clients say who they are.
-    pub desk: Option<&'static Desk>,
+    pub desk: Option<&'static Authenticator>,
     /// How many connections each address has.
     pub shares: Option<&'static Shares>,
 }
@@ -29,9 +29,9 @@ impl Guards {
             PeerTls::open(tls.mode, files, &cluster.name, node, &cluster.peers)
         });
         let door = config.tls.clients.as_ref();
-        let door = door.map(|tls| DoorTls::open(tls.mode, tls.files.clone()));
+        let door = door.map(|tls| ClientTls::open(tls.mode, tls.files.clone()));
         let desk = config.auth.sources.as_ref();
-        let desk = desk.map(|sources| Desk::open(config.auth.mode, sources.clone()));
+        let desk = desk.map(|sources| Authenticator::open(config.auth.mode, sources.clone()));
         let shares = config.http.connections_per_address_max.map(Shares::new);
         Ok(Self {
             shares: shares.map(|shares| &*Box::leak(Box::new(shares))),

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_access::auth::{Role, Who};
 use tidegate_engine::activity::{self, Activity, Progress, Scope, Viewer};
 
-use crate::Door;
-use crate::auth::{Role, Who};
+use crate::Frontend;
 
 /// A kill is answered when it has taken effect, or after this time.
 const WAIT_MAX: Duration = Duration::from_secs(1);
@@ -51,7 +51,7 @@ pub fn killer(who: &Who) -> &str {
     who.name.as_deref().unwrap_or("an operator")
 }
 
-impl Door {
+impl Frontend {
     /// Kills in the session with this number. With `only`, a statement of another number is left alone.
     pub async fn kill(
         &self,

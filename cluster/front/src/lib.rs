@@ -25,6 +25,7 @@ pub mod hrana;
 pub mod kill;
 pub mod listener;
 pub mod local;
+mod reply;
 pub mod results;
 pub mod retained;
 pub mod session;
@@ -38,30 +39,30 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::body::{Body, Bytes};
+use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::routing::{any, get, post};
 use axum::{Extension, Router};
-use tidegate_access::{auth, log_throttle, reload, sockets, tls};
+use tidegate_access::auth::Who;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::threads::idempotency;
 use tidegate_engine::{Engine, Seq};
-use tidegate_node::{blocking, config, history, mounted, status, tasks};
+use tidegate_node::blocking::blocking;
+use tidegate_node::config::{HttpConfig, Transactions};
+use tidegate_node::history;
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::StatusReceiver;
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::Who;
-use crate::blocking::blocking;
-use crate::config::HttpConfig;
-use crate::mounted::EngineSlot;
 use crate::session::{Forwarder, Session};
-use crate::status::StatusReceiver;
-use authentication::{Anybody, Entry};
+use authentication::{Anybody, Authentication};
 use body::BodyBudget;
 use error::WireError;
 use hrana::stream::{Reply, Stream};
 use hrana::streams::{Found, Streams};
+pub use reply::{error_reply, json_reply};
 
 /// Name of the header with a position.
 pub const POSITION_HEADER: &str = "tidegate-position";
@@ -79,8 +80,8 @@ pub const REPLAY_HEADER: &str = "tidegate-idempotent-replay";
 #[derive(Debug, Clone)]
 pub struct OwnPage(pub String);
 
-/// What stands behind the client listener.
-pub struct Door {
+/// The state that the client listeners share.
+pub struct Frontend {
     /// The engine of this node.
     pub engine: EngineSlot,
     /// On a replica, the way to the primary.
@@ -99,19 +100,19 @@ pub struct Door {
     pub stopping: CancellationToken,
 }
 
-impl Door {
+impl Frontend {
     /// A new stream, for anybody.
     pub fn open_stream(&self) -> Result<Stream, WireError> {
         self.open_stream_for(&Who::ANYBODY)
     }
 
-    /// A new stream with the rights of whoever asks for it.
+    /// A new stream with the rights of this client.
     pub fn open_stream_for(&self, who: &Who) -> Result<Stream, WireError> {
         let session = self.open_session(who)?;
         Ok(stream_in(session, who))
     }
 
-    /// A new session with the rights of whoever asks for it.
+    /// A new session with the rights of this client.
     pub fn open_session(&self, who: &Who) -> Result<Session, WireError> {
         let engine = self.engine.get().ok_or_else(closed)?;
         Ok(self.session_in(&engine, who))
@@ -191,6 +192,12 @@ impl Door {
             Found::Stream(_) => {}
         }
         Ok(stream)
+    }
+
+    /// What new sessions begin with.
+    pub fn transactions(&self) -> Transactions {
+        let forwarder = self.forwarder.as_ref();
+        forwarder.map_or_else(Transactions::default, |way| way.transactions)
     }
 
     /// The epoch that batons are bound to.
@@ -329,13 +336,17 @@ pub fn closed() -> WireError {
 }
 
 /// The routes of the client listener: those of clients, and `others`. What browsers may not do holds
-/// for all of them. Nobody is asked who he is.
-pub fn router(door: Arc<Door>, others: Router) -> Router {
-    router_with(door, None, others)
+/// for all of them. Clients are not authenticated.
+pub fn router(frontend: Arc<Frontend>, others: Router) -> Router {
+    router_with(frontend, None, others)
 }
 
-/// The same behind an entry where clients are asked, if there is one.
-pub fn router_with(door: Arc<Door>, entry: Option<Entry>, others: Router) -> Router {
+/// The same with authentication, if it is configured.
+pub fn router_with(
+    frontend: Arc<Frontend>,
+    auth: Option<Authentication>,
+    others: Router,
+) -> Router {
     let clients = Router::new()
         .route("/", get(hrana::websocket::or_greeting))
         .route("/version", get(version))
@@ -350,44 +361,17 @@ pub fn router_with(door: Arc<Door>, entry: Option<Entry>, others: Router) -> Rou
         .route("/v3/cursor", post(hrana::cursor::v3))
         .route("/wal_log.ReplicationLog/{call}", any(no_embedded_replicas))
         .fallback(any(not_found))
-        .with_state(door.clone());
-    let rules = middleware::from_fn_with_state(door, browser_rules);
+        .with_state(frontend.clone());
+    let rules = middleware::from_fn_with_state(frontend, browser_rules);
     let all = clients.merge(others);
-    let guarded = match entry {
+    let guarded = match auth {
         None => all.layer(Extension(Anybody)),
-        Some(entry) => all.layer(middleware::from_fn_with_state(
-            Arc::new(entry),
+        Some(auth) => all.layer(middleware::from_fn_with_state(
+            Arc::new(auth),
             authentication::ask,
         )),
     };
     guarded.layer(rules)
-}
-
-/// A JSON reply that leaves in one write.
-pub fn json_reply(status: u16, body: Vec<u8>) -> Response<Body> {
-    json_bytes_reply(status, body.into())
-}
-
-/// The same of bytes that may carry a reservation.
-fn json_bytes_reply(status: u16, body: Bytes) -> Response<Body> {
-    let mut response = Response::new(Body::from(body));
-    *response.status_mut() =
-        StatusCode::from_u16(status).expect("statuses come from the table of codes");
-    response.headers_mut().insert(
-        header::CONTENT_TYPE,
-        HeaderValue::from_static("application/json"),
-    );
-    response
-}
-
-/// A failed request.
-pub fn error_reply(error: &WireError) -> Response<Body> {
-    let mut response = json_reply(error.status(), error.body());
-    if error.retryable && error.status() == 503 {
-        let soon = HeaderValue::from_static("1");
-        response.headers_mut().insert(header::RETRY_AFTER, soon);
-    }
-    response
 }
 
 async fn version() -> String {
@@ -420,7 +404,7 @@ async fn no_embedded_replicas(headers: HeaderMap) -> Response<Body> {
 }
 
 async fn browser_rules(
-    State(door): State<Arc<Door>>,
+    State(frontend): State<Arc<Frontend>>,
     request: Request,
     next: Next,
 ) -> Response<Body> {
@@ -428,7 +412,7 @@ async fn browser_rules(
         return next.run(request).await;
     };
     let is_own = request.extensions().get::<OwnPage>().is_some();
-    if !is_own && !is_allowed(&door.config.origins, &origin) {
+    if !is_own && !is_allowed(&frontend.config.origins, &origin) {
         let message = format!(
             "the origin {origin:?} may not use this node; allow it with http.origins (--origin)"
         );
@@ -502,6 +486,10 @@ fn is_loopback(origin: &str) -> bool {
     };
     matches!(host, "localhost" | "127.0.0.1" | "::1")
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Frontend as Door;
 
 #[cfg(test)]
 mod tests {

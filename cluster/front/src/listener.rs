@@ -19,6 +19,10 @@ use hyper::service::{Service, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use socket2::{SockRef, TcpKeepalive};
+use tidegate_access::log_throttle::LogThrottle;
+use tidegate_access::sockets::{accept, speaks_tls};
+use tidegate_access::tls::{ClientTls, Entered};
+use tidegate_node::tasks::Tasks;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -26,17 +30,13 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::eager::eagerly;
 use super::error::WireError;
-use super::error_reply;
+use super::reply::error_reply;
 use super::results::Watched;
 use super::shares::Share;
 use super::unread::Unread;
 use crate::guards::Guards;
-use crate::log_throttle::News;
-use crate::sockets::{accept, speaks_tls};
-use crate::tasks::Tasks;
-use crate::tls::{DoorTls, Entered};
 
-pub use crate::sockets::bind;
+pub use tidegate_access::sockets::bind;
 
 /// Largest head of a request, and most header fields.
 const HEAD_BYTES_MAX: usize = 64 << 10;
@@ -204,7 +204,7 @@ pub async fn serve_with(
         tls: guards.door,
         routes,
         limits,
-        news: Arc::default(),
+        throttle: Arc::default(),
     };
     let stopping = tasks.stopping();
     loop {
@@ -236,10 +236,10 @@ pub async fn serve_with(
 /// What the connections of a listener are served with.
 #[derive(Clone)]
 struct Serving {
-    tls: Option<&'static DoorTls>,
+    tls: Option<&'static ClientTls>,
     routes: Routes,
     limits: Limits,
-    news: Arc<News>,
+    throttle: Arc<LogThrottle>,
 }
 
 impl Serving {
@@ -251,7 +251,7 @@ impl Serving {
             stopping.cancelled().await;
             tokio::time::sleep(FIRST_REQUEST_MAX).await;
         };
-        let entering = enter(self.tls, socket, &self.news, address);
+        let entering = enter(self.tls, socket, &self.throttle, address);
         let entered = tokio::select! {
             entered = tokio::time::timeout(limits.keep_alive, entering) => entered,
             () = stopped => return,
@@ -277,7 +277,7 @@ impl Serving {
     }
 
     fn tell(&self, address: Option<IpAddr>, why: &str) {
-        if self.news.is(address, why) {
+        if self.throttle.is(address, why) {
             let address = address.map(tracing::field::display);
             tracing::warn!(address, "a client connection was refused: it {why}");
         }
@@ -287,9 +287,9 @@ impl Serving {
 /// Without a certificate only the first byte is looked at: a client that speaks TLS here is answered in plain HTTP, as
 /// its library expects of such a port, and the log says what it did.
 async fn enter(
-    tls: Option<&'static DoorTls>,
+    tls: Option<&'static ClientTls>,
     socket: TcpStream,
-    news: &News,
+    throttle: &LogThrottle,
     address: Option<IpAddr>,
 ) -> Result<Entered, String> {
     if let Some(tls) = tls {
@@ -301,7 +301,7 @@ async fn enter(
     if speaks_tls {
         SPOKE_TLS_IN_VAIN.fetch_add(1, Ordering::Relaxed);
     }
-    if speaks_tls && news.is(address, "TLS") {
+    if speaks_tls && throttle.is(address, "TLS") {
         let address = address.map(tracing::field::display);
         tracing::warn!(
             address,

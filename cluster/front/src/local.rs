@@ -8,23 +8,23 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use axum::{Extension, Router};
+use tidegate_access::sockets::accept;
+use tidegate_node::tasks::Tasks;
 use tokio::net::UnixListener;
 
 use super::authentication::Local;
 use super::listener::{self, Limits, Places};
-use crate::sockets::accept;
-use crate::tasks::Tasks;
 
 /// Its name.
 pub const SOCKET: &str = "local.sock";
 
 /// The listener, open.
-pub struct LocalDoor {
+pub struct LocalListener {
     listener: UnixListener,
     path: PathBuf,
 }
 
-impl LocalDoor {
+impl LocalListener {
     /// Opens it; one that a killed process left is replaced.
     pub fn open(data_dir: &Path) -> io::Result<Self> {
         let path = data_dir.join(SOCKET);
@@ -54,8 +54,12 @@ impl LocalDoor {
     }
 }
 
-impl Drop for LocalDoor {
+impl Drop for LocalListener {
     fn drop(&mut self) {
         std::fs::remove_file(&self.path).ok();
     }
 }
+
+// Released name.
+#[doc(hidden)]
+pub use LocalListener as LocalDoor;

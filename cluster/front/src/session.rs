@@ -6,7 +6,7 @@
 //! reads included, because half of it elsewhere would see other rows.
 //!
 //! **Reading what was written.** An answer from the primary is held back until this node has
-//! applied its position, so whoever talks to this node reads what it wrote. When that takes
+//! applied its position, so a client of this node reads what it wrote. When that takes
 //! longer than [`ForwardLimits::applied_wait`] the answer is given anyway and says so; the
 //! session then reads on the primary until this node has caught up.
 //!
@@ -42,11 +42,11 @@ use tidegate_engine::schema_position::SCHEMA_CHANGED;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::statement_gate::{BeginKind, Kind};
 use tidegate_engine::{Rights, Seq, Session as EngineSession};
+use tidegate_node::config::Transactions;
 use tidegate_replica::sessions::activity::describe;
 use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
 use tidegate_replica::wire::{Answer, Call, Failure, Step};
 
-use crate::config::Transactions;
 use crate::error::WireError;
 use crate::results;
 use forwarder::while_it_leads;
@@ -347,7 +347,7 @@ impl Session {
         let Ok(kind) = self.local.classify(sql) else {
             return Place::Here;
         };
-        // Whoever only reads begins a transaction that only reads.
+        // A read-only client begins a read-only transaction.
         let kind = match kind {
             Kind::Begin(BeginKind::Deferred) if self.rights == Rights::Read => {
                 Kind::Begin(BeginKind::ReadOnly)
@@ -435,7 +435,7 @@ impl Session {
                 (held.0, held.1, Some(self.local.state()))
             }
             _ => {
-                // Whoever is frozen or cut off does not answer, and this node may be chosen to take its
+                // A node that is frozen or cut off does not answer, and this node may be chosen to take its
                 // place meanwhile: for that its database must be closed, which this session holds open.
                 let mut engine = forwarder.engine.clone();
                 let (of, remote) = tokio::select! {

@@ -23,5 +23,3 @@ pub mod seen;
 pub mod status;
 pub mod tasks;
 pub mod unfinished;
-
-use tidegate_access::{auth, enforcement, tls};

@@ -17,16 +17,15 @@ use std::time::{Duration, Instant};
 
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
+use tidegate_access::auth::AuthStatus;
+use tidegate_access::enforcement::Enforcement;
+use tidegate_access::tls::TlsStatus;
 use tidegate_engine::{Lease, SlotState};
 use tidegate_replica::proof::counts::{Passes, Taken};
 use tidegate_replica::source::transfer::TransferProgress;
 use tokio::sync::watch;
 
 pub use backup::BackupStatus;
-
-use crate::auth::AuthStatus;
-use crate::enforcement::Demand;
-use crate::tls::TlsStatus;
 
 /// Everything a node knows of itself at one moment.
 #[derive(Debug, Clone)]
@@ -386,7 +385,7 @@ impl NodeStatus {
     /// Nobody without a token is served.
     pub fn asks_clients(&self) -> bool {
         let auth = self.auth.as_ref();
-        auth.is_some_and(|auth| auth.mode == Demand::Require.as_str())
+        auth.is_some_and(|auth| auth.mode == Enforcement::Require.as_str())
     }
 
     /// What a node knew as a replica says nothing of it as the primary.
@@ -572,7 +571,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_not_asked_hears_of_no_single_row() {
+    fn unauthenticated_routes_name_no_row() {
         let told = "row 7261 of t differs";
         let mut status = NodeStatus::starting("n2", "shop");
         status.state = State::Diverged;

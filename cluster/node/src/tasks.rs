@@ -98,7 +98,7 @@ impl Tasks {
         self.tracker.spawn(task);
     }
 
-    /// Counts as a task for as long as it is kept: for one that somebody else spawned.
+    /// Counts as a task for as long as it is kept: for one that was spawned elsewhere.
     pub fn token(&self) -> TaskTrackerToken {
         self.tracker.token()
     }

@@ -71,7 +71,7 @@ impl Access {
     pub fn node(&self, url: Option<&str>, default: &str) -> Result<Node, Failure> {
         match url {
             Some(url) => Node::open(url, self),
-            None if default == CLIENT_DEFAULT => match local_door() {
+            None if default == CLIENT_DEFAULT => match local_listener() {
                 Some(url) => Node::open(&url, self),
                 None => Node::open(default, self),
             },
@@ -99,7 +99,7 @@ impl Access {
 
 /// The socket of the node on this machine whose data directory the environment names, as in containers: it asks for
 /// nothing.
-fn local_door() -> Option<String> {
+fn local_listener() -> Option<String> {
     let dir = std::env::var_os("TIDEGATE_DATA_DIR")?;
     let path = Path::new(&dir).join(SOCKET);
     // A node that was killed leaves it behind.
@@ -158,7 +158,7 @@ impl Node {
             Some(token) => http.with_token(&token).map_err(Failure::usage)?,
             None => http,
         };
-        // Whoever stands before the host may be a secret.
+        // The user information before the host may be a secret.
         let base = match base.split_once("://") {
             Some((scheme, rest)) if socket.is_none() => {
                 let place = rest.rsplit_once('@').map_or(rest, |(_, place)| place);

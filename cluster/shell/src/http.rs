@@ -18,14 +18,13 @@ use hyper::{Method, Request, Uri};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, ClientConfig, RootCertStore};
+use tidegate_access::reload::read;
+use tidegate_access::tls::explain;
+use tidegate_access::tls::material::{certificates, private_key, provider, roots, wrong_key};
 use tidegate_replica::dial;
 use tidegate_replica::link::Link;
 use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::TlsConnector;
-
-use crate::reload::read;
-use crate::tls::explain;
-use crate::tls::material::{certificates, private_key, provider, roots, wrong_key};
 
 /// A handshake takes this long at most.
 const HANDSHAKE_MAX: Duration = Duration::from_secs(10);
@@ -279,10 +278,11 @@ impl Certificates {
             Some(path) => roots(path, &read(path)?)?,
             None => Arc::new(trusted_here()?),
         };
-        let config = ClientConfig::builder_with_details(provider(), crate::tls::clock::of_node())
-            .with_safe_default_protocol_versions()
-            .map_err(|error| error.to_string())?
-            .with_root_certificates(trusted);
+        let config =
+            ClientConfig::builder_with_details(provider(), tidegate_access::tls::clock::of_node())
+                .with_safe_default_protocol_versions()
+                .map_err(|error| error.to_string())?
+                .with_root_certificates(trusted);
         let (Some(cert), Some(key)) = (&self.cert, &self.key) else {
             return Ok(config.with_no_client_auth());
         };

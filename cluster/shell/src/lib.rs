@@ -11,7 +11,6 @@ pub mod text;
 use std::io::{ErrorKind, Write};
 
 use clap::ValueEnum;
-use tidegate_access::{reload, tls};
 use tidegate_node::error::Exit;
 
 /// A message for people, and the exit code.

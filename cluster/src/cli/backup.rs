@@ -9,11 +9,11 @@ use super::{Exit, Failure, Output, counted};
 use crate::backup::base::Base;
 use crate::backup::clock::utc;
 use crate::backup::copy::told as told_of;
-use crate::backup::exam;
+use crate::backup::destination::Destination;
 use crate::backup::folder::{BASES, COPIES, Folder};
 use crate::backup::found::Writer;
-use crate::backup::site::Site;
 use crate::backup::survey::{Survey, survey};
+use crate::backup::verification;
 
 /// The first line of a copy is shorter than this: some 100,000 tables.
 const HEAD_BYTES_MAX: usize = 16 << 20;
@@ -104,7 +104,7 @@ async fn order(address: &Address, what: &str, output: Output) -> Result<Exit, Fa
     })
 }
 
-async fn copy(address: &Address, to: &Site, output: Output) -> Result<Exit, Failure> {
+async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exit, Failure> {
     let node = address.node(CLIENT_DEFAULT)?;
     let mut copy = node.stream("/admin/v1/copy").await?;
     let mut head = Vec::new();
@@ -162,10 +162,10 @@ fn tell(output: Output, base: &Base, place: Option<String>, text: &str) {
 }
 
 fn look(at: &Looked, closely: Closely, output: Output) -> Result<Exit, Failure> {
-    let site = at.store.open(&at.at)?;
+    let destination = at.store.open(&at.at)?;
     let temporary = std::env::temp_dir();
     let scratch = (closely >= Closely::Everything).then_some(temporary.as_path());
-    let clusters = Folder::all(&site).map_err(Failure::usage)?;
+    let clusters = Folder::all(&destination).map_err(Failure::usage)?;
     let surveys = clusters.iter().map(|cluster| survey(cluster, scratch));
     let surveys: Result<Vec<Survey>, String> = surveys.collect();
     let mut surveys = surveys.map_err(Failure::failed)?;
@@ -173,12 +173,12 @@ fn look(at: &Looked, closely: Closely, output: Output) -> Result<Exit, Failure> 
         for (cluster, survey) in clusters.iter().zip(&mut surveys) {
             for base in cluster.bases(BASES).map_err(Failure::failed)? {
                 survey.problems.extend(
-                    exam::verify_base(cluster, base, &temporary)
+                    verification::verify_base(cluster, base, &temporary)
                         .err()
                         .map(String::from),
                 );
             }
-            let end = exam::verify_latest(cluster, &temporary).map_err(String::from);
+            let end = verification::verify_latest(cluster, &temporary).map_err(String::from);
             survey.problems.extend(end.err());
         }
     }

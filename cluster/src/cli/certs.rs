@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::cli::{Exit, Failure, Output};
 use crate::config::{Config, Low};
 use crate::tls::issue::{self, Authority};
-use crate::tls::{DoorTls, clock, names};
+use crate::tls::{ClientTls, clock, names};
 
 /// What to do.
 #[derive(Subcommand)]
@@ -216,7 +216,7 @@ fn of_nodes(config: &Config) -> Option<Found> {
 
 fn of_clients(config: &Config) -> Option<Found> {
     let tls = config.tls.clients.as_ref()?;
-    let status = DoorTls::open(tls.mode, tls.files.clone()).map(|door| door.status());
+    let status = ClientTls::open(tls.mode, tls.files.clone()).map(|tls| tls.status());
     Some(Found {
         purpose: "client",
         file: tls.files.cert.clone(),

@@ -9,9 +9,9 @@ use clap::Args;
 use serde_json::json;
 use tidegate_engine::progress::Progress;
 use tidegate_engine::snapshot::adopt::{self, Report};
+use tidegate_node::unfinished::Unfinished;
 
 use super::{Exit, Failure, Output, counted};
-use crate::unfinished::Unfinished;
 
 /// Nothing is shown of an import that is done within this time.
 const SHOWN_EVERY: Duration = Duration::from_millis(500);

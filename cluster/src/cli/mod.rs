@@ -32,7 +32,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 pub use tidegate_shell::{Failure, Output};
 use tidegate_shell::{address, sql, terminal, text, write_out};
 
-pub use crate::error::Exit;
+pub use tidegate_node::error::Exit;
 
 /// A replicated SQL database server for libSQL and MySQL clients, built on the Turso engine.
 #[derive(Parser)]
@@ -166,7 +166,7 @@ pub fn main() -> ExitCode {
 }
 
 /// The memory of a node holds rows and keys, and that of a command a token or the key of an authority: a crash must
-/// not write them to a disk. Whoever wants a core file raises the limit of the running process.
+/// not write them to a disk. To get a core file, raise the limit of the running process.
 fn leave_no_core_file() {
     let limits = getrlimit(Resource::RLIMIT_CORE);
     if let Err(error) = limits.and_then(|(_, hard)| setrlimit(Resource::RLIMIT_CORE, 0, hard)) {

@@ -15,16 +15,16 @@ use tidegate_replica::wire::Asking;
 use super::store::StoreArgs;
 use super::{Exit, Failure, Output, counted};
 use crate::backup::Error;
+use crate::backup::destination::GLIMPSE;
 use crate::backup::folder::{self, Folder};
 use crate::backup::found::{BASE, Found};
 use crate::backup::plan::{Plan, Target};
 use crate::backup::restore::{self, Becomes, Proven};
-use crate::backup::site::GLIMPSE;
 use crate::config::{Config, ConfigFlags};
 use crate::guards::Guards;
-use crate::unfinished::Unfinished;
 use at::{At, described};
 use tidegate_node::seen::leads;
+use tidegate_node::unfinished::Unfinished;
 
 /// Other ways to the same state that are tried when one meets a damaged object.
 const DETOURS_MAX: usize = 3;
@@ -186,11 +186,13 @@ fn require_room(into: &Becomes) -> Result<(), Failure> {
 
 fn plan(args: &RestoreArgs) -> Result<(Folder, Plan), Failure> {
     let (root, name) = folder::single(&args.from).unwrap_or((&args.from, BASE.to_owned()));
-    let site = args.store.open(root)?;
-    let single = site.read(&name, 0, GLIMPSE).map_err(Failure::usage)?;
+    let destination = args.store.open(root)?;
+    let single = destination
+        .read(&name, 0, GLIMPSE)
+        .map_err(Failure::usage)?;
     if single.is_some() {
-        let found = Found::open(&site, &name).map_err(Failure::failed)?;
-        let folder = cluster(args, vec![Folder::new(&site, &found.base.cluster)])?;
+        let found = Found::open(&destination, &name).map_err(Failure::failed)?;
+        let folder = cluster(args, vec![Folder::new(&destination, &found.base.cluster)])?;
         let plan = Plan::of_base(found);
         if let Some(at) = &args.at {
             at.require_not_before(plan.reached())
@@ -198,7 +200,7 @@ fn plan(args: &RestoreArgs) -> Result<(Folder, Plan), Failure> {
         }
         return Ok((folder, plan));
     }
-    let folder = cluster(args, Folder::all(&site).map_err(Failure::usage)?)?;
+    let folder = cluster(args, Folder::all(&destination).map_err(Failure::usage)?)?;
     let target = args.at.as_ref().map_or(Target::End, |at| at.target);
     let plan = Plan::to(&folder, target).map_err(Failure::failed)?;
     Ok((folder, plan))

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::Args;
+use tidegate_node::options::to_usize;
 
 use crate::autosize::{Limits, Sizes};
 use crate::cli::{Exit, Failure};
 use crate::config::ConfigFlags;
 use crate::daemon::{self, Error};
-use crate::options::to_usize;
 use crate::telemetry;
 
 /// For the runtime's threads to end.

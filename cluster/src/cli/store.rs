@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::Failure;
-use crate::backup::site::{self, Access, Site};
+use crate::backup::destination::{self, Access, Destination};
 
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "S3 and encryption options")]
@@ -47,7 +47,7 @@ pub struct StoreArgs {
 
 impl StoreArgs {
     /// The place that was named.
-    pub fn open(&self, to: &str) -> Result<Site, Failure> {
+    pub fn open(&self, to: &str) -> Result<Destination, Failure> {
         // Variables of a configuration may be there and empty.
         let text = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         let path =
@@ -61,9 +61,9 @@ impl StoreArgs {
             ca: path(&self.backup_ca),
             keys: path(&self.backup_key_file),
         };
-        if let Some(doubt) = site::doubt(to, &access) {
+        if let Some(doubt) = destination::doubt(to, &access) {
             eprintln!("tidegate: warning: {doubt}");
         }
-        site::open(to, &access).map_err(Failure::usage)
+        destination::open(to, &access).map_err(Failure::usage)
     }
 }

@@ -7,7 +7,7 @@ use tokio::net::{TcpListener, UnixListener};
 
 use super::{Error, Node, bind};
 use crate::config::MysqlConfig;
-use crate::front::mysql::{MysqlDoor, serve, sweep};
+use crate::front::mysql::{MysqlServer, serve, sweep};
 
 /// Bound before anything is touched.
 pub(super) struct Sockets {
@@ -38,17 +38,17 @@ fn bind_socket(path: &std::path::Path) -> Result<UnixListener, Error> {
 impl Node {
     /// Behind the client listener, whose state it shares.
     pub(super) fn serve_mysql(&self, sockets: Sockets) {
-        let Some(front) = self.door.get() else {
+        let Some(front) = self.frontend.get() else {
             return;
         };
         if sockets.port.is_none() && sockets.socket.is_none() {
             return;
         }
-        let door = MysqlDoor::new(front.clone(), self.guards, self.config.mysql.clone());
-        let door = Arc::new(door);
+        let server = MysqlServer::new(front.clone(), self.guards, self.config.mysql.clone());
+        let server = Arc::new(server);
         self.tasks
-            .spawn("MySQL temporary tables", sweep(door.clone()));
-        let serve = serve(door, sockets.port, sockets.socket, self.tasks.clone());
+            .spawn("MySQL temporary tables", sweep(server.clone()));
+        let serve = serve(server, sockets.port, sockets.socket, self.tasks.clone());
         self.tasks.spawn("MySQL listener", serve);
     }
 }

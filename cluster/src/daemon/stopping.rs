@@ -22,7 +22,7 @@ impl Node {
             Err(error @ Error::Fatal(_)) => {
                 // No ordered shutdown: closing would write, and no write can be trusted any more.
                 tracing::error!(%error, "exiting at once");
-                std::process::exit(crate::error::Exit::Fatal as i32);
+                std::process::exit(tidegate_node::error::Exit::Fatal as i32);
             }
             Err(error) => tracing::error!(%error, "stopping"),
         }
@@ -57,8 +57,8 @@ impl Node {
         }
         self.feeding.stop();
         self.feeding.wait(left() / 2).await;
-        if let Some(door) = self.door.get() {
-            door.streams.clear();
+        if let Some(frontend) = self.frontend.get() {
+            frontend.streams.clear();
         }
         if let Some(engine) = self.slot.get() {
             let mount = self.mount.clone();
@@ -82,8 +82,8 @@ impl Node {
         const PERIOD: Duration = Duration::from_millis(50);
         let mut ended = std::pin::pin!(self.tasks.wait(budget));
         loop {
-            if let Some(door) = self.door.get() {
-                door.streams.clear();
+            if let Some(frontend) = self.frontend.get() {
+                frontend.streams.clear();
             }
             tokio::select! {
                 ended = ended.as_mut() => return ended,

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use axum::http::{HeaderMap, Uri, header};
 
 use crate::config::Config;
-use crate::demand::Demand;
+use crate::demand::Enforcement;
 
 /// An origin is admitted for so long after the last call of its page.
 const REMEMBERED_FOR: Duration = Duration::from_secs(3600);
@@ -39,8 +39,9 @@ impl Origins {
         let listener = || format!("{scheme}://{}", config.listen.client);
         Self {
             client_url: config.http.base_url.clone().unwrap_or_else(listener),
-            requires_tokens: config.auth.sources.is_some() && config.auth.mode == Demand::Require,
-            requires_tls: tls.is_some_and(|tls| tls.mode == Demand::Require),
+            requires_tokens: config.auth.sources.is_some()
+                && config.auth.mode == Enforcement::Require,
+            requires_tls: tls.is_some_and(|tls| tls.mode == Enforcement::Require),
             remembered: Mutex::default(),
         }
     }

@@ -142,7 +142,7 @@ impl View {
     }
 }
 
-/// The routes. Nobody is asked who he is, so where clients are, rows are not spoken of.
+/// The routes. They need no authentication, so they do not name rows when clients must authenticate.
 pub fn router(health: Arc<Health>) -> Router {
     let view = View {
         tells_keys: health.guards.desk.is_none(),

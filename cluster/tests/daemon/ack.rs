@@ -73,7 +73,7 @@ async fn rows(node: &Node) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_door_answers_a_write_before_a_replica_holds_it() {
+async fn no_listener_answers_a_write_before_a_replica_holds_it() {
     let node = node().await;
     for door in DOORS {
         attach(&node, &[]);

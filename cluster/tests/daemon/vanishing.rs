@@ -37,7 +37,7 @@ async fn vanish(node: &Node, client: TcpStream, door: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_query_of_a_vanished_client_stops_behind_each_http_door() {
+async fn the_query_of_a_vanished_client_stops_behind_each_http_route() {
     let node = without_time_limit().await;
     let stmt = json!({"sql": ENDLESS});
     let batch = json!({"steps": [{"stmt": stmt}]});

@@ -197,7 +197,7 @@ impl Lab {
             .try_for_each(|name| self.write_rules(name))
     }
 
-    /// One table with all that is wrong at a machine's door, exchanged in one step.
+    /// One table with all that is wrong in a machine's network, exchanged in one step.
     fn write_rules(&self, name: &str) -> Result<()> {
         let machine = &self.machines[name];
         let mut rules = String::new();

@@ -9,7 +9,7 @@ use crate::lab::{Disk, Family, Lab};
 use crate::listed::order;
 use crate::node::NodeOptions;
 
-/// Room for the data, and for what a node wants to keep free beside it.
+/// Disk space for the data, and for what a node wants to keep free beside it.
 const DISK_MIB: u32 = 256;
 
 /// One way to lose a primary.

@@ -1,7 +1,7 @@
 //! Something goes wrong with a cluster under load: what came of it?
 //!
 //! [`run`] starts nodes on machines of their own ([`crate::lab`]), lets clients write through
-//! every node, and samples `/readyz` of each all the time. The test does the damage and mends
+//! every node, and samples `/readyz` of each all the time. The test does the damage and repairs
 //! it. Then everybody must be ready again without help, equal by `tidegate converge`, equal by
 //! a comparison of the stopped files with C SQLite, and hold what the clients know. What was
 //! seen is one row of the [`matrix`].
@@ -184,7 +184,7 @@ impl Scene {
     }
 
     /// From now on some node must be ready in every sample, and no read of a ready node may fail.
-    pub async fn always_somebody_ready(&mut self) {
+    pub async fn always_one_node_ready(&mut self) {
         while !self.samplers.iter().all(|s| s.sight().is_ready()) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }

@@ -12,7 +12,7 @@ use tidegate_e2e::{Node, NodeOptions};
 use super::{COMMAND_LIMIT, command};
 
 #[tokio::test]
-async fn clients_speak_tls_and_whoever_does_not_is_told() -> Result<()> {
+async fn clients_speak_tls_and_plaintext_clients_are_told() -> Result<()> {
     let dir = TempDir::new()?;
     let certs = dir.path().join("certs");
     let at = certs.to_str().context("UTF-8")?;

@@ -17,11 +17,11 @@ use anyhow::{Context, Error, Result, ensure};
 use tidegate::backup::archive::{Archive, Pace};
 use tidegate::backup::base::{Base, Maker};
 use tidegate::backup::bucket::Bucket;
+use tidegate::backup::destination::{self, Access, Destination};
 use tidegate::backup::encrypted::Encrypted;
 use tidegate::backup::folder::{BASES, COPIES, Folder};
 use tidegate::backup::found::Writer;
 use tidegate::backup::plan::{Plan, Target};
-use tidegate::backup::site::{self, Access, Site};
 use tidegate::backup::survey::survey;
 use tidegate::backup::{restore, retention};
 use tidegate_e2e::rng::Rng;
@@ -81,7 +81,7 @@ struct States {
 struct Life<'a> {
     dir: &'a Path,
     states: &'a States,
-    site: Site,
+    destination: Destination,
     /// The same objects, read without the server.
     direct: Folder,
     archive: Archive,
@@ -139,12 +139,17 @@ impl Life<'_> {
     fn run(&mut self) -> Result<()> {
         let (states, folder) = (
             self.states,
-            Folder::new(&self.site, &self.states.maker.cluster),
+            Folder::new(&self.destination, &self.states.maker.cluster),
         );
         for (index, (replica, _)) in states.all.iter().enumerate() {
             if index == 4 {
-                self.archive =
-                    Archive::new(&self.site, states.maker.clone(), PACE, false, self.dir);
+                self.archive = Archive::new(
+                    &self.destination,
+                    states.maker.clone(),
+                    PACE,
+                    false,
+                    self.dir,
+                );
             }
             self.archive_state(replica)
                 .with_context(|| format!("state {index}"))?;
@@ -279,13 +284,13 @@ fn live(states: &States, case: Case) -> Result<Outcome> {
         ..Access::default()
     };
     let bucket = Bucket::open("shop", &access).map_err(Error::msg)?;
-    let mut site: Site = Arc::new(bucket.with_piece_bytes(PIECE_BYTES));
+    let mut destination: Destination = Arc::new(bucket.with_piece_bytes(PIECE_BYTES));
     let keys = case.is_encrypted.then(|| dir.path().join("keys"));
     if let Some(keys) = &keys {
         std::fs::write(keys, "5a".repeat(32))?;
-        site = Arc::new(Encrypted::new(site, keys).map_err(Error::msg)?);
+        destination = Arc::new(Encrypted::new(destination, keys).map_err(Error::msg)?);
     }
-    let direct = site::open(
+    let direct = destination::open(
         text(store.folder())?,
         &Access {
             keys,
@@ -296,8 +301,8 @@ fn live(states: &States, case: Case) -> Result<Outcome> {
         dir: dir.path(),
         states,
         direct: Folder::new(&direct.map_err(Error::msg)?, &states.maker.cluster),
-        archive: Archive::new(&site, states.maker.clone(), PACE, false, dir.path()),
-        site,
+        archive: Archive::new(&destination, states.maker.clone(), PACE, false, dir.path()),
+        destination,
         now: Instant::now(),
         alarms: 0,
     };
@@ -388,8 +393,9 @@ fn add_base(folder: &Folder, states: &States, index: usize) -> Result<Base> {
 fn retention_keeps_what_precedes_a_base_backup_with_a_changed_byte() -> Result<()> {
     let (dir, place) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let states = States::new(dir.path())?;
-    let site = site::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
-    let folder = Folder::new(&site, &states.maker.cluster);
+    let destination =
+        destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
+    let folder = Folder::new(&destination, &states.maker.cluster);
     add_base(&folder, &states, 1)?;
     let second = add_base(&folder, &states, 3)?.mark();
     let changed = piece(place.path(), "/base/")?;
@@ -415,11 +421,12 @@ fn retention_keeps_what_precedes_a_base_backup_with_a_changed_byte() -> Result<(
 fn a_base_backup_that_another_node_has_repaired_meanwhile_stays() -> Result<()> {
     let (dir, place) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let states = States::new(dir.path())?;
-    let site = site::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
-    let folder = Folder::new(&site, &states.maker.cluster);
+    let destination =
+        destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
+    let folder = Folder::new(&destination, &states.maker.cluster);
     let damaged = add_base(&folder, &states, 1)?;
     flip(&piece(place.path(), "/base/")?)?;
-    let slow = Writer::begin(&site, BASES, damaged.clone()).map_err(Error::msg)?;
+    let slow = Writer::begin(&destination, BASES, damaged.clone()).map_err(Error::msg)?;
     let mut slow = slow.context("the damage is not seen")?;
     slow.write(&vec![0; usize::try_from(damaged.bytes)?])
         .map_err(Error::msg)?;

@@ -98,7 +98,7 @@ async fn a_backup_comes_back_as_it_was_with_a_history_of_its_own() -> Result<()>
 }
 
 #[tokio::test]
-async fn a_node_puts_a_backup_where_it_archives_itself_for_whoever_asks() -> Result<()> {
+async fn a_node_puts_a_backup_where_it_archives_itself_on_request() -> Result<()> {
     let dir = TempDir::new()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     run(&nodes[0], "INSERT INTO t VALUES (1), (2)").await?;
@@ -208,7 +208,7 @@ async fn wait_archived(node: &mut Node) -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_archive_goes_on_without_a_hole_whoever_dies() -> Result<()> {
+async fn the_archive_goes_on_without_a_gap_whichever_node_dies() -> Result<()> {
     let dir = TempDir::new()?;
     let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
     run(&nodes[0], "INSERT INTO t VALUES (1)").await?;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
-use tidegate::backup::link::Link;
+use tidegate::backup::segment::LogSegment;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{LIMIT, listed, run, wait_count};
 use tidegate_e2e::node::tidegate;
@@ -257,7 +257,7 @@ async fn a_commit_dated_a_year_ahead_does_not_hide_later_ones() -> Result<()> {
             .position(|byte| *byte == b'\n')
             .context("a line")?,
     );
-    let mut link: Link = serde_json::from_slice(head)?;
+    let mut link: LogSegment = serde_json::from_slice(head)?;
     link.states.last_mut().context("a state")?.committed_ms += 365 * 86_400_000;
     let (upload, pieces) = (link.upload.clone(), link.pieces.clone());
     std::fs::write(

@@ -240,7 +240,7 @@ impl World {
                 self.tally.cuts += 1;
                 self.tell(format!("{id} is cut off for {ms} ms"));
                 if self.coordinator == id {
-                    // Whoever still has a majority chooses another leader.
+                    // The nodes that still have a majority elect another leader.
                     self.coordinator = id % self.members.len() as u64 + 1;
                 }
             }

@@ -2,6 +2,6 @@
 
 mod forward;
 mod managed;
-mod meeting;
 mod roles;
+mod split_brain;
 mod takeover;

@@ -330,7 +330,7 @@ async fn set_aside(node: &mut Node) -> Result<(u64, String)> {
 }
 
 #[tokio::test]
-async fn the_tail_of_a_former_primary_is_set_aside_and_it_rejoins() -> Result<()> {
+async fn the_tail_of_a_former_primary_is_quarantined_and_it_rejoins() -> Result<()> {
     let dir = TempDir::new()?;
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     let [first, second] = &mut nodes[..] else {

@@ -86,7 +86,7 @@ fn corpus() -> Vec<Vec<u8>> {
 }
 
 #[tokio::test]
-async fn nobody_gets_in_by_what_he_says_first() -> Result<()> {
+async fn no_first_message_gets_past_authentication() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let mut node = start(dir.path()).await?;
     let address = node.client().url().replace("http://", "");

@@ -1,4 +1,4 @@
-//! An ALTER TABLE that rebuilds its table keeps rows and rules, whoever else changes it and whatever it waits for.
+//! An ALTER TABLE that rebuilds its table keeps rows and rules, whichever other client changes it and whatever it waits for.
 
 use std::time::Duration;
 

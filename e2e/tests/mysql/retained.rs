@@ -36,7 +36,7 @@ async fn send_long(client: &mut Wire, id: [u8; 4], megabytes: usize) -> Result<(
 }
 
 #[tokio::test]
-async fn variables_share_a_limit_leave_room_for_requests_and_are_given_back() -> Result<()> {
+async fn variables_share_a_limit_leave_memory_for_requests_and_are_given_back() -> Result<()> {
     let server = Server::start(&LIMITS).await?;
     let (mut first, mut second) = (server.login().await?, server.login().await?);
     ensure!(fill(&mut first).await? == 6);

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use tidegate_e2e::client::Outcome;
 use tidegate_e2e::scenario::{Setup, run};
 
-/// Room for the data, and for what a node wants to keep free beside it.
+/// Disk space for the data, and for what a node wants to keep free beside it.
 const DISK_MIB: u32 = 160;
 
 fn setup(name: &'static str) -> Setup {
@@ -18,7 +18,7 @@ fn setup(name: &'static str) -> Setup {
 }
 
 #[test]
-fn a_replica_whose_disk_is_full_says_so_and_goes_on_when_there_is_room() -> Result<()> {
+fn a_replica_whose_disk_is_full_says_so_and_goes_on_when_there_is_space() -> Result<()> {
     run(setup("replica's disk full"), async |scene| {
         scene.fault_begins();
         scene.disks[1].fill()?;
@@ -31,7 +31,7 @@ fn a_replica_whose_disk_is_full_says_so_and_goes_on_when_there_is_room() -> Resu
 }
 
 #[test]
-fn a_primary_whose_disk_is_full_refuses_writes_and_goes_on_when_there_is_room() -> Result<()> {
+fn a_primary_whose_disk_is_full_refuses_writes_and_goes_on_when_there_is_space() -> Result<()> {
     run(setup("primary's disk full"), async |scene| {
         scene.fault_begins();
         scene.disks[0].fill()?;

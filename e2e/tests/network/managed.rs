@@ -34,7 +34,7 @@ fn two_nodes_and_a_witness_lose_nothing_whatever_happens_to_their_primary() -> R
 }
 
 #[test]
-fn without_acknowledgements_whatever_a_failover_loses_is_set_aside() -> Result<()> {
+fn without_acknowledgements_whatever_a_failover_loses_is_quarantined() -> Result<()> {
     let drill = Drill {
         name: "managed, three nodes, ack = 0",
         members: &["n1", "n2", "n3"],

@@ -14,7 +14,7 @@ fn setup(name: &'static str) -> Setup {
 }
 
 #[test]
-fn three_updates_under_load_leave_somebody_ready_and_fail_no_read() -> Result<()> {
+fn three_updates_under_load_leave_one_node_ready_and_fail_no_read() -> Result<()> {
     three_updates("three rolling updates, with fcfe799", SECOND)
 }
 
@@ -28,7 +28,7 @@ fn three_updates(name: &'static str, commit: &'static str) -> Result<()> {
         return Ok(());
     };
     run(setup(name), async |scene| {
-        scene.always_somebody_ready().await;
+        scene.always_one_node_ready().await;
         scene.fault_begins();
         // Back, forth, and back: each version leads and follows the other.
         scene.roll_out(Some(&release.program)).await?;

@@ -48,7 +48,7 @@ fn a_replica_with_an_empty_volume_begins_anew() -> Result<()> {
 }
 
 #[test]
-fn a_replica_with_an_old_backup_is_level_again() -> Result<()> {
+fn a_replica_with_an_old_backup_catches_up() -> Result<()> {
     run(setup("replica's old backup restored"), async |scene| {
         back_up(scene, 1).await?;
         scene.hold().await?;

@@ -14,13 +14,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use tidegate::backup::archive::{Archive, Pace};
 use tidegate::backup::base::Maker;
-use tidegate::backup::exam;
+use tidegate::backup::destination::{self, Access, Destination};
 use tidegate::backup::folder::{BASES, Folder};
 use tidegate::backup::plan::{Plan, Target};
 use tidegate::backup::restore::{self, Becomes};
 use tidegate::backup::retention;
-use tidegate::backup::site::{self, Access, Site};
 use tidegate::backup::survey::survey;
+use tidegate::backup::verification;
 use tidegate_e2e::rng::Rng;
 use tidegate_e2e::served::Served;
 use tidegate_engine::checks::fingerprint::Fingerprint;
@@ -228,9 +228,9 @@ impl World {
     }
 
     fn new_archive(&self) -> Result<Archive> {
-        let site = archive_in(&self.dir)?;
+        let destination = archive_in(&self.dir)?;
         Ok(Archive::new(
-            &site,
+            &destination,
             self.maker.clone(),
             PACE,
             false,
@@ -331,7 +331,7 @@ impl World {
     /// From each base the links lead to what the next one holds.
     fn examine(&self, folder: &Folder) -> Result<()> {
         for base in folder.bases(BASES).map_err(anyhow::Error::msg)? {
-            exam::examine(folder, base, &self.dir).map_err(anyhow::Error::msg)?;
+            verification::examine(folder, base, &self.dir).map_err(anyhow::Error::msg)?;
         }
         Ok(())
     }
@@ -389,10 +389,10 @@ fn read_next(archive: &mut Archive, node: &Replica, now: Instant) -> Result<()> 
     read.map_err(anyhow::Error::msg)
 }
 
-fn archive_in(dir: &Path) -> Result<Site> {
+fn archive_in(dir: &Path) -> Result<Destination> {
     let to = dir.join("archive");
     let to = to.to_str().context("UTF-8")?;
-    site::open(to, &Access::default()).map_err(anyhow::Error::msg)
+    destination::open(to, &Access::default()).map_err(anyhow::Error::msg)
 }
 
 /// What says that a base is there.

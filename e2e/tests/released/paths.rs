@@ -9,6 +9,22 @@ mod cluster {
     };
 }
 
+/// Types that have another name today.
+mod renamed {
+    use tidegate::auth::Desk;
+    use tidegate::backup::{exam::Examiner, link::Link, site::Site};
+    use tidegate::control::charge::Charge;
+    use tidegate::demand::Demand;
+    use tidegate::front::mysql::{MysqlDoor, sql::Refusal};
+    use tidegate::front::{Door, entry::Entry, local::LocalDoor};
+    use tidegate::orders::Order;
+    use tidegate::renewed::Renewed;
+    use tidegate::roles::{managed::Charge as _, orders::Order as _};
+    use tidegate::tls::{DoorFiles, DoorTls};
+    use tidegate_engine::functions::fit::Room;
+    use tidegate_replica::source::caller::Vouch;
+}
+
 mod engine {
     use tidegate_engine::{
         adapter, adopt, apply, batch, batch_reader, catalogue, change, clock, codec, ddl, digest,

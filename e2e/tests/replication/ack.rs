@@ -119,7 +119,7 @@ async fn kill_under_load(round: u64) -> Result<()> {
     let loses_link = round % 2 == 1;
     let fleet = Fleet::new(vec![pair.primary.client(), pair.replica.client()]);
     // Clients of the replica count too: their writes are forwarded. On a dead link they would
-    // hold the permit, and nothing would be written that could be lost.
+    // hold the write lock, and nothing would be written that could be lost.
     if loses_link {
         fleet.write_to_the_first_only();
     }

@@ -24,27 +24,27 @@ async fn named_by_converge(node: &Node, plant: Plant) -> Result<()> {
 }
 
 /// Few rows are fetched, anything else is copied whole. The dry run has said so.
-async fn mended_as_said(pair: &mut Pair, plant: Plant) -> Result<()> {
+async fn repaired_as_said(pair: &mut Pair, plant: Plant) -> Result<()> {
     let (code, said) = converge(&pair.replica, &["--repair", "--dry-run"]).await?;
     ensure!(code == 1, "{plant:?}: {said}");
     let by_rows = match plant {
         Plant::Value | Plant::MissingRow | Plant::ExtraRow | Plant::NegativeZero => true,
         Plant::IndexDropped | Plant::UserVersion | Plant::Sequence => false,
         // An index may be spoiled with the row, which only the repair itself finds out.
-        Plant::PageByte => return mended_by_repair(pair).await,
+        Plant::PageByte => return corrected_by_repair(pair).await,
     };
     let expected = match by_rows {
         true => "a repair of n2 fetches 1 row of plants",
         false => "a repair of n2 copies the whole database",
     };
     ensure!(said.contains(expected), "{plant:?}: {said}");
-    mended_by_repair(pair).await?;
+    corrected_by_repair(pair).await?;
     let copied = pair.replica.log().contains("a snapshot was installed");
     ensure!(copied != by_rows, "{plant:?}: {}", pair.replica.log_tail());
     Ok(())
 }
 
-async fn mended_by_repair(pair: &mut Pair) -> Result<()> {
+async fn corrected_by_repair(pair: &mut Pair) -> Result<()> {
     let (code, text) = converge(&pair.replica, &["--repair"]).await?;
     ensure!(code == 0, "repair exits with {code}: {text}");
     pair.replica.wait_ready(READY_LIMIT).await?;
@@ -76,7 +76,7 @@ async fn a_value_planted_on_the_stopped_replica_keeps_it_unready_and_is_named() 
 async fn every_difference_planted_while_stopped_is_found_named_and_repaired() -> Result<()> {
     each_kind(|plant| async move {
         let mut pair = planted_while_stopped(plant).await?;
-        mended_as_said(&mut pair, plant).await?;
+        repaired_as_said(&mut pair, plant).await?;
         pair.stop_and_compare()
     })
     .await
@@ -115,7 +115,7 @@ async fn planted_while_running(plant: Plant) -> Result<()> {
     );
     never_ready_while_diverging(&mut pair.replica).await?;
     named_by_converge(&pair.replica, plant).await?;
-    mended_by_repair(&mut pair).await?;
+    corrected_by_repair(&mut pair).await?;
     pair.stop_and_compare()
 }
 

@@ -249,7 +249,7 @@ impl Replica {
         }
     }
 
-    /// The stream's loop has a turn: an event of the threads, or work that had no room.
+    /// The stream's loop has a turn: an event of the threads, or work that found its queue full.
     pub fn turn(&mut self, net: &mut Network, rng: &mut Rng, now: Instant) {
         let ended = self.on_event(net, rng, now);
         self.finish(ended, net, now);

@@ -342,7 +342,7 @@ impl World {
         let Some(run) = &self.replicas[at].run else {
             return;
         };
-        // A copy that is being installed is somebody else's file.
+        // A copy that is being installed is another process's file.
         if run.incoming.is_some() {
             return;
         }

@@ -49,7 +49,7 @@ pub(super) fn classify(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Re
             }
             match ddl::check(other, facts, Place::Statement)? {
                 Some(info) => {
-                    rewritten |= workarounds::mend_stored(other, facts)?;
+                    rewritten |= workarounds::fix_stored(other, facts)?;
                     schema_change(command, text, info, rewritten)
                 }
                 None => Err(refuse(other)),
@@ -187,7 +187,7 @@ fn finish(
     inspector.finish()?;
     let mut rewritten = inspector.rewritten;
     if inspector.suspects.any() {
-        rewritten |= workarounds::mend(rewrite::statement_of(command), facts, Place::Statement)?;
+        rewritten |= workarounds::fix(rewrite::statement_of(command), facts, Place::Statement)?;
     }
     let sql = if rewritten {
         rewrite::print(command)?

@@ -151,7 +151,7 @@ fn create_table_as(
         return Err(refusals::CREATE_AS_PARAMETERS.refuse(name.name.as_str()));
     }
     if inspector.suspects.any() {
-        workarounds::mend_select(select, facts)?;
+        workarounds::fix_select(select, facts)?;
     }
     rewrite::name_columns_of(select)?;
     let table = names::quote(name.name.as_str());

@@ -145,7 +145,7 @@ pub fn is_light(inspected: &Inspected, facts: &SchemaFacts) -> bool {
 /// The text in which a stored trigger would be stored today, if it is another one.
 pub fn mended_trigger(sql: &str, facts: &SchemaFacts) -> Result<Option<String>> {
     let mut statement = parse(sql)?;
-    let changed = workarounds::mend_stored(&mut statement, facts)?;
+    let changed = workarounds::fix_stored(&mut statement, facts)?;
     Ok(changed.then(|| statement.to_string()))
 }
 

@@ -241,8 +241,7 @@ impl SchemaFacts {
                     continue;
                 }
                 let select = &view.definition.select;
-                if workarounds::of_select(select, self).any()
-                    && workarounds::is_mended(select, self)
+                if workarounds::of_select(select, self).any() && workarounds::is_fixed(select, self)
                 {
                     self.writes_out = true;
                     again = true;

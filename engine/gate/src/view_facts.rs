@@ -1,7 +1,7 @@
 //! What the gate must know of views.
 //!
 //! The engine writes a view out wherever it is read, so a statement weighs what its views weigh. And
-//! a view that the engine would answer wrongly has to be mended in the statements that read it,
+//! a view that the engine would answer wrongly has to be rewritten in the statements that read it,
 //! which takes its SELECT.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ pub(super) struct ViewFacts {
     pub(super) definition: Arc<ViewDefinition>,
     /// Its own, and those of the views that it reads.
     pub(super) signs: ViewSigns,
-    /// The engine would answer it wrongly: whoever reads it holds its SELECT instead.
+    /// The engine would answer it wrongly: a statement that reads it holds its SELECT instead.
     pub(super) is_written_out: bool,
 }
 

@@ -31,7 +31,7 @@ const FLAGS: usize = 4;
 
 /// What a column takes.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Room {
+pub enum ColumnLimit {
     /// Whole numbers from one to another.
     Integer(i64, i64),
     /// Bits up to this number. Text is read as the bytes that it is.
@@ -68,7 +68,7 @@ pub enum Room {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Fit {
     /// What for.
-    pub room: Room,
+    pub room: ColumnLimit,
     /// What does not fit is an error.
     pub strict: bool,
     /// So is a zero date.
@@ -110,29 +110,31 @@ impl Fit {
         };
         self.check_encoding(&value)?;
         match &self.room {
-            Room::Integer(least, most) => self.integer(&value, *least, *most),
-            Room::Bits(most) => self.bits(&value, *most),
-            Room::Decimal(size, scale, signed) => self.decimal(&value, *size, *scale, *signed),
-            Room::Double => self.floating(&value, false),
-            Room::Single => self.floating(&value, true),
-            Room::Letters(most) => self.letters(value, *most),
-            Room::Text(most) => self.text(value, *most),
-            Room::Bytes(most, fill) => self.bytes(&value, *most, *fill),
-            Room::Date | Room::Moment(_) => self.moment(&value),
-            Room::Time(digits) => match read_date::span(&value) {
+            ColumnLimit::Integer(least, most) => self.integer(&value, *least, *most),
+            ColumnLimit::Bits(most) => self.bits(&value, *most),
+            ColumnLimit::Decimal(size, scale, signed) => {
+                self.decimal(&value, *size, *scale, *signed)
+            }
+            ColumnLimit::Double => self.floating(&value, false),
+            ColumnLimit::Single => self.floating(&value, true),
+            ColumnLimit::Letters(most) => self.letters(value, *most),
+            ColumnLimit::Text(most) => self.text(value, *most),
+            ColumnLimit::Bytes(most, fill) => self.bytes(&value, *most, *fill),
+            ColumnLimit::Date | ColumnLimit::Moment(_) => self.moment(&value),
+            ColumnLimit::Time(digits) => match read_date::span(&value) {
                 Some(span) => Ok(Value::Text(print_span(span, *digits as usize))),
                 None => self.misfit_value("time", &value, || Value::from("00:00:00")),
             },
-            Room::Enum(members) => self.member(&value, members),
-            Room::Set(members) => self.members(&value, members),
-            Room::JsonText(most) => {
+            ColumnLimit::Enum(members) => self.member(&value, members),
+            ColumnLimit::Set(members) => self.members(&value, members),
+            ColumnLimit::JsonText(most) => {
                 if Json::parse(&text(&value).unwrap_or_default()).is_none() {
                     let message = format!("Check constraint '{}' is violated.", self.column);
                     return Err(misfit(3819, "HY000", message));
                 }
                 self.text(value, *most)
             }
-            Room::Json => match Json::parse(&text(&value).unwrap_or_default()) {
+            ColumnLimit::Json => match Json::parse(&text(&value).unwrap_or_default()) {
                 Some(json) => Ok(Value::Text(json.to_string())),
                 None => Err(misfit(
                     3140,
@@ -194,7 +196,10 @@ impl Fit {
     /// Bytes that are not UTF-8 are text in a character set that is not known here, so no column of text takes them,
     /// in any mode: every other client would read something else.
     fn check_encoding(&self, value: &Value) -> Result<(), Misfit> {
-        if let Room::Letters(_) | Room::Text(_) | Room::Json | Room::JsonText(_) = self.room
+        if let ColumnLimit::Letters(_)
+        | ColumnLimit::Text(_)
+        | ColumnLimit::Json
+        | ColumnLimit::JsonText(_) = self.room
             && let Value::Blob(bytes) = value
             && let Err(error) = std::str::from_utf8(bytes)
         {
@@ -216,7 +221,7 @@ impl Fit {
             Value::Text(text) => text,
             Value::Blob(_) => return self.misfit_value("string", &value, || value.clone()),
             Value::Real(r) => match print_double(r) {
-                // Where the digits have no room, an exponent may have.
+                // Where the digits do not fit, an exponent may.
                 long if long.len() > most && format!("{r:e}").len() <= most => format!("{r:e}"),
                 text => text,
             },
@@ -278,7 +283,7 @@ impl Fit {
 
     fn moment(&self, value: &Value) -> Result<Value, Misfit> {
         let (kind, digits) = match self.room {
-            Room::Moment(digits) => ("datetime", Some(digits as usize)),
+            ColumnLimit::Moment(digits) => ("datetime", Some(digits as usize)),
             _ => ("date", None),
         };
         let print = |moment: Moment| match digits {
@@ -341,21 +346,23 @@ impl Fit {
     /// As text, for `mysql_fit`.
     pub fn print(&self) -> String {
         let room = match &self.room {
-            Room::Integer(least, most) => format!("i:{least}:{most}"),
-            Room::Bits(most) => format!("h:{most}"),
-            Room::Decimal(size, scale, signed) => format!("n:{size}:{scale}:{}", u8::from(*signed)),
-            Room::Double => "f".into(),
-            Room::Single => "g".into(),
-            Room::Letters(most) => format!("l:{most}"),
-            Room::Text(most) => format!("t:{most}"),
-            Room::Bytes(most, fill) => format!("b:{most}:{}", u8::from(*fill)),
-            Room::Date => "d".into(),
-            Room::Time(digits) => format!("c:{digits}"),
-            Room::Moment(digits) => format!("m:{digits}"),
-            Room::Enum(members) => format!("e:{}", members.join("\u{1}")),
-            Room::Set(members) => format!("s:{}", members.join("\u{1}")),
-            Room::Json => "j".into(),
-            Room::JsonText(most) => format!("k:{most}"),
+            ColumnLimit::Integer(least, most) => format!("i:{least}:{most}"),
+            ColumnLimit::Bits(most) => format!("h:{most}"),
+            ColumnLimit::Decimal(size, scale, signed) => {
+                format!("n:{size}:{scale}:{}", u8::from(*signed))
+            }
+            ColumnLimit::Double => "f".into(),
+            ColumnLimit::Single => "g".into(),
+            ColumnLimit::Letters(most) => format!("l:{most}"),
+            ColumnLimit::Text(most) => format!("t:{most}"),
+            ColumnLimit::Bytes(most, fill) => format!("b:{most}:{}", u8::from(*fill)),
+            ColumnLimit::Date => "d".into(),
+            ColumnLimit::Time(digits) => format!("c:{digits}"),
+            ColumnLimit::Moment(digits) => format!("m:{digits}"),
+            ColumnLimit::Enum(members) => format!("e:{}", members.join("\u{1}")),
+            ColumnLimit::Set(members) => format!("s:{}", members.join("\u{1}")),
+            ColumnLimit::Json => "j".into(),
+            ColumnLimit::JsonText(most) => format!("k:{most}"),
         };
         let flags: [bool; FLAGS] = [
             self.strict,
@@ -387,21 +394,21 @@ impl Fit {
         let flag = |place: usize| flags.as_bytes().get(place) == Some(&b'1');
         Some(Self {
             room: match kind {
-                "i" => Room::Integer(at(0)?, at(1)?),
-                "h" => Room::Bits(at(0)?),
-                "n" => Room::Decimal(small(0)?, small(1)?, at(2)? == 1),
-                "f" => Room::Double,
-                "g" => Room::Single,
-                "l" => Room::Letters(size(0)?),
-                "t" => Room::Text(size(0)?),
-                "b" => Room::Bytes(size(0)?, at(1)? == 1),
-                "d" => Room::Date,
-                "c" => Room::Time(small(0)?),
-                "m" => Room::Moment(small(0)?),
-                "e" => Room::Enum(members()),
-                "s" => Room::Set(members()),
-                "j" => Room::Json,
-                "k" => Room::JsonText(size(0)?),
+                "i" => ColumnLimit::Integer(at(0)?, at(1)?),
+                "h" => ColumnLimit::Bits(at(0)?),
+                "n" => ColumnLimit::Decimal(small(0)?, small(1)?, at(2)? == 1),
+                "f" => ColumnLimit::Double,
+                "g" => ColumnLimit::Single,
+                "l" => ColumnLimit::Letters(size(0)?),
+                "t" => ColumnLimit::Text(size(0)?),
+                "b" => ColumnLimit::Bytes(size(0)?, at(1)? == 1),
+                "d" => ColumnLimit::Date,
+                "c" => ColumnLimit::Time(small(0)?),
+                "m" => ColumnLimit::Moment(small(0)?),
+                "e" => ColumnLimit::Enum(members()),
+                "s" => ColumnLimit::Set(members()),
+                "j" => ColumnLimit::Json,
+                "k" => ColumnLimit::JsonText(size(0)?),
                 _ => return None,
             },
             strict: flag(0),
@@ -432,6 +439,10 @@ fn misfit(number: u16, state: &'static str, message: String) -> Misfit {
         message,
     }
 }
+
+// Released name.
+#[doc(hidden)]
+pub use ColumnLimit as Room;
 
 #[cfg(test)]
 #[path = "fit_tests.rs"]

@@ -5,7 +5,7 @@
 
 use super::convert::{bytes, leading_number, number, text};
 use super::exact::{DOUBLE_DIGITS, Exact, WHOLE_DOUBLE_MAX};
-use super::fit::{Fit, Misfit, Room};
+use super::fit::{ColumnLimit, Fit, Misfit};
 use crate::value::Value;
 
 /// What `DOUBLE(8,2) UNSIGNED` or such a FLOAT asks beside its type.
@@ -68,16 +68,16 @@ impl Fit {
     /// exact, and halves go to the even integer.
     pub fn apply_to_double(&self, value: Value) -> Result<Value, Misfit> {
         match (&self.room, value) {
-            (Room::Integer(least, most), Value::Real(real)) => {
+            (ColumnLimit::Integer(least, most), Value::Real(real)) => {
                 self.whole(real.round_ties_even() as i128, *least, *most)
             }
-            (Room::Decimal(size, scale, signed), Value::Real(real)) => {
+            (ColumnLimit::Decimal(size, scale, signed), Value::Real(real)) => {
                 self.fixed(Exact::of_double(real), *size, *scale, *signed)
             }
-            (Room::Bits(most), Value::Real(real)) if real < 0.0 => {
+            (ColumnLimit::Bits(most), Value::Real(real)) if real < 0.0 => {
                 self.bits(&Value::Integer(real as i64), *most)
             }
-            (Room::Bits(most), Value::Real(real)) => self.whole(real as i128, 0, *most),
+            (ColumnLimit::Bits(most), Value::Real(real)) => self.whole(real as i128, 0, *most),
             (_, value) => self.apply(value),
         }
     }

@@ -33,7 +33,6 @@ use tokio::sync::Notify;
 
 use crate::rights::Rights;
 use crate::threads::cancel::Cancel;
-use crate::threads::transaction_link::TransactionHandle;
 pub use registry::{Listed, Viewer, find, find_forwarded, list, next_id};
 pub use running::{Outcome, Running, TEXT_BYTES_MAX};
 pub use shape::{Dialect, IsName};
@@ -113,6 +112,14 @@ struct Slot {
     state: Mutex<State>,
 }
 
+/// A session's open transaction on this node, as far as an operator can see and end it.
+pub(crate) trait LocalTransaction: Send + Sync {
+    /// Has it rolled back after the running statement. Its client is told why.
+    fn kill(&self, why: String);
+    /// True when it was rolled back without its client having asked for that.
+    fn was_rolled_back(&self) -> bool;
+}
+
 #[derive(Default)]
 struct State {
     client: Client,
@@ -133,7 +140,7 @@ struct State {
     stop: stopping::Stop,
     transaction_since: Option<Instant>,
     /// A transaction on this node.
-    transaction: Option<TransactionHandle>,
+    transaction: Option<Box<dyn LocalTransaction>>,
     /// A transaction on the primary.
     has_forwarded_transaction: bool,
     /// See [`Origin::session`]; 0 until a statement is forwarded.
@@ -207,7 +214,7 @@ impl Activity {
         self.lock().phase = phase;
     }
 
-    pub(crate) fn note_transaction(&self, transaction: TransactionHandle) {
+    pub(crate) fn note_transaction(&self, transaction: Box<dyn LocalTransaction>) {
         let mut state = self.lock();
         (state.transaction, state.transaction_since) = (Some(transaction), None);
     }

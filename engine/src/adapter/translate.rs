@@ -93,7 +93,7 @@ pub(super) fn sql(code: &'static str, message: String) -> Error {
 /// The engine tells errors of the file system by text only: the standard library's name of
 /// their kind, or the system's own words.
 ///
-/// A write that found no room has left nothing. An fsync that found none has: the bytes are in the
+/// A write that found the disk full has left nothing. An fsync that did has: the bytes are in the
 /// file for a later reader, and may or may not reach the disk.
 fn from_io_error(message: &str) -> Error {
     let lower = message.to_ascii_lowercase();
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn an_fsync_without_room_is_no_clean_failure() {
+    fn an_fsync_on_a_full_disk_is_no_clean_failure() {
         let full = std::io::Error::from_raw_os_error(28);
         let error = from_core_error(tc::io_error(full, "sync"));
         assert!(matches!(error, Error::Io(_)), "{error:?}");

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::adapter::{Connection, Database};
 use crate::batch::BatchReader;
-use crate::batch::cache_budget::{Need, Room};
+use crate::batch::cache_budget::{CacheBudget, Need};
 use crate::batch::spool::Spool;
 use crate::change::Seq;
 use crate::error::{Error, Result};
@@ -28,7 +28,7 @@ pub struct Applier {
     position: Seq,
     turn: Arc<Mutex<()>>,
     bytes_max: u64,
-    room: Room,
+    room: CacheBudget,
     /// What the batches need that share the open transaction, if there is one.
     shared: Option<Need>,
 }
@@ -56,7 +56,7 @@ impl Applier {
         })?;
         let position = read_head(&mut connection)?;
         Ok(Self {
-            room: Room::of(&connection),
+            room: CacheBudget::of(&connection),
             connection,
             database: store.database().clone(),
             position,
@@ -99,7 +99,7 @@ impl Applier {
         applied
     }
 
-    /// Applies one batch like [`Self::apply`], in one transaction with as many others as there is room for: a page that
+    /// Applies one batch like [`Self::apply`], in one transaction with as many others as fit: a page that
     /// each of them changes is written once. The last ones wait for [`Self::commit`]. For a copy that nobody serves, and
     /// that is thrown away after an error.
     pub fn apply_shared(&mut self, batch: &mut Spool) -> Result<Applied> {
@@ -144,7 +144,7 @@ impl Applier {
         &mut self.connection
     }
 
-    /// What a batch needs, if there is room for that.
+    /// What a batch needs, if the budget allows it.
     fn fitting(&mut self, batch: &Spool) -> Result<Option<Need>> {
         let need = Need::of(&mut self.connection, batch)?;
         Ok(need.filter(|need| self.room.fits(*need)))
@@ -230,7 +230,7 @@ pub(crate) fn exchange_tail(
     })
 }
 
-/// Runs `work` in a transaction; rolls back when it fails, or has changed too much. Of that so much has room in memory.
+/// Runs `work` in a transaction; rolls back when it fails, or has changed too much. This much of it fits in memory.
 fn in_transaction<T>(
     connection: &mut Connection,
     (bytes_max, room): (u64, u64),

@@ -24,7 +24,7 @@ pub(super) struct Need {
 }
 
 /// What a connection has beyond its usual cache.
-pub(super) struct Room {
+pub(super) struct CacheBudget {
     pub bytes_max: u64,
     bytes: u64,
     usual: u64,
@@ -69,7 +69,7 @@ impl Need {
     }
 }
 
-impl Room {
+impl CacheBudget {
     /// None, until `bytes_max` allows some.
     pub fn of(connection: &Connection) -> Self {
         Self {

@@ -25,7 +25,7 @@ const BYTES_MAX_DEFAULT: usize = 64 << 20;
 const TRANSACTION_BYTES_MAX: usize = 8 << 20;
 /// About what one lock takes.
 pub(crate) const LOCK_BYTES: usize = 256;
-/// A serial transaction that keeps somebody waiting this long is worth a line in the log.
+/// A serial transaction that keeps a client waiting this long is worth a line in the log.
 const SERIAL_WAIT_LOGGED: Duration = Duration::from_secs(1);
 
 /// See the module's head.

@@ -279,7 +279,7 @@ impl LockTable {
             && self.table_locks > self.held.get(&owner).map_or(0, |held| held.table_locks)
     }
 
-    /// True while somebody waits for a lock of this owner's transaction.
+    /// True while another transaction waits for a lock of this owner's transaction.
     pub(crate) fn is_awaited(&self, owner: Owner) -> bool {
         let mut waiters = self.waiting.keys();
         waiters.any(|waiter| {

@@ -80,7 +80,7 @@ fn trim_inside(
     })
 }
 
-/// A promise that is stored is kept, whoever decided otherwise.
+/// A promise that is stored is kept, whatever was decided since.
 fn check_slots(connection: &mut Connection, bound: Seq) -> Result<()> {
     let slots = slots::slots(connection)?;
     let passed = slots

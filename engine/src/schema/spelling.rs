@@ -44,7 +44,7 @@ pub(crate) fn open(path: &Path) -> Result<Database> {
         }
         Err(error) => return Err(error),
     };
-    match mend(path) {
+    match repair(path) {
         Ok(()) => Database::open(path).map_err(|error| beyond_repair(path, &error)),
         // A node on a full disk goes on reading after a restart; a later one repairs.
         Err(Error::NoSpace(_)) if is_usable => Database::open(path),
@@ -179,7 +179,7 @@ fn stored(rows: &[tree::Row]) -> Result<Vec<Stored>> {
 }
 
 /// Writes the schema table as [`plan`] wants it.
-fn mend(path: &Path) -> Result<()> {
+fn repair(path: &Path) -> Result<()> {
     let mut pages = Pages::open(path)?;
     let rows = tree::rows(&pages, SCHEMA_ROOT)?;
     let stored = stored(&rows)?;

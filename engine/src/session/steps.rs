@@ -50,7 +50,7 @@ impl Session {
         let opened =
             transaction_pool::open(self.shared(), self.locks.owner, self.foreign_keys, named)?;
         if let Some(activity) = &self.activity {
-            activity.note_transaction(opened.handle());
+            activity.note_transaction(Box::new(opened.handle()));
         }
         self.transaction = Some(opened);
         match is_concurrent {

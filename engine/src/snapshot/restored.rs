@@ -2,7 +2,7 @@
 //!
 //! A backup that is opened beside the cluster it came from holds that cluster's id and openings, so
 //! that each would take the other for a part of itself. What makes it a member is taken out: the
-//! openings, the cluster's id, the followers. Where it came from is noted instead, and told to whoever
+//! openings, the cluster's id, the followers. Where it came from is noted instead, and told to any node that
 //! asks, so that nodes of the two clusters know each other for what they are.
 //!
 //! Its next primary opens the first epoch of a new cluster. The log goes on far beyond what the archive had, so

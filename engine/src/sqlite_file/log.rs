@@ -91,7 +91,7 @@ impl Log {
     }
 }
 
-/// Writes a log that holds one transaction. It appears whole or not at all: whoever opens the
+/// Writes a log that holds one transaction. It appears whole or not at all: a process that opens the
 /// database next finds every page of it changed, or none.
 pub(crate) fn write(
     path: &Path,

@@ -5,7 +5,7 @@
 //! a file deserves the whole list of what speaks against it, and every row of it afterwards. So the
 //! file is looked at here first, by the published file format.
 //!
-//! | room | what |
+//! | module | contents |
 //! |---|---|
 //! | `facts` | fields of the header that may be stale, written anew |
 //! | `log` | a write-ahead log: what is committed in it, and one made by us |

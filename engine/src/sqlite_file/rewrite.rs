@@ -161,7 +161,7 @@ impl Builder<'_> {
     }
 }
 
-/// As many to a group as there is room for.
+/// As many to a group as fit.
 fn packed<T>(items: Vec<T>, room: usize, size: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     let (mut groups, mut used): (Vec<Vec<T>>, usize) = (Vec::new(), 0);
     for item in items {

@@ -12,7 +12,7 @@ use super::{Pages, be_u16, be_u32, malformed, slice};
 use crate::error::Result;
 use crate::progress::Progress;
 
-/// No cell takes less room.
+/// No cell takes less space.
 const CELL_BYTES_MIN: usize = 4;
 
 /// Which pages have an owner.

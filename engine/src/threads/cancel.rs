@@ -22,6 +22,7 @@ use crate::error::{Error, Result};
 use crate::locking::table::Claim;
 use crate::memory::Reservation;
 use crate::result::Params;
+use crate::supervision::Cancellation;
 
 /// Why a statement was stopped from outside.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -178,7 +179,7 @@ impl Cancel {
         pardoned
     }
 
-    /// True once somebody wanted it stopped.
+    /// True once it was cancelled.
     pub(crate) fn is_cancelled(&self) -> bool {
         self.lock().reason.is_some()
     }
@@ -218,6 +219,16 @@ impl Cancel {
 
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Cancellation for Cancel {
+    fn is_cancelled(&self) -> bool {
+        self.is_cancelled()
+    }
+
+    fn is_killed(&self) -> bool {
+        self.is_killed()
     }
 }
 

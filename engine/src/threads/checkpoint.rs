@@ -92,7 +92,7 @@ impl Checkpointer {
                     .fetch_add(1, Ordering::Relaxed);
                 self.not_before = None;
             }
-            // Without room for the file to grow the log is kept.
+            // Without disk space for the file to grow the log is kept.
             Ok(false) | Err(Error::NoSpace(_)) => {
                 counters
                     .checkpoints_incomplete

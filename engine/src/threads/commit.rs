@@ -156,7 +156,7 @@ fn indeterminate(message: &str) -> Error {
     ))
 }
 
-/// After a COMMIT that found no room: true when the transaction is provably not there.
+/// After a COMMIT that found the disk full: true when the transaction is provably not there.
 fn is_undone(connection: &mut Connection, before: Seq) -> bool {
     if !connection.is_autocommit() && connection.execute("ROLLBACK", &[]).is_err() {
         return false;

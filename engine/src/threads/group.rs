@@ -11,7 +11,7 @@
 //!   is why they are not used until something fails.
 //! - Some errors end the transaction at once (a bad JSON text is enough). That client gets
 //!   its error, the others are run again; after a second such death each runs alone.
-//! - A COMMIT that was refused (by a deferred foreign key, for want of room or replicas) does not
+//! - A COMMIT that was refused (by a deferred foreign key, for lack of disk space or replicas) does not
 //!   say whose fault it was: each runs alone. One that failed is indeterminate for all, and never
 //!   run again.
 //! - A statement that meets a lock leaves no trace (see `passing`): the group goes on.
@@ -386,8 +386,8 @@ fn admit(shared: &Shared, jobs: Vec<WriteJob>) -> Vec<WriteJob> {
     admitted
 }
 
-/// Nobody but us writes to the file, so the engine's lock is free when we have the permit.
-/// Should it not be, somebody else has the file open; a client only hears that it may retry.
+/// Nobody but us writes to the file, so the engine's lock is free when we have the write lock.
+/// Should it not be, another process has the file open; a client only hears that it may retry.
 pub(crate) fn not_busy(error: Error, shared: &Shared) -> Error {
     match error {
         Error::Busy => {

@@ -1,6 +1,6 @@
 //! All that a session can ask of the engine's threads.
 //!
-//! Writes, loans of the permit and the node's own tasks go to the writer, reads to the readers, and the
+//! Writes, loans of the write lock and the node's own tasks go to the writer, reads to the readers, and the
 //! steps of an open transaction to the thread that has it. Each carries the way back for its answer.
 
 use std::sync::{Arc, mpsc};
@@ -26,7 +26,7 @@ use crate::threads::transaction_link::Start;
 pub(crate) enum WriterJob {
     /// A statement outside a transaction.
     Write(WriteJob),
-    /// A loan of the permit.
+    /// A loan of the write lock.
     Lend(LendJob),
     /// A suspended transaction with its next step.
     Resume(Box<Start>),
@@ -54,17 +54,17 @@ pub(crate) struct WriteJob {
     pub(crate) runtime: Option<Handle>,
 }
 
-/// A request for the permit.
+/// A request for the write lock.
 pub(crate) struct LendJob {
     pub(crate) queued: Instant,
-    pub(crate) respond: mpsc::SyncSender<Result<Permit>>,
+    pub(crate) respond: mpsc::SyncSender<Result<WriteLock>>,
 }
 
 /// Work of the node itself. The connection captures nothing.
 pub(crate) type Task = Box<dyn FnOnce(Result<&mut Connection>) + Send>;
 
-/// The write permit on loan; dropping it gives it back.
-pub(crate) struct Permit {
+/// The write lock on loan; dropping it gives it back.
+pub(crate) struct WriteLock {
     /// The writer waits until this end of the channel is gone.
     pub(crate) _back: mpsc::SyncSender<()>,
 }

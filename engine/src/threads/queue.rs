@@ -1,7 +1,7 @@
 //! A bounded queue in arrival order.
 //!
 //! Bounded in entries and in bytes. A full queue refuses at once, so that a client hears of
-//! it while its answer is still of use; nothing ever waits for room.
+//! it while its answer is still of use; nothing ever waits for capacity.
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};

@@ -294,7 +294,7 @@ impl Shared {
         }
     }
 
-    /// Counts and words a request turned away for want of room.
+    /// Counts a request that was refused because a queue is full, and makes its error.
     pub(crate) fn overloaded(&self, queue: &'static str, message: &str) -> Error {
         self.counters.count(Family::Rejected, queue);
         Error::Overloaded(message.to_owned())

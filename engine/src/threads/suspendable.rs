@@ -4,7 +4,7 @@
 //! replay the journal; it goes on only if nothing differs. So what commits is one real execution under the write lock.
 //! A transaction that cannot be replayed is **pinned**: it keeps the write lock and never waits for another lock.
 //!
-//! A statement that needs a lock which somebody holds is undone, by suspending the transaction without it. It is
+//! A statement that needs a lock which another transaction holds is undone, by suspending the transaction without it. It is
 //! answered with [`Error::Busy`], and its session waits for the lock and sends it again.
 //!
 //! This file has what all kinds share; `serial` and `concurrent` say which locks each kind takes.

@@ -1,6 +1,6 @@
 //! What each statement does in an interactive transaction.
 //!
-//! The write permit is taken at BEGIN IMMEDIATE, otherwise at the first write, and kept until
+//! The write lock is taken at BEGIN IMMEDIATE, otherwise at the first write, and kept until
 //! the transaction ends or is suspended (see `suspendable`); ROLLBACK TO does not give it back, COMMIT never waits for it. A
 //! transaction that reads before it writes holds a pass of the read gate from its first read,
 //! because its snapshot keeps the log from being checkpointed.
@@ -8,7 +8,7 @@
 //! A plain BEGIN, or a SAVEPOINT that opens a transaction, is only noted until the first
 //! read or write, because the engine's SAVEPOINT would take a snapshot at once. A first write
 //! so begins as an immediate transaction on the newest state. If the transaction has read, and
-//! somebody has committed since, the engine refuses the write, and the client is told that
+//! another transaction has committed since, the engine refuses the write, and the client is told that
 //! its snapshot is stale.
 //!
 //! Some errors make the engine roll everything back, reads' errors too. So after every
@@ -36,7 +36,7 @@ use crate::threads::cancel::Cancel;
 use crate::threads::commit::CommitFailure;
 use crate::threads::facts::Facts;
 use crate::threads::group;
-use crate::threads::jobs::{LendJob, Permit, Request, WriterJob};
+use crate::threads::jobs::{LendJob, Request, WriteLock, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::Known;
 use crate::threads::rebuilds::{Rebuild, Wish};
@@ -44,8 +44,8 @@ use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 use crate::threads::write;
 
-/// While it waits for the permit, a transaction looks this often whether its client is there.
-const PERMIT_POLL: Duration = Duration::from_millis(20);
+/// While it waits for the write lock, a transaction looks this often whether its client is there.
+const WRITE_LOCK_POLL: Duration = Duration::from_millis(20);
 /// The savepoint around a statement whose own undo is not relied upon. Clients cannot name it.
 const GUARD: &str = "\"_tidegate_guard\"";
 
@@ -73,7 +73,7 @@ struct State {
     /// The outermost savepoint opened the transaction, so its RELEASE commits.
     opened_by_savepoint: bool,
     savepoints: Vec<String>,
-    /// From the first read on, until the permit is held.
+    /// From the first read on, until the write lock is held.
     reading: Option<Reading>,
     writing: Option<Writing>,
     changed_schema: bool,
@@ -86,12 +86,12 @@ struct Reading {
     _pass: Pass,
 }
 
-/// The permit, and what is owed to the log.
+/// The write lock, and what is owed to the log.
 struct Writing {
     ledger: Ledger,
     _hold: Option<WriteLockHold>,
     /// None on the writer, which needs no loan.
-    _permit: Option<Permit>,
+    _permit: Option<WriteLock>,
 }
 
 impl<'a> Transaction<'a> {
@@ -124,7 +124,7 @@ impl<'a> Transaction<'a> {
         self.committed
     }
 
-    /// True while it holds the write permit.
+    /// True while it holds the write lock.
     pub(crate) fn is_writing(&self) -> bool {
         self.state.writing.is_some()
     }
@@ -145,7 +145,7 @@ impl<'a> Transaction<'a> {
         !(self.state.changed_schema || rebuild.is_deferring() || rebuild.has_gone_unchecked())
     }
 
-    /// The head of the log before its first write, while it holds the write permit.
+    /// The head of the log before its first write, while it holds the write lock.
     pub(crate) fn head_before(&self) -> Option<Seq> {
         self.state
             .writing
@@ -267,7 +267,7 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    /// Gives back the permit and the pass. Only after the engine's transaction has ended.
+    /// Gives back the write lock and the pass. Only after the engine's transaction has ended.
     pub(crate) fn let_go(&mut self) {
         self.state = State::default();
     }
@@ -330,7 +330,7 @@ impl<'a> Transaction<'a> {
         }
         match kind {
             BeginKind::Immediate => {
-                let permit = self.take_permit(cancel)?;
+                let permit = self.take_write_lock(cancel)?;
                 self.begin_now("BEGIN IMMEDIATE")?;
                 self.note_writing(Some(permit), cancel)?;
             }
@@ -351,15 +351,15 @@ impl<'a> Transaction<'a> {
         Ok(())
     }
 
-    /// Waits for the writer to lend the permit.
-    fn take_permit(&self, cancel: &Cancel) -> Result<Permit> {
+    /// Waits for the writer to lend the write lock.
+    fn take_write_lock(&self, cancel: &Cancel) -> Result<WriteLock> {
         let (respond, lent) = mpsc::sync_channel(1);
         let queued = Instant::now();
         cancel.note(Phase::WaitingForLock);
         self.shared
             .push_write(WriterJob::Lend(LendJob { queued, respond }), 0)?;
         loop {
-            match lent.recv_timeout(PERMIT_POLL) {
+            match lent.recv_timeout(WRITE_LOCK_POLL) {
                 Ok(permit) => return permit,
                 Err(mpsc::RecvTimeoutError::Disconnected) => return Err(Error::Closed),
                 Err(mpsc::RecvTimeoutError::Timeout) if cancel.is_cancelled() => {
@@ -370,7 +370,7 @@ impl<'a> Transaction<'a> {
         }
     }
 
-    fn note_writing(&mut self, permit: Option<Permit>, cancel: &Cancel) -> Result<()> {
+    fn note_writing(&mut self, permit: Option<WriteLock>, cancel: &Cancel) -> Result<()> {
         cancel.note(Phase::Running);
         let ledger = Ledger::begin(&mut self.connection)?;
         self.shared.transactions.set_holds_snapshot(self.id, false);
@@ -438,7 +438,7 @@ impl<'a> Transaction<'a> {
         statement::run_waiting(&mut self.connection, statement, limits)
     }
 
-    /// The permit has been taken: see [`Self::start_writing`].
+    /// The write lock has been taken: see [`Self::start_writing`].
     fn write(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {
         if self.state.read_only {
             return Err(Error::Sql {
@@ -462,9 +462,9 @@ impl<'a> Transaction<'a> {
         outcome
     }
 
-    /// Takes the permit for the first write.
+    /// Takes the write lock for the first write.
     pub(crate) fn start_writing(&mut self, step: &Request) -> Result<()> {
-        let permit = self.take_permit(&step.cancel)?;
+        let permit = self.take_write_lock(&step.cancel)?;
         if self.state.pending {
             self.begin_now("BEGIN IMMEDIATE")?;
         }
@@ -476,7 +476,7 @@ impl<'a> Transaction<'a> {
     /// After a stale snapshot the transaction may go on reading, and others may write.
     fn keep_reading(&mut self) -> Result<()> {
         let head = read_head(&mut self.connection)?;
-        // Before the permit goes: the gate cannot be closed while it is held.
+        // Before the write lock goes: the gate cannot be closed while it is held.
         let pass = self.shared.store.gate().enter();
         self.shared.transactions.set_holds_snapshot(self.id, true);
         self.state.reading = Some(Reading { head, _pass: pass });
@@ -544,7 +544,7 @@ impl<'a> Transaction<'a> {
                 Ok(ended_at(Some(position)))
             }
             Err(CommitFailure::ForeignKey(error)) => {
-                // Still open, as in SQLite: the client may mend it, or roll back.
+                // Still open, as in SQLite: the client may correct it, or roll back.
                 self.state.writing = Some(writing);
                 Err(error)
             }

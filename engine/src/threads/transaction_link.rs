@@ -5,6 +5,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 
+use crate::activity::LocalTransaction;
 use crate::error::{Error, Result};
 use crate::locking::manager::Holder;
 use crate::threads::jobs::Step;
@@ -120,14 +121,12 @@ impl Drop for OpenTransaction {
     }
 }
 
-impl TransactionHandle {
-    /// Has it rolled back, behind the statement that runs. Its client is told why.
-    pub(crate) fn kill(&self, why: String) {
+impl LocalTransaction for TransactionHandle {
+    fn kill(&self, why: String) {
         self.link.kill(why);
     }
 
-    /// True when it was rolled back without its client having asked for that.
-    pub(crate) fn was_rolled_back(&self) -> bool {
+    fn was_rolled_back(&self) -> bool {
         self.link.lock_ended().is_some()
     }
 }

@@ -36,7 +36,7 @@ struct Open {
     link: Arc<Link>,
     /// The statement that is running.
     running: Option<Arc<Cancel>>,
-    /// True while it holds a snapshot without the permit.
+    /// True while it holds a snapshot without the write lock.
     holds_snapshot: bool,
     is_concurrent: bool,
 }
@@ -66,7 +66,7 @@ impl Transactions {
         self.lock().open.len()
     }
 
-    /// Rolls back every transaction that holds a snapshot without the permit.
+    /// Rolls back every transaction that holds a snapshot without the write lock.
     pub(crate) fn evict_snapshots(&self) {
         for open in self.lock().open.values().filter(|open| open.holds_snapshot) {
             open.link.tell(Step::Evict);
@@ -200,7 +200,7 @@ impl Transactions {
         }
     }
 
-    /// Notes whether a transaction holds a snapshot without the permit.
+    /// Notes whether a transaction holds a snapshot without the write lock.
     pub(crate) fn set_holds_snapshot(&self, id: u64, holds: bool) {
         if let Some(open) = self.lock().open.get_mut(&id) {
             open.holds_snapshot = holds;

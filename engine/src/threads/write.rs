@@ -206,7 +206,7 @@ impl Mark {
 
     /// The session's values after the statement. The row id is the session's only if the
     /// statement inserted: seen from the connection when it moved; when it did not, a plain
-    /// INSERT that changed rows inserted the very same id as somebody before it, and so did an
+    /// INSERT that changed rows inserted the very same id as a statement before it, and so did an
     /// upsert whose table has that id only now.
     fn values_after(
         &self,

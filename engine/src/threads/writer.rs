@@ -1,25 +1,25 @@
-//! The writer, which *is* the write permit.
+//! The writer, which *is* the write lock.
 //!
-//! One thread takes jobs from one bounded queue, in the order they came. Whoever writes
+//! One thread takes jobs from one bounded queue, in the order they came. A client that writes
 //! either is run by this thread or holds what this thread has lent it, so two writers never
 //! meet in the engine's lock, nobody sees BUSY, and nobody is starved:
 //!
 //! - **writes** outside transactions are run in groups, see `group`;
-//! - an interactive transaction asks for the permit with a **loan**: the writer hands it
+//! - an interactive transaction asks for the write lock with a **loan**: the writer hands it
 //!   over and waits until it comes back;
 //! - a transaction that was suspended is **resumed** on this thread, see `suspendable`;
 //! - **tasks** are the node's own: trimming, the floor, slots, openings;
 //! - between two jobs the writer checkpoints the write-ahead log when it is due.
 //!
-//! Whoever comes while the statements of a group run still joins it, until nobody is left and it commits. The writer never
+//! A write that arrives while a group runs still joins it, until none is left and it commits. The writer never
 //! waits for company: that leaves the disk idle.
 //!
 //! To wake that thread and then its client again takes as long as a small write itself. So while writes come one at a time,
-//! whoever asks runs his own, as the writer: see [`Writer::run_here`]. Since only one can be the writer, a disk that hangs
+//! the caller runs its own, as the writer: see [`Writer::run_here`]. Since only one can be the writer, a disk that hangs
 //! holds up one thread of the runtime at most, and the others take over what waits for it. A runtime that has no other is
 //! told to begin one, which costs a small write as much again.
 //!
-//! A job that waited too long is answered as overloaded, unexecuted, also while the permit
+//! A job that waited too long is answered as overloaded, unexecuted, also while the write lock
 //! is lent. After a failed fsync the writer answers everything with the fatal error.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -35,13 +35,13 @@ use crate::error::{Error, Result};
 use crate::statement_gate::Kind;
 use crate::threads::checkpoint::Checkpointer;
 use crate::threads::group::Groups;
-use crate::threads::jobs::{LendJob, Permit, Task, WriteJob, WriterJob};
+use crate::threads::jobs::{LendJob, Task, WriteJob, WriteLock, WriterJob};
 use crate::threads::queue::Popped;
 use crate::threads::shared::{STACK_BYTES, Shared};
 use crate::threads::transaction_link::Start;
 use crate::threads::transaction_thread;
 
-/// While the permit is lent, the queue is looked through this often for jobs that have
+/// While the write lock is lent, the queue is looked through this often for jobs that have
 /// waited too long.
 pub(crate) const EXPIRE_EVERY: Duration = Duration::from_millis(100);
 
@@ -78,7 +78,7 @@ pub(crate) struct Writer {
     turn: Mutex<Turn>,
 }
 
-/// What whoever writes works with.
+/// The state of the node that writes the archive.
 struct Turn {
     shared: Arc<Shared>,
     groups: Groups,
@@ -130,8 +130,8 @@ impl Writer {
         }
     }
 
-    /// The engine contains its panics; this one is ours, and nobody else holds the permit.
-    /// Whoever waits for it is still answered: that this node must stop.
+    /// The engine contains its panics; this one is ours, and nobody else holds the write lock.
+    /// A client that waits for it is still answered: that this node must stop.
     fn contained<T>(&self, work: impl FnOnce(&Self) -> T) -> Option<T> {
         let done = catch_unwind(AssertUnwindSafe(|| work(self))).ok();
         if done.is_none() {
@@ -166,15 +166,15 @@ impl Turn {
 
     fn run(&mut self, first: WriteJob, is_open: bool) {
         let (known, started) = (first.statement.inspected.clone(), Instant::now());
-        let mut company = Company {
+        let mut commit_group = CommitGroup {
             foreign_keys: (is_open && may_join(&first)).then_some(first.foreign_keys),
             count: 1,
             bytes: first.statement.size_bytes(),
         };
-        let mut more = || company.more(&self.shared);
+        let mut more = || commit_group.more(&self.shared);
         let jobs = std::iter::once(first).chain(more()).collect();
         self.groups.run_open(jobs, Some(&mut more));
-        if company.count == 1 {
+        if commit_group.count == 1 {
             known.note_write(started.elapsed() < QUICK_MAX);
             self.lone_commits = self.lone_commits.saturating_add(1);
         } else {
@@ -198,14 +198,14 @@ impl Turn {
         }
     }
 
-    /// Hands the permit over and waits until it is dropped.
+    /// Hands the write lock over and waits until it is dropped.
     fn lend(&self, job: LendJob) {
         self.note_wait(job.queued);
         let (back, returned) = mpsc::sync_channel(0);
-        if job.respond.send(Ok(Permit { _back: back })).is_err() {
+        if job.respond.send(Ok(WriteLock { _back: back })).is_err() {
             return;
         }
-        // Nothing is ever sent: the channel closes when the permit is dropped.
+        // Nothing is ever sent: the channel closes when the write lock is dropped.
         while let Err(mpsc::RecvTimeoutError::Timeout) = returned.recv_timeout(EXPIRE_EVERY) {
             expire(&self.shared);
         }
@@ -236,14 +236,14 @@ impl Turn {
 }
 
 /// Those who share a commit.
-struct Company {
+struct CommitGroup {
     /// Whether they enforce foreign keys; none for one who must be alone.
     foreign_keys: Option<bool>,
     count: usize,
     bytes: usize,
 }
 
-impl Company {
+impl CommitGroup {
     /// Those at the front of the queue who may join.
     fn more(&mut self, shared: &Shared) -> Vec<WriteJob> {
         let options = &shared.options;

@@ -43,7 +43,7 @@ fn cascades_over_three_tables_and_into_the_same_one() {
 }
 
 #[test]
-fn deferred_keys_may_be_mended_before_commit() {
+fn deferred_keys_may_be_corrected_before_commit() {
     replicates(
         "CREATE TABLE p(id INTEGER PRIMARY KEY)
          CREATE TABLE c(id INTEGER PRIMARY KEY, p REFERENCES p(id) DEFERRABLE INITIALLY DEFERRED)

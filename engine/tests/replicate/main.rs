@@ -1,13 +1,13 @@
 //! A second file kept equal from the log, by the production functions.
 
 mod alarms;
+mod cache_budget;
 mod chain;
 mod data;
 mod foreign_keys;
 mod formats;
 mod quarantine;
 mod rejoin;
-mod room;
 mod schema;
 mod triggers;
 mod trim;

@@ -1,4 +1,4 @@
-//! The write-ahead log stays bounded, whoever reads.
+//! The write-ahead log stays bounded, whatever readers do.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

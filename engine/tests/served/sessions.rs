@@ -53,7 +53,7 @@ async fn the_same_row_id_in_another_table_is_still_the_sessions_own() {
     let wrote = ok(&mut b, "INSERT INTO u VALUES (1, 'b')").await;
     assert_eq!(wrote.last_insert_rowid, Some(1));
     assert_eq!(integer(&mut b, "SELECT last_insert_rowid()").await, 1);
-    // An upsert that only updates inserts nothing, whoever inserted before it.
+    // An upsert that only updates inserts nothing, whatever was inserted before it.
     let mut c = node.session();
     ok(&mut a, "INSERT INTO t VALUES (9, 'a')").await;
     let upsert = "INSERT INTO u(v) VALUES ('b') ON CONFLICT(v) DO UPDATE SET v = 'c'";

@@ -7,7 +7,7 @@ use tidegate_engine::{Error, Session};
 use crate::support::{Node, code, eventually, integer, ok, promptly, run};
 
 #[tokio::test]
-async fn an_idle_holder_of_the_permit_is_rolled_back_and_told_so() {
+async fn an_idle_holder_of_the_write_lock_is_rolled_back_and_told_so() {
     let node = Node::start_with(|options| {
         options.transaction_permit_idle_max = Duration::from_millis(500);
     });
@@ -119,7 +119,7 @@ async fn a_transaction_that_a_savepoint_began_is_ended_by_its_release_also_when_
 }
 
 #[tokio::test]
-async fn a_client_that_vanishes_gives_the_permit_back() {
+async fn a_client_that_vanishes_releases_the_write_lock() {
     let node = Node::start();
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE t(a)").await;
@@ -218,7 +218,7 @@ async fn a_failed_statement_leaves_the_transaction_open() {
 }
 
 #[tokio::test]
-async fn a_deferred_foreign_key_refuses_commit_and_can_be_mended() {
+async fn a_deferred_foreign_key_refuses_commit_and_can_be_corrected() {
     let node = Node::start();
     let mut session = node.session();
     ok(&mut session, "CREATE TABLE p(id INTEGER PRIMARY KEY)").await;

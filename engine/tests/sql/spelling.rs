@@ -87,7 +87,7 @@ fn a_database_that_an_earlier_version_imported_opens_with_folded_names() {
 }
 
 #[test]
-fn what_a_rebuild_under_an_earlier_version_damaged_is_mended_and_every_row_is_there() {
+fn what_a_rebuild_under_an_earlier_version_damaged_is_repaired_and_every_row_is_there() {
     let dir = released("rebuilt");
     let mut primary = Primary::open(dir.path(), "n1", true).unwrap();
     let rows = primary.rows("SELECT id, title, w, z FROM post").unwrap();
@@ -108,7 +108,7 @@ fn what_a_rebuild_under_an_earlier_version_damaged_is_mended_and_every_row_is_th
 
 /// Two nodes compare names too, and a node of the earlier version has the old ones.
 #[test]
-fn a_mended_database_still_compares_equal_to_one_of_the_earlier_version() {
+fn a_repaired_database_still_compares_equal_to_one_of_the_earlier_version() {
     let dir = released("used");
     for _ in 0..2 {
         let store = Store::open(dir.path()).unwrap();
@@ -133,7 +133,7 @@ const MENDED: &str = "TIDEGATE_TEST_MENDED";
 
 /// Not a test by itself: the process that the next one kills.
 #[test]
-fn a_process_that_mends_a_database() {
+fn a_process_that_repairs_a_database() {
     if let Ok(dir) = std::env::var(MENDED) {
         println!("\nmending");
         drop(Store::open(Path::new(&dir)).unwrap());
@@ -142,12 +142,12 @@ fn a_process_that_mends_a_database() {
 }
 
 #[test]
-fn a_kill_at_any_moment_leaves_a_schema_that_is_mended_by_the_next_start() {
+fn a_kill_at_any_moment_leaves_a_schema_that_is_repaired_by_the_next_start() {
     for (round, name) in (0..40).zip(["used", "rebuilt"].iter().cycle()) {
         let dir = released(name);
         let mut child = Command::new(std::env::current_exe().unwrap())
             .args([
-                "spelling::a_process_that_mends_a_database",
+                "spelling::a_process_that_repairs_a_database",
                 "--exact",
                 "--nocapture",
             ])

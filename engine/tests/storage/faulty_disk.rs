@@ -1,5 +1,5 @@
 //! A disk that fails on demand, made with an I/O layer of our own: the engine takes one at open,
-//! and keeps one database for each file of a process. So whoever opens the file later, as the
+//! and keeps one database for each file of a process. So code that opens the file later, as the
 //! store does, works on this disk too, for as long as it is held.
 
 #![allow(dead_code, reason = "each test file uses its part")]
@@ -17,7 +17,7 @@ pub struct Disk {
     pub fail_sync: AtomicBool,
     /// Each fsync of the database file does, and none of its log.
     pub fail_sync_of_database: AtomicBool,
-    /// Each write finds no room.
+    /// Each write finds the disk full.
     pub fail_write: AtomicBool,
     /// Calls of fsync.
     pub syncs: AtomicU64,

@@ -38,7 +38,7 @@ fn a_directory_in_use_names_the_process_that_holds_it() {
 }
 
 #[test]
-fn a_directory_opened_again_needs_no_room_for_its_lock() {
+fn a_directory_opened_again_needs_no_disk_space_for_its_lock() {
     let dir = tempfile::tempdir().unwrap();
     let lock = || std::fs::read_to_string(dir.path().join("LOCK")).unwrap();
     drop(Store::open(dir.path()).unwrap());

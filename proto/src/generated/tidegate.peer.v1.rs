@@ -164,7 +164,7 @@ pub struct Hello {
     /// The follower's number in a managed cluster, made with its data directory; 0 in a static one.
     #[prost(uint64, tag = "9")]
     pub member_id: u64,
-    /// A pass has found rows of the follower to differ, and nothing has mended them since: no write
+    /// A pass has found rows of the follower to differ, and nothing has repaired them since: no write
     /// may wait for its word.
     #[prost(bool, tag = "10")]
     pub differs: bool,
@@ -915,7 +915,7 @@ pub mod session_request {
         /// A piece of a request that does not fit into one message.
         #[prost(message, tag = "7")]
         Part(super::SessionPart),
-        /// A kind of its own, because whoever does not know it must not run the statement.
+        /// A kind of its own, because a node that does not know it must not run the statement.
         #[prost(message, tag = "8")]
         ExecuteOnce(super::SessionExecuteOnce),
         /// Only to a primary whose SessionOpened says so.
@@ -1074,7 +1074,7 @@ pub struct SessionOpened {
 pub struct SessionState {
     #[prost(bool, tag = "1")]
     pub foreign_keys: bool,
-    /// A plain BEGIN takes the write permit at once.
+    /// A plain BEGIN takes the write lock at once.
     #[prost(bool, tag = "2")]
     pub begin_immediate: bool,
     /// What last_insert_rowid(), changes() and total_changes() answer.
@@ -1257,7 +1257,7 @@ impl Verdict {
         }
     }
 }
-/// Rights of a client. Whoever does not know a value takes it for the least.
+/// Rights of a client. A node treats an unknown value as the fewest rights.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum SessionRights {

@@ -3,7 +3,7 @@
 //!
 //! An archive is a line of states. It begins with a **base**, a whole database, and goes on by **links**: a link
 //! holds the batches that lead from one state to the next, as a follower would be sent them. So what a replica
-//! can do with a stream, whoever restores can do with the archive.
+//! can do with a stream, a restore can do with the archive.
 //!
 //! | file | what |
 //! |---|---|

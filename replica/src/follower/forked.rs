@@ -148,7 +148,7 @@ impl Follower {
             _ => Repair::Everything("the differences are not known"),
         };
         if let Repair::Rows(rows) = rows {
-            match self.mend_rows(open, rows, stop).await {
+            match self.repair_rows(open, rows, stop).await {
                 Ok(()) => return Ok(()),
                 Err(error @ Error::Network(_)) => return Err(error),
                 Err(error) => tracing::info!(%error, "copying the differing rows is not enough"),
@@ -219,7 +219,7 @@ impl Follower {
         Ok(Some(self.set_aside(engine, shared, &text).await))
     }
 
-    async fn mend_rows(
+    async fn repair_rows(
         &mut self,
         open: &mut Option<Open>,
         rows: Touched,

@@ -49,7 +49,7 @@ impl Mount {
         Ok((engine, applier))
     }
 
-    /// Shows everybody an engine that somebody else opened: a primary's.
+    /// Publishes an engine that was opened elsewhere: a primary's.
     pub fn show(&self, engine: Arc<Engine>) {
         self.current.send_replace(Some(engine));
     }

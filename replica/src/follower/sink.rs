@@ -75,7 +75,7 @@ pub struct Sink<'a> {
     out: mpsc::Sender<pb::FollowerMessage>,
     following: Following,
     spool: Option<Spool>,
-    /// Work that the applying thread has no room for yet; while there is some the stream is
+    /// Work that the applying thread has no capacity for yet; while there is some the stream is
     /// not read.
     pending: Option<Work>,
     /// When a batch was applied last, until the time after it was used.

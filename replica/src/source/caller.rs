@@ -10,7 +10,7 @@ use tonic::transport::server::TcpConnectInfo;
 use tonic::{Request, Status};
 
 /// What a certificate says of its bearer.
-pub trait Vouch: Send + Sync {
+pub trait PeerIdentity: Send + Sync {
     /// It may speak as this node.
     fn covers(&self, node: &str) -> bool;
     /// The names in it, for people.
@@ -23,7 +23,7 @@ pub struct Caller {
     /// Where it calls from.
     pub address: Option<SocketAddr>,
     /// Its certificate, if the connection has one.
-    pub vouched: Option<Arc<dyn Vouch>>,
+    pub vouched: Option<Arc<dyn PeerIdentity>>,
 }
 
 impl Caller {
@@ -68,3 +68,7 @@ impl Caller {
         )))
     }
 }
+
+// Released name.
+#[doc(hidden)]
+pub use PeerIdentity as Vouch;

@@ -3,7 +3,7 @@
 //! One value in a `watch`: `/lag`, metrics, the trimming of the log and clients that wait for
 //! replicas all read it, and none of them asks a stream. A follower stays in it after its
 //! stream ended (a node that is away is the one an operator looks for), the longest absent
-//! making room when there are more than [`FOLLOWERS_MAX`].
+//! evicting one when there are more than [`FOLLOWERS_MAX`].
 //!
 //! One node has one stream. When a second one opens under the same name the newer wins,
 //! because the older is most often a connection that died without a word; if both belong to
@@ -80,7 +80,7 @@ pub struct FollowerStatus {
     pub slot: Option<Held>,
 }
 
-/// What somebody may want from a stream.
+/// A request to a stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Command {
     /// Begin a pass, at full speed.
@@ -216,7 +216,7 @@ impl Followers {
         self.update(node, applied, |status| {
             status.connected = true;
             status.member = member;
-            // What is known here already holds until a pass has shown that it was mended.
+            // What is known here already holds until a pass has shown that it was repaired.
             status.differs |= differs;
             is_doubted = status.differs && !differs;
             status.connects += 1;
@@ -226,7 +226,7 @@ impl Followers {
             (status.sent, status.received, status.applied) = (applied, applied, applied);
         });
         if is_doubted {
-            // It may have been mended under another primary, and would ask for no pass itself.
+            // It may have been repaired under another primary, and would ask for no pass itself.
             sender.try_send(Command::Pass).ok();
         }
         let stream = Stream {

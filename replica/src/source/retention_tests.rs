@@ -96,7 +96,7 @@ fn the_follower_that_is_furthest_behind_decides_and_the_tail_stays() {
 }
 
 #[test]
-fn a_small_step_waits_for_company() {
+fn a_small_step_waits_to_be_batched() {
     let now = Instant::now();
     let slots = [slot("n2", 600_000, now)];
     let step = |floor| up_to(log(1_000_000, floor), &slots);

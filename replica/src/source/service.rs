@@ -278,7 +278,7 @@ impl Replication for PeerService {
 }
 
 impl PeerService {
-    /// Whoever has seen a later epoch of this cluster says so with his question.
+    /// A peer that has seen a later epoch of this cluster says so in its request.
     fn hear(&self, asking: Asking, ours: &Description) {
         let (Some(newest), Ok(node)) = (asking.newest, NodeId::new(asking.node)) else {
             return;

@@ -384,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn the_log_is_held_for_whoever_was_replaced_last() {
+    fn the_log_is_held_for_the_previous_primary() {
         let all = [
             opening(1, 1, "n1"),
             opening(2, 40, "n2"),

@@ -70,7 +70,7 @@ mod tests {
     use crate::ids::{Epoch, Nonce};
 
     #[test]
-    fn a_question_says_what_the_one_who_asks_knows_and_where_he_is_found() {
+    fn a_request_carries_what_its_sender_knows_and_its_address() {
         let asking = Asking {
             node: "n2".to_owned(),
             cluster: Some(ClusterId::from_bytes([7; 16])),

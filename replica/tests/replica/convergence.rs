@@ -147,7 +147,7 @@ async fn a_pass_begun_at_the_source_reaches_every_follower() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_repair_mends_what_differs_and_a_new_pass_proves_it() {
+async fn a_repair_corrects_what_differs_and_a_new_pass_proves_it() {
     let dir = tempfile::tempdir().unwrap();
     let (primary, replica) = pair(dir.path()).await;
     replica.plant(&[
@@ -185,7 +185,7 @@ async fn a_repair_mends_what_differs_and_a_new_pass_proves_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_repair_sets_aside_what_only_this_node_holds() {
+async fn a_repair_quarantines_what_only_this_node_holds() {
     let dir = tempfile::tempdir().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     primary.run(&["CREATE TABLE t (v)"]).await;

@@ -99,7 +99,7 @@ async fn a_replica_that_was_let_in_a_moment_ago_is_registered_durably() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_takes_a_snapshot_can_be_fed_from_its_position() {
+async fn a_replica_that_takes_a_snapshot_can_be_fed_from_its_position() {
     let dir = tempfile::tempdir().unwrap();
     let before = primary(dir.path()).await;
     write(&before, 40_000).await;
@@ -285,7 +285,7 @@ async fn forgotten(primary: &Primary, node: &str) -> Forgotten {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_log_stays_short_by_itself_while_somebody_writes() {
+async fn the_log_stays_short_by_itself_under_writes() {
     let dir = tempfile::tempdir().unwrap();
     let primary = primary(dir.path()).await;
     let replica = Replica::start(&dir.path().join("n2"), &primary.url());

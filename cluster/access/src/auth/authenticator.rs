@@ -11,8 +11,8 @@ use time::OffsetDateTime;
 use super::Role;
 use super::jwt::{Claims, Keys};
 use super::tokens::{self, Hash};
-use crate::enforcement::Demand;
-use crate::reload::{Renew, Renewed, read};
+use crate::enforcement::Enforcement;
+use crate::reload::{Reloadable, Renew, read};
 
 /// Signatures that are not checked again; then all are forgotten.
 const REMEMBERED_MAX: usize = 10_000;
@@ -62,11 +62,11 @@ pub struct AuthStatus {
 }
 
 /// The one place where credentials are looked at. One for the life of the process.
-pub struct Desk {
+pub struct Authenticator {
     /// Whether those without a credential are served.
-    mode: Demand,
+    mode: Enforcement,
     sources: Sources,
-    known: Renewed<Contents, Known>,
+    known: Reloadable<Contents, Known>,
     accepted: AtomicU64,
     missing: AtomicU64,
     refused: AtomicU64,
@@ -200,18 +200,18 @@ impl Known {
     }
 }
 
-impl Desk {
+impl Authenticator {
     /// Reads the files.
-    pub fn open(mode: Demand, sources: Sources) -> Result<Self, String> {
+    pub fn open(mode: Enforcement, sources: Sources) -> Result<Self, String> {
         let contents = sources.read()?;
         let known = sources.known(&contents)?;
-        if mode == Demand::Require && known.own.is_empty() && contents.keys.is_none() {
+        if mode == Enforcement::Require && known.own.is_empty() && contents.keys.is_none() {
             tracing::warn!("no tokens exist yet: create one with `tidegate token create`");
         }
         Ok(Self {
             mode,
             sources,
-            known: Renewed::new(contents, known),
+            known: Reloadable::new(contents, known),
             accepted: AtomicU64::default(),
             missing: AtomicU64::default(),
             refused: AtomicU64::default(),
@@ -224,8 +224,8 @@ impl Desk {
         let Some(credential) = credential else {
             self.missing.fetch_add(1, Ordering::Relaxed);
             return match self.mode {
-                Demand::Prefer => Ok(Who::ANYBODY),
-                Demand::Require => Err(Unknown::Missing),
+                Enforcement::Prefer => Ok(Who::ANYBODY),
+                Enforcement::Require => Err(Unknown::Missing),
             };
         };
         let audience = self.sources.audience.as_deref();
@@ -293,7 +293,7 @@ impl Desk {
     }
 }
 
-impl Renew for Desk {
+impl Renew for Authenticator {
     fn renew(&self) {
         let read = || self.sources.read();
         let make = |contents: &Contents| self.sources.known(contents);

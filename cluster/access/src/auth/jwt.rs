@@ -11,7 +11,7 @@ use rustls::pki_types::pem::PemObject;
 use serde::Deserialize;
 
 use super::Role;
-use crate::log_throttle::News;
+use crate::log_throttle::LogThrottle;
 
 /// Before the 32 bytes of an Ed25519 key in the form that PEM files hold.
 const SPKI_HEAD: [u8; 12] = [
@@ -77,7 +77,7 @@ struct Names {
 impl Audience {
     /// RFC 7519, 4.1.3, would refuse such a token. Released versions accept it, so it stays accepted.
     fn warn_unchecked(&self) {
-        static TOLD: News = News::new();
+        static TOLD: LogThrottle = LogThrottle::new();
         let named = match self {
             Self::One(one) => one.clone(),
             Self::Several(all) => all.join(", "),

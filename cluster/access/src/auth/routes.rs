@@ -3,7 +3,7 @@
 
 use super::Role;
 
-/// Asked of whoever calls a path.
+/// What a route requires of its caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Need {
     /// Nothing: clients send no credential there, or there is nothing to see.

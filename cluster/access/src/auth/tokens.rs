@@ -33,7 +33,7 @@ pub type Hash = [u8; 32];
 pub struct Entry {
     /// Who has it, for people and for the log.
     pub name: String,
-    /// What he may do.
+    /// The client's rights.
     pub role: Role,
     /// Of the token.
     pub hash: Hash,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use rustls::pki_types::CertificateDer;
-use tidegate_replica::source::caller::{Caller, Vouch};
+use tidegate_replica::source::caller::{Caller, PeerIdentity};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio_rustls::TlsAcceptor;
@@ -20,7 +20,7 @@ use super::explain::{explain, of};
 use super::names::{self, Names};
 use super::peers::{HANDSHAKE_MAX, PeerTls};
 use super::revalidation::{Connection, Shown};
-use crate::enforcement::Demand;
+use crate::enforcement::Enforcement;
 use crate::sockets::{accept, speaks_tls};
 
 /// Connections that may be in the middle of theirs; others wait in the kernel. Many, so that a peer that only
@@ -35,7 +35,7 @@ struct Certificate {
     shown: CertificateDer<'static>,
 }
 
-impl Vouch for Certificate {
+impl PeerIdentity for Certificate {
     fn covers(&self, node: &str) -> bool {
         names::covers(&self.shown, &self.names.of_node(node))
     }
@@ -74,7 +74,7 @@ pub fn incoming(
                     Ok(accepted) => drop(sender.send(Ok(accepted)).await),
                     Err(why) => {
                         tls.counts.refused.fetch_add(1, Ordering::Relaxed);
-                        if tls.news.is(Some(address.ip()), &why) {
+                        if tls.throttle.is(Some(address.ip()), &why) {
                             tracing::warn!(%address, "a peer connection was refused: it {why}");
                         }
                     }
@@ -97,7 +97,7 @@ impl PeerTls {
         let speaks_tls = speaks_tls(&socket).await;
         let mut caller = Caller::at(address);
         if !speaks_tls.map_err(|error| error.to_string())? {
-            if self.mode == Demand::Require {
+            if self.mode == Enforcement::Require {
                 return Err("does not use TLS, which tls.peer_mode requires".to_owned());
             }
             self.counts.plain.fetch_add(1, Ordering::Relaxed);

@@ -19,13 +19,13 @@ use super::material::{
     certificates, not_after, private_key, provider, roots, warn_of_open_key, wrong_key,
 };
 use super::peers::{HANDSHAKE_MAX, TlsStatus};
-use crate::enforcement::Demand;
-use crate::reload::{Renew, Renewed, read};
+use crate::enforcement::Enforcement;
+use crate::reload::{Reloadable, Renew, read};
 use crate::sockets::speaks_tls;
 
 /// Where its parts lie.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DoorFiles {
+pub struct ClientTlsFiles {
     /// The certificate, and those between it and a CA that clients know.
     pub cert: PathBuf,
     /// Its key.
@@ -47,11 +47,11 @@ struct Material {
 }
 
 /// How clients are spoken with. One for the life of the process.
-pub struct DoorTls {
+pub struct ClientTls {
     /// Whether those without TLS are served.
-    pub mode: Demand,
-    files: DoorFiles,
-    current: Renewed<Contents, Material>,
+    pub mode: Enforcement,
+    files: ClientTlsFiles,
+    current: Reloadable<Contents, Material>,
     accepted: AtomicU64,
     refused: AtomicU64,
     plain: AtomicU64,
@@ -69,7 +69,7 @@ pub enum Entered {
     Gone,
 }
 
-impl DoorFiles {
+impl ClientTlsFiles {
     fn read(&self) -> Result<Contents, String> {
         Ok(Contents {
             cert: read(&self.cert)?,
@@ -107,15 +107,15 @@ impl DoorFiles {
 }
 
 impl Material {
-    fn complaint(&self, files: &DoorFiles) -> Option<String> {
+    fn complaint(&self, files: &ClientTlsFiles) -> Option<String> {
         let is_over = self.not_after < OffsetDateTime::now_utc().unix_timestamp();
         is_over.then(|| format!("{} has expired: clients refuse it", files.cert.display()))
     }
 }
 
-impl DoorTls {
+impl ClientTls {
     /// Reads the files.
-    pub fn open(mode: Demand, files: DoorFiles) -> Result<Self, String> {
+    pub fn open(mode: Enforcement, files: ClientTlsFiles) -> Result<Self, String> {
         let contents = files.read()?;
         warn_of_open_key(&files.key);
         let material = files.material(&contents)?;
@@ -125,7 +125,7 @@ impl DoorTls {
         Ok(Self {
             mode,
             files,
-            current: Renewed::new(contents, material),
+            current: Reloadable::new(contents, material),
             accepted: AtomicU64::default(),
             refused: AtomicU64::default(),
             plain: AtomicU64::default(),
@@ -159,8 +159,8 @@ impl DoorTls {
             (Ok(false), mode) => {
                 self.plain.fetch_add(1, Ordering::Relaxed);
                 return Ok(match mode {
-                    Demand::Prefer => Entered::Plain(socket),
-                    Demand::Require => Entered::NeedsTls(socket),
+                    Enforcement::Prefer => Entered::Plain(socket),
+                    Enforcement::Require => Entered::NeedsTls(socket),
                 });
             }
         }
@@ -190,7 +190,7 @@ impl DoorTls {
     }
 }
 
-impl Renew for DoorTls {
+impl Renew for ClientTls {
     fn renew(&self) {
         let make = |contents: &Contents| {
             let material = self.files.material(contents)?;

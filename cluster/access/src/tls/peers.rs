@@ -22,9 +22,9 @@ use super::explain::{explain, of, speaks_no_tls};
 use super::material::{Contents, Files, Material, warn_of_open_key};
 use super::names::Names;
 use super::revalidation::{Connection, Pace, Shown};
-use crate::enforcement::Demand;
-use crate::log_throttle::News;
-use crate::reload::{Renew, Renewed};
+use crate::enforcement::Enforcement;
+use crate::log_throttle::LogThrottle;
+use crate::reload::{Reloadable, Renew};
 
 /// A handshake takes this long at most.
 pub(super) const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
@@ -84,7 +84,7 @@ impl TlsStatus {
 /// How this node speaks with others. One for the life of the process.
 pub struct PeerTls {
     /// Whether nodes without TLS are spoken to.
-    pub mode: Demand,
+    pub mode: Enforcement,
     /// What came of it.
     pub counts: Counts,
     pub(super) names: Names,
@@ -92,11 +92,11 @@ pub struct PeerTls {
     node: String,
     /// Names of nodes by host and port, as the configuration lists them.
     listed: BTreeMap<String, String>,
-    current: Renewed<Contents, Material>,
+    current: Reloadable<Contents, Material>,
     clock: Clock,
     pub(super) pace: Pace,
     /// About those that were turned away.
-    pub(super) news: News,
+    pub(super) throttle: LogThrottle,
 }
 
 impl std::fmt::Debug for PeerTls {
@@ -110,7 +110,7 @@ impl std::fmt::Debug for PeerTls {
 impl PeerTls {
     /// Reads the files. `peers` are names and addresses of other nodes.
     pub fn open(
-        mode: Demand,
+        mode: Enforcement,
         files: Files,
         cluster: &str,
         node: &str,
@@ -124,7 +124,7 @@ impl PeerTls {
     pub(super) fn open_by(
         clock: Clock,
         pace: Pace,
-        mode: Demand,
+        mode: Enforcement,
         files: Files,
         (cluster, node): (&str, &str),
         peers: &[(String, String)],
@@ -147,10 +147,10 @@ impl PeerTls {
             files,
             node: node.to_owned(),
             listed: listed.collect(),
-            current: Renewed::new(contents, material),
+            current: Reloadable::new(contents, material),
             clock,
             pace,
-            news: News::default(),
+            throttle: LogThrottle::default(),
         })
     }
 
@@ -240,7 +240,7 @@ impl PeerTls {
             Err(error) if speaks_no_tls(&error) => {}
             made => return made,
         }
-        if to.scheme() == Some(&Scheme::HTTPS) || self.mode == Demand::Require {
+        if to.scheme() == Some(&Scheme::HTTPS) || self.mode == Enforcement::Require {
             return Err(io::Error::other(format!(
                 "{authority} does not use TLS, which this node requires"
             )));

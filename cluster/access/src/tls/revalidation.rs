@@ -171,7 +171,7 @@ impl AsyncRead for Connection {
         };
         let why = ready!(Pin::new(cut).poll(context));
         let why = why.unwrap_or_else(|_| "its certificate is no longer being checked".to_owned());
-        // Whoever holds this still: nothing comes from there or gets there from now on.
+        // A remaining holder of this can neither send nor receive from now on.
         (self.cut, self.link) = (None, Box::new(tokio::io::empty()));
         Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionAborted, why)))
     }

@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use super::PeerTls;
 use super::revalidation::{Connection, Pace};
 use super::tests::{authority, files, reception, replace_certificate};
-use crate::enforcement::Demand;
+use crate::enforcement::Enforcement;
 use crate::reload::Renew;
 
 const PACE: Pace = Pace {
@@ -46,7 +46,7 @@ impl TimeProvider for Jumping {
 fn node(dir: &Path, name: &str) -> (&'static PeerTls, Arc<Jumping>) {
     let clock = Arc::new(Jumping::default());
     let (files, of) = (files(dir, name), ("shop", name));
-    let opened = PeerTls::open_by(clock.clone(), PACE, Demand::Require, files, of, &[]);
+    let opened = PeerTls::open_by(clock.clone(), PACE, Enforcement::Require, files, of, &[]);
     (Box::leak(Box::new(opened.unwrap())), clock)
 }
 
@@ -79,7 +79,7 @@ fn trust(node: &PeerTls, dir: &Path, authorities: &[&Path]) {
 }
 
 #[tokio::test]
-async fn whoever_is_trusted_no_more_is_cut_by_the_one_he_called_and_the_one_who_called_him() {
+async fn connections_to_and_from_a_peer_that_is_no_longer_trusted_are_closed() {
     let dir = TempDir::new().unwrap();
     let (old, new) = (dir.path().join("old"), dir.path().join("new"));
     authority(&old, "shop");

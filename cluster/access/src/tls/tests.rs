@@ -14,7 +14,7 @@ use super::PeerTls;
 use super::issue::Authority;
 use super::material::{Files, warn_of_open_key};
 use super::revalidation::Connection;
-use crate::enforcement::Demand;
+use crate::enforcement::Enforcement;
 use crate::reload::Renew;
 
 pub(super) fn files(dir: &Path, node: &str) -> Files {
@@ -25,7 +25,12 @@ pub(super) fn files(dir: &Path, node: &str) -> Files {
     }
 }
 
-fn open(files: Files, cluster: &str, node: &str, mode: Demand) -> Result<&'static PeerTls, String> {
+fn open(
+    files: Files,
+    cluster: &str,
+    node: &str,
+    mode: Enforcement,
+) -> Result<&'static PeerTls, String> {
     let opened = PeerTls::open(mode, files, cluster, node, &[])?;
     Ok(Box::leak(Box::new(opened)))
 }
@@ -93,9 +98,9 @@ pub(super) fn authority(dir: &Path, cluster: &str) {
 async fn a_node_of_the_cluster_is_let_in_and_speaks_for_itself_alone() {
     let dir = TempDir::new().unwrap();
     authority(dir.path(), "shop");
-    let n1 = open(files(dir.path(), "n1"), "shop", "n1", Demand::Require).unwrap();
-    let n2 = open(files(dir.path(), "n2"), "shop", "n2", Demand::Require).unwrap();
-    let all = open(files(dir.path(), "all"), "shop", "n7", Demand::Require).unwrap();
+    let n1 = open(files(dir.path(), "n1"), "shop", "n1", Enforcement::Require).unwrap();
+    let n2 = open(files(dir.path(), "n2"), "shop", "n2", Enforcement::Require).unwrap();
+    let all = open(files(dir.path(), "all"), "shop", "n7", Enforcement::Require).unwrap();
     assert!(reception(n1, all).await.is_ok());
     let (Connection { caller, .. }, _) = reception(n1, n2).await.unwrap();
     assert!(caller.check("n2").is_ok());
@@ -107,14 +112,14 @@ async fn a_node_of_the_cluster_is_let_in_and_speaks_for_itself_alone() {
 }
 
 #[tokio::test]
-async fn whoever_shows_a_wrong_certificate_is_refused_with_the_reason_here() {
+async fn a_peer_with_a_wrong_certificate_is_refused_with_the_reason_here() {
     let dir = TempDir::new().unwrap();
     let (shop, other) = (dir.path().join("shop"), dir.path().join("other"));
     authority(&shop, "shop");
     authority(&other, "shop");
-    let n1 = open(files(&shop, "n1"), "shop", "n1", Demand::Require).unwrap();
+    let n1 = open(files(&shop, "n1"), "shop", "n1", Enforcement::Require).unwrap();
 
-    let stranger = open(files(&other, "n2"), "shop", "n2", Demand::Require).unwrap();
+    let stranger = open(files(&other, "n2"), "shop", "n2", Enforcement::Require).unwrap();
     let why = reception(n1, stranger).await.err().expect("refused");
     assert!(why.contains("a CA that it does not trust"), "{why}");
 
@@ -130,7 +135,7 @@ async fn whoever_shows_a_wrong_certificate_is_refused_with_the_reason_here() {
         (dated(-2, -9), "not valid yet"),
     ] {
         replace_certificate(&shop, "n2", change);
-        let n2 = open(files(&shop, "n2"), "shop", "n2", Demand::Require).unwrap();
+        let n2 = open(files(&shop, "n2"), "shop", "n2", Enforcement::Require).unwrap();
         assert!(n2.problem().unwrap().contains(word));
         let why = reception(n1, n2).await.err().expect("refused");
         assert!(why.contains(word), "{why}");
@@ -143,7 +148,7 @@ async fn files_that_nobody_could_use_are_refused_with_what_is_wrong() {
     authority(dir.path(), "shop");
     let files = files(dir.path(), "n2");
     let complaint = |cluster: &str, node: &str| {
-        open(files.clone(), cluster, node, Demand::Require).expect_err("refused")
+        open(files.clone(), cluster, node, Enforcement::Require).expect_err("refused")
     };
     assert!(complaint("shop", "n1").contains("not for n1.shop.tidegate.internal"));
     assert!(complaint("shed", "n2").contains("not for shed.tidegate.internal"));
@@ -166,7 +171,7 @@ async fn files_that_nobody_could_use_are_refused_with_what_is_wrong() {
 fn new_files_are_taken_as_a_new_generation_of_connections() {
     let dir = TempDir::new().unwrap();
     authority(dir.path(), "shop");
-    let n1 = open(files(dir.path(), "n1"), "shop", "n1", Demand::Require).unwrap();
+    let n1 = open(files(dir.path(), "n1"), "shop", "n1", Enforcement::Require).unwrap();
     let before = n1.generation();
     n1.renew();
     assert_eq!(n1.generation(), before, "the same files");
@@ -190,8 +195,8 @@ fn a_key_that_everybody_can_read_is_told_and_one_for_a_group_is_not() {
 async fn plaintext_is_spoken_only_by_those_who_prefer_tls_and_never_to_an_https_address() {
     let dir = TempDir::new().unwrap();
     authority(dir.path(), "shop");
-    let prefers = open(files(dir.path(), "n1"), "shop", "n1", Demand::Prefer).unwrap();
-    let requires = open(files(dir.path(), "n2"), "shop", "n2", Demand::Require).unwrap();
+    let prefers = open(files(dir.path(), "n1"), "shop", "n1", Enforcement::Prefer).unwrap();
+    let requires = open(files(dir.path(), "n2"), "shop", "n2", Enforcement::Require).unwrap();
     // A node without TLS answers a hello with something else.
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();

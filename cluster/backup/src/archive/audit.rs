@@ -141,10 +141,15 @@ impl Pass {
         found.require_pieces()?;
         let logged = self.logged();
         if let Some(first) = self.tip.segments.first() {
-            let (site, below) = (self.folder.site(), self.folder.below(LINKS));
-            let listed = site.names_from(&below, &Mark::new(first.mark.at.get(), 0).to_string())?;
+            let (destination, below) = (self.folder.site(), self.folder.below(LINKS));
+            let listed =
+                destination.names_from(&below, &Mark::new(first.mark.at.get(), 0).to_string())?;
             self.pages += listed.len() / PAGE;
-            require_listed(site, listed, logged.iter().map(|object| self.name(object)))?;
+            require_listed(
+                destination,
+                listed,
+                logged.iter().map(|object| self.name(object)),
+            )?;
         }
         let pieces = found.all_pieces().into_iter().map(Object::Piece);
         self.read_back(&pieces.chain(logged).collect::<Vec<_>>())?;
@@ -200,18 +205,18 @@ impl Pass {
 
     /// Says how many bytes were read at most.
     fn check(&self, object: &Object) -> Result<u64, Error> {
-        let (site, name) = (self.folder.site(), self.name(object));
+        let (destination, name) = (self.folder.site(), self.name(object));
         let segment = match object {
-            Object::Piece(piece) => return piece.check(site),
+            Object::Piece(piece) => return piece.check(destination),
             Object::Head(segment) => segment,
         };
         let stored = self
             .folder
             .segment(segment.mark)
             .map_err(Error::with_right_keys)?;
-        let mut stored = stored.ok_or_else(|| Error::missing(site, &name))?;
+        let mut stored = stored.ok_or_else(|| Error::missing(destination, &name))?;
         if stored.link.seal != segment.seal {
-            return Err(Error::changed(site, &name));
+            return Err(Error::changed(destination, &name));
         }
         // Compares the piece behind the head with its hash; separate pieces are objects of their own.
         stored.reader().map_err(Error::with_right_keys)?;

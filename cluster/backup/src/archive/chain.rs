@@ -7,7 +7,7 @@ use tidegate_replica::ids::Epoch;
 use super::tip::{Tip, nonce};
 use crate::Error;
 use crate::heads::Heads;
-use crate::link::{Link, State};
+use crate::segment::{LogSegment, State};
 
 /// What was found behind a state.
 pub(super) enum Step {
@@ -25,7 +25,7 @@ pub(super) enum Step {
 enum Next {
     Free,
     /// With how many of its states this node has, and where the one behind them lies.
-    Link(Box<Link>, usize, Place),
+    LogSegment(Box<LogSegment>, usize, Place),
     Taken(String),
 }
 
@@ -35,7 +35,7 @@ pub(super) fn follow(mut links: Heads<'_>, tip: &mut Tip, own: &Standing) -> Res
     loop {
         let (link, states, rest) = match next(&mut links, tip, own).map_err(Error::with_right_keys)
         {
-            Ok(Next::Link(link, states, rest)) => (link, states, rest),
+            Ok(Next::LogSegment(link, states, rest)) => (link, states, rest),
             Ok(Next::Free) => return Ok(Step::Free(steps)),
             Ok(Next::Taken(why)) => return Ok(Step::Taken(why)),
             Err(Error::Damaged(why) | Error::TooNew(why)) => return Ok(Step::Damaged(why)),
@@ -69,7 +69,7 @@ fn next(links: &mut Heads<'_>, tip: &Tip, own: &Standing) -> Result<Next, Error>
         };
         let (states, rest) = held(&link, own)?;
         if link.follows == tip.way && (states > 0 || rest == Place::Ahead) {
-            return Ok(Next::Link(Box::new(link), states, rest));
+            return Ok(Next::LogSegment(Box::new(link), states, rest));
         }
         if epoch == own.history.epoch() {
             let why = format!("log segment {mark} belongs to another history");
@@ -80,7 +80,7 @@ fn next(links: &mut Heads<'_>, tip: &Tip, own: &Standing) -> Result<Next, Error>
 }
 
 /// How many of its states are on the history of a node, and where the one behind them lies.
-fn held(link: &Link, own: &Standing) -> Result<(usize, Place), Error> {
+fn held(link: &LogSegment, own: &Standing) -> Result<(usize, Place), Error> {
     let opening = nonce(&link.opening)?;
     let place = |state: &State| Mark::new(state.position, link.epoch).place(opening, own);
     let held = link

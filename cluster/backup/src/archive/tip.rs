@@ -9,7 +9,7 @@ use crate::Error;
 use crate::base::Base;
 use crate::clock;
 use crate::found::Found;
-use crate::link::Link;
+use crate::segment::LogSegment;
 
 /// The newest state of the archive.
 #[derive(Debug, Clone)]
@@ -64,7 +64,7 @@ impl Tip {
     }
 
     /// Goes on over so many states of a link.
-    pub(super) fn take(&mut self, link: &Link, states: usize) {
+    pub(super) fn take(&mut self, link: &LogSegment, states: usize) {
         let Some(end) = link.states[..states].last() else {
             return;
         };
@@ -76,7 +76,7 @@ impl Tip {
         self.way = link.way(states);
         self.link = Some(link.mark());
         self.node.clone_from(&link.node);
-        // Whoever opened a link has read this.
+        // A caller that opened a log segment has read this.
         self.opening = nonce(&link.opening).unwrap_or(self.opening);
         self.since_base += link.bytes();
         self.segments.push(Arc::new(Segment {

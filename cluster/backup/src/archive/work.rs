@@ -10,7 +10,7 @@ use super::Pace;
 use super::tip::Tip;
 use crate::base::{FORMAT, Holds, Maker, hex};
 use crate::clock;
-use crate::link::{Link, State};
+use crate::segment::{LogSegment, State};
 
 /// Links may weigh so much before another base is made, however small the last one is.
 const LINKS_BYTES_MIN: u64 = 64 << 20;
@@ -156,12 +156,12 @@ impl Work {
     }
 
     /// What was collected, as a link without its contents; `None` if that is nothing.
-    pub(super) fn link(&self, maker: &Maker) -> Option<(Link, &[Spool])> {
+    pub(super) fn link(&self, maker: &Maker) -> Option<(LogSegment, &[Spool])> {
         let last = self
             .last
             .as_ref()
             .filter(|_| !self.ready.states.is_empty())?;
-        let link = Link {
+        let link = LogSegment {
             format: FORMAT,
             cluster: maker.cluster.clone(),
             node: maker.node.clone(),
@@ -180,7 +180,7 @@ impl Work {
     }
 
     /// The archive has it. Gives the state where it ends.
-    pub(super) fn written(&mut self, link: &Link) -> Option<Reading> {
+    pub(super) fn written(&mut self, link: &LogSegment) -> Option<Reading> {
         self.tip.take(link, link.states.len());
         self.ready = States::default();
         self.last.take()

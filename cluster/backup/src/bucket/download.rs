@@ -7,7 +7,7 @@ use object_store::{GetOptions, GetRange, ObjectStore, ObjectStoreExt, Result};
 use tokio_stream::StreamExt;
 
 use super::{SILENCE_MAX, told, within};
-use crate::site::Part;
+use crate::destination::Part;
 
 /// How a store refuses to read from behind the end.
 const NOT_SATISFIABLE: &str = " 416 ";

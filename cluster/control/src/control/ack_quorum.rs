@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_returns_is_counted_on_when_it_is_level_and_joins_no_earlier() {
+    fn one_that_returns_is_counted_on_when_it_has_caught_up_and_joins_no_earlier() {
         let alone = state(&[1], 0);
         assert!(GO_ON.is_lowered(&alone) && !GO_ON.admits(&alone));
         let mut slow = replica(2, 9);

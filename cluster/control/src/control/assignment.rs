@@ -5,7 +5,7 @@ use tokio::sync::oneshot;
 use super::ballot::Holding;
 
 /// One of the things that they can decide about it.
-pub enum Charge {
+pub enum Assignment {
     /// Open this epoch and take writes.
     Lead {
         /// The epoch.
@@ -39,3 +39,7 @@ pub enum Charge {
         done: oneshot::Sender<Result<String, String>>,
     },
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Assignment as Charge;

@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn the_farthest_of_those_in_sync_leads_and_who_is_level_stays_in_sync() {
+    fn the_farthest_of_those_in_sync_leads_and_caught_up_members_stay_in_sync() {
         let now = Instant::now();
         let mut ballot = ballot(&[1, 2, 3], 1);
         ballot.answers.insert(2, at(now, 70));
@@ -442,7 +442,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_member_has_a_say_and_never_leads_where_somebody_has_data() {
+    fn an_empty_member_has_a_say_and_never_leads_where_another_has_data() {
         let now = Instant::now();
         let mut ballot = ballot(&[1, 2, 3], 1);
         let mut empty = at(now, 0);

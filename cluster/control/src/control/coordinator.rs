@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::ballot::{Ballot, Choice, Sealed};
 use super::founding::Member;
-use super::low_disk_failover::relief;
+use super::low_disk_failover::low_disk_move;
 use super::quorum::MemberId;
 use super::state::{Command, Grant, State};
 use super::wire::{Answer, CountOn, Looked, Move, Question, SealedWord, Word, WordCall};
@@ -28,8 +28,8 @@ const STRAGGLERS_MAX: Duration = Duration::from_millis(50);
 const LONELY_MAX: Duration = Duration::from_millis(300);
 /// A primary that hands over ends writes and has the other one level within this time, or goes on.
 const HAND_OVER_MAX: Duration = Duration::from_secs(8);
-/// After nobody could take over from a primary without room it is left alone for so long.
-const RELIEF_PAUSE: Duration = Duration::from_secs(15);
+/// When no member could take over from a primary with a full disk, it is left alone for so long.
+const LOW_DISK_PAUSE: Duration = Duration::from_secs(15);
 /// After an attempt that chose nobody the next one waits so long.
 const PAUSE: Duration = Duration::from_millis(500);
 /// While the primary is heard it is looked this often whether it can go on for everybody.
@@ -64,7 +64,7 @@ enum Need {
     /// A member waits for one.
     AnEpoch,
     /// The primary cannot write.
-    Relief(Move),
+    LowDisk(Move),
 }
 
 impl Coordinator {
@@ -119,11 +119,11 @@ impl Coordinator {
         let elected = match need {
             None => return,
             Some(Need::AnEpoch) => self.elect(Wanted::default()).await,
-            Some(Need::Relief(wanted)) => {
+            Some(Need::LowDisk(wanted)) => {
                 let moved = self.move_to(&wanted).await;
                 if moved.is_err() {
                     // It may still be able to write, and each attempt stops it for a while.
-                    self.next_survey = Instant::now() + RELIEF_PAUSE;
+                    self.next_survey = Instant::now() + LOW_DISK_PAUSE;
                 }
                 moved
             }
@@ -143,7 +143,7 @@ impl Coordinator {
     async fn is_missed(&mut self, state: &State) -> bool {
         let terms = self.control.terms;
         // Who was started since, or has not been asked yet, gives the primary its time.
-        let silence = self.control.seat.silence(state.epoch);
+        let silence = self.control.local_voter.silence(state.epoch);
         if silence.unwrap_or_else(|| self.seen.1.elapsed()) < terms.suspicion() {
             return false;
         }
@@ -194,10 +194,10 @@ impl Coordinator {
         let free = looked
             .iter()
             .filter_map(|(id, l)| Some((*id, l.free_bytes?)));
-        let to = relief(state, &free.collect())?;
+        let to = low_disk_move(state, &free.collect())?;
         let to = members.all.get(&to)?.name.clone();
         tracing::warn!(to, "the primary is out of disk space: failing over");
-        Some(Need::Relief(Move {
+        Some(Need::LowDisk(Move {
             to,
             accepts_loss: false,
         }))
@@ -255,7 +255,7 @@ impl Coordinator {
     async fn elect(&mut self, wanted: Wanted) -> Result<Grant, String> {
         let state = self.control.agreed();
         let members = self.control.members().await?;
-        self.highest = self.highest.max(self.control.seat.promised());
+        self.highest = self.highest.max(self.control.local_voter.promised());
         let ballot = Ballot {
             epoch: self.highest.max(state.epoch + 1),
             quorum: members.quorum.clone(),
@@ -399,7 +399,12 @@ impl Coordinator {
         if member.is_witness {
             return Err(format!("{} is a witness and holds no rows", wanted.to));
         }
-        if state.primary == Some(to) && self.control.seat.silence(state.epoch).is_some_and(is_short)
+        if state.primary == Some(to)
+            && self
+                .control
+                .local_voter
+                .silence(state.epoch)
+                .is_some_and(is_short)
         {
             return Err(format!("{} is already the primary", wanted.to));
         }

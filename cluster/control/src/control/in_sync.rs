@@ -9,7 +9,7 @@
 //! those that were level with the new primary. So a replica that lacks some of that does not join,
 //! however little it seems to be behind: the choice could fall on it alone.
 //!
-//! With `ack` above zero a replica that is merely slow stays: writes wait for whoever is
+//! With `ack` above zero a replica that is merely slow stays: writes wait for every replica that is
 //! quickest, and its word does no harm. Without, what may be lost is what a replica lacks, so a
 //! slow one leaves.
 
@@ -206,7 +206,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_replica_that_is_level_joins() {
+    fn a_replica_that_has_caught_up_joins() {
         let mut slow = replica(3, 5);
         slow.lag = Duration::from_secs(2);
         let state = state(&[1], 1);

@@ -5,16 +5,17 @@
 
 use std::collections::BTreeMap;
 
+use tidegate_node::status::readiness::DISK_FREE_MIN;
+
 use super::quorum::MemberId;
 use super::state::State;
-use crate::status::readiness::DISK_FREE_MIN;
 
-/// Another member must have more room than is just enough, or the two take turns.
+/// Another member must have more disk space than is just enough, or the two take turns.
 const ENOUGH: u64 = 2 * DISK_FREE_MIN;
 
-/// The one with the most room of those in sync, if the primary has none. `free` is in bytes; who is not
+/// The one with the most free space of those in sync, if the primary has none. `free` is in bytes; who is not
 /// in it has not said.
-pub(super) fn relief(state: &State, free: &BTreeMap<MemberId, u64>) -> Option<MemberId> {
+pub(super) fn low_disk_move(state: &State, free: &BTreeMap<MemberId, u64>) -> Option<MemberId> {
     let primary = state.primary?;
     if *free.get(&primary)? >= DISK_FREE_MIN {
         return None;
@@ -37,23 +38,23 @@ mod tests {
         };
         let all = (1..).zip(free_mib);
         let free = all.filter_map(|(member, mib)| Some((member, mib? << 20)));
-        relief(&state, &free.collect())
+        low_disk_move(&state, &free.collect())
     }
 
     #[test]
-    fn a_primary_without_room_is_relieved_by_whoever_has_most() {
+    fn a_primary_with_a_full_disk_is_replaced_by_the_member_with_most_space() {
         assert_eq!(chosen([Some(3), Some(200), Some(300), None]), Some(3));
         assert_eq!(chosen([Some(3), Some(200), None, None]), Some(2));
     }
 
     #[test]
-    fn a_primary_with_room_stays() {
+    fn a_primary_with_disk_space_stays() {
         assert_eq!(chosen([Some(64), Some(900), Some(900), None]), None);
         assert_eq!(chosen([None, Some(900), Some(900), None]), None);
     }
 
     #[test]
-    fn a_primary_without_room_stays_when_nobody_in_sync_has_much_more() {
+    fn a_primary_with_a_full_disk_stays_when_no_member_in_sync_has_much_more() {
         assert_eq!(chosen([Some(3), Some(100), Some(3), None]), None);
         assert_eq!(chosen([Some(3), None, None, Some(900)]), None);
     }

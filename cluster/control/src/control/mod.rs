@@ -60,17 +60,17 @@ use openraft::{Raft, ServerState, SnapshotPolicy};
 use serde::{Deserialize, Serialize};
 use tidegate_engine::Lease;
 use tidegate_engine::store::DATABASE_FILE;
+use tidegate_node::config::Config;
+use tidegate_node::error::Error;
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::StatusSender;
+use tidegate_node::tasks::Tasks;
 use tidegate_replica::promise::Promise;
 use tidegate_replica::source::followers::Followers;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::config::Config;
-use crate::error::Error;
-use crate::mounted::EngineSlot;
-use crate::status::StatusSender;
-use crate::tasks::Tasks;
 use ack_quorum::Asked;
-use assignment::Charge;
+use assignment::Assignment;
 use consensus::Consensus;
 use coordinator::Coordinator;
 use files::Files;
@@ -81,7 +81,7 @@ use network::{Network, url_of};
 use quorum::{MemberId, Quorum};
 use state::{Command, State};
 use store::Types;
-use voter::{Listed, Seat};
+use voter::{Listed, LocalVoter};
 use wire::{Answer, CountOn, Move, Question};
 
 /// Wishes that may wait for the coordinator; more are refused.
@@ -106,7 +106,7 @@ pub struct Parts {
     /// What this node says of itself.
     pub status: StatusSender,
     /// The keeper of this node's role; a witness has none.
-    pub keeper: Option<mpsc::Sender<Charge>>,
+    pub keeper: Option<mpsc::Sender<Assignment>>,
     /// Where tasks run.
     pub tasks: Tasks,
 }
@@ -122,7 +122,7 @@ pub struct Control {
     state: watch::Receiver<State>,
     /// The epoch that was agreed on when this process started.
     began_in: u64,
-    seat: Arc<Seat>,
+    local_voter: Arc<LocalVoter>,
     wishes: mpsc::Sender<Wish>,
     /// The epoch for which it was said last whose acknowledgements count.
     counted_in: Mutex<u64>,
@@ -169,7 +169,8 @@ impl Control {
             lease: config.cluster.lease,
         };
         let (lease, promise) = (parts.lease.clone(), parts.promise.clone());
-        let seat = Seat::open(files.clone(), terms, lease, promise).map_err(control_error)?;
+        let local_voter =
+            LocalVoter::open(files.clone(), terms, lease, promise).map_err(control_error)?;
         let network = Network {
             links: parts.links.clone(),
             peers: config.cluster.peers.clone(),
@@ -190,7 +191,7 @@ impl Control {
             raft,
             began_in,
             state,
-            seat: Arc::new(seat),
+            local_voter: Arc::new(local_voter),
             wishes,
             counted_in: Mutex::default(),
             led: watch::Sender::new(None),

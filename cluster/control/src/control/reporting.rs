@@ -4,10 +4,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_node::status::{ControlStatus, MemberStatus, Reason, Role, State};
 use tokio_util::sync::CancellationToken;
 
 use super::Control;
-use crate::status::{ControlStatus, MemberStatus, Reason, Role, State};
 
 /// It is told this often at least; a change of the primary at once.
 const PERIOD: Duration = Duration::from_millis(500);

@@ -17,14 +17,14 @@ use tokio::sync::{mpsc, oneshot};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
-use super::assignment::Charge;
+use super::assignment::Assignment;
 use super::lease::Terms;
 use super::quorum::MemberId;
 use super::wire::{
     Answer, Consensus, ConsensusCall, CountOn, Looked, Move, Question, SealedWord, Word, WordCall,
 };
 use super::{Control, MOVE_MAX, Wish};
-use crate::orders::{self, Asked, Order, Outcome};
+use crate::orders::{self, AdminCommand, Asked, Outcome};
 
 /// See the module's head.
 #[derive(Clone)]
@@ -64,7 +64,7 @@ impl Service {
 
     /// A primary of a static cluster has stepped down for this node.
     async fn take_over(&self, from: String, seq: u64) -> Answer {
-        let told = orders::ask(&self.orders, Order::TakeOver { from, seq }).await?;
+        let told = orders::ask(&self.orders, AdminCommand::TakeOver { from, seq }).await?;
         match told.outcome {
             Outcome::Done => Ok(told.message),
             // The one that asks must not lead again beside it.
@@ -109,7 +109,7 @@ impl Served for Service {
                         None => return encode(&None::<Terms>),
                     }
                 }
-                encode(&control.seat.renew(epoch, listed, ours.listed))
+                encode(&control.local_voter.renew(epoch, listed, ours.listed))
             }
             WordCall::Look { epoch } => encode(&control.looked(epoch)),
             WordCall::Seal { epoch } => {
@@ -199,11 +199,11 @@ impl Control {
 
     /// What this member knows of the primary of an epoch.
     pub(super) fn looked(&self, epoch: u64) -> Looked {
-        let silence = self.seat.silence(epoch);
+        let silence = self.local_voter.silence(epoch);
         let disk = self.parts.status.borrow().disk;
         Looked {
             free_bytes: (disk.total_bytes > 0).then_some(disk.free_bytes),
-            promised: self.seat.promised(),
+            promised: self.local_voter.promised(),
             silence_ms: silence.map(|s| u64::try_from(s.as_millis()).unwrap_or(u64::MAX)),
         }
     }
@@ -212,14 +212,14 @@ impl Control {
     pub(super) async fn seal(self: &Arc<Self>, epoch: u64) -> Result<SealedWord, String> {
         let listed = self.members().await?.listed;
         let control = self.clone();
-        let promise = move || control.seat.promise(epoch, listed);
+        let promise = move || control.local_voter.promise(epoch, listed);
         let promised = tokio::task::spawn_blocking(promise).await;
         let promised = promised.map_err(|error| error.to_string())?;
         let promised = promised.map_err(|error| error.to_string())?;
         let holding = match &self.parts.keeper {
             Some(keeper) if promised.epoch == epoch => {
                 let (done, rested) = oneshot::channel();
-                keeper.send(Charge::Rest { epoch, done }).await.ok();
+                keeper.send(Assignment::Rest { epoch, done }).await.ok();
                 rested.await.ok().flatten()
             }
             _ => None,
@@ -279,7 +279,7 @@ impl Control {
             .as_ref()
             .ok_or("a witness cannot hand over the primary role")?;
         let (done, ready) = oneshot::channel();
-        keeper.send(Charge::HandOver { to, done }).await.ok();
+        keeper.send(Assignment::HandOver { to, done }).await.ok();
         ready
             .await
             .map_err(|_| "this node is stopping".to_owned())?

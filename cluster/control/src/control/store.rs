@@ -5,7 +5,7 @@
 //! state behind them is durable itself.
 //!
 //! openraft ends for good at the first error. So a full disk is none: this member falls silent until
-//! there is room.
+//! there is space.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;

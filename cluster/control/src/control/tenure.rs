@@ -17,7 +17,7 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use super::Control;
-use super::assignment::Charge;
+use super::assignment::Assignment;
 use super::in_sync::{Counting, Replica, Wish};
 use super::quorum::MemberId;
 use super::state::{Command, InSync, State};
@@ -119,7 +119,7 @@ impl Control {
     /// This node has opened that epoch and was not replaced since, as far as it knows.
     pub(super) fn leads_in(&self, epoch: u64) -> bool {
         matches!(&*self.led.borrow(), Some((led, Ok(()))) if *led == epoch)
-            && self.seat.holds() == Some(epoch)
+            && self.local_voter.holds() == Some(epoch)
     }
 
     async fn obey_once(&self, agreed: &State) {
@@ -129,13 +129,13 @@ impl Control {
         if primary == self.id {
             return self.lead(agreed).await;
         }
-        self.seat.leave();
+        self.local_voter.leave();
         let members = self.members().await;
         let leader = members.ok().and_then(|members| {
             let member = members.all.get(&primary)?;
             Some(self.url(member))
         });
-        self.charge(Charge::Follow {
+        self.charge(Assignment::Follow {
             epoch: agreed.epoch,
             leader,
         })
@@ -149,14 +149,14 @@ impl Control {
             // which everybody says how far it is.
             return;
         }
-        if !self.seat.take(epoch) {
+        if !self.local_voter.take(epoch) {
             return;
         }
         self.renew_once().await;
-        self.seat.leased().await;
+        self.local_voter.leased().await;
         self.count_only(epoch, &agreed.in_sync);
         let (done, led) = oneshot::channel();
-        self.charge(Charge::Lead {
+        self.charge(Assignment::Lead {
             epoch,
             reach: agreed.reach,
             ack: agreed.ack,
@@ -172,12 +172,12 @@ impl Control {
                 epoch,
                 "this node was elected but cannot become the primary: {why}"
             );
-            self.seat.leave();
+            self.local_voter.leave();
         }
         self.led.send_replace(Some((epoch, led)));
     }
 
-    async fn charge(&self, charge: Charge) {
+    async fn charge(&self, charge: Assignment) {
         if let Some(keeper) = &self.parts.keeper {
             // The keeper is gone only when the node stops.
             keeper.send(charge).await.ok();
@@ -186,7 +186,7 @@ impl Control {
 
     /// One round of questions. Answers are noted whenever they come.
     async fn renew_once(&self) {
-        let Some(epoch) = self.seat.holds() else {
+        let Some(epoch) = self.local_voter.holds() else {
             return;
         };
         if let Some(why) = self.cannot_write() {
@@ -197,10 +197,12 @@ impl Control {
         };
         let sent = Instant::now();
         if members.quorum.contains(self.id)
-            && let Some(terms) = self.seat.renew(epoch, members.listed, members.listed)
+            && let Some(terms) = self
+                .local_voter
+                .renew(epoch, members.listed, members.listed)
         {
             let own = (self.id, terms);
-            self.seat.renewed(epoch, own, sent, &members.quorum);
+            self.local_voter.renewed(epoch, own, sent, &members.quorum);
         }
         let voters = members.all.iter();
         let others = voters.filter(|(id, _)| **id != self.id && members.quorum.contains(**id));
@@ -213,11 +215,11 @@ impl Control {
                 },
             };
             let (links, url) = (self.parts.links.clone(), self.url(member));
-            let (seat, quorum) = (self.seat.clone(), members.quorum.clone());
+            let (local_voter, quorum) = (self.local_voter.clone(), members.quorum.clone());
             let deadline = self.terms.lease;
             tokio::spawn(async move {
                 if let Ok(Some(terms)) = links.ask(&url, &word, deadline).await {
-                    seat.renewed(epoch, (word.to, terms), sent, &quorum);
+                    local_voter.renewed(epoch, (word.to, terms), sent, &quorum);
                 }
             });
         }

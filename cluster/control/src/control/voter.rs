@@ -21,7 +21,7 @@ use super::quorum::{MemberId, Quorum};
 pub type Listed = Option<LogId<MemberId>>;
 
 /// See the module's head.
-pub struct Seat {
+pub struct LocalVoter {
     terms: Terms,
     files: Files,
     /// What the engine looks at before it answers.
@@ -53,7 +53,7 @@ pub struct Promised {
     pub hold_left: Duration,
 }
 
-impl Seat {
+impl LocalVoter {
     /// With the promise that the files hold.
     pub fn open(
         files: Files,
@@ -102,7 +102,7 @@ impl Seat {
         if epoch > self.promised() {
             self.files.replace("promise", &epoch)?;
         }
-        // Whoever was held off for meanwhile is part of what is said now.
+        // Whatever was delayed meanwhile is included in this message.
         let (mut word, now) = (self.lock(), Instant::now());
         word.voter.see(ours, now);
         word.voter.promise(epoch);
@@ -213,35 +213,38 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let open = |lease: &Lease, promise: &Promise| {
             let files = Files::open(dir.path()).unwrap();
-            Seat::open(files, TERMS, lease.clone(), promise.clone()).unwrap()
+            LocalVoter::open(files, TERMS, lease.clone(), promise.clone()).unwrap()
         };
         let quorum = Quorum::new(vec![[1, 2, 3].into()]);
         let (lease, promise) = (Lease::over(), Promise::default());
-        let seat = open(&lease, &promise);
-        seat.promise(5, None).unwrap();
-        assert!(seat.take(5) && !lease.is_valid());
-        seat.renew(5, None, None).unwrap();
-        assert_eq!(seat.silence(5), None, "it hears only itself");
+        let local_voter = open(&lease, &promise);
+        local_voter.promise(5, None).unwrap();
+        assert!(local_voter.take(5) && !lease.is_valid());
+        local_voter.renew(5, None, None).unwrap();
+        assert_eq!(local_voter.silence(5), None, "it hears only itself");
         for voter in [1, 2] {
-            seat.renewed(5, (voter, TERMS), Instant::now(), &quorum);
+            local_voter.renewed(5, (voter, TERMS), Instant::now(), &quorum);
         }
-        assert!(lease.is_valid() && seat.silence(5).is_some());
-        assert_eq!(seat.promise(5, None).unwrap().epoch, 5);
+        assert!(lease.is_valid() && local_voter.silence(5).is_some());
+        assert_eq!(local_voter.promise(5, None).unwrap().epoch, 5);
         assert!(lease.is_valid(), "its own epoch");
-        let promised = seat.promise(6, None).unwrap();
+        let promised = local_voter.promise(6, None).unwrap();
         assert!(promised.epoch == 6 && promised.hold_left > Duration::ZERO);
-        assert!(!lease.is_valid() && seat.holds().is_none());
+        assert!(!lease.is_valid() && local_voter.holds().is_none());
         assert_eq!(promise.epoch(), Epoch::new(6));
         // An answer that comes late does not bring it back.
-        seat.renewed(5, (3, TERMS), Instant::now(), &quorum);
-        assert!(!lease.is_valid() && !seat.take(5));
-        drop(seat);
+        local_voter.renewed(5, (3, TERMS), Instant::now(), &quorum);
+        assert!(!lease.is_valid() && !local_voter.take(5));
+        drop(local_voter);
         let promise = Promise::default();
-        let seat = open(&lease, &promise);
-        assert_eq!((seat.promised(), promise.epoch().get()), (6, 6));
-        seat.promise(4, None).unwrap();
-        assert!(!seat.take(6), "another run was chosen");
-        assert!(seat.renew(5, None, None).is_none() && seat.renew(6, None, None).is_some());
+        let local_voter = open(&lease, &promise);
+        assert_eq!((local_voter.promised(), promise.epoch().get()), (6, 6));
+        local_voter.promise(4, None).unwrap();
+        assert!(!local_voter.take(6), "another run was chosen");
+        assert!(
+            local_voter.renew(5, None, None).is_none()
+                && local_voter.renew(6, None, None).is_some()
+        );
     }
 
     #[test]
@@ -252,19 +255,19 @@ mod tests {
         };
         let open = |terms, lease: &Lease| {
             let files = Files::open(dir.path()).unwrap();
-            Seat::open(files, terms, lease.clone(), Promise::default()).unwrap()
+            LocalVoter::open(files, terms, lease.clone(), Promise::default()).unwrap()
         };
         let lease = Lease::over();
-        let seat = open(TERMS, &lease);
-        seat.promise(1, None).unwrap();
-        assert!(seat.take(1));
+        let local_voter = open(TERMS, &lease);
+        local_voter.promise(1, None).unwrap();
+        assert!(local_voter.take(1));
         let quorum = Quorum::new(vec![[1, 2].into()]);
         for voter in [(1, TERMS), (2, short)] {
-            seat.renewed(1, voter, Instant::now(), &quorum);
+            local_voter.renewed(1, voter, Instant::now(), &quorum);
         }
         assert!(lease.left(Instant::now()).unwrap() <= short.lease);
-        drop(seat);
-        let hold_left = |seat: Seat| seat.promise(2, None).unwrap().hold_left;
+        drop(local_voter);
+        let hold_left = |local_voter: LocalVoter| local_voter.promise(2, None).unwrap().hold_left;
         assert!(hold_left(open(short, &lease)) > short.hold() * 2);
         assert!(hold_left(open(short, &lease)) <= short.hold());
     }
@@ -273,32 +276,34 @@ mod tests {
     fn a_disk_that_hangs_holds_up_the_promise_and_nothing_else() {
         let dir = tempfile::tempdir().unwrap();
         let files = Files::open(dir.path()).unwrap();
-        let seat = Seat::open(files, TERMS, Lease::over(), Promise::default()).unwrap();
+        let local_voter =
+            LocalVoter::open(files, TERMS, Lease::over(), Promise::default()).unwrap();
         // Opening a pipe waits for its other end.
         let pipe = dir.path().join(CONTROL_DIR).join("promise.new");
         let made = std::process::Command::new("mkfifo").arg(&pipe).status();
         assert!(made.unwrap().success());
         std::thread::scope(|scope| {
-            let storing = scope.spawn(|| seat.promise(7, None));
-            while seat.storing.try_lock().is_ok() {
+            let storing = scope.spawn(|| local_voter.promise(7, None));
+            while local_voter.storing.try_lock().is_ok() {
                 std::thread::yield_now();
             }
-            assert!(seat.renew(6, None, None).is_some() && seat.promised() == 0);
+            assert!(local_voter.renew(6, None, None).is_some() && local_voter.promised() == 0);
             let mut both_ends = std::fs::OpenOptions::new();
             let _both_ends = both_ends.read(true).write(true).open(&pipe).unwrap();
             let stored = storing.join().unwrap();
             assert!(stored.is_err(), "a pipe cannot be synced: {stored:?}");
         });
-        assert_eq!(seat.promised(), 0);
+        assert_eq!(local_voter.promised(), 0);
     }
 
     #[test]
     fn members_that_know_different_lists_do_not_count_for_each_other() {
         let dir = tempfile::tempdir().unwrap();
         let files = Files::open(dir.path()).unwrap();
-        let seat = Seat::open(files, TERMS, Lease::over(), Promise::default()).unwrap();
+        let local_voter =
+            LocalVoter::open(files, TERMS, Lease::over(), Promise::default()).unwrap();
         let list = |index| Some(LogId::new(openraft::CommittedLeaderId::new(1, 1), index));
-        let agrees = |theirs, ours| seat.renew(1, list(theirs), list(ours)).is_some();
+        let agrees = |theirs, ours| local_voter.renew(1, list(theirs), list(ours)).is_some();
         assert!(!agrees(4, 5) && !agrees(5, 4) && agrees(5, 5));
     }
 }

@@ -1,4 +1,4 @@
-//! Doing what the members decided: see [`Charge`].
+//! Doing what the members decided: see [`Assignment`].
 //!
 //! Here nobody is asked and nothing is weighed. Charges come in the order in which things were agreed on, but a question
 //! may be late; so each names its epoch, and a node that has begun to serve in an epoch does not rest for it any more.
@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use tidegate_engine::log::openings;
 use tidegate_engine::{Engine, NextEpoch, Seq};
+use tidegate_node::blocking::blocking;
+use tidegate_node::error::Error;
+use tidegate_node::status;
 use tidegate_replica::ids::NodeId;
 
-use super::{Duty, IN_A_MOMENT, RoleKeeper};
-use crate::blocking::blocking;
-pub use crate::control::assignment::Charge;
+use super::{IN_A_MOMENT, RoleKeeper, Task};
+pub use crate::control::assignment::Assignment;
 use crate::control::ballot::Holding;
-use crate::error::Error;
 use crate::roles::peer_conflicts::Verdict;
-use crate::status;
 
 /// A replica that is asked how far it is gets so long to apply what it has received. What it
 /// applies later does no harm, but may have to be set aside.
@@ -34,9 +34,9 @@ const GO_ON_AFTER: Duration = Duration::from_secs(10);
 
 impl RoleKeeper {
     /// Does it. An error if the node is left without a role.
-    pub(super) async fn obey(&mut self, charge: Charge) -> Result<(), Error> {
+    pub(super) async fn obey(&mut self, charge: Assignment) -> Result<(), Error> {
         match charge {
-            Charge::Lead {
+            Assignment::Lead {
                 epoch,
                 reach,
                 ack,
@@ -45,12 +45,12 @@ impl RoleKeeper {
                 let led = self.lead_in(epoch, reach, ack).await?;
                 done.send(led).ok();
             }
-            Charge::Follow { epoch, leader } => self.follow_in(epoch, leader).await?,
-            Charge::Rest { epoch, done } => {
+            Assignment::Follow { epoch, leader } => self.follow_in(epoch, leader).await?,
+            Assignment::Rest { epoch, done } => {
                 let holding = self.rest(epoch).await?;
                 done.send(holding).ok();
             }
-            Charge::HandOver { to, done } => {
+            Assignment::HandOver { to, done } => {
                 // Whatever was handed over before is over.
                 drop(self.going_on.take());
                 let level = self.end_writes(&to).await;
@@ -153,7 +153,7 @@ impl RoleKeeper {
     }
 
     async fn stop_leading(&mut self, why: &str) -> Result<(), Error> {
-        if !matches!(self.duty, Duty::Leading | Duty::Standing) {
+        if !matches!(self.duty, Task::Leading | Task::Standing) {
             return Ok(());
         }
         if let Some(engine) = self.parts.slot.get() {
@@ -196,7 +196,7 @@ impl RoleKeeper {
     /// Ends writes, and waits until `to` holds them all. If it does not get that far writes go on.
     pub(super) async fn end_writes(&self, to: &str) -> Result<Seq, String> {
         let engine = match (self.duty, self.parts.slot.get()) {
-            (Duty::Leading, Some(engine)) if self.verdict == Verdict::Free => engine,
+            (Task::Leading, Some(engine)) if self.verdict == Verdict::Free => engine,
             _ => return Err(format!("{} is not the primary", self.parts.id)),
         };
         let node = NodeId::new(to).map_err(|error| error.to_string())?;
@@ -283,3 +283,7 @@ async fn is_imported(engine: Arc<Engine>) -> Result<bool, tidegate_engine::Error
     };
     blocking(look).await
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Assignment as Charge;

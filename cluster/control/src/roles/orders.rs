@@ -20,30 +20,33 @@ use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::log::view;
 use tidegate_engine::{NextEpoch, Store};
+use tidegate_node::blocking::blocking;
+use tidegate_node::error::Error;
+use tidegate_node::status::State;
 
-use super::{Duty, Inside, RoleKeeper};
-use crate::blocking::blocking;
-use crate::error::Error;
-pub use crate::orders::{Asked, Order, Outcome, Told, ask};
+use super::{Inside, RoleKeeper, Task};
+pub use crate::orders::{AdminCommand, Asked, Outcome, Told, ask};
+// Released name.
+#[doc(hidden)]
+pub use crate::orders::AdminCommand as Order;
 use crate::roles::peer_conflicts::{self, Own, Verdict};
 use crate::roles::promotion::{self, Accept, Known, Loss};
-use crate::status::State;
 
 impl RoleKeeper {
     /// Does it. An error if the node is left without a role.
     pub(super) async fn carry_out(&mut self, asked: Asked) -> Result<(), Error> {
         tracing::info!(order = ?asked.order, "admin command received");
         let done = match (asked.order, self.parts.slot.lost_files()) {
-            (Order::Drain { off }, _) => Ok(self.drain(off)),
+            (AdminCommand::Drain { off }, _) => Ok(self.drain(off)),
             _ if self.is_managed() => Ok(Told::new(
                 Outcome::Refused,
                 "this cluster elects its primary; to choose one, run `tidegate switchover --to NODE`",
             )),
             (_, Some(why)) => Ok(self.without_files(&why)),
-            (Order::Promote { accept, dry_run }, _) => self.promote(accept, dry_run).await,
-            (Order::Demote, _) => self.demote().await,
-            (Order::SwitchOver { to }, _) => self.switch_over(&to).await,
-            (Order::TakeOver { from, seq }, _) => self.take_over_from(&from, seq).await,
+            (AdminCommand::Promote { accept, dry_run }, _) => self.promote(accept, dry_run).await,
+            (AdminCommand::Demote, _) => self.demote().await,
+            (AdminCommand::SwitchOver { to }, _) => self.switch_over(&to).await,
+            (AdminCommand::TakeOver { from, seq }, _) => self.take_over_from(&from, seq).await,
         };
         let done = match done {
             Err(error) => self.again(error).await,
@@ -66,7 +69,7 @@ impl RoleKeeper {
                 status.detail = "drained by an operator; still serving".to_owned();
             }
         });
-        if matches!(self.duty, Duty::Leading | Duty::Standing) {
+        if matches!(self.duty, Task::Leading | Task::Standing) {
             self.show();
         }
         let id = &self.parts.id;
@@ -153,7 +156,7 @@ impl RoleKeeper {
     /// Whether this node may be promoted at all, and what that would lose.
     async fn assess(&mut self, known: &Known) -> Result<Loss, String> {
         match (&self.duty, &self.verdict) {
-            (Duty::Leading, Verdict::Free) => {
+            (Task::Leading, Verdict::Free) => {
                 return Err(format!("{} is already the primary", self.parts.id));
             }
             (_, Verdict::RolledBack(objection)) => return Err(objection.text.clone()),
@@ -192,7 +195,7 @@ impl RoleKeeper {
 
     pub(super) async fn demote(&mut self) -> Result<Told, Error> {
         let engine = match (self.duty, self.parts.slot.get()) {
-            (Duty::Leading | Duty::Standing, Some(engine)) => engine,
+            (Task::Leading | Task::Standing, Some(engine)) => engine,
             _ => {
                 let message = format!("{} is already a replica", self.parts.id);
                 return Ok(Told::new(Outcome::Refused, message));
@@ -269,7 +272,7 @@ impl RoleKeeper {
         }
         self.inside = Inside::of(&self.parts.tasks);
         self.follower.send_replace(None);
-        self.duty = Duty::None;
+        self.duty = Task::None;
         self.leads_since = None;
         if let Some(engine) = self.parts.slot.get() {
             self.close(engine).await?;
@@ -286,7 +289,7 @@ impl RoleKeeper {
         let role = self.parts.status.borrow().role.as_str();
         let message = format!("{error}. This node is the {role} now");
         let mut told = Told::new(Outcome::Failed, message);
-        told.more = json!({"leads": self.duty == Duty::Leading});
+        told.more = json!({"leads": self.duty == Task::Leading});
         Ok(told)
     }
 }

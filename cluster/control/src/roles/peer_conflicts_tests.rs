@@ -25,7 +25,7 @@ fn verdict(own: &Own, peer: Description) -> Verdict {
 }
 
 #[test]
-fn a_replica_that_is_level_behind_or_away_speaks_against_nothing() {
+fn a_replica_that_is_caught_up_behind_or_away_speaks_against_nothing() {
     let own = own(&[(1, 1, 1, "n1"), (1, 2, 9, "n1")], 20);
     for (openings, seq) in [
         (vec![], 0),
@@ -71,7 +71,7 @@ fn two_nodes_that_opened_one_epoch_are_in_conflict_and_say_the_same() {
 }
 
 #[test]
-fn a_later_epoch_fences_whoever_brings_it_and_names_who_leads() {
+fn a_later_epoch_from_any_peer_fences_and_names_the_primary() {
     let own = own(&[(1, 1, 1, "n1")], 9);
     let later = [(1, 1, 1, "n1"), (2, 2, 8, "n2")];
     for role in ["primary", "replica"] {
@@ -100,7 +100,7 @@ fn an_earlier_epoch_is_the_others_problem() {
 }
 
 #[test]
-fn whoever_lost_what_others_hold_was_rolled_back() {
+fn a_node_that_lost_what_others_hold_was_rolled_back() {
     let own = own(&[(1, 1, 1, "n1"), (1, 5, 7, "n1")], 9);
     // Later positions under the same opening, a later opening of its own, and its own opening
     // again from a backup.

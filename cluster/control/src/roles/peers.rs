@@ -16,6 +16,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tidegate_engine::Role;
+use tidegate_node::identity;
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::tasks::Tasks;
 use tidegate_replica::backoff::Backoff;
 use tidegate_replica::ids::NodeId;
 use tidegate_replica::settings::Settings;
@@ -25,10 +28,6 @@ use tidegate_replica::{Error, dial};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-
-use crate::identity;
-use crate::mounted::EngineSlot;
-use crate::tasks::Tasks;
 
 pub use tidegate_node::seen::{REACHABLE_FOR, Sighting, Sightings};
 

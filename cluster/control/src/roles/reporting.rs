@@ -2,10 +2,11 @@
 
 use std::time::Instant;
 
+use tidegate_node::status::{PeerStatus, Reason, State};
+
 use super::RoleKeeper;
 use crate::roles::peer_conflicts::{Findings, Verdict};
 use crate::roles::peers::Sightings;
-use crate::status::{PeerStatus, Reason, State};
 
 impl RoleKeeper {
     /// State, reason and detail of a node that is or would be the primary; a follower tells its

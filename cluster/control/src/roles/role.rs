@@ -10,9 +10,9 @@
 //! what they say may keep it from doing so ([`settle`]).
 
 use tidegate_engine::Opening;
+use tidegate_node::config::RoleSetting;
 use tidegate_replica::history::History;
 
-use crate::config::RoleSetting;
 use crate::roles::peer_conflicts::{Findings, Verdict};
 
 /// What a node is to be.
@@ -90,7 +90,7 @@ pub fn settle(is_empty: bool, findings: &Findings) -> Beginning {
     }
 }
 
-/// Whether a primary that was started again can speak for its rows to those who followed somebody
+/// Whether a primary that was started again can speak for its rows to those that followed another node
 /// else: only if nobody led before it. What was proven of it when it was promoted is forgotten.
 pub fn is_reference(history: &History) -> bool {
     let openings = history.openings();

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use tidegate_engine::NextEpoch;
+use tidegate_node::error::Error;
 
 use super::RoleKeeper;
-use crate::error::Error;
 use crate::roles::peer_conflicts::{self, Findings, Own};
 use crate::roles::peers::Sightings;
 use crate::roles::role::{self, Beginning};

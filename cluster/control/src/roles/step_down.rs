@@ -4,8 +4,9 @@
 //! [`crate::roles::peers`]). It then refuses writes like any fenced node, but a restart would make it the primary
 //! again. So it steps down on its own, becomes a replica, and records the successor's address.
 
-use super::{Duty, RoleKeeper};
-use crate::error::Error;
+use tidegate_node::error::Error;
+
+use super::{RoleKeeper, Task};
 use crate::roles::peer_conflicts::{Leader, Verdict};
 
 impl RoleKeeper {
@@ -42,7 +43,7 @@ impl RoleKeeper {
 
     fn must_yield(&self) -> bool {
         self.lists_nobody()
-            && matches!(self.duty, Duty::Leading | Duty::Standing)
+            && matches!(self.duty, Task::Leading | Task::Standing)
             && matches!(self.verdict, Verdict::Fenced(_))
             && self.parts.slot.lost_files().is_none()
     }

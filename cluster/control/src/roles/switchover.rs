@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tidegate_engine::NextEpoch;
+use tidegate_node::error::Error;
 
 use super::orders::{Outcome, Told};
-use super::{Duty, RoleKeeper};
+use super::{RoleKeeper, Task};
 use crate::control::wire::{Answer, Question};
-use crate::error::Error;
 use crate::roles::peer_conflicts::Verdict;
 use crate::roles::promotion;
 
@@ -66,7 +66,7 @@ impl RoleKeeper {
 
     /// A primary has stepped down for this node, with everything up to `seq`.
     pub(super) async fn take_over_from(&mut self, from: &str, seq: u64) -> Result<Told, Error> {
-        if self.duty != Duty::Following {
+        if self.duty != Task::Following {
             let message = format!("{} is not a replica", self.parts.id);
             return Ok(Told::new(Outcome::Refused, message));
         }

@@ -25,7 +25,7 @@ use crate::authentication::{address_of, sender};
 use crate::body::Held;
 use crate::error::WireError;
 use crate::results::counted;
-use crate::{Door, POSITION_HEADER, error_reply, key_of};
+use crate::{Frontend, POSITION_HEADER, error_reply, key_of};
 
 /// A piece of the body is sent when it has grown to this size; a smaller body leaves in one.
 const PIECE_BYTES: usize = 64 << 10;
@@ -116,21 +116,21 @@ impl CursorRun {
 }
 
 /// `/v3/cursor`
-pub async fn v3(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
-    match start(&door, request).await {
+pub async fn v3(State(frontend): State<Arc<Frontend>>, request: Request) -> Response<Body> {
+    match start(&frontend, request).await {
         Ok(response) => response,
         Err(error) => error_reply(&error),
     }
 }
 
-async fn start(door: &Arc<Door>, request: Request) -> Result<Response<Body>, WireError> {
+async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Body>, WireError> {
     let (parts, body) = request.into_parts();
     let who = sender(&parts.extensions)?;
-    let body = door.bodies.read(&parts.headers, body).await?;
+    let body = frontend.bodies.read(&parts.headers, body).await?;
     let CursorRequest { baton, batch } = CursorRequest::parse(&body)?;
     let held = body.decoded();
     key_of(&parts.headers, false)?;
-    let stream = door
+    let stream = frontend
         .stream_for(
             &parts.headers,
             baton.as_deref(),
@@ -138,17 +138,17 @@ async fn start(door: &Arc<Door>, request: Request) -> Result<Response<Body>, Wir
             address_of(&parts.extensions),
         )
         .await?;
-    let reserved = door.streams.reserve(door.epoch())?;
+    let reserved = frontend.streams.reserve(frontend.epoch())?;
     let reading = Reading {
-        door: door.clone(),
+        frontend: frontend.clone(),
         ticket: reserved.ticket(),
     };
     let (pieces, mut body) = mpsc::channel::<Bytes>(PIECES_MAX);
     let producer = Producer {
-        door: door.clone(),
+        frontend: frontend.clone(),
         leaves: Some(batch.leaves(stream.holds())),
         reserved: Some(reserved),
-        reply: Reply::new(Dialect::Turso, door.reply_bytes_max),
+        reply: Reply::new(Dialect::Turso, frontend.reply_bytes_max),
         pieces,
         _held: held,
     };
@@ -172,26 +172,26 @@ async fn start(door: &Arc<Door>, request: Request) -> Result<Response<Body>, Wir
         header::CONTENT_TYPE,
         HeaderValue::from_static("application/json"),
     );
-    headers.insert(POSITION_HEADER, door.position_header(None));
+    headers.insert(POSITION_HEADER, frontend.position_header(None));
     Ok(response)
 }
 
 /// Lives as long as the client reads the reply.
 struct Reading {
-    door: Arc<Door>,
+    frontend: Arc<Frontend>,
     ticket: Ticket,
 }
 
 impl Drop for Reading {
     fn drop(&mut self) {
-        self.door.streams.answer_was_read(self.ticket);
+        self.frontend.streams.answer_was_read(self.ticket);
     }
 }
 
 /// Runs a cursor's batch beside the reply. If the client goes away the batch stops, the
 /// stream is dropped and an open transaction rolled back.
 struct Producer {
-    door: Arc<Door>,
+    frontend: Arc<Frontend>,
     /// What the stream will hold at most, until the client has its baton.
     leaves: Option<Holds>,
     reserved: Option<Reserved>,
@@ -210,10 +210,10 @@ impl Producer {
             return counted(written, Reservation::default());
         };
         // Its statements may have waited for the next epoch.
-        reserved.epoch = self.door.epoch();
-        let baton = self.door.streams.baton(reserved, holds);
+        reserved.epoch = self.frontend.epoch();
+        let baton = self.frontend.streams.baton(reserved, holds);
         let mut piece = Vec::with_capacity(written.len() + 256);
-        write_stream_fields(&mut piece, &self.door, Some(&baton));
+        write_stream_fields(&mut piece, &self.frontend, Some(&baton));
         // It has no comma before its first field.
         piece[0] = b'{';
         piece.extend_from_slice(b"}\n");
@@ -222,7 +222,7 @@ impl Producer {
     }
 
     async fn run(mut self, mut stream: Stream, mut cursor: CursorRun) {
-        let mut engine = self.door.engine.clone();
+        let mut engine = self.frontend.engine.clone();
         let pieces = self.pieces.clone();
         loop {
             let more = tokio::select! {
@@ -255,10 +255,10 @@ impl Producer {
         // Before the end is sent: the client may use its baton as soon as it sees that.
         if let Some(reserved) = self.reserved.take() {
             let ticket = reserved.ticket();
-            self.door.streams.fill(reserved, stream);
+            self.frontend.streams.fill(reserved, stream);
             // A client that left before this has read all that it ever will.
             if pieces.is_closed() {
-                self.door.streams.answer_was_read(ticket);
+                self.frontend.streams.answer_was_read(ticket);
             }
         }
         self.pieces.send(last).await.ok();
@@ -283,7 +283,7 @@ impl Producer {
 impl Drop for Producer {
     fn drop(&mut self) {
         if let Some(reserved) = self.reserved.take() {
-            self.door.streams.abandon(reserved);
+            self.frontend.streams.abandon(reserved);
         }
     }
 }

@@ -6,66 +6,67 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{Request as HttpRequest, State};
 use axum::http::Response;
+use tidegate_access::auth::Who;
 
 use super::Dialect;
 use super::request::{Pipeline, Request};
 use super::response::write_quoted;
 use super::stream::Reply;
 use super::value::{write_integer, write_string};
-use crate::auth::Who;
 use crate::authentication::{address_of, sender};
 use crate::error::WireError;
-use crate::{Door, error_reply, json_bytes_reply, key_of};
+use crate::reply::{error_reply, json_bytes_reply};
+use crate::{Frontend, key_of};
 
 /// `/v2/pipeline`: `@libsql/client` and curl.
-pub async fn v2(State(door): State<Arc<Door>>, request: HttpRequest) -> Response<Body> {
-    answer(&door, request, Dialect::Libsql).await
+pub async fn v2(State(frontend): State<Arc<Frontend>>, request: HttpRequest) -> Response<Body> {
+    answer(&frontend, request, Dialect::Libsql).await
 }
 
 /// `/v3/pipeline`: Turso's serverless clients and the others.
-pub async fn v3(State(door): State<Arc<Door>>, request: HttpRequest) -> Response<Body> {
-    answer(&door, request, Dialect::Turso).await
+pub async fn v3(State(frontend): State<Arc<Frontend>>, request: HttpRequest) -> Response<Body> {
+    answer(&frontend, request, Dialect::Turso).await
 }
 
-async fn answer(door: &Door, request: HttpRequest, dialect: Dialect) -> Response<Body> {
+async fn answer(frontend: &Frontend, request: HttpRequest, dialect: Dialect) -> Response<Body> {
     let address = address_of(request.extensions());
     match sender(request.extensions()) {
         // It is large, and each layer of the router moves what it is given.
-        Ok(who) => Box::pin(answer_for(door, (&who, address), request, dialect)).await,
+        Ok(who) => Box::pin(answer_for(frontend, (&who, address), request, dialect)).await,
         Err(error) => error_reply(&error),
     }
 }
 
-/// The same for somebody who is known.
+/// The same for an authenticated client.
 pub(crate) async fn answer_for(
-    door: &Door,
+    frontend: &Frontend,
     client: (&Who, Option<IpAddr>),
     request: HttpRequest,
     dialect: Dialect,
 ) -> Response<Body> {
-    let answered = run(door, client, request, dialect).await;
+    let answered = run(frontend, client, request, dialect).await;
     answered.unwrap_or_else(|error| error_reply(&error))
 }
 
 /// Runs all requests on one stream. If the client goes away this future is dropped in the
 /// middle, the stream with it, and an open transaction is rolled back.
 async fn run(
-    door: &Door,
+    frontend: &Frontend,
     (who, address): (&Who, Option<IpAddr>),
     request: HttpRequest,
     dialect: Dialect,
 ) -> Result<Response<Body>, WireError> {
     let (parts, body) = request.into_parts();
-    let body = door.bodies.read(&parts.headers, body).await?;
+    let body = frontend.bodies.read(&parts.headers, body).await?;
     let pipeline = Pipeline::parse(&body)?;
     let key = key_of(&parts.headers, is_single(&pipeline.requests))?;
-    let mut stream = door
+    let mut stream = frontend
         .stream_for(&parts.headers, pipeline.baton.as_deref(), who, address)
         .await?;
     if let Some(key) = key {
         stream.set_key(key);
     }
-    let mut reply = Reply::new(dialect, door.reply_bytes_max);
+    let mut reply = Reply::new(dialect, frontend.reply_bytes_max);
     reply.out.extend_from_slice(br#"{"results":["#);
     let mut closed = false;
     for (index, request) in pipeline.requests.into_iter().enumerate() {
@@ -79,9 +80,9 @@ async fn run(
         stream.close().await;
         None
     } else {
-        keep(door, stream, door.epoch())
+        keep(frontend, stream, frontend.epoch())
     };
-    Ok(finish(door, reply, baton))
+    Ok(finish(frontend, reply, baton))
 }
 
 /// One statement, and otherwise nothing that runs any.
@@ -95,33 +96,33 @@ fn is_single(requests: &[Request]) -> bool {
     )
 }
 
-/// Keeps the stream for its next request. When there is no room, one without state may be
+/// Keeps the stream for its next request. When the table is full, one without state may be
 /// closed silently; one with a transaction must not, or its client would go on outside of it. What
 /// the request has committed stays committed, so it is answered, and the next one is told.
-fn keep(door: &Door, stream: super::stream::Stream, epoch: u64) -> Option<String> {
+fn keep(frontend: &Frontend, stream: super::stream::Stream, epoch: u64) -> Option<String> {
     let stateless = stream.is_stateless();
-    match door.streams.put(stream, epoch) {
+    match frontend.streams.put(stream, epoch) {
         Ok(baton) => Some(baton),
         Err(_) if stateless => None,
-        Err(_) => Some(door.streams.issue_expired(epoch)),
+        Err(_) => Some(frontend.streams.issue_expired(epoch)),
     }
 }
 
-fn finish(door: &Door, mut reply: Reply, baton: Option<String>) -> Response<Body> {
+fn finish(frontend: &Frontend, mut reply: Reply, baton: Option<String>) -> Response<Body> {
     let mut out = std::mem::take(&mut reply.out);
     out.push(b']');
-    write_stream_fields(&mut out, door, baton.as_deref());
+    write_stream_fields(&mut out, frontend, baton.as_deref());
     out.extend_from_slice(br#","replication_index":"#);
     write_quoted(&mut out, reply.position);
     out.push(b'}');
     reply.out = out;
     let mut response = json_bytes_reply(200, reply.take_bytes());
-    door.put_position(&mut response, &reply);
+    frontend.put_position(&mut response, &reply);
     response
 }
 
 /// Writes `,"baton":…,"base_url":…` and, with a baton, `stream_ttl_ms`.
-pub fn write_stream_fields(out: &mut Vec<u8>, door: &Door, baton: Option<&str>) {
+pub fn write_stream_fields(out: &mut Vec<u8>, frontend: &Frontend, baton: Option<&str>) {
     let optional = |out: &mut Vec<u8>, text: Option<&str>| match text {
         Some(text) => write_string(out, text),
         None => out.extend_from_slice(b"null"),
@@ -131,10 +132,14 @@ pub fn write_stream_fields(out: &mut Vec<u8>, door: &Door, baton: Option<&str>) 
     out.extend_from_slice(br#","base_url":"#);
     optional(
         out,
-        door.config.base_url.as_deref().filter(|_| baton.is_some()),
+        frontend
+            .config
+            .base_url
+            .as_deref()
+            .filter(|_| baton.is_some()),
     );
     if baton.is_some() {
         out.extend_from_slice(br#","stream_ttl_ms":"#);
-        write_integer(out, door.streams.idle().as_millis());
+        write_integer(out, frontend.streams.idle().as_millis());
     }
 }

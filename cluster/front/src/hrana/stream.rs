@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use axum::body::Bytes;
+use tidegate_access::auth::Who;
 use tidegate_engine::activity::{Activity, Client, Protocol};
 use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES};
 use tidegate_engine::result::{Described, Params, ResultSet};
@@ -18,7 +19,6 @@ use super::baton::Holds;
 use super::condition::Condition;
 use super::request::{Batch, Request, Sql, Statement, Step};
 use super::response;
-use crate::auth::Who;
 use crate::authentication::note_refused;
 use crate::error::WireError;
 use crate::results;
@@ -163,7 +163,7 @@ impl Stream {
         }
     }
 
-    /// The same, for somebody of this name.
+    /// The same, for a client of this name.
     pub fn owned_by(self, owner: Option<Arc<str>>) -> Self {
         Self { owner, ..self }
     }
@@ -181,7 +181,7 @@ impl Stream {
         }
     }
 
-    /// Whose it is, if he had to say.
+    /// Whose it is, if authentication was required.
     pub fn owner(&self) -> Option<&str> {
         self.owner.as_deref()
     }

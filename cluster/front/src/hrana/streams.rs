@@ -116,7 +116,7 @@ impl Streams {
         Ok(baton)
     }
 
-    /// A baton of a stream for which there was no room: a client that comes with it is told so.
+    /// A baton of a stream for which there was no capacity: a client that comes with it is told so.
     pub fn issue_expired(&self, epoch: u64) -> String {
         let ticket = Issuer::ticket();
         let baton = self.issuer.issue(ticket, epoch, Holds::State);

@@ -14,33 +14,36 @@ use super::response::write_result;
 use super::stream::Reply;
 use crate::authentication::{address_of, sender};
 use crate::error::WireError;
-use crate::{Door, error_reply, json_bytes_reply, key_of};
+use crate::reply::{error_reply, json_bytes_reply};
+use crate::{Frontend, key_of};
 
 /// `/v1/execute`
-pub async fn execute(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
-    match run_statement(&door, request).await {
-        Ok(reply) => finish(&door, reply),
+pub async fn execute(State(frontend): State<Arc<Frontend>>, request: Request) -> Response<Body> {
+    match run_statement(&frontend, request).await {
+        Ok(reply) => finish(&frontend, reply),
         Err(error) => error_reply(&error),
     }
 }
 
 /// `/v1/batch`
-pub async fn batch(State(door): State<Arc<Door>>, request: Request) -> Response<Body> {
-    match run_batch(&door, request).await {
-        Ok(reply) => finish(&door, reply),
+pub async fn batch(State(frontend): State<Arc<Frontend>>, request: Request) -> Response<Body> {
+    match run_batch(&frontend, request).await {
+        Ok(reply) => finish(&frontend, reply),
         Err(error) => error_reply(&error),
     }
 }
 
-async fn run_statement(door: &Door, request: Request) -> Result<Reply, WireError> {
+async fn run_statement(frontend: &Frontend, request: Request) -> Result<Reply, WireError> {
     let (parts, body) = request.into_parts();
     let who = sender(&parts.extensions)?;
-    let body = door.bodies.read(&parts.headers, body).await?;
+    let body = frontend.bodies.read(&parts.headers, body).await?;
     let statement = Statement::parse_v1(&body)?;
     let key = key_of(&parts.headers, true)?;
-    let mut reply = start(door);
+    let mut reply = start(frontend);
     let address = address_of(&parts.extensions);
-    let mut stream = door.stream_for(&parts.headers, None, &who, address).await?;
+    let mut stream = frontend
+        .stream_for(&parts.headers, None, &who, address)
+        .await?;
     if let Some(key) = key {
         stream.set_key(key);
     }
@@ -50,29 +53,31 @@ async fn run_statement(door: &Door, request: Request) -> Result<Reply, WireError
     Ok(reply)
 }
 
-async fn run_batch(door: &Door, request: Request) -> Result<Reply, WireError> {
+async fn run_batch(frontend: &Frontend, request: Request) -> Result<Reply, WireError> {
     let (parts, body) = request.into_parts();
     let who = sender(&parts.extensions)?;
-    let body = door.bodies.read(&parts.headers, body).await?;
+    let body = frontend.bodies.read(&parts.headers, body).await?;
     let batch = Batch::parse_v1(&body)?;
     key_of(&parts.headers, false)?;
-    let mut reply = start(door);
+    let mut reply = start(frontend);
     let address = address_of(&parts.extensions);
-    let mut stream = door.stream_for(&parts.headers, None, &who, address).await?;
+    let mut stream = frontend
+        .stream_for(&parts.headers, None, &who, address)
+        .await?;
     stream.batch(batch, &mut reply).await;
     stream.close().await;
     Ok(reply)
 }
 
-fn start(door: &Door) -> Reply {
-    let mut reply = Reply::new(Dialect::Libsql, door.reply_bytes_max);
+fn start(frontend: &Frontend) -> Reply {
+    let mut reply = Reply::new(Dialect::Libsql, frontend.reply_bytes_max);
     reply.out.extend_from_slice(br#"{"result":"#);
     reply
 }
 
-fn finish(door: &Door, mut reply: Reply) -> Response<Body> {
+fn finish(frontend: &Frontend, mut reply: Reply) -> Response<Body> {
     reply.out.push(b'}');
     let mut response = json_bytes_reply(200, reply.take_bytes());
-    door.put_position(&mut response, &reply);
+    frontend.put_position(&mut response, &reply);
     response
 }

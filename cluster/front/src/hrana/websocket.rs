@@ -20,6 +20,7 @@ use axum::response::IntoResponse;
 use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 use std::borrow::Cow;
+use tidegate_access::auth::Who;
 use tidegate_engine::Rights;
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
@@ -28,12 +29,11 @@ use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use super::request::{self, Malformed, Request, Sql, WireRequest};
 use super::stream::StoredSql;
 use super::value::write_integer;
-use crate::auth::Who;
 use crate::authentication::Caller;
 use crate::body::Held;
 use crate::error::WireError;
 use crate::listener::Place;
-use crate::{Door, error_reply};
+use crate::{Frontend, error_reply};
 use socket::{WebSocket, send};
 use task::StreamTask;
 
@@ -49,13 +49,16 @@ const HELLO_MAX: Duration = Duration::from_secs(5);
 const GOODBYE_MAX: Duration = Duration::from_secs(2);
 /// Close code of a protocol error.
 const PROTOCOL_ERROR: u16 = 1002;
-/// Close code for whoever may not come in.
+/// Close code for a client that fails authentication.
 const NOT_LET_IN: u16 = 1008;
 /// Close code of a server that goes away.
 const GOING_AWAY: u16 = 1001;
 
 /// `GET /`: a WebSocket if the client asks for one, a word of greeting otherwise.
-pub async fn or_greeting(State(door): State<Arc<Door>>, request: HttpRequest) -> Response<Body> {
+pub async fn or_greeting(
+    State(frontend): State<Arc<Frontend>>,
+    request: HttpRequest,
+) -> Response<Body> {
     if !request.headers().contains_key(header::UPGRADE) {
         let text = "This port serves Hrana: POST /v3/pipeline, /v2/pipeline, /v3/cursor, or a WebSocket.\n";
         return text.into_response();
@@ -65,7 +68,7 @@ pub async fn or_greeting(State(door): State<Arc<Door>>, request: HttpRequest) ->
         Ok(caller) => caller,
         Err(error) => return error_reply(&error),
     };
-    let bytes_max = usize::try_from(door.config.request_bytes_max).unwrap_or(usize::MAX);
+    let bytes_max = usize::try_from(frontend.config.request_bytes_max).unwrap_or(usize::MAX);
     let (response, opening) = match socket::accept(&mut parts, bytes_max).await {
         Ok(accepted) => accepted,
         Err(rejection) => return rejection.into_response(),
@@ -74,7 +77,7 @@ pub async fn or_greeting(State(door): State<Arc<Door>>, request: HttpRequest) ->
     tokio::spawn(async move {
         let _place = place;
         if let Some(socket) = opening.open().await {
-            Connection::new(door, caller).run(socket).await;
+            Connection::new(frontend, caller).run(socket).await;
         }
     });
     response
@@ -92,7 +95,7 @@ struct WireMessage<'a> {
 }
 
 struct Connection {
-    door: Arc<Door>,
+    frontend: Arc<Frontend>,
     stored: StoredSql,
     streams: HashMap<i32, mpsc::Sender<Work>>,
     /// Stream of each open cursor; one for each stream, which can do nothing else meanwhile.
@@ -123,9 +126,9 @@ enum Kind {
 }
 
 impl Connection {
-    fn new(door: Arc<Door>, caller: Caller) -> Self {
+    fn new(frontend: Arc<Frontend>, caller: Caller) -> Self {
         Self {
-            door,
+            frontend,
             stored: StoredSql::default(),
             streams: HashMap::new(),
             cursors: HashMap::new(),
@@ -139,7 +142,7 @@ impl Connection {
     async fn run(mut self, mut socket: WebSocket) {
         let (replies, mut answered) = mpsc::channel(REPLIES_MAX);
         self.replies = replies;
-        let stopping = self.door.stopping.clone();
+        let stopping = self.frontend.stopping.clone();
         let (mut outstanding, mut is_stopping) = (0, false);
         let mut too_late = std::pin::pin!(tokio::time::sleep(HELLO_MAX));
         let close = loop {
@@ -180,7 +183,7 @@ impl Connection {
             code: code.into(),
             reason: reason.into(),
         };
-        // Whoever reads nothing must not keep his place.
+        // A client that reads nothing must not keep its connection slot.
         let closing = socket.send(Message::Close(Some(frame)));
         tokio::time::timeout(GOODBYE_MAX, closing).await.ok();
     }
@@ -197,9 +200,9 @@ impl Connection {
             }
             ("request", Some(id), Some(request)) if self.greeted => {
                 let kind = request.r#type.clone().into_owned();
-                let held = self.door.bodies.hold(text.len());
+                let held = self.frontend.bodies.hold(text.len());
                 let queued = held.map_err(Failure::from).and_then(|held| {
-                    // Whoever is not known any more has nothing open here either.
+                    // A client whose token is no longer valid loses its open streams.
                     let who = self
                         .caller
                         .identify()
@@ -213,7 +216,7 @@ impl Connection {
                             rights,
                             held,
                         };
-                        // The queue has room for every outstanding request, so it is never full.
+                        // The queue has capacity for every outstanding request, so it is never full.
                         stream.try_send(work).map_err(|_| lost())
                     });
                     Ok(queued.transpose()?)
@@ -317,19 +320,19 @@ impl Connection {
         if self.streams.contains_key(&stream) {
             return Err(Malformed(format!("stream {stream} is open already")).into());
         }
-        let max = self.door.config.websocket_streams_max;
+        let max = self.frontend.config.websocket_streams_max;
         if self.streams.len() >= max {
             let message = format!("a connection has at most {max} streams");
             return Err(WireError::new("TIDEGATE_OVERLOADED", message).into());
         }
         let (queue, work) = mpsc::channel(OUTSTANDING_MAX);
-        let mut opened = self.door.stream_now(who)?;
+        let mut opened = self.frontend.stream_now(who)?;
         opened.list(who, self.caller.address());
         let task = StreamTask::new(
             opened,
-            self.door.engine.clone(),
+            self.frontend.engine.clone(),
             self.replies.clone(),
-            self.door.reply_bytes_max,
+            self.frontend.reply_bytes_max,
         );
         tokio::spawn(task.run(work));
         self.streams.insert(stream, queue);

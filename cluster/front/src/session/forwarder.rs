@@ -4,6 +4,9 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::{Params, Role, Seq};
+use tidegate_node::config::Transactions;
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::StatusReceiver;
 use tidegate_proto::peer::v1::SessionKill;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
 use tidegate_replica::dial;
@@ -16,10 +19,7 @@ use tonic::transport::Channel;
 
 use super::handover::Gap;
 use super::{not_ready, wire};
-use crate::config::Transactions;
 use crate::error::WireError;
-use crate::mounted::EngineSlot;
-use crate::status::StatusReceiver;
 
 /// A primary that hands over has closed its database within this time, or goes on.
 const CLOSING_MAX: Duration = Duration::from_secs(1);
@@ -30,7 +30,7 @@ pub struct ForwardLimits {
     /// The primary must have opened a session within this time.
     pub open_deadline: Duration,
     /// A statement must be answered within this time. The primary's own limits (a wait for
-    /// the permit, the statement's time) end before; a dead connection is noticed by pings.
+    /// the write lock, the statement's time) end before; a dead connection is noticed by pings.
     pub answer_deadline: Duration,
     /// The same for a script.
     pub script_deadline: Duration,
@@ -65,7 +65,7 @@ pub struct Forwarder {
     settings: Settings,
     pub(super) limits: ForwardLimits,
     /// What the sessions begin with.
-    pub(super) transactions: Transactions,
+    pub(crate) transactions: Transactions,
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,

@@ -14,8 +14,8 @@ use tidegate_engine::result::{Params, ResultSet};
 use super::local::Local;
 use super::{Forwarder, Session};
 use crate::error::WireError;
-use crate::status::Role;
 use tidegate_node::seen::IN_A_MOMENT;
+use tidegate_node::status::Role;
 
 /// From the first refusal on, statements wait for so long.
 const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -57,7 +57,7 @@ impl Forwarder {
         }
     }
 
-    /// After a refusal of somebody who waits since then. True when he may try again now.
+    /// After a refusal of a request that has waited since then. True when it may try again now.
     async fn pause(&self, since: Instant) -> bool {
         let gap = {
             let epoch = self.status.borrow().epoch;
@@ -156,7 +156,7 @@ impl Session {
         has_waited
     }
 
-    /// Its client is told of this error. What he has sent behind a refused BEGIN, or in a transaction that has ended
+    /// Its client is told of this error. What it has sent after a refused BEGIN, or in a transaction that has ended
     /// with it, must not wait for the next primary and run there by itself.
     pub(crate) fn note_told(&mut self, error: &WireError) {
         if error.retryable || error.code == "TIDEGATE_INDETERMINATE" {

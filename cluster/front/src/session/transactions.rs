@@ -8,19 +8,10 @@ use tidegate_engine::statement_gate::{BeginKind, Kind};
 use tidegate_node::config::Transactions;
 
 use super::Session;
-use crate::Door;
 use crate::error::WireError;
 
 /// The name of the pragma.
 const PRAGMA: &str = "tidegate_transactions";
-
-impl Door {
-    /// What new sessions begin with.
-    pub fn transactions(&self) -> Transactions {
-        let forwarder = self.forwarder.as_ref();
-        forwarder.map_or_else(Transactions::default, |way| way.transactions)
-    }
-}
 
 impl Session {
     /// True when its client has chosen other transactions than the node's.

@@ -7,23 +7,12 @@
 //! What is not known to mean the same as in MySQL is refused with an error that names it. The parser's tree is
 //! matched and printed node by node; the parser's own printer is never used, because it prints MySQL's syntax.
 //!
+//! Table definitions, the catalogue and the types of a plan are in `tidegate-mysql-schema`.
+//!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
-mod catalogue;
-mod column_limits;
-mod column_type;
-mod definition;
-mod definitions;
-mod grammar;
-pub mod introducer;
-mod keys;
-mod limits;
-mod mark;
-pub mod quoting;
-mod spelling;
 mod titles;
 mod translate;
-mod types;
 mod upkeep;
 
 use sqlparser::ast::Statement;
@@ -31,17 +20,19 @@ use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
 
-pub use catalogue::processes::ProcessList;
-use catalogue::show::{self, Shown};
-pub use definition::Table;
-pub use definitions::TABLE as DEFINITIONS_TABLE;
-use grammar::{GRAMMAR, GRAMMAR_WITH_PIPES};
-pub use mark::{Mark, called};
-pub use translate::{create_steps, drop_steps};
-pub use types::{
-    Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, Parameter, Place,
-    Plan, Refusal, Step, Temporary, flags, wire,
+pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
+use tidegate_mysql_schema::catalogue::show::{self, Shown};
+pub use tidegate_mysql_schema::definition::Table;
+pub use tidegate_mysql_schema::definitions::TABLE as DEFINITIONS_TABLE;
+use tidegate_mysql_schema::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
+use tidegate_mysql_schema::limits;
+pub use tidegate_mysql_schema::mark::{Mark, called};
+pub use tidegate_mysql_schema::types::{
+    Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
+    Parameter, Place, Plan, Step, Temporary, flags, wire,
 };
+pub use tidegate_mysql_schema::{introducer, quoting};
+pub use translate::{create_steps, drop_steps};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;
 /// they stand among the client's own parameters in the order of the text.
@@ -64,7 +55,7 @@ fn try_plan(
     context: &Context<'_>,
     contents: &[Content],
     lacks_decimals: bool,
-) -> Result<Plan, Refusal> {
+) -> Result<Plan, MysqlError> {
     let tokens = tokens(shape)?;
     let depth = limits::depth(&tokens)?;
     limits::with_stack(depth, || {
@@ -78,7 +69,7 @@ fn plan_tokens(
     context: &Context<'_>,
     contents: &[Content],
     lacks_decimals: bool,
-) -> Result<Plan, Refusal> {
+) -> Result<Plan, MysqlError> {
     let words: Vec<Token> = tokens.iter().map(|token| token.token.clone()).collect();
     if let Some(plan) = upkeep::plan(&words, context) {
         return plan;
@@ -100,7 +91,7 @@ fn plan_tokens(
 }
 
 /// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.
-fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, Refusal> {
+fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {
     let mut tokens = Vec::new();
     let mut given = 0_usize;
     Tokenizer::new(GRAMMAR, shape)
@@ -131,7 +122,7 @@ fn without_locations(tokens: Vec<Token>) -> Vec<TokenWithSpan> {
     tokens.into_iter().map(TokenWithSpan::wrap).collect()
 }
 
-fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, Refusal> {
+fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, MysqlError> {
     respell_share_locks(&mut tokens);
     without_modifiers(&mut tokens)?;
     joined_update(&mut tokens);
@@ -140,13 +131,15 @@ fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, Refu
         .map_err(|error| syntax(&error))?;
     match <[Statement; 1]>::try_from(statements) {
         Ok([statement]) => Ok(statement),
-        Err(several) if several.is_empty() => Err(Refusal::new(1065, "42000", "Query was empty")),
-        Err(_) => Err(Refusal::unsupported("several statements in one")),
+        Err(several) if several.is_empty() => {
+            Err(MysqlError::new(1065, "42000", "Query was empty"))
+        }
+        Err(_) => Err(MysqlError::unsupported("several statements in one")),
     }
 }
 
 /// The parser takes the modifiers of UPDATE and DELETE for tables. It knows IGNORE as SQLite's `OR IGNORE`.
-fn without_modifiers(tokens: &mut Vec<TokenWithSpan>) -> Result<(), Refusal> {
+fn without_modifiers(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlError> {
     let is = |tokens: &[TokenWithSpan], at: usize, text: &str| {
         let token = tokens.get(at).map(|token| &token.token);
         matches!(token, Some(Token::Word(word)) if word.quote_style.is_none() && word.value.eq_ignore_ascii_case(text))
@@ -162,9 +155,9 @@ fn without_modifiers(tokens: &mut Vec<TokenWithSpan>) -> Result<(), Refusal> {
         tokens.remove(1);
     }
     match (is(tokens, 1, "IGNORE"), is_delete) {
-        (true, true) => return Err(Refusal::unsupported("DELETE IGNORE")),
+        (true, true) => return Err(MysqlError::unsupported("DELETE IGNORE")),
         (true, false) => tokens.insert(1, TokenWithSpan::wrap(Token::make_keyword("OR"))),
-        _ if is(tokens, 1, "OR") => return Err(Refusal::unsupported("this form of UPDATE")),
+        _ if is(tokens, 1, "OR") => return Err(MysqlError::unsupported("this form of UPDATE")),
         _ => {}
     }
     Ok(())
@@ -213,16 +206,9 @@ fn respell_share_locks(tokens: &mut Vec<TokenWithSpan>) {
     *tokens = kept;
 }
 
-fn syntax(error: &ParserError) -> Refusal {
-    let why = match error {
-        ParserError::TokenizerError(why) | ParserError::ParserError(why) => why.as_str(),
-        ParserError::RecursionLimitExceeded => return limits::too_deep(),
-    };
-    let message = format!(
-        "You have an error in your SQL syntax; check the manual that corresponds to your MySQL server version for the right syntax to use ({why})"
-    );
-    Refusal::new(1064, "42000", message)
-}
+// Released name.
+#[doc(hidden)]
+pub use MysqlError as Refusal;
 
 #[cfg(test)]
 mod tests;

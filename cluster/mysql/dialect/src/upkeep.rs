@@ -1,12 +1,13 @@
 //! Statements about storage and definitions that the parser does not know, or knows in part.
 
 use sqlparser::tokenizer::Token;
+use tidegate_mysql_schema::catalogue;
+use tidegate_mysql_schema::types::{Context, MysqlError, Plan, unknown_table};
 
-use super::types::{Context, Plan, Refusal};
-use super::{catalogue, translate};
+use super::translate;
 
 /// `None` for a statement that is the parser's.
-pub(super) fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan, Refusal>> {
+pub(super) fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan, MysqlError>> {
     let [Token::Word(first), Token::Word(second), rest @ ..] = words else {
         return None;
     };
@@ -17,7 +18,7 @@ pub(super) fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan
         }
         ("CREATE", "TRIGGER" | "PROCEDURE" | "FUNCTION" | "EVENT" | "DEFINER") => {
             let what = "triggers, procedures, functions and events in MySQL's language";
-            Err(Refusal::unsupported(what))
+            Err(MysqlError::unsupported(what))
         }
         ("ALTER", "DATABASE" | "SCHEMA") => translate::alter_database(rest, context),
         ("ALTER", "TABLE") => translate::alter_table(rest, context),
@@ -50,7 +51,7 @@ fn checked(operation: &str, names: &[Token], context: &Context<'_>) -> Plan {
         {
             tell("status", "OK");
         } else {
-            tell("Error", &translate::unknown_table(database, table).message);
+            tell("Error", &unknown_table(database, table).message);
             tell("status", "Operation failed");
         }
     }

@@ -3,8 +3,9 @@
 //! `answers.txt` holds them: `>` a statement, two blanks a row, `=` a count of rows, `!` an error's number.
 //! A line with `~` stands where the MySQL server is known to answer otherwise, and says why.
 
+use tidegate_mysql_dialect::Modes;
+
 use super::on_engine::Server;
-use super::sql::Modes;
 
 const ANSWERS: &str = include_str!("answers.txt");
 

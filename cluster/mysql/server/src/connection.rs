@@ -1,6 +1,6 @@
 //! The loop of one connection: a command, its answer, and one write.
 //!
-//! While a statement runs the socket is watched: whoever closes his connection stops his statement, and with
+//! While a statement runs the socket is watched: a client that closes its connection stops its statement, and with
 //! it what others would wait for. While nothing runs, the connection lets go of the engine when that has to
 //! close, and of itself when the node stops. Clients find that out with their next statement, as error 2006.
 
@@ -12,24 +12,24 @@ use tidegate_engine::activity::Scope;
 
 use tidegate_engine::memory::Reservation;
 
-use super::MysqlDoor;
-use super::bulk;
-use super::command::Command;
+use super::MysqlServer;
 use super::counts::COUNTS;
 use super::error::ends_connection;
 use super::handshake::{Broken, Proof, Wire, client, note_denial};
-use super::literals::{Statement, is_over, next_within};
-use super::login::{NONCE, VERSION, read_change};
-use super::packet::Packets;
 use super::prepared::given;
-use super::reply::{self, Answer, Form, Manner, status};
 use super::session::{Client, Session};
-use super::sql::Refusal;
-use super::sql_mode::check_dates;
-use super::value::{ANY_TEXT, column};
 use super::write_memory;
 use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_wire::bulk;
+use tidegate_mysql_wire::command::Command;
+use tidegate_mysql_wire::literals::{Statement, is_over, next_within};
+use tidegate_mysql_wire::login::{NONCE, VERSION, read_change};
+use tidegate_mysql_wire::packet::Packets;
+use tidegate_mysql_wire::reply::{self, Answer, Form, Manner, status};
+use tidegate_mysql_wire::sql_mode::check_dates;
+use tidegate_mysql_wire::value::{ANY_TEXT, column};
 
 /// Rows leave when there are so many bytes of them.
 const PIECE_BYTES: usize = 1 << 20;
@@ -42,7 +42,7 @@ const WRITE_MAX: Duration = Duration::from_secs(60);
 
 /// See the module's head.
 pub struct Connection {
-    door: Arc<MysqlDoor>,
+    server: Arc<MysqlServer>,
     wire: Wire,
     session: Session,
     /// The answer under construction.
@@ -56,17 +56,17 @@ pub struct Connection {
 impl Connection {
     /// Behind a login.
     pub fn new(
-        door: Arc<MysqlDoor>,
+        server: Arc<MysqlServer>,
         client: Client,
         wire: Wire,
         (nonce, is_secret, host): ([u8; NONCE], bool, String),
     ) -> Self {
         Self {
-            takes_several: client.can & super::login::can::MULTI_STATEMENTS != 0,
-            session: Session::new(door.clone(), client),
+            takes_several: client.can & tidegate_mysql_wire::login::can::MULTI_STATEMENTS != 0,
+            session: Session::new(server.clone(), client),
             packets: Packets::default(),
             came: ((nonce, is_secret), host),
-            door,
+            server,
             wire,
         }
     }
@@ -106,8 +106,8 @@ impl Connection {
     /// Waits for the next command.
     async fn is_asked(&mut self) -> bool {
         let seconds = self.session.wait_timeout_s();
-        let mut engine = self.door.front.engine.clone();
-        let stopping = self.door.front.stopping.clone();
+        let mut engine = self.server.front.engine.clone();
+        let stopping = self.server.front.stopping.clone();
         let mut late = std::pin::pin!(tokio::time::sleep(Duration::from_secs(seconds)));
         let activity = self.session.activity.clone();
         loop {
@@ -129,18 +129,18 @@ impl Connection {
     /// Reads one command and answers it.
     async fn serve(&mut self) -> Result<(), Broken> {
         let mut held: Vec<Held> = Vec::new();
-        let bodies = &self.door.front.bodies;
+        let bodies = &self.server.front.bodies;
         let room = |bytes: usize| {
             if bytes > COUNTED_BYTES {
                 let share = bodies.hold(bytes);
                 let full =
                     "Out of memory; this packet does not fit at the moment (http.request_memory)";
-                held.push(share.map_err(|_| Refusal::new(1041, "HY000", full))?);
+                held.push(share.map_err(|_| MysqlError::new(1041, "HY000", full))?);
             }
             Ok(())
         };
-        let reading = self.wire.packet(self.door.config.packet_max, room);
-        let read = tokio::time::timeout(self.door.front.config.body_timeout, reading).await;
+        let reading = self.wire.packet(self.server.config.packet_max, room);
+        let read = tokio::time::timeout(self.server.front.config.body_timeout, reading).await;
         let packet = read.unwrap_or(Err(Broken::Gone))?;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
@@ -195,7 +195,7 @@ impl Connection {
             Command::Reset(id) => self.session.prepared.reset(id)?,
             Command::SeveralStatements(on) => {
                 self.takes_several = on;
-                let manner = manner(&self.session, &self.door);
+                let manner = manner(&self.session, &self.server);
                 manner.end(&mut self.packets, self.session.status());
                 return Ok(());
             }
@@ -205,7 +205,7 @@ impl Connection {
             }
             Command::ChangeUser(body) => self.change_user(body).await?,
             Command::Unknown(_) => {
-                return Err(Refusal::new(1047, "08S01", "Unknown command").into());
+                return Err(MysqlError::new(1047, "08S01", "Unknown command").into());
             }
         }
         reply::ok(&mut self.packets, 0, 0, self.session.status());
@@ -220,7 +220,7 @@ impl Connection {
                 id,
                 parameter,
                 bytes,
-            } => prepared.add_long(id, parameter, bytes, self.door.config.packet_max),
+            } => prepared.add_long(id, parameter, bytes, self.server.config.packet_max),
             Command::Close(id) => prepared.close(id),
             _ => return false,
         }
@@ -239,12 +239,12 @@ impl Connection {
     }
 
     async fn log_in_again(&mut self, body: &[u8]) -> Result<(), Broken> {
-        let malformed = || Refusal::new(1043, "08S01", "Bad handshake");
+        let malformed = || MysqlError::new(1043, "08S01", "Bad handshake");
         let before = &self.session.client;
         let login = read_change(body, before.can).ok_or_else(malformed)?;
         let ((nonce, is_secret), host) = &self.came;
         let proof = Proof {
-            door: &self.door,
+            server: &self.server,
             nonce,
             is_secret: *is_secret,
         };
@@ -264,12 +264,12 @@ impl Connection {
         text: &[u8],
         statement: &Statement,
         given: &[Value],
-    ) -> Result<Result<Answer, Refusal>, Broken> {
+    ) -> Result<Result<Answer, MysqlError>, Broken> {
         check_dates(self.session.rules(), statement, given)?;
         let _memory = write_memory::reserve(statement, given)?;
         let gone = async {
             if self.wire.begins().await {
-                // He is ahead of us.
+                // The peer is ahead of this node.
                 std::future::pending::<()>().await;
             }
         };
@@ -289,17 +289,18 @@ impl Connection {
     }
 
     /// The next statement of a text, read by the modes that are set now, with the memory that its values take.
-    fn scan(&self, text: &[u8], at: &mut usize) -> Result<(Statement, Vec<Held>), Refusal> {
+    fn scan(&self, text: &[u8], at: &mut usize) -> Result<(Statement, Vec<Held>), MysqlError> {
         let mut held = Vec::new();
         let statement = next_within(text, at, self.session.rules(), |values| {
-            let share = self.door.front.bodies.hold(values * VALUE_BYTES);
+            let share = self.server.front.bodies.hold(values * VALUE_BYTES);
             let full = "Out of memory; this statement has more values than http.request_memory allows now: send \
                         fewer rows at once";
-            held.push(share.map_err(|_| Refusal::new(1041, "HY000", full))?);
+            held.push(share.map_err(|_| MysqlError::new(1041, "HY000", full))?);
             Ok(())
         })?;
-        let statement = statement.ok_or_else(|| Refusal::new(1065, "42000", "Query was empty"))?;
-        bulk::check_size(&statement, || self.door.sql_bytes_max())?;
+        let statement =
+            statement.ok_or_else(|| MysqlError::new(1065, "42000", "Query was empty"))?;
+        bulk::check_size(&statement, || self.server.sql_bytes_max())?;
         Ok((statement, held))
     }
 
@@ -315,7 +316,7 @@ impl Connection {
                 let message = format!(
                     "You have an error in your SQL syntax near '{near}' (several statements)"
                 );
-                return Err(Refusal::new(1064, "42000", message).into());
+                return Err(MysqlError::new(1064, "42000", message).into());
             }
             let answer = self
                 .answer(text[start..at].trim_ascii(), &statement, &[])
@@ -338,7 +339,7 @@ impl Connection {
         let (statement, _held) = self.scan(text, &mut at)?;
         if !is_over(text, at) {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
-            return Err(Refusal::new(1064, "42000", message).into());
+            return Err(MysqlError::new(1064, "42000", message).into());
         }
         let first = bulk::first_piece(&statement);
         let mut columns = self
@@ -348,7 +349,7 @@ impl Connection {
         statement.name_as_written(&mut columns);
         let parameters = vec![column("?", ANY_TEXT); given(&statement)];
         let id = self.session.prepared.add(statement)?;
-        let manner = manner(&self.session, &self.door);
+        let manner = manner(&self.session, &self.server);
         let status = self.session.status();
         manner.prepared(&mut self.packets, id, (&parameters, &columns), status);
         Ok(())
@@ -362,7 +363,7 @@ impl Connection {
             ..Statement::default()
         };
         let columns = self.session.columns(&statement).await?;
-        let manner = manner(&self.session, &self.door);
+        let manner = manner(&self.session, &self.server);
         manner.fields(&mut self.packets, &columns, self.session.status());
         Ok(())
     }
@@ -379,14 +380,14 @@ impl Connection {
             Answer::Rows { columns, rows } => (columns, rows),
         };
         release_copy(&mut memory, &rows);
-        manner(&self.session, &self.door).columns(&mut self.packets, &columns, status);
+        manner(&self.session, &self.server).columns(&mut self.packets, &columns, status);
         for row in rows {
             reply::row(&mut self.packets, &columns, &row, form);
             if self.packets.len() > PIECE_BYTES {
                 self.flush().await?;
             }
         }
-        manner(&self.session, &self.door).end(&mut self.packets, status);
+        manner(&self.session, &self.server).end(&mut self.packets, status);
         Ok(())
     }
 
@@ -396,7 +397,7 @@ impl Connection {
             return Ok(());
         }
         let bytes = self.packets.leave();
-        let mut engine = self.door.front.engine.clone();
+        let mut engine = self.server.front.engine.clone();
         let mut writing = std::pin::pin!(tokio::time::timeout(WRITE_MAX, self.wire.write(&bytes)));
         loop {
             tokio::select! {
@@ -412,10 +413,10 @@ impl Connection {
     }
 }
 
-fn manner<'a>(session: &Session, door: &'a MysqlDoor) -> Manner<'a> {
+fn manner<'a>(session: &Session, server: &'a MysqlServer) -> Manner<'a> {
     Manner {
         can: session.client.can,
-        database: &door.config.database,
+        database: &server.config.database,
     }
 }
 

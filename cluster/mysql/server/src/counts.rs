@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Commands by their [names](super::command::Command::name).
+/// Commands by their [names](tidegate_mysql_wire::command::Command::name).
 pub const COMMANDS: [&str; 7] = [
     "query", "prepare", "execute", "ping", "reset", "other", "unknown",
 ];

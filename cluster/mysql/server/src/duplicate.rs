@@ -4,10 +4,9 @@
 //! and the key's name. Both are found again in the statement and the table's definition.
 
 use tidegate_engine::Value;
-
-use super::sql::Definitions;
-use super::variables::text_of;
-use super::words::{Word, words};
+use tidegate_mysql_dialect::Definitions;
+use tidegate_mysql_wire::variables::text_of;
+use tidegate_mysql_wire::words::{Word, words};
 
 /// Most words of a statement that are looked at.
 const WORDS_MAX: usize = 2_000;

@@ -10,35 +10,35 @@
 use tidegate_engine::activity::KILLED;
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
 
-use super::sql::{Refusal, called};
 use tidegate_front::error::WireError;
+use tidegate_mysql_dialect::{MysqlError, called};
 
 const READ_ONLY: &str = "Cannot execute statement in a READ ONLY transaction.";
 
 /// What an error means for the connection.
-pub fn ends_connection(refusal: &Refusal) -> bool {
+pub fn ends_connection(refusal: &MysqlError) -> bool {
     refusal.number == 1053
 }
 
 /// True for an error after which the transaction is gone.
-pub fn ends_transaction(refusal: &Refusal) -> bool {
+pub fn ends_transaction(refusal: &MysqlError) -> bool {
     refusal.number == 1213
 }
 
 /// True when nothing was run, because the statement was translated for an earlier schema.
-pub fn is_schema_changed(refusal: &Refusal) -> bool {
+pub fn is_schema_changed(refusal: &MysqlError) -> bool {
     refusal.number == 1412
 }
 
 /// See [`is_schema_changed`].
-pub fn schema_changed() -> Refusal {
+pub fn schema_changed() -> MysqlError {
     let message = "Table definition has changed, please retry transaction";
-    Refusal::new(1412, "HY000", message)
+    MysqlError::new(1412, "HY000", message)
 }
 
 /// The statement was killed.
-pub fn interrupted(ours: &str) -> Refusal {
-    Refusal::new(
+pub fn interrupted(ours: &str) -> MysqlError {
+    MysqlError::new(
         1317,
         "70100",
         format!("Query execution was interrupted ({ours})"),
@@ -46,30 +46,31 @@ pub fn interrupted(ours: &str) -> Refusal {
 }
 
 /// True for a statement that was killed, or stopped at a time limit.
-pub fn is_interrupted(refusal: &Refusal) -> bool {
+pub fn is_interrupted(refusal: &MysqlError) -> bool {
     matches!(refusal.number, 1317 | 3024)
 }
 
 /// A write where the client has asked for none.
-pub fn read_only() -> Refusal {
-    Refusal::new(1792, "25006", READ_ONLY)
+pub fn read_only() -> MysqlError {
+    MysqlError::new(1792, "25006", READ_ONLY)
 }
 
 /// All connections together hold as much as they may.
-pub fn out_of_memory(what: &str) -> Refusal {
+pub fn out_of_memory(what: &str) -> MysqlError {
     let message = format!(
         "Out of memory; {what} does not fit at the moment (close prepared statements, or raise http.request_memory)"
     );
-    Refusal::new(1041, "HY000", message)
+    MysqlError::new(1041, "HY000", message)
 }
 
 /// The error of a statement that begins with this word.
-pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> Refusal {
+pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError {
     let ours = error.message.as_str();
-    if let Some(own) = Refusal::from_engine(ours) {
+    if let Some(own) = MysqlError::from_engine(ours) {
         return own;
     }
-    let said = |number, state, text: &str| Refusal::new(number, state, format!("{text} ({ours})"));
+    let said =
+        |number, state, text: &str| MysqlError::new(number, state, format!("{text} ({ours})"));
     let deadlock = "Deadlock found when trying to get lock; try restarting transaction";
     let timeout = "Lock wait timeout exceeded; try restarting transaction";
     match error.code.as_ref() {
@@ -83,7 +84,7 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> Refusal {
         }
         "SQLITE_CONSTRAINT_NOTNULL" => {
             let column = ours.rsplit('.').next().unwrap_or(ours);
-            Refusal::new(1048, "23000", format!("Column '{column}' cannot be null"))
+            MysqlError::new(1048, "23000", format!("Column '{column}' cannot be null"))
         }
         "SQLITE_CONSTRAINT_FOREIGNKEY" if is_delete => said(
             1451,
@@ -125,7 +126,7 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> Refusal {
         ),
         "SQLITE_FULL" => said(1114, "HY000", "The table is full"),
         code if code.starts_with("SQLITE_") => of_statement(ours, database),
-        _ => Refusal::new(1105, "HY000", ours),
+        _ => MysqlError::new(1105, "HY000", ours),
     }
 }
 
@@ -140,7 +141,7 @@ fn one_key(columns: &str) -> String {
 }
 
 /// What is wrong with the statement itself, in the engine's words.
-fn of_statement(ours: &str, database: &str) -> Refusal {
+fn of_statement(ours: &str, database: &str) -> MysqlError {
     let behind = |words: &str| {
         let (_, rest) = ours.split_once(words)?;
         let end = rest.find([' ', ',', ')']).unwrap_or(rest.len());
@@ -148,28 +149,28 @@ fn of_statement(ours: &str, database: &str) -> Refusal {
     };
     if let Some(table) = behind("no such table: ") {
         let table = called(table.strip_prefix("main.").unwrap_or(table));
-        return Refusal::new(
+        return MysqlError::new(
             1146,
             "42S02",
             format!("Table '{database}.{table}' doesn't exist"),
         );
     }
     if let Some(column) = behind("no such column: ").or_else(|| behind("has no column named ")) {
-        return Refusal::new(
+        return MysqlError::new(
             1054,
             "42S22",
             format!("Unknown column '{column}' in 'field list'"),
         );
     }
     if let Some(column) = behind("ambiguous column name: ") {
-        return Refusal::new(
+        return MysqlError::new(
             1052,
             "23000",
             format!("Column '{column}' in field list is ambiguous"),
         );
     }
     if let Some(function) = behind("no such function: ") {
-        return Refusal::new(
+        return MysqlError::new(
             1305,
             "42000",
             format!("FUNCTION {database}.{function} does not exist"),
@@ -185,13 +186,13 @@ fn of_statement(ours: &str, database: &str) -> Refusal {
             true => (1061, "42000", format!("Duplicate key name '{name}'")),
             false => (1050, "42S01", format!("Table '{name}' already exists")),
         };
-        return Refusal::new(number, state, text);
+        return MysqlError::new(number, state, text);
     }
     if ours.contains("syntax error") {
         let message = format!("You have an error in your SQL syntax ({ours})");
-        return Refusal::new(1064, "42000", message);
+        return MysqlError::new(1064, "42000", message);
     }
-    Refusal::new(1105, "HY000", ours)
+    MysqlError::new(1105, "HY000", ours)
 }
 
 #[cfg(test)]

@@ -10,21 +10,20 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_access::auth::tokens::Hash;
+use tidegate_access::auth::{Unknown, Who};
+use tidegate_access::enforcement::Enforcement;
+use tidegate_access::log_throttle::LogThrottle;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_wire::login::{self, Hello, Login, NONCE, PLUGIN, PROVEN, SAY_IT, proves};
+use tidegate_mysql_wire::packet::{HEAD, PIECE_MAX, Packets, read_head};
+use tidegate_mysql_wire::{charsets, reply};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 
-use super::MysqlDoor;
-use super::charsets;
+use super::MysqlServer;
 use super::connection::Connection;
 use super::listener::Place;
-use super::login::{self, Hello, Login, NONCE, PLUGIN, PROVEN, SAY_IT, proves};
-use super::packet::{HEAD, PIECE_MAX, Packets, read_head};
-use super::reply;
 use super::session::Client;
-use super::sql::Refusal;
-use crate::auth::tokens::Hash;
-use crate::auth::{Unknown, Who};
-use crate::enforcement::Demand;
-use crate::log_throttle::News;
 
 /// Time from the first byte to the last of a login.
 const LOGIN_MAX: Duration = Duration::from_secs(10);
@@ -39,7 +38,7 @@ const PLACEHOLDER_PLUGIN: &str = "dummy_fallback_auth";
 const READ_BYTES: usize = 8 << 10;
 
 /// About those who were not let in.
-static DENIALS: News = News::new();
+static DENIALS: LogThrottle = LogThrottle::new();
 
 /// A connection, whatever carries it.
 pub trait Link: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
@@ -60,7 +59,7 @@ pub enum Broken {
     /// It was closed, or fell silent.
     Gone,
     /// The client is told why.
-    Told(Refusal),
+    Told(MysqlError),
 }
 
 impl From<io::Error> for Broken {
@@ -69,40 +68,40 @@ impl From<io::Error> for Broken {
     }
 }
 
-impl From<Refusal> for Broken {
-    fn from(refusal: Refusal) -> Self {
+impl From<MysqlError> for Broken {
+    fn from(refusal: MysqlError) -> Self {
         Self::Told(refusal)
     }
 }
 
-/// By what a client is known again. He is asked for with each command: a token ends, or is revoked, while its
+/// A client's credential. It is checked with each command: a token ends, or is revoked, while its
 /// connection stands.
 #[derive(Debug, Clone)]
 pub enum Credential {
-    /// He did not have to say.
+    /// Authentication was not required.
     Nothing,
     /// The token itself.
     Said(String),
-    /// The hash of the token that he has.
+    /// The hash of the client's token.
     Proven(Hash),
 }
 
 /// Proves who a client is: at the beginning of a connection, and again when it changes the user.
 pub struct Proof<'a> {
-    /// The door he stands at.
-    pub door: &'a MysqlDoor,
-    /// What his proof was made for.
+    /// The server that it connects to.
+    pub server: &'a MysqlServer,
+    /// The authentication method that the response was made for.
     pub nonce: &'a [u8; NONCE],
-    /// Nobody else hears what he says.
+    /// The connection is private.
     pub is_secret: bool,
 }
 
 /// Serves one connection to its end.
-pub async fn enter(door: Arc<MysqlDoor>, link: Box<dyn Link>, host: String, place: Place) {
+pub async fn enter(server: Arc<MysqlServer>, link: Box<dyn Link>, host: String, place: Place) {
     let number = tidegate_engine::activity::next_id();
     let mut wire = Wire::new(link);
-    let stopping = door.front.stopping.clone();
-    let entering = tokio::time::timeout(LOGIN_MAX, let_in(&door, &mut wire, number, &host));
+    let stopping = server.front.stopping.clone();
+    let entering = tokio::time::timeout(LOGIN_MAX, let_in(&server, &mut wire, number, &host));
     let entered = tokio::select! {
         entered = entering => entered.unwrap_or(Err(Broken::Gone)),
         () = stopping.cancelled() => return,
@@ -112,7 +111,7 @@ pub async fn enter(door: Arc<MysqlDoor>, link: Box<dyn Link>, host: String, plac
             let client = client(&login, who, &host, number);
             let link = BufReader::with_capacity(READ_BYTES, wire.link);
             wire.link = Box::new(link);
-            let connection = Connection::new(door, client, wire, (nonce, is_secret, host));
+            let connection = Connection::new(server, client, wire, (nonce, is_secret, host));
             connection.run(login.database).await;
         }
         Err(Broken::Told(refusal)) => {
@@ -148,16 +147,16 @@ pub fn client(
 }
 
 async fn let_in(
-    door: &MysqlDoor,
+    server: &MysqlServer,
     wire: &mut Wire,
     number: u32,
     host: &str,
 ) -> Result<(Login, (Who, Credential), [u8; NONCE], bool), Broken> {
     let nonce = nonce()?;
-    let tls = door.guards.door.filter(|_| host != "localhost");
+    let tls = server.guards.door.filter(|_| host != "localhost");
     let greeting = |out: &mut Vec<u8>| login::greeting(out, number, &nonce, tls.is_some());
     wire.send(greeting).await?;
-    let malformed = || Refusal::new(1043, "08S01", "Bad handshake");
+    let malformed = || MysqlError::new(1043, "08S01", "Bad handshake");
     let mut hello = login::read_hello(&wire.login_packet().await?);
     let mut is_secret = host == "localhost";
     if hello == Some(Hello::WantsTls) {
@@ -172,13 +171,13 @@ async fn let_in(
     let Some(Hello::Login(login)) = hello else {
         return Err(malformed().into());
     };
-    if tls.is_some_and(|tls| tls.mode == Demand::Require) && !is_secret {
+    if tls.is_some_and(|tls| tls.mode == Enforcement::Require) && !is_secret {
         let message = "Connections using insecure transport are prohibited while --require_secure_transport=ON. \
                        (this server requires TLS: tls.client_mode)";
-        return Err(Refusal::new(3159, "HY000", message).into());
+        return Err(MysqlError::new(3159, "HY000", message).into());
     }
     let proof = Proof {
-        door,
+        server,
         nonce: &nonce,
         is_secret,
     };
@@ -187,7 +186,7 @@ async fn let_in(
 }
 
 impl Proof<'_> {
-    /// Who somebody with this login is.
+    /// The identity behind this login.
     pub async fn of(
         &self,
         wire: &mut Wire,
@@ -219,7 +218,7 @@ impl Proof<'_> {
             let message = format!(
                 "Access denied for user '{user:.256}'@'{host}' (using password: {using}) ({why})"
             );
-            Refusal::new(1045, "28000", message).into()
+            MysqlError::new(1045, "28000", message).into()
         })
     }
 
@@ -229,19 +228,21 @@ impl Proof<'_> {
         login: &Login,
         proof: &[u8],
     ) -> Result<Result<(Who, Credential), Unknown>, Broken> {
-        let Some(desk) = self.door.guards.desk else {
+        let Some(authenticator) = self.server.guards.desk else {
             if !proof.is_empty() {
                 wire.send(|out| out.extend(PROVEN)).await?;
             }
             return Ok(Ok((Who::ANYBODY, Credential::Nothing)));
         };
         if proof.is_empty() {
-            return Ok(desk.identify(None).map(|who| (who, Credential::Nothing)));
+            return Ok(authenticator
+                .identify(None)
+                .map(|who| (who, Credential::Nothing)));
         }
         if self.is_secret {
             wire.send(|out| out.extend(SAY_IT)).await?;
             let said = login::said(&wire.login_packet().await?).unwrap_or_default();
-            return Ok(match desk.identify(Some(&said)) {
+            return Ok(match authenticator.identify(Some(&said)) {
                 Ok(who) if who.name.as_deref() == Some(&login.user) => {
                     Ok((who, Credential::Said(said)))
                 }
@@ -249,7 +250,7 @@ impl Proof<'_> {
                 Err(why) => Err(why),
             });
         }
-        let known = desk.identify_by(&login.user, |hash| proves(proof, hash, self.nonce));
+        let known = authenticator.identify_by(&login.user, |hash| proves(proof, hash, self.nonce));
         if known.is_ok() {
             wire.send(|out| out.extend(PROVEN)).await?;
         }
@@ -259,15 +260,15 @@ impl Proof<'_> {
 
 impl Credential {
     /// Who has it now.
-    pub fn identify(&self, door: &MysqlDoor) -> Result<Who, Refusal> {
-        let known = match (door.guards.desk, self) {
+    pub fn identify(&self, server: &MysqlServer) -> Result<Who, MysqlError> {
+        let known = match (server.guards.desk, self) {
             (None, _) => return Ok(Who::ANYBODY),
-            (Some(desk), Self::Nothing) => desk.identify(None),
-            (Some(desk), Self::Said(token)) => desk.identify(Some(token)),
-            (Some(desk), Self::Proven(hash)) => desk.identify_hash(hash),
+            (Some(authenticator), Self::Nothing) => authenticator.identify(None),
+            (Some(authenticator), Self::Said(token)) => authenticator.identify(Some(token)),
+            (Some(authenticator), Self::Proven(hash)) => authenticator.identify_hash(hash),
         };
         let ended = "Access denied (this token has expired, or was revoked)";
-        known.map_err(|_| Refusal::new(1045, "28000", ended))
+        known.map_err(|_| MysqlError::new(1045, "28000", ended))
     }
 }
 
@@ -290,7 +291,7 @@ impl Wire {
     }
 
     /// Says why the connection ends.
-    pub async fn tell(&mut self, refusal: &Refusal) -> io::Result<()> {
+    pub async fn tell(&mut self, refusal: &MysqlError) -> io::Result<()> {
         let mut packets = Packets::from(self.sequence);
         reply::failed(&mut packets, refusal);
         self.write(&packets.leave()).await?;
@@ -323,19 +324,19 @@ impl Wire {
     pub async fn packet(
         &mut self,
         max: usize,
-        mut room: impl FnMut(usize) -> Result<(), Refusal>,
+        mut room: impl FnMut(usize) -> Result<(), MysqlError>,
     ) -> Result<Vec<u8>, Broken> {
         let mut packet = Vec::new();
         loop {
             let (length, number) = self.head().await?;
             if number != self.sequence {
-                return Err(Refusal::new(1156, "08S01", "Got packets out of order").into());
+                return Err(MysqlError::new(1156, "08S01", "Got packets out of order").into());
             }
             self.sequence = self.sequence.wrapping_add(1);
             if packet.len() + length > max {
                 let message =
                     format!("Got a packet bigger than 'max_allowed_packet' bytes ({max})");
-                return Err(Refusal::new(1153, "08S01", message).into());
+                return Err(MysqlError::new(1153, "08S01", message).into());
             }
             room(length)?;
             let mut piece = (&mut self.link).take(length as u64);

@@ -15,7 +15,7 @@
 //! | `temporary` | temporary tables and their cleanup |
 //! | `error`, `duplicate`, `counts` | MySQL's error numbers and messages; metrics |
 //!
-//! For each statement `connection` reads a packet, `literals` extracts the string literals, `orders` or the dialect
+//! For each statement `connection` reads a packet, `literals` extracts the string literals, `session_commands` or the dialect
 //! decides what to do, `run` executes it, and `reply` encodes the result into one buffer.
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
@@ -44,29 +44,23 @@ mod written;
 
 use std::sync::Arc;
 
-use tidegate_access::{auth, enforcement, log_throttle, sockets};
 pub use tidegate_mysql_dialect as sql;
 #[doc(hidden)]
 pub use tidegate_mysql_wire::fuzzing;
-use tidegate_mysql_wire::{
-    bulk, charsets, command, literals, login, orders, packet, reply, sql_mode, value, variables,
-    words,
-};
-use tidegate_node::{config, tasks};
 
 pub use listener::serve;
 pub use temporary::sweep;
 
-use crate::config::MysqlConfig;
 use plans::Plans;
 use temporary::Claims;
-use tidegate_front::Door;
+use tidegate_front::Frontend;
 use tidegate_front::guards::Guards;
+use tidegate_node::config::MysqlConfig;
 
-/// What stands behind this door.
-pub struct MysqlDoor {
-    /// The engine and the way to the primary, shared with the other doors.
-    front: Arc<Door>,
+/// The state that all MySQL connections share.
+pub struct MysqlServer {
+    /// The engine and the way to the primary, shared with the other listeners.
+    front: Arc<Frontend>,
     /// Who is let in.
     guards: Guards,
     config: MysqlConfig,
@@ -75,9 +69,9 @@ pub struct MysqlDoor {
     snapshots: reading::Snapshots,
 }
 
-impl MysqlDoor {
-    /// Beside the door for Hrana.
-    pub fn new(front: Arc<Door>, guards: Guards, config: MysqlConfig) -> Self {
+impl MysqlServer {
+    /// Shares the frontend of the HTTP listener.
+    pub fn new(front: Arc<Frontend>, guards: Guards, config: MysqlConfig) -> Self {
         Self {
             front,
             guards,
@@ -113,3 +107,7 @@ impl MysqlDoor {
 mod answers;
 #[cfg(test)]
 mod on_engine;
+
+// Released name.
+#[doc(hidden)]
+pub use MysqlServer as MysqlDoor;

@@ -9,18 +9,18 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use socket2::{SockRef, TcpKeepalive};
+use tidegate_access::sockets::accept;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_wire::packet::Packets;
+use tidegate_mysql_wire::reply;
+use tidegate_node::tasks::Tasks;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, UnixListener};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::MysqlDoor;
+use super::MysqlServer;
 use super::counts::COUNTS;
 use super::handshake::{Link, enter};
-use super::packet::Packets;
-use super::reply;
-use super::sql::Refusal;
-use crate::sockets::accept;
-use crate::tasks::Tasks;
 
 /// A connection on which nothing was heard for so long is probed, and closed when nobody answers.
 const PROBED_AFTER: Duration = Duration::from_secs(60);
@@ -42,12 +42,12 @@ impl Drop for Place {
 
 /// Serves until shutdown begins. Open connections then finish their statement.
 pub async fn serve(
-    door: Arc<MysqlDoor>,
+    server: Arc<MysqlServer>,
     port: Option<TcpListener>,
     socket: Option<UnixListener>,
     tasks: Tasks,
 ) -> io::Result<()> {
-    let places = Arc::new(Semaphore::new(door.config.connections_max));
+    let places = Arc::new(Semaphore::new(server.config.connections_max));
     let told = Arc::new(Semaphore::new(TOLD_AT_ONCE));
     let stopping = tasks.stopping();
     loop {
@@ -65,7 +65,7 @@ pub async fn serve(
             Ok(permit) => {
                 COUNTS.connections.fetch_add(1, Ordering::Relaxed);
                 let place = Place { _permit: permit };
-                tasks.spawn_short(enter(door.clone(), link, host, place));
+                tasks.spawn_short(enter(server.clone(), link, host, place));
             }
             Err(_) => {
                 if let Ok(permit) = told.clone().try_acquire_owned() {
@@ -91,7 +91,7 @@ async fn from<'a, L, F: Future>(
 async fn turn_away(mut link: Box<dyn Link>, _told: OwnedSemaphorePermit) {
     let mut packets = Packets::from(0);
     let message = "Too many connections (mysql.connections_max)";
-    reply::failed(&mut packets, &Refusal::new(1040, "08004", message));
+    reply::failed(&mut packets, &MysqlError::new(1040, "08004", message));
     let told = link.write_all(&packets.leave()).await;
     if told.is_ok() {
         link.shutdown().await.ok();

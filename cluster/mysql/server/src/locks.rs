@@ -10,14 +10,14 @@ use tidegate_engine::locking::{LockCommand, LockMode, OnLocked, locking_read};
 use tidegate_engine::{Rights, Value};
 use tidegate_front::error::WireError;
 use tidegate_front::session::ends_with_takeover;
+use tidegate_mysql_dialect::{Answers, MysqlError, Plan, Step};
+use tidegate_mysql_wire::session_commands::Begin;
+use tidegate_mysql_wire::words::words;
 
 use super::error::read_only;
-use super::orders::Begin;
 use super::planning::Verb;
 use super::session::Session;
-use super::sql::{Answers, Plan, Refusal, Step};
 use super::takeover::Patience;
-use super::words::words;
 
 /// The engine's limit for the name of a lock.
 const NAME_BYTES_MAX: usize = 192;
@@ -86,7 +86,7 @@ impl Session {
         &mut self,
         tables: &[(String, bool)],
         wait_s: Option<u64>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         self.commit_open().await?;
         self.unlock_tables().await?;
         let names: Vec<String> = tables.iter().map(|(name, _)| name.clone()).collect();
@@ -131,7 +131,7 @@ impl Session {
     }
 
     /// A transaction stands for the locks, as it must with a primary of an earlier release.
-    async fn lock_by_transaction(&mut self, writes: bool) -> Result<(), Refusal> {
+    async fn lock_by_transaction(&mut self, writes: bool) -> Result<(), MysqlError> {
         self.begin(if writes { Begin::Write } else { Begin::Read })
             .await?;
         self.is_locked = true;
@@ -139,7 +139,7 @@ impl Session {
     }
 
     /// UNLOCK TABLES. It commits only where tables are locked.
-    pub(super) async fn unlock_tables(&mut self) -> Result<(), Refusal> {
+    pub(super) async fn unlock_tables(&mut self) -> Result<(), MysqlError> {
         if self.is_locked {
             return self.end(true).await;
         }
@@ -152,7 +152,7 @@ impl Session {
     }
 
     /// The result of the call that this row describes; see [`Step::calls_lock_function`].
-    pub(super) async fn call_lock_function(&mut self, row: &[Value]) -> Result<Value, Refusal> {
+    pub(super) async fn call_lock_function(&mut self, row: &[Value]) -> Result<Value, MysqlError> {
         let function = row.first().and_then(Value::as_text).unwrap_or_default();
         let name = match row.get(1) {
             Some(name) => lock_name(name)?,
@@ -183,16 +183,18 @@ impl Session {
         Ok(answer.map_or(Value::Null, Value::Integer))
     }
 
-    fn refusal_of_named_lock(&self, error: &WireError) -> Refusal {
+    fn refusal_of_named_lock(&self, error: &WireError) -> MysqlError {
         if error.code == tidegate_engine::locking::DEADLOCK {
             let message = format!(
                 "Deadlock found when trying to get user-level lock ({})",
                 error.message
             );
-            return Refusal::new(3058, "HY000", message);
+            return MysqlError::new(3058, "HY000", message);
         }
         match is_unknown(error) {
-            true => Refusal::unsupported("named locks while the primary runs an earlier release"),
+            true => {
+                MysqlError::unsupported("named locks while the primary runs an earlier release")
+            }
             false => self.refusal(error, ""),
         }
     }
@@ -202,7 +204,7 @@ impl Session {
         &mut self,
         command: LockCommand,
         limit: Option<Duration>,
-    ) -> Result<Result<Option<i64>, WireError>, Refusal> {
+    ) -> Result<Result<Option<i64>, WireError>, MysqlError> {
         let mut patience = Patience::default();
         loop {
             let rows = self.rows()?;
@@ -222,7 +224,7 @@ fn is_unknown(error: &WireError) -> bool {
 }
 
 /// In lower case, as MySQL compares them.
-fn lock_name(value: &Value) -> Result<String, Refusal> {
+fn lock_name(value: &Value) -> Result<String, MysqlError> {
     let name = convert::text(value).unwrap_or_default().to_lowercase();
     if (1..=NAME_BYTES_MAX).contains(&name.len()) {
         return Ok(name);
@@ -230,5 +232,5 @@ fn lock_name(value: &Value) -> Result<String, Refusal> {
     let message = format!(
         "Incorrect user-level lock name '{name:.64}' (a name has 1 to {NAME_BYTES_MAX} bytes)"
     );
-    Err(Refusal::new(3057, "42000", message))
+    Err(MysqlError::new(3057, "42000", message))
 }

@@ -5,9 +5,8 @@ use std::sync::Arc;
 use tidegate_engine::functions::convert;
 use tidegate_engine::value::Value;
 use tidegate_engine::{Engine, Options, Params, Session};
-
-use super::literals;
-use super::sql::*;
+use tidegate_mysql_dialect::*;
+use tidegate_mysql_wire::literals;
 
 const MODES: Modes = Modes {
     strict: false,
@@ -129,7 +128,7 @@ impl Server {
                 kept: &kept,
                 ..MOMENT
             };
-            let values: Result<Vec<Value>, Refusal> = step
+            let values: Result<Vec<Value>, MysqlError> = step
                 .parameters
                 .iter()
                 .map(|p| p.value(&given, &moment))
@@ -139,7 +138,7 @@ impl Server {
                 .session
                 .execute(&step.sql, Params::positional(values), true)
                 .await;
-            let done = done.map_err(|error| match Refusal::from_engine(&error.to_string()) {
+            let done = done.map_err(|error| match MysqlError::from_engine(&error.to_string()) {
                 Some(refusal) => format!("{} {}", refusal.number, refusal.message),
                 None => format!("{error} in {}", step.sql),
             })?;
@@ -175,7 +174,7 @@ impl Server {
     }
 }
 
-/// The statement as the door reads it.
+/// The statement as the server reads it.
 fn shape_of(sql: &str) -> (String, Vec<Value>) {
     let statement = literals::next(sql.as_bytes(), &mut 0, literals::Rules::default());
     let statement = statement.expect("readable").expect("one");

@@ -9,19 +9,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::Value;
-
-use super::MysqlDoor;
-use super::error::{ends_transaction, is_schema_changed, schema_changed};
-use super::locks::mark_locking_reads;
-use super::orders::Begin;
-use super::plans::Key;
-use super::reply::Answer;
-use super::session::Session;
-use super::sql::{
-    Content, Context, Definitions, Modes, Plan, Refusal, Temporary, plan_for_values,
+use tidegate_mysql_dialect::{
+    Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, plan_for_values,
     plan_without_decimals,
 };
-use super::words::words;
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::session_commands::Begin;
+use tidegate_mysql_wire::words::words;
+
+use super::MysqlServer;
+use super::error::{ends_transaction, is_schema_changed, schema_changed};
+use super::locks::mark_locking_reads;
+use super::plans::Key;
+use super::session::Session;
 
 /// A longer shape is planned on a thread that may block.
 const INLINE_BYTES_MAX: usize = 2 << 10;
@@ -67,7 +67,7 @@ impl Session {
         &mut self,
         shape: &str,
         given: &[Value],
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Answer, MysqlError> {
         self.lacks_decimals = false;
         match self.planned_now(shape, given).await {
             // During a rolling upgrade. Nothing was run.
@@ -80,7 +80,7 @@ impl Session {
     }
 
     /// Error 1146 or 1049 unless all of these tables exist. The names are SQL.
-    pub(super) async fn check_tables(&mut self, names: &[String]) -> Result<(), Refusal> {
+    pub(super) async fn check_tables(&mut self, names: &[String]) -> Result<(), MysqlError> {
         let missing = |plan: Arc<Plan>| match &*plan {
             Plan::Refuse(refusal) if matches!(refusal.number, 1146 | 1049) => Some(refusal.clone()),
             _ => None,
@@ -97,7 +97,7 @@ impl Session {
         Ok(())
     }
 
-    async fn planned_now(&mut self, shape: &str, given: &[Value]) -> Result<Answer, Refusal> {
+    async fn planned_now(&mut self, shape: &str, given: &[Value]) -> Result<Answer, MysqlError> {
         let schema = self.schema().await?;
         match self.planned_for(&schema, shape, given).await {
             Err(refusal) if is_schema_changed(&refusal) => {
@@ -112,7 +112,7 @@ impl Session {
         &mut self,
         shape: &str,
         given: &[Value],
-    ) -> Result<Arc<Plan>, Refusal> {
+    ) -> Result<Arc<Plan>, MysqlError> {
         let schema = self.schema().await?;
         let plan = self.plan_for(&schema.definitions, shape, given).await;
         match self.confirm(&schema, shape, &plan).await {
@@ -124,7 +124,7 @@ impl Session {
         }
     }
 
-    async fn planned_again(&mut self, shape: &str, given: &[Value]) -> Result<Answer, Refusal> {
+    async fn planned_again(&mut self, shape: &str, given: &[Value]) -> Result<Answer, MysqlError> {
         let verb = Verb::of(shape);
         if matches!(verb, Verb::Reads | Verb::Writes) {
             self.begin_implicitly().await?;
@@ -151,7 +151,7 @@ impl Session {
         &mut self,
         shape: &str,
         given: &[Value],
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Answer, MysqlError> {
         const PAUSE: Duration = Duration::from_millis(20);
         const TRIES_MAX: usize = 250;
         for _ in 0..TRIES_MAX {
@@ -165,7 +165,7 @@ impl Session {
     }
 
     /// This node's, unless the open transaction has found it outdated.
-    async fn schema(&mut self) -> Result<Schema, Refusal> {
+    async fn schema(&mut self) -> Result<Schema, MysqlError> {
         match &self.transaction.definitions {
             Some(definitions) if self.is_in_transaction() => Ok(Schema {
                 definitions: definitions.clone(),
@@ -176,7 +176,7 @@ impl Session {
     }
 
     /// As it is where such a statement runs.
-    async fn current_schema(&mut self, verb: Verb) -> Result<Schema, Refusal> {
+    async fn current_schema(&mut self, verb: Verb) -> Result<Schema, MysqlError> {
         let visits = self.runs_on_primary(verb) && !self.is_in_transaction();
         if visits {
             self.begin(Begin::Write).await?;
@@ -195,9 +195,9 @@ impl Session {
     }
 
     /// The tables as this session's reads see them, here or at the primary.
-    pub(super) async fn definitions_seen(&mut self) -> Result<Arc<Definitions>, Refusal> {
-        let door = self.door.clone();
-        let seen = door.plans.seen_by(self.rows()?).await;
+    pub(super) async fn definitions_seen(&mut self) -> Result<Arc<Definitions>, MysqlError> {
+        let server = self.server.clone();
+        let seen = server.plans.seen_by(self.rows()?).await;
         seen.map_err(|error| self.refusal(&error, ""))
     }
 
@@ -212,9 +212,9 @@ impl Session {
         schema: &Schema,
         shape: &str,
         plan: &Plan,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let stands_alone = match plan {
-            Plan::Run(_) | Plan::Refuse(Refusal { number: 1064, .. }) => return Ok(()),
+            Plan::Run(_) | Plan::Refuse(MysqlError { number: 1064, .. }) => return Ok(()),
             Plan::Temporary(Temporary::Drop { steps, .. }) if steps.is_empty() => return Ok(()),
             // Applications say CREATE TABLE IF NOT EXISTS as they start, and then may only read.
             Plan::Nothing => words(shape, 1).iter().any(|word| word.is("CREATE")),
@@ -258,29 +258,29 @@ impl Session {
             contents: given.iter().map(Content::of).collect(),
             temporary: self.temporary_names(),
         };
-        if let Some(found) = self.door.plans.find(&key, definitions) {
+        if let Some(found) = self.server.plans.find(&key, definitions) {
             return found;
         }
         if shape.len() <= INLINE_BYTES_MAX {
-            return make(&self.door, key, self.variables.all(), definitions);
+            return make(&self.server, key, self.variables.all(), definitions);
         }
-        let (door, definitions) = (self.door.clone(), definitions.clone());
+        let (server, definitions) = (self.server.clone(), definitions.clone());
         let variables = self.variables.all().to_vec();
         // The thread keeps its turn when the client leaves. It has the stack of the runtime's other threads.
-        let turn = door.plans.turn().await;
+        let turn = server.plans.turn().await;
         let made = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            make(&door, key, &variables, &definitions)
+            make(&server, key, &variables, &definitions)
         });
         made.await.unwrap_or_else(|error| {
             let message = format!("the statement could not be translated: {error}");
-            Arc::new(Plan::Refuse(Refusal::new(1105, "HY000", message)))
+            Arc::new(Plan::Refuse(MysqlError::new(1105, "HY000", message)))
         })
     }
 }
 
 fn make(
-    door: &MysqlDoor,
+    server: &MysqlServer,
     key: Key,
     variables: &[(String, String)],
     definitions: &Arc<Definitions>,
@@ -292,7 +292,7 @@ fn make(
     let mut made = plan(
         &key.shape,
         &Context {
-            database: &door.config.database,
+            database: &server.config.database,
             modes: key.modes,
             found_rows: key.found_rows,
             foreign_key_checks: key.foreign_key_checks,
@@ -304,6 +304,6 @@ fn make(
     );
     mark_locking_reads(&key.shape, &mut made);
     let made = Arc::new(made);
-    door.plans.keep(key, &made, definitions);
+    server.plans.keep(key, &made, definitions);
     made
 }

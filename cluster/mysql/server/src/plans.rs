@@ -8,14 +8,14 @@ use std::collections::HashMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tidegate_engine::functions::fit::{Fit, Room};
+use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::{Engine, Params, Value};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::counts::COUNTS;
-use super::sql::{Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step};
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
+use tidegate_mysql_dialect::{Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step};
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
 const PLANS_MAX: usize = 2_048;
@@ -185,7 +185,9 @@ fn bytes_of(step: &Step) -> usize {
     let parameter = |parameter: &Parameter| match parameter {
         Parameter::Value(value) => value.size_bytes(),
         Parameter::Fitted(_, fit) => match &fit.room {
-            Room::Enum(members) | Room::Set(members) => size_of::<Fit>() + texts_bytes(members),
+            ColumnLimit::Enum(members) | ColumnLimit::Set(members) => {
+                size_of::<Fit>() + texts_bytes(members)
+            }
             _ => size_of::<Fit>() + fit.column.len(),
         },
         _ => 0,
@@ -219,8 +221,8 @@ async fn read_stored(session: &mut RowSession) -> Result<Stored, WireError> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sql::Place;
     use super::*;
+    use tidegate_mysql_dialect::Place;
 
     fn key(number: usize) -> Key {
         Key {

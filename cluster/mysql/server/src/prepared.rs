@@ -4,11 +4,11 @@ use std::collections::HashMap;
 
 use tidegate_engine::Value;
 
-use super::command::{Types, parameters};
 use super::error::out_of_memory;
-use super::literals::{Slot, Statement};
-use super::sql::Refusal;
 use tidegate_front::retained::Retained;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_wire::command::{Types, parameters};
+use tidegate_mysql_wire::literals::{Slot, Statement};
 
 /// Most statements of one connection, and most bytes of their texts.
 const STATEMENTS_MAX: usize = 1_024;
@@ -39,7 +39,7 @@ struct One {
     long: Vec<Option<Vec<u8>>>,
     long_bytes: usize,
     /// Why a piece was not taken. The next run is told.
-    refused: Option<Refusal>,
+    refused: Option<MysqlError>,
 }
 
 impl One {
@@ -63,7 +63,7 @@ impl Prepared {
     }
 
     /// Keeps a statement and gives its number.
-    pub fn add(&mut self, mut statement: Statement) -> Result<u32, Refusal> {
+    pub fn add(&mut self, mut statement: Statement) -> Result<u32, MysqlError> {
         let literals = statement.slots.iter().map(|slot| match slot {
             Slot::Literal(value, _) => value.size_bytes(),
             Slot::Variable(name) => name.len(),
@@ -77,12 +77,12 @@ impl Prepared {
                 "Can't create more than max_prepared_stmt_count statements (current value: {STATEMENTS_MAX}; \
                  a connection keeps {BYTES_MAX} bytes of them)"
             );
-            return Err(Refusal::new(1461, "42000", message));
+            return Err(MysqlError::new(1461, "42000", message));
         }
         let count = given(&statement);
         if count > PARAMETERS_MAX {
             let message = "Prepared statement contains too many placeholders";
-            return Err(Refusal::new(1390, "HY000", message));
+            return Err(MysqlError::new(1390, "HY000", message));
         }
         statement.slots.shrink_to_fit();
         let slots = size_of_val(statement.slots.as_slice()) + count * PARAMETER_BYTES;
@@ -117,7 +117,7 @@ impl Prepared {
     }
 
     /// Forgets what came in advance.
-    pub fn reset(&mut self, id: u32) -> Result<(), Refusal> {
+    pub fn reset(&mut self, id: u32) -> Result<(), MysqlError> {
         let one = self.statements.get_mut(&id).ok_or_else(|| unknown(id))?;
         self.bytes -= one.forget_long();
         one.refused = None;
@@ -141,7 +141,7 @@ impl Prepared {
             Some(_) => out_of_memory("this long parameter"),
             None => {
                 let message = "Result of a parameter was larger than max_allowed_packet, or there is no such parameter";
-                Refusal::new(1301, "HY000", message)
+                MysqlError::new(1301, "HY000", message)
             }
         };
         one.refused = Some(refusal);
@@ -149,7 +149,7 @@ impl Prepared {
     }
 
     /// A statement with its parameters, to be run.
-    pub fn run(&mut self, id: u32, sent: &[u8]) -> Result<(Statement, Vec<Value>), Refusal> {
+    pub fn run(&mut self, id: u32, sent: &[u8]) -> Result<(Statement, Vec<Value>), MysqlError> {
         let one = self.statements.get_mut(&id).ok_or_else(|| unknown(id))?;
         // Also of a run that is refused: a client may send the types only once.
         let values = parameters(sent, &mut one.types, &one.long);
@@ -172,16 +172,16 @@ pub fn given(statement: &Statement) -> usize {
     slots.filter(|slot| matches!(slot, Slot::Given)).count()
 }
 
-fn unknown(id: u32) -> Refusal {
+fn unknown(id: u32) -> MysqlError {
     let message = format!("Unknown prepared statement handler ({id}) given to EXECUTE");
-    Refusal::new(1243, "HY000", message)
+    MysqlError::new(1243, "HY000", message)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::literals::{Rules, next};
     use super::*;
     use tidegate_front::body::BodyBudget;
+    use tidegate_mysql_wire::literals::{Rules, next};
 
     fn statement(sql: &str) -> Statement {
         let statement = next(sql.as_bytes(), &mut 0, Rules::default());

@@ -9,13 +9,13 @@ use tidegate_engine::activity::{
     self, Dialect, KILLED, Listed, Outcome, Phase, Protocol, Running, Scope,
 };
 use tidegate_front::kill::{KillError, killer, viewer};
+use tidegate_mysql_dialect::{MysqlError, ProcessList};
+use tidegate_mysql_wire::literals::Statement;
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::words::words;
 
 use super::error::interrupted;
-use super::literals::Statement;
-use super::reply::Answer;
 use super::session::{Client, Session};
-use super::sql::{ProcessList, Refusal};
-use super::words::words;
 
 /// Without FULL, so many characters of a statement are shown.
 const INFO_CHARS: usize = 100;
@@ -37,7 +37,7 @@ impl Client {
 impl Session {
     /// A statement begins that the client has sent as `text`.
     pub(super) fn begin_statement(&self, text: &[u8], statement: &Statement) -> Running {
-        let engine = &self.door.front.engine;
+        let engine = &self.server.front.engine;
         let is_name = |name: &str| engine.get().is_some_and(|engine| engine.has_name(name));
         let shape = (statement.shape.as_str(), Dialect::Mysql);
         let running = self.activity.begin_as(text, shape, &is_name);
@@ -47,7 +47,7 @@ impl Session {
         running
     }
 
-    pub(super) fn end_statement(&self, running: Running, answer: &Result<Answer, Refusal>) {
+    pub(super) fn end_statement(&self, running: Running, answer: &Result<Answer, MysqlError>) {
         let outcome = match answer {
             Ok(Answer::Rows { rows, .. }) => Outcome::Rows(rows.len() as u64),
             Ok(Answer::Done { changes, .. }) => Outcome::Rows(*changes),
@@ -73,19 +73,19 @@ impl Session {
     }
 
     /// `KILL [QUERY] id`.
-    pub(super) async fn kill(&mut self, id: &Value, scope: Scope) -> Result<(), Refusal> {
-        let text = super::variables::text_of(id);
-        let unknown = || Refusal::new(1094, "HY000", format!("Unknown thread id: {text}"));
+    pub(super) async fn kill(&mut self, id: &Value, scope: Scope) -> Result<(), MysqlError> {
+        let text = tidegate_mysql_wire::variables::text_of(id);
+        let unknown = || MysqlError::new(1094, "HY000", format!("Unknown thread id: {text}"));
         let id: u32 = text.parse().map_err(|_| unknown())?;
         let who = &self.client.who;
         if id == self.client.connection {
             self.activity.kill(scope, None, killer(who));
             return Err(interrupted(&format!("{KILLED} by its own session")));
         }
-        match self.door.front.kill(who, id, scope, None).await {
+        match self.server.front.kill(who, id, scope, None).await {
             Ok(_) => Ok(()),
             Err(KillError::Unknown(_)) => Err(unknown()),
-            Err(error) => Err(Refusal::new(1105, "HY000", error.to_string())),
+            Err(error) => Err(MysqlError::new(1105, "HY000", error.to_string())),
         }
     }
 
@@ -93,7 +93,7 @@ impl Session {
     pub(super) fn process_list(&self, is_full: bool) -> ProcessList {
         let mut listed = activity::list(viewer(&self.client.who));
         listed.sort_by_key(|session| session.id);
-        let row = |session| row(session, &self.door.config.database, is_full);
+        let row = |session| row(session, &self.server.config.database, is_full);
         ProcessList(listed.into_iter().map(row).collect())
     }
 }

@@ -9,12 +9,12 @@ use std::sync::{Arc, OnceLock};
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::{ResultSet, Value};
 use tidegate_front::retained::Retained;
+use tidegate_mysql_dialect::MysqlError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::error::ends_transaction;
 use super::session::Session;
-use super::sql::Refusal;
 use super::transaction::{no_savepoint, quoted};
 
 /// What a transaction remembers of its reads, and of its savepoints.
@@ -54,7 +54,7 @@ impl Reading {
     }
 
     /// Carries out SAVEPOINT, ROLLBACK TO or RELEASE. False when there are too many to remember.
-    pub(super) fn savepoint(&mut self, words: &str, name: &str) -> Result<bool, Refusal> {
+    pub(super) fn savepoint(&mut self, words: &str, name: &str) -> Result<bool, MysqlError> {
         const SAVEPOINTS_MAX: usize = 16;
         if words == "SAVEPOINT" {
             let has_place = self.savepoints.len() < SAVEPOINTS_MAX;
@@ -82,7 +82,7 @@ impl Reading {
 
 impl Session {
     /// Before a write or a lock: the transaction leaves its snapshot, and begins on the primary.
-    pub(super) async fn begin_writing(&mut self) -> Result<(), Refusal> {
+    pub(super) async fn begin_writing(&mut self) -> Result<(), MysqlError> {
         let Some(reading) = self.transaction.reading.take() else {
             return Ok(());
         };
@@ -112,7 +112,7 @@ impl Session {
         &mut self,
         sql: &str,
         values: Vec<Value>,
-    ) -> Result<ResultSet, Refusal> {
+    ) -> Result<ResultSet, MysqlError> {
         let mut outcome = None;
         if self.has_engine_transaction() {
             let ran = self.execute(sql, values.clone(), true).await;
@@ -132,7 +132,7 @@ impl Session {
         &mut self,
         sql: &str,
         values: Vec<Value>,
-    ) -> Result<ResultSet, Refusal> {
+    ) -> Result<ResultSet, MysqlError> {
         let [lasting, brief] = self.snapshot_slots();
         let mut reading = self.transaction.reading.take().ok_or_else(changed)?;
         self.forget_transaction().await;
@@ -158,7 +158,7 @@ impl Session {
     }
 
     /// Takes a snapshot, and checks the earlier reads in it.
-    async fn repeat(&mut self, reading: &Reading) -> Result<(), Refusal> {
+    async fn repeat(&mut self, reading: &Reading) -> Result<(), MysqlError> {
         let reads = reading.reads.as_ref().ok_or_else(changed)?;
         self.run("BEGIN READONLY").await?;
         for (sql, values, before) in reads {
@@ -172,8 +172,8 @@ impl Session {
     }
 
     fn snapshot_slots(&self) -> [Arc<Semaphore>; 2] {
-        let slots = self.door.snapshots.slots.get_or_init(|| {
-            let engine = self.door.front.engine.get();
+        let slots = self.server.snapshots.slots.get_or_init(|| {
+            let engine = self.server.front.engine.get();
             let all = engine.map_or(16, |engine| engine.options().transactions_max);
             [all - all.div_ceil(4), all.div_ceil(8).max(1)]
                 .map(|count| Arc::new(Semaphore::new(count)))
@@ -199,9 +199,9 @@ fn digest(result: &ResultSet) -> u128 {
     hasher.digest128()
 }
 
-fn changed() -> Refusal {
+fn changed() -> MysqlError {
     let message = "Deadlock found when trying to get lock; try restarting transaction (its snapshot could not be \
                    kept, and what it has read may have changed: commit sooner, use READ COMMITTED, or raise \
                    sql.transactions_max)";
-    Refusal::new(1213, "40001", message)
+    MysqlError::new(1213, "40001", message)
 }

@@ -9,21 +9,21 @@
 use std::sync::Arc;
 
 use tidegate_engine::{ResultSet, Value};
+use tidegate_mysql_dialect::{Answers, Column, MysqlError, Place, Plan, ProcessList, Step, wire};
+use tidegate_mysql_wire::bulk::{Piece, pieces};
+use tidegate_mysql_wire::literals::Statement;
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::session_commands::{Begin, SessionCommand};
+use tidegate_mysql_wire::value::{ANY_TEXT, column, kind_of, settle};
 
-use super::bulk::{Piece, pieces};
 use super::duplicate;
 use super::error::{ends_transaction, is_interrupted};
-use super::literals::Statement;
 use super::locks::is_locking;
-use super::orders::{Begin, Order};
 use super::planning::{Schema, Verb};
 use super::prepared::given;
-use super::reply::Answer;
 use super::session::Session;
-use super::sql::{Answers, Column, Place, Plan, ProcessList, Refusal, Step, wire};
 use super::takeover::Patience;
 use super::transaction::Lost;
-use super::value::{ANY_TEXT, column, kind_of, settle};
 use super::written::Written;
 
 /// Name of the savepoint around several steps.
@@ -66,7 +66,7 @@ impl Session {
         schema: &Schema,
         shape: &str,
         given: &[Value],
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Answer, MysqlError> {
         if let Some(pieces) = pieces(shape, given.len()) {
             return self.in_pieces(schema, &pieces, given).await;
         }
@@ -107,7 +107,7 @@ impl Session {
         schema: &Schema,
         pieces: &[Piece],
         given: &[Value],
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Answer, MysqlError> {
         // What is wrong with the statement as a whole is told before it waits for the write lock.
         if let Some(first) = pieces.first() {
             let (plan, _) = self.plan_piece(schema, first, given).await;
@@ -137,7 +137,7 @@ impl Session {
         schema: &Schema,
         pieces: &[Piece],
         given: &[Value],
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Answer, MysqlError> {
         let now_us = self.now_us();
         let mut outcome = Outcome {
             read_at: schema.read_at,
@@ -172,9 +172,16 @@ impl Session {
     }
 
     /// The columns that a statement will give, without running it.
-    pub(super) async fn columns(&mut self, statement: &Statement) -> Result<Vec<Column>, Refusal> {
-        match Order::read(statement)? {
-            Some(order @ (Order::Ask(_) | Order::Warnings | Order::Processes { .. })) => {
+    pub(super) async fn columns(
+        &mut self,
+        statement: &Statement,
+    ) -> Result<Vec<Column>, MysqlError> {
+        match SessionCommand::read(statement)? {
+            Some(
+                order @ (SessionCommand::Ask(_)
+                | SessionCommand::Warnings
+                | SessionCommand::Processes { .. }),
+            ) => {
                 return match self.order(order, &[]).await? {
                     Answer::Rows { columns, .. } => Ok(columns),
                     Answer::Done { .. } => Ok(Vec::new()),
@@ -212,7 +219,7 @@ impl Session {
         &mut self,
         parts: &[Part<'_>],
         read_at: Option<u64>,
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Answer, MysqlError> {
         let outcome = self.try_to_take(parts, None, read_at).await?;
         Ok(outcome.answer.unwrap_or(Answer::NOTHING))
     }
@@ -223,7 +230,7 @@ impl Session {
         parts: &[Part<'_>],
         anew: Option<&str>,
         read_at: Option<u64>,
-    ) -> Result<Outcome, Refusal> {
+    ) -> Result<Outcome, MysqlError> {
         let was_locked = self.is_locked;
         let steps = || parts.iter().flat_map(|(steps, _)| *steps);
         if steps().any(|step| step.is_ddl) {
@@ -263,7 +270,7 @@ impl Session {
         parts: &[Part<'_>],
         anew: Option<&str>,
         outcome: &mut Outcome,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         self.steps(parts, Place::Before, outcome).await?;
         let inside = parts.iter().flat_map(|(steps, _)| *steps);
         let inside: Vec<&Step> = inside.filter(|step| step.place == Place::Inside).collect();
@@ -298,7 +305,7 @@ impl Session {
         &mut self,
         parts: &[Part<'_>],
         outcome: &mut Outcome,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, MysqlError> {
         for _ in 0..CONCURRENT_TRIES {
             self.open_frame(Frame::Concurrent).await?;
             let ran = self.steps(parts, Place::Inside, outcome).await;
@@ -322,7 +329,7 @@ impl Session {
         shape: &str,
         (first, given): Part<'_>,
         outcome: &mut Outcome,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let seen = self.definitions_seen().await?;
         let plan = self.plan_for(&seen, shape, given).await;
         match &*plan {
@@ -335,7 +342,7 @@ impl Session {
         Ok(())
     }
 
-    async fn open_frame(&mut self, frame: Frame) -> Result<(), Refusal> {
+    async fn open_frame(&mut self, frame: Frame) -> Result<(), MysqlError> {
         match frame {
             Frame::None => Ok(()),
             Frame::Transaction => self.begin(Begin::Write).await,
@@ -344,7 +351,7 @@ impl Session {
         }
     }
 
-    async fn close_frame(&mut self, frame: Frame, keeps: bool) -> Result<(), Refusal> {
+    async fn close_frame(&mut self, frame: Frame, keeps: bool) -> Result<(), MysqlError> {
         match (frame, keeps) {
             (Frame::None, _) => Ok(()),
             (Frame::Transaction | Frame::Concurrent, keeps) => self.end(keeps).await,
@@ -364,7 +371,7 @@ impl Session {
         parts: &[Part<'_>],
         place: Place,
         outcome: &mut Outcome,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         self.steps_at(self.now_us(), parts, place, outcome).await
     }
 
@@ -375,7 +382,7 @@ impl Session {
         parts: &[Part<'_>],
         place: Place,
         outcome: &mut Outcome,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         for (steps, given) in parts {
             if place == Place::Inside {
                 outcome.kept.clear();
@@ -396,7 +403,7 @@ impl Session {
         given: &[Value],
         now_us: i64,
         outcome: &mut Outcome,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let is_upsert = matches!(step.answers, Answers::Upserted(_));
         let wants_rows = step.must_be_empty || is_upsert || gives_rows(&step.answers);
         let (mut patience, was_open) = (Patience::default(), self.is_in_transaction());
@@ -437,17 +444,17 @@ impl Session {
                 let moment = self.moment(now_us, &outcome.kept);
                 let values = step.parameters.iter().map(|one| one.value(given, &moment));
                 let values = values.collect::<Result<Vec<_>, _>>()?;
-                let tables = self.door.plans.known();
+                let tables = self.server.plans.known();
                 let message = duplicate::told(&refusal.message, &step.sql, &values, &tables);
-                Err(Refusal {
+                Err(MysqlError {
                     message: message.unwrap_or(refusal.message),
                     ..refusal
                 })
             }
             Err(refusal) if refusal.number == 1452 => {
-                let tables = self.door.plans.known();
-                let told = duplicate::child(&step.sql, &tables, &self.door.config.database);
-                Err(Refusal {
+                let tables = self.server.plans.known();
+                let told = duplicate::child(&step.sql, &tables, &self.server.config.database);
+                Err(MysqlError {
                     message: told.unwrap_or(refusal.message),
                     ..refusal
                 })
@@ -456,10 +463,10 @@ impl Session {
             Ok(result) if step.must_be_empty && !result.rows.is_empty() => {
                 let message = "Cannot add or update a child row: a foreign key constraint fails";
                 let named = match result.rows[0].first() {
-                    Some(Value::Text(error)) => Refusal::from_engine(error),
+                    Some(Value::Text(error)) => MysqlError::from_engine(error),
                     _ => None,
                 };
-                Err(named.unwrap_or_else(|| Refusal::new(1452, "23000", message)))
+                Err(named.unwrap_or_else(|| MysqlError::new(1452, "23000", message)))
             }
             Ok(result) if step.calls_lock_function() => {
                 let row = result.rows.concat();
@@ -479,7 +486,7 @@ impl Session {
         mut result: ResultSet,
         given: &[Value],
         outcome: &mut Outcome,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let first = |result: &mut ResultSet| {
             let row = result.rows.drain(..).next();
             row.and_then(|row| row.into_iter().next())
@@ -515,14 +522,14 @@ impl Session {
 }
 
 /// A sum of whole numbers beyond 64 bits is a double for the engine, and an error for MySQL.
-fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), Refusal> {
+fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), MysqlError> {
     const BEYOND: f64 = 9_223_372_036_854_775_807.0;
     let is_whole = |column: &Column| column.kind.wire == wire::LONGLONG;
     for (at, _) in columns.iter().enumerate().filter(|(_, c)| is_whole(c)) {
         let is_beyond = |row: &Vec<Value>| matches!(row.get(at), Some(Value::Real(real)) if real.abs() >= BEYOND);
         if rows.iter().any(is_beyond) {
             let message = format!("BIGINT value is out of range in '{}'", columns[at].name);
-            return Err(Refusal::new(1690, "22003", message));
+            return Err(MysqlError::new(1690, "22003", message));
         }
     }
     Ok(())
@@ -553,7 +560,7 @@ fn before(steps: &[Step]) -> impl Iterator<Item = &str> {
 /// A definition commits what is open also when it has nothing to do, or cannot be done.
 fn commits_in_vain(plan: &Plan) -> bool {
     matches!(plan, Plan::Nothing | Plan::Refuse(_))
-        && !matches!(plan, Plan::Refuse(Refusal { number: 1064, .. }))
+        && !matches!(plan, Plan::Refuse(MysqlError { number: 1064, .. }))
 }
 
 /// `SELECT 1` belongs to no transaction.

@@ -14,44 +14,44 @@ use tidegate_engine::activity::{Activity, Scope};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Params, ResultSet, Seq, Value};
 
-use super::MysqlDoor;
+use super::MysqlServer;
 use super::error::{self, ends_transaction};
 use super::handshake::Credential;
-use super::literals::{Rules, Slot, Statement};
-use super::login::{VERSION, can};
-use super::orders::{Asked, Item, Order};
 use super::planning::Verb;
 use super::prepared::Prepared;
-use super::reply::{Answer, status};
-use super::sql::{Moment, Refusal};
 use super::takeover::Patience;
 use super::temporary::Claim;
 use super::transaction::{Lost, Transaction, lost};
 use super::user_variables::{UserVariables, is_user_variable};
-use super::value::{column, kind_of};
-use super::variables::Variables;
-use crate::auth::Who;
+use tidegate_access::auth::Who;
 use tidegate_front::authentication::note_refused;
 use tidegate_front::session::{Session as RowSession, ends_with_takeover};
+use tidegate_mysql_dialect::{Moment, MysqlError};
+use tidegate_mysql_wire::literals::{Rules, Slot, Statement};
+use tidegate_mysql_wire::login::{VERSION, can};
+use tidegate_mysql_wire::reply::{Answer, status};
+use tidegate_mysql_wire::session_commands::{Asked, Item, SessionCommand};
+use tidegate_mysql_wire::value::{column, kind_of};
+use tidegate_mysql_wire::variables::Variables;
 
 /// Who is at the other end.
 #[derive(Debug, Clone)]
 pub struct Client {
-    /// As far as he had to say.
+    /// If authentication was required.
     pub who: Who,
-    /// By what he is known again.
+    /// The credential, for checking it again.
     pub credential: Credential,
     /// `name@host`.
     pub user: String,
-    /// What he can do.
+    /// The client's capabilities.
     pub can: u32,
-    /// Number of his connection.
+    /// The connection's id.
     pub connection: u32,
 }
 
 /// See the module's head.
 pub struct Session {
-    pub(super) door: Arc<MysqlDoor>,
+    pub(super) server: Arc<MysqlServer>,
     pub(super) client: Client,
     /// Of the connection: it outlasts a reset and a change of user.
     pub(super) activity: Activity,
@@ -102,18 +102,18 @@ impl Session {
     }
 
     /// A fresh one.
-    pub fn new(door: Arc<MysqlDoor>, client: Client) -> Self {
+    pub fn new(server: Arc<MysqlServer>, client: Client) -> Self {
         let activity = Activity::with_id(client.listed(), client.connection);
-        Self::with_activity(door, client, activity)
+        Self::with_activity(server, client, activity)
     }
 
-    fn with_activity(door: Arc<MysqlDoor>, client: Client, activity: Activity) -> Self {
+    fn with_activity(server: Arc<MysqlServer>, client: Client, activity: Activity) -> Self {
         Self {
             activity,
-            variables: Variables::new(&door.variables()),
-            user_variables: UserVariables::new(door.front.bodies.retained()),
-            prepared: Prepared::new(door.front.bodies.retained()),
-            door,
+            variables: Variables::new(&server.variables()),
+            user_variables: UserVariables::new(server.front.bodies.retained()),
+            prepared: Prepared::new(server.front.bodies.retained()),
+            server,
             client,
             transaction: Transaction::default(),
             schema_read_at: None,
@@ -141,7 +141,7 @@ impl Session {
         self.leave().await;
         self.activity.set_client(client.listed());
         self.activity.note_no_transaction();
-        let fresh = Self::with_activity(self.door.clone(), client, self.activity.clone());
+        let fresh = Self::with_activity(self.server.clone(), client, self.activity.clone());
         let before = std::mem::replace(self, fresh);
         if let Some(rows) = before.rows {
             rows.close().await;
@@ -149,8 +149,8 @@ impl Session {
     }
 
     /// Asks again who the client is, before each command.
-    pub fn identify(&mut self) -> Result<(), Refusal> {
-        let who = self.client.credential.identify(&self.door)?;
+    pub fn identify(&mut self) -> Result<(), MysqlError> {
+        let who = self.client.credential.identify(&self.server)?;
         if who.role != self.client.who.role
             && let Some(rows) = &mut self.rows
         {
@@ -208,10 +208,10 @@ impl Session {
         &mut self,
         statement: &Statement,
         given: &[Value],
-    ) -> Result<Answer, Refusal> {
+    ) -> Result<Answer, MysqlError> {
         // A packet may hold a million statements that wait for nothing.
         tokio::task::coop::consume_budget().await;
-        let answer = match Order::read(statement)? {
+        let answer = match SessionCommand::read(statement)? {
             Some(order) => self.order(order, given).await,
             None if self.lost.is_some() => Err(lost()),
             None => {
@@ -245,7 +245,7 @@ impl Session {
         &self,
         statement: &Statement,
         given: &[Value],
-    ) -> Result<Vec<Value>, Refusal> {
+    ) -> Result<Vec<Value>, MysqlError> {
         let mut given = given.iter();
         let values = statement.slots.iter().map(|slot| match slot {
             Slot::Literal(value, _) => Ok(value.clone()),
@@ -255,7 +255,7 @@ impl Session {
             Slot::Variable(name) => self.variables.get(name),
             Slot::Given => given.next().cloned().ok_or_else(|| {
                 let message = "You have an error in your SQL syntax near '?'";
-                Refusal::new(1064, "42000", message)
+                MysqlError::new(1064, "42000", message)
             }),
         });
         values.collect()
@@ -286,16 +286,20 @@ impl Session {
         i64::try_from(now.as_micros()).unwrap_or(i64::MAX)
     }
 
-    pub(super) async fn order(&mut self, order: Order, given: &[Value]) -> Result<Answer, Refusal> {
+    pub(super) async fn order(
+        &mut self,
+        order: SessionCommand,
+        given: &[Value],
+    ) -> Result<Answer, MysqlError> {
         match order {
-            Order::Begin {
+            SessionCommand::Begin {
                 read_only,
                 snapshot,
             } => {
                 Box::pin(self.unlock_tables()).await?;
                 self.start(read_only, snapshot).await?;
             }
-            Order::End {
+            SessionCommand::End {
                 keeps,
                 chain,
                 release,
@@ -303,23 +307,25 @@ impl Session {
                 self.finish(keeps, chain).await?;
                 self.is_released = release;
             }
-            Order::Lock { tables, wait_s } => Box::pin(self.lock_tables(&tables, wait_s)).await?,
-            Order::Unlock => Box::pin(self.unlock_tables()).await?,
-            Order::Use(name) => self.choose(&name)?,
-            Order::Set(assignments) => self.set(assignments, given).await?,
-            Order::Ask(items) => return self.ask(&items),
-            Order::Warnings => {
+            SessionCommand::Lock { tables, wait_s } => {
+                Box::pin(self.lock_tables(&tables, wait_s)).await?
+            }
+            SessionCommand::Unlock => Box::pin(self.unlock_tables()).await?,
+            SessionCommand::Use(name) => self.choose(&name)?,
+            SessionCommand::Set(assignments) => self.set(assignments, given).await?,
+            SessionCommand::Ask(items) => return self.ask(&items),
+            SessionCommand::Warnings => {
                 let names = ["Level", "Code", "Message"];
                 return Ok(Answer::Rows {
                     columns: names.map(|name| column(name, kind_of([].iter()))).to_vec(),
                     rows: Vec::new(),
                 });
             }
-            Order::Processes { is_full } => {
+            SessionCommand::Processes { is_full } => {
                 let (columns, rows) = self.process_list(is_full).shown();
                 return Ok(Answer::Rows { columns, rows });
             }
-            Order::Kill { id, only_statement } => {
+            SessionCommand::Kill { id, only_statement } => {
                 let id = Box::pin(self.evaluate(&id, &mut &*given)).await?.value;
                 let scope = match only_statement {
                     true => Scope::Statement,
@@ -327,27 +333,27 @@ impl Session {
                 };
                 Box::pin(self.kill(&id, scope)).await?;
             }
-            Order::Savepoint(name) => self.savepoint("SAVEPOINT", &name).await?,
-            Order::RollbackTo(name) => self.savepoint("ROLLBACK TO", &name).await?,
-            Order::Release(name) => self.savepoint("RELEASE", &name).await?,
+            SessionCommand::Savepoint(name) => self.savepoint("SAVEPOINT", &name).await?,
+            SessionCommand::RollbackTo(name) => self.savepoint("ROLLBACK TO", &name).await?,
+            SessionCommand::Release(name) => self.savepoint("RELEASE", &name).await?,
         }
         Ok(Answer::NOTHING)
     }
 
     /// There is one database, and it has a name.
-    pub fn choose(&mut self, name: &str) -> Result<(), Refusal> {
-        if name != self.door.config.database {
+    pub fn choose(&mut self, name: &str) -> Result<(), MysqlError> {
+        if name != self.server.config.database {
             let message = format!(
                 "Unknown database '{name}' (this server has one, '{}': mysql.database sets its name)",
-                self.door.config.database
+                self.server.config.database
             );
-            return Err(Refusal::new(1049, "42000", message));
+            return Err(MysqlError::new(1049, "42000", message));
         }
         self.database = Some(name.to_owned());
         Ok(())
     }
 
-    pub(super) fn ask(&self, items: &[Item]) -> Result<Answer, Refusal> {
+    pub(super) fn ask(&self, items: &[Item]) -> Result<Answer, MysqlError> {
         let values = items.iter().map(|item| match &item.asks {
             Asked::Variable(written) if is_user_variable(written) => {
                 let own = self.user_variables.get(written);
@@ -374,13 +380,13 @@ impl Session {
     }
 
     /// The session that runs statements, opened where there is none.
-    pub(super) fn rows(&mut self) -> Result<&mut RowSession, Refusal> {
+    pub(super) fn rows(&mut self) -> Result<&mut RowSession, MysqlError> {
         if self.dropped_locks {
             let message = "Server shutdown in progress (this node closed its database, which ended this session's locks)";
-            return Err(Refusal::new(1053, "08S01", message));
+            return Err(MysqlError::new(1053, "08S01", message));
         }
         if self.rows.is_none() {
-            let opened = self.door.front.open_session(&self.client.who);
+            let opened = self.server.front.open_session(&self.client.who);
             let mut rows = opened.map_err(|error| self.refusal(&error, ""))?;
             let state = SessionState {
                 begin_immediate: true,
@@ -401,7 +407,7 @@ impl Session {
         sql: &str,
         values: Vec<Value>,
         wants_rows: bool,
-    ) -> Result<ResultSet, Refusal> {
+    ) -> Result<ResultSet, MysqlError> {
         let params = Params::positional(values);
         // A refused COMMIT has ended its transaction, and would find none the next time.
         self.nobody_could = !self.has_engine_transaction();
@@ -420,7 +426,7 @@ impl Session {
     }
 
     /// The same without values and rows.
-    pub(super) async fn run(&mut self, sql: &str) -> Result<(), Refusal> {
+    pub(super) async fn run(&mut self, sql: &str) -> Result<(), MysqlError> {
         let mut patience = Patience::default();
         loop {
             match self.execute(sql, Vec::new(), false).await {
@@ -430,11 +436,15 @@ impl Session {
         }
     }
 
-    pub(super) fn refusal(&self, error: &tidegate_front::error::WireError, sql: &str) -> Refusal {
+    pub(super) fn refusal(
+        &self,
+        error: &tidegate_front::error::WireError,
+        sql: &str,
+    ) -> MysqlError {
         let is_delete = sql
             .get(..6)
             .is_some_and(|word| word.eq_ignore_ascii_case("DELETE"));
-        error::refusal(error, &self.door.config.database, is_delete)
+        error::refusal(error, &self.server.config.database, is_delete)
     }
 
     /// True when the client counts rows that were found instead of changed.

@@ -2,16 +2,16 @@
 
 use tidegate_engine::Value;
 use tidegate_engine::functions::convert::print_fixed;
+use tidegate_mysql_dialect::{MysqlError, wire};
+use tidegate_mysql_wire::literals::{self, Rules, Slot, Statement};
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand, syntax_error};
+use tidegate_mysql_wire::variables::{self, system_name};
+use tidegate_mysql_wire::words::{Kind, Word, words};
 
-use super::literals::{self, Rules, Slot, Statement};
-use super::orders::{Assignment, Order, syntax_error};
 use super::prepared;
-use super::reply::Answer;
 use super::session::Session;
-use super::sql::{Refusal, wire};
 use super::user_variables::{UserValue, is_user_variable};
-use super::variables::{self, system_name};
-use super::words::{Kind, Word, words};
 
 /// Without a scope behind its `@@`, such a variable is set for the next transaction only.
 const READ_ONLY: [&str; 2] = ["transaction_read_only", "tx_read_only"];
@@ -26,7 +26,7 @@ impl Session {
         &mut self,
         assignments: Vec<Assignment>,
         given: &[Value],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let before = self.variables.usual();
         let names_grouping = assignments.iter().any(|Assignment { name, value, .. }| {
             system_name(name) == "sql_mode"
@@ -56,10 +56,10 @@ impl Session {
         &mut self,
         assignments: Vec<Assignment>,
         mut given: &[Value],
-    ) -> Result<Vec<Setting>, Refusal> {
+    ) -> Result<Vec<Setting>, MysqlError> {
         if assignments.iter().any(|assignment| assignment.is_global) {
             let message = "Access denied; you need SUPER privilege(s) for this operation (set it for the session)";
-            return Err(Refusal::new(1227, "42000", message));
+            return Err(MysqlError::new(1227, "42000", message));
         }
         let mut settings = Vec::new();
         for Assignment { name, value, .. } in assignments {
@@ -78,7 +78,7 @@ impl Session {
         Ok(settings)
     }
 
-    fn apply_all(&mut self, settings: &[Setting]) -> Result<(), Refusal> {
+    fn apply_all(&mut self, settings: &[Setting]) -> Result<(), MysqlError> {
         let next = self.transaction.next_read_only;
         let before = (settings.len() > 1).then(|| self.variables.clone());
         let mut all = settings.iter();
@@ -89,7 +89,7 @@ impl Session {
         applied
     }
 
-    fn apply(&mut self, written: &str, value: Option<&Value>) -> Result<(), Refusal> {
+    fn apply(&mut self, written: &str, value: Option<&Value>) -> Result<(), MysqlError> {
         let name = system_name(written);
         let is_for_next = written.starts_with("@@") && !written.contains('.');
         let names: &[&str] = match name.as_str() {
@@ -100,7 +100,7 @@ impl Session {
             ],
             "foreign_key_checks" if self.is_in_transaction() => {
                 let what = "SET foreign_key_checks inside a transaction";
-                return Err(Refusal::unsupported(what));
+                return Err(MysqlError::unsupported(what));
             }
             name if READ_ONLY.contains(&name) && is_for_next => return self.set_next_access(value),
             name if READ_ONLY.contains(&name) => {
@@ -113,7 +113,7 @@ impl Session {
                 &["innodb_lock_wait_timeout"]
             }
             "tidegate_transactions" if value.is_none() => {
-                let of_node = Value::from(self.door.front.transactions().as_str());
+                let of_node = Value::from(self.server.front.transactions().as_str());
                 return self.variables.set(&name, Some(&of_node));
             }
             name if ISOLATION.contains(&name) && is_for_next => {
@@ -127,11 +127,11 @@ impl Session {
         names.try_for_each(|name| self.variables.set(name, value))
     }
 
-    fn set_next_access(&mut self, value: Option<&Value>) -> Result<(), Refusal> {
+    fn set_next_access(&mut self, value: Option<&Value>) -> Result<(), MysqlError> {
         if self.is_in_transaction() && !self.is_locked {
             let message =
                 "Transaction characteristics can't be changed while a transaction is in progress";
-            return Err(Refusal::new(1568, "25001", message));
+            return Err(MysqlError::new(1568, "25001", message));
         }
         let mut next = self.variables.clone();
         next.set(READ_ONLY[0], value)?;
@@ -144,7 +144,7 @@ impl Session {
         &mut self,
         written: &str,
         given: &mut &[Value],
-    ) -> Result<UserValue, Refusal> {
+    ) -> Result<UserValue, MysqlError> {
         if let Some(number) = number(written) {
             return Ok(number);
         }
@@ -163,8 +163,8 @@ impl Session {
             ("SELECT (?)", [_]) => return Ok(self.values(&statement, own)?.remove(0).into()),
             _ => {}
         }
-        let answer = match Order::read(&scan(&format!("SELECT {written}"))?)? {
-            Some(Order::Ask(items)) if written.ends_with(')') => self.ask(&items)?,
+        let answer = match SessionCommand::read(&scan(&format!("SELECT {written}"))?)? {
+            Some(SessionCommand::Ask(items)) if written.ends_with(')') => self.ask(&items)?,
             _ => {
                 let statement = self.user_variables.inlined(&statement).unwrap_or(statement);
                 let values = self.values(&statement, own)?;
@@ -176,7 +176,7 @@ impl Session {
 }
 
 /// Reads a part of a shape, which is in one dialect whatever `sql_mode` says.
-fn scan(text: &str) -> Result<Statement, Refusal> {
+fn scan(text: &str) -> Result<Statement, MysqlError> {
     let statement = literals::next(text.as_bytes(), &mut 0, Rules::default())?;
     Ok(statement.unwrap_or_default())
 }

@@ -2,7 +2,7 @@
 //!
 //! For about two seconds after a primary is gone nobody takes writes, and a node that becomes the primary closes
 //! its database for a moment. PHP tries nothing again, and shows its visitor an error page. So a statement of which
-//! nothing was run waits here, and runs when there is somebody to run it: unlike those of other clients in a static
+//! nothing was run waits here, and runs when there is a primary to run it: unlike those of other clients in a static
 //! cluster too.
 
 use std::time::Duration;
@@ -11,9 +11,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::planning::Schema;
 use super::session::Session;
-use super::sql::Refusal;
 use tidegate_front::closed;
 use tidegate_front::session::ends_with_takeover;
+use tidegate_mysql_dialect::MysqlError;
 
 /// A statement waits no longer than this.
 const TAKEOVER_MAX: Duration = Duration::from_secs(5);
@@ -36,14 +36,14 @@ impl Patience {
 
 impl Session {
     /// The tables as this node has them, waited for.
-    pub(super) async fn local_schema(&mut self) -> Result<Schema, Refusal> {
+    pub(super) async fn local_schema(&mut self) -> Result<Schema, MysqlError> {
         let mut patience = Patience::default();
         loop {
-            let read = match self.door.front.engine.get() {
+            let read = match self.server.front.engine.get() {
                 Some(engine) => {
                     // Asked first: what is read afterwards is at least as new.
                     let read_at = Some(engine.schema_position());
-                    let read = self.door.plans.definitions(&engine).await;
+                    let read = self.server.plans.definitions(&engine).await;
                     read.map(|definitions| Schema {
                         definitions,
                         read_at,
@@ -70,11 +70,11 @@ impl Session {
         let state = self.rows.as_ref().map(|rows| rows.state());
         // The database could not be closed while we hold it.
         self.release();
-        let (until, mut status) = (patience.until(), self.door.front.status.clone());
+        let (until, mut status) = (patience.until(), self.server.front.status.clone());
         while Instant::now() < until {
             status.mark_unchanged();
             tokio::select! {
-                () = self.door.front.stopping.cancelled() => return false,
+                () = self.server.front.stopping.cancelled() => return false,
                 // A new primary is news of this node; so is much else, which costs one more try.
                 _ = timeout_at(until.min(Instant::now() + AGAIN_AFTER), status.changed()) => {}
             }

@@ -15,12 +15,14 @@ use tidegate_engine::Params;
 use tokio::sync::Notify;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::MysqlDoor;
-use super::reply::Answer;
+use super::MysqlServer;
 use super::session::Session;
-use super::sql::{DEFINITIONS_TABLE, Mark, Refusal, Table, Temporary, create_steps, drop_steps};
-use crate::auth::Who;
+use tidegate_access::auth::Who;
 use tidegate_front::error::WireError;
+use tidegate_mysql_dialect::{
+    DEFINITIONS_TABLE, Mark, MysqlError, Table, Temporary, create_steps, drop_steps,
+};
+use tidegate_mysql_wire::reply::Answer;
 
 /// Of one connection; one more is refused.
 const TABLES_MAX: usize = 64;
@@ -42,7 +44,7 @@ pub struct Claims {
 
 /// Keeps one table from being swept.
 pub struct Claim {
-    door: Arc<MysqlDoor>,
+    server: Arc<MysqlServer>,
     mark: Mark,
     /// The table's name in the engine.
     pub stored: String,
@@ -55,22 +57,22 @@ impl Claims {
 }
 
 impl Claim {
-    fn new(door: &Arc<MysqlDoor>, name: &str) -> Result<Self, Refusal> {
+    fn new(server: &Arc<MysqlServer>, name: &str) -> Result<Self, MysqlError> {
         let nonce = getrandom::u64().map_err(|error| {
-            Refusal::new(
+            MysqlError::new(
                 1105,
                 "HY000",
                 format!("cannot generate random numbers: {error}"),
             )
         })?;
         let mark = Mark {
-            node: node_of(door),
+            node: node_of(server),
             made_s: now_s(),
             nonce,
         };
-        door.claims.lock().insert(mark);
+        server.claims.lock().insert(mark);
         Ok(Self {
-            door: door.clone(),
+            server: server.clone(),
             mark,
             stored: format!("{mark}{name}"),
         })
@@ -79,14 +81,17 @@ impl Claim {
 
 impl Drop for Claim {
     fn drop(&mut self) {
-        self.door.claims.lock().remove(&self.mark);
-        self.door.claims.released.notify_one();
+        self.server.claims.lock().remove(&self.mark);
+        self.server.claims.released.notify_one();
     }
 }
 
 impl Session {
     /// Makes or drops temporary tables.
-    pub(super) async fn change_temporary(&mut self, change: &Temporary) -> Result<Answer, Refusal> {
+    pub(super) async fn change_temporary(
+        &mut self,
+        change: &Temporary,
+    ) -> Result<Answer, MysqlError> {
         match change {
             Temporary::Create(table) => self.create_temporary(table).await?,
             Temporary::Drop { stored, steps } => {
@@ -108,18 +113,18 @@ impl Session {
             .collect()
     }
 
-    async fn create_temporary(&mut self, table: &Table) -> Result<(), Refusal> {
+    async fn create_temporary(&mut self, table: &Table) -> Result<(), MysqlError> {
         // In MySQL it neither commits nor is rolled back. Here it would have to do one of the two.
         if self.is_in_transaction() {
             let what = "CREATE TEMPORARY TABLE inside a transaction or LOCK TABLES";
-            return Err(Refusal::unsupported(what));
+            return Err(MysqlError::unsupported(what));
         }
         if self.temporary.len() >= TABLES_MAX {
             let what = format!("more than {TABLES_MAX} temporary tables in a connection");
-            return Err(Refusal::unsupported(&what));
+            return Err(MysqlError::unsupported(&what));
         }
         // Claimed before it exists: no sweep finds it without a claim.
-        let claim = Claim::new(&self.door, &table.name)?;
+        let claim = Claim::new(&self.server, &table.name)?;
         let table = Table {
             name: claim.stored.clone(),
             ..table.clone()
@@ -131,18 +136,18 @@ impl Session {
 }
 
 /// Drops temporary tables that were left, until shutdown begins.
-pub async fn sweep(door: Arc<MysqlDoor>) -> Result<(), Infallible> {
-    let mut engine = door.front.engine.clone();
+pub async fn sweep(server: Arc<MysqlServer>) -> Result<(), Infallible> {
+    let mut engine = server.front.engine.clone();
     let sweeping = async {
         loop {
             drop(engine.opened().await);
             let swept = tokio::select! {
-                swept = sweep_once(&door) => swept,
+                swept = sweep_once(&server) => swept,
                 () = engine.closed() => continue,
             };
             match swept {
                 Ok(()) => {
-                    tokio::time::timeout(SWEEP_EVERY, door.claims.released.notified())
+                    tokio::time::timeout(SWEEP_EVERY, server.claims.released.notified())
                         .await
                         .ok();
                 }
@@ -158,17 +163,17 @@ pub async fn sweep(door: Arc<MysqlDoor>) -> Result<(), Infallible> {
     };
     tokio::select! {
         never = sweeping => never,
-        () = door.front.stopping.cancelled() => Ok(()),
+        () = server.front.stopping.cancelled() => Ok(()),
     }
 }
 
-async fn sweep_once(door: &MysqlDoor) -> Result<(), WireError> {
-    let mut session = door.front.open_session(&Who::ANYBODY)?;
+async fn sweep_once(server: &MysqlServer) -> Result<(), WireError> {
+    let mut session = server.front.open_session(&Who::ANYBODY)?;
     let sql = "SELECT name FROM sqlite_schema WHERE type = 'table'";
     let tables = session.execute(sql, Params::default(), true).await?;
     let names = tables.rows.iter().filter_map(|row| row.first()?.as_text());
     let is_kept = names.clone().any(|name| name == DEFINITIONS_TABLE);
-    let left: Vec<&str> = names.filter(|name| is_left(door, name)).collect();
+    let left: Vec<&str> = names.filter(|name| is_left(server, name)).collect();
     for names in left.chunks(SWEPT_AT_ONCE) {
         let drops: Vec<String> = drop_steps(names, is_kept)
             .into_iter()
@@ -180,15 +185,15 @@ async fn sweep_once(door: &MysqlDoor) -> Result<(), WireError> {
     Ok(())
 }
 
-fn is_left(door: &MysqlDoor, stored: &str) -> bool {
+fn is_left(server: &MysqlServer, stored: &str) -> bool {
     Mark::read(stored).is_some_and(|(mark, _)| {
         let is_old = now_s().saturating_sub(mark.made_s) > AGE_MAX.as_secs();
-        is_old || (mark.node == node_of(door) && !door.claims.lock().contains(&mark))
+        is_old || (mark.node == node_of(server) && !server.claims.lock().contains(&mark))
     })
 }
 
-fn node_of(door: &MysqlDoor) -> u64 {
-    xxh3_64(door.front.status.borrow().node.as_bytes())
+fn node_of(server: &MysqlServer) -> u64 {
+    xxh3_64(server.front.status.borrow().node.as_bytes())
 }
 
 fn now_s() -> u64 {

@@ -15,13 +15,13 @@ use std::sync::Arc;
 use tidegate_engine::Rights;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::session::SessionState;
+use tidegate_mysql_dialect::{Definitions, Mark, MysqlError, Plan};
+use tidegate_mysql_wire::session_commands::Begin;
 
 use super::error::{ends_transaction, read_only};
-use super::orders::Begin;
 use super::planning::Verb;
 use super::reading::Reading;
 use super::session::Session;
-use super::sql::{Definitions, Mark, Plan, Refusal};
 
 /// Whether the client has heard that its transaction is gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,8 +66,8 @@ impl Session {
     }
 
     /// Error 1792 for a plan that must not run now. Rows of temporary tables may be changed.
-    pub(super) async fn check_access(&mut self, verb: Verb, plan: &Plan) -> Result<(), Refusal> {
-        let is_unread = matches!(plan, Plan::Refuse(Refusal { number: 1064, .. }));
+    pub(super) async fn check_access(&mut self, verb: Verb, plan: &Plan) -> Result<(), MysqlError> {
+        let is_unread = matches!(plan, Plan::Refuse(MysqlError { number: 1064, .. }));
         if verb == Verb::Reads || is_unread || !self.is_read_only() {
             return Ok(());
         }
@@ -94,7 +94,7 @@ impl Session {
         &mut self,
         read_only: Option<bool>,
         snapshot: bool,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let kind = match read_only.unwrap_or(self.is_next_read_only()) {
             true => Begin::Read,
             false if snapshot => Begin::Snapshot,
@@ -113,7 +113,7 @@ impl Session {
     }
 
     /// Without autocommit a statement about tables begins a transaction.
-    pub(super) async fn begin_implicitly(&mut self) -> Result<(), Refusal> {
+    pub(super) async fn begin_implicitly(&mut self) -> Result<(), MysqlError> {
         match self.variables.usual().autocommit || self.is_in_transaction() {
             true => Ok(()),
             false => self.start(None, false).await,
@@ -121,7 +121,7 @@ impl Session {
     }
 
     /// COMMIT or ROLLBACK. A chained transaction has the mode of the one before it.
-    pub(super) async fn finish(&mut self, keeps: bool, chain: bool) -> Result<(), Refusal> {
+    pub(super) async fn finish(&mut self, keeps: bool, chain: bool) -> Result<(), MysqlError> {
         let was_open = self.lost.is_some() || (self.is_in_transaction() && !self.is_locked);
         let read_only = match was_open {
             true => self.transaction.begun == Begin::Read,
@@ -156,7 +156,7 @@ impl Session {
     }
 
     /// Begins the client's transaction that may write, at this isolation level.
-    async fn begin_at(&mut self, level: &str) -> Result<(), Refusal> {
+    async fn begin_at(&mut self, level: &str) -> Result<(), MysqlError> {
         if self.client.who.role.rights() == Rights::Read {
             return self.begin(Begin::Write).await;
         }
@@ -166,19 +166,19 @@ impl Session {
         if !is_concurrent {
             return self.run(Isolation::Serial.begin_sql()).await;
         }
-        let memory = self.door.front.bodies.retained();
+        let memory = self.server.front.bodies.retained();
         self.transaction.reading = Some(Reading::new(!level.starts_with("READ"), memory));
         Ok(())
     }
 
     /// Begins a concurrent transaction around the steps of one statement.
-    pub(super) async fn begin_concurrent_frame(&mut self) -> Result<(), Refusal> {
+    pub(super) async fn begin_concurrent_frame(&mut self) -> Result<(), MysqlError> {
         self.transaction.note_begin(Begin::Write, true);
         self.run(Isolation::ReadCommitted.begin_sql()).await
     }
 
     /// Begins a transaction where none is open.
-    pub(super) async fn begin(&mut self, kind: Begin) -> Result<(), Refusal> {
+    pub(super) async fn begin(&mut self, kind: Begin) -> Result<(), MysqlError> {
         self.transaction.note_begin(kind, false);
         let only_reads = self.client.who.role.rights() == Rights::Read;
         let words = match kind {
@@ -206,14 +206,14 @@ impl Session {
     }
 
     /// Commits what is open, as many statements do before they run.
-    pub(super) async fn commit_open(&mut self) -> Result<(), Refusal> {
+    pub(super) async fn commit_open(&mut self) -> Result<(), MysqlError> {
         // One that was told begins again; any other expects a commit.
         self.lost.take_if(|lost| *lost == Lost::Told);
         self.end(true).await
     }
 
     /// Ends the transaction, if one is open.
-    pub(super) async fn end(&mut self, keeps: bool) -> Result<(), Refusal> {
+    pub(super) async fn end(&mut self, keeps: bool) -> Result<(), MysqlError> {
         self.is_locked = false;
         self.transaction.next_read_only = None;
         if let Some(_slot) = self.transaction.reading.take() {
@@ -267,14 +267,14 @@ impl Session {
     }
 
     /// Takes the lock again behind a statement that had to commit.
-    pub(super) async fn lock_again(&mut self) -> Result<(), Refusal> {
+    pub(super) async fn lock_again(&mut self) -> Result<(), MysqlError> {
         self.begin(Begin::Write).await?;
         self.is_locked = true;
         Ok(())
     }
 
     /// Outside a transaction a savepoint would begin one, and ends with its statement in MySQL.
-    pub(super) async fn savepoint(&mut self, words: &str, name: &str) -> Result<(), Refusal> {
+    pub(super) async fn savepoint(&mut self, words: &str, name: &str) -> Result<(), MysqlError> {
         if self.lost.is_some() {
             return Err(lost());
         }
@@ -314,13 +314,13 @@ pub(super) fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-pub(super) fn no_savepoint(name: &str) -> Refusal {
-    Refusal::new(1305, "42000", format!("SAVEPOINT {name} does not exist"))
+pub(super) fn no_savepoint(name: &str) -> MysqlError {
+    MysqlError::new(1305, "42000", format!("SAVEPOINT {name} does not exist"))
 }
 
 /// What it hears until it says ROLLBACK.
-pub(super) fn lost() -> Refusal {
+pub(super) fn lost() -> MysqlError {
     let message = "Deadlock found when trying to get lock; try restarting transaction (the transaction was rolled \
                    back, after an earlier error, a time limit, or because this node closed its database)";
-    Refusal::new(1213, "40001", message)
+    MysqlError::new(1213, "40001", message)
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use tidegate_engine::Value;
 
 use super::error::out_of_memory;
-use super::literals::{Slot, Statement};
-use super::sql::Refusal;
-use super::words::words;
 use tidegate_front::retained::Retained;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_wire::literals::{Slot, Statement};
+use tidegate_mysql_wire::words::words;
 
 /// Most variables of one session, and most bytes of one value.
 const COUNT_MAX: usize = 1_000;
@@ -75,7 +75,7 @@ impl UserVariables {
     }
 
     /// Takes a value that counts from [`Self::settle`] on.
-    pub fn stage(&mut self, written: &str, value: UserValue) -> Result<(), Refusal> {
+    pub fn stage(&mut self, written: &str, value: UserValue) -> Result<(), MysqlError> {
         let name = name_of(written);
         let is_new = |name: &&String| !self.values.contains_key(*name);
         let count = self.values.len() + self.staged.keys().chain([&name]).filter(is_new).count();
@@ -83,7 +83,7 @@ impl UserVariables {
             let message = format!(
                 "a session has at most {COUNT_MAX} variables of its own, of {BYTES_MAX} bytes each"
             );
-            return Err(Refusal::new(1231, "42000", message));
+            return Err(MysqlError::new(1231, "42000", message));
         }
         let replaced = self.staged.get(&name).map_or(0, |old| old.bytes(&name));
         let bytes = self.bytes + value.bytes(&name) - replaced;

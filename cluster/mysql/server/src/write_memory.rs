@@ -2,10 +2,10 @@
 
 use tidegate_engine::Value;
 use tidegate_engine::memory::Reservation;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_wire::literals::{Slot, Statement};
 
-use super::literals::{Slot, Statement};
 use super::planning::Verb;
-use super::sql::Refusal;
 
 /// A statement of at most this size is not counted. Those of `mysqldump` have a megabyte.
 const UNCOUNTED_BYTES: usize = 2 << 20;
@@ -13,7 +13,7 @@ const UNCOUNTED_BYTES: usize = 2 << 20;
 const COPIES: usize = 7;
 
 /// What this statement holds while it runs, or error 1041.
-pub(super) fn reserve(statement: &Statement, given: &[Value]) -> Result<Reservation, Refusal> {
+pub(super) fn reserve(statement: &Statement, given: &[Value]) -> Result<Reservation, MysqlError> {
     let literals = statement.slots.iter().filter_map(|slot| match slot {
         Slot::Literal(value, _) => Some(value),
         Slot::Variable(_) | Slot::Given => None,
@@ -29,6 +29,6 @@ pub(super) fn reserve(statement: &Statement, given: &[Value]) -> Result<Reservat
              at once, or raise --memory",
             (bytes * COPIES) >> 20
         );
-        Refusal::new(1041, "HY000", message)
+        MysqlError::new(1041, "HY000", message)
     })
 }

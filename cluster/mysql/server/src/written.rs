@@ -1,9 +1,8 @@
 //! The count and the id that the client of a write is told.
 
 use tidegate_engine::{ResultSet, Value};
-
-use super::reply::Answer;
-use super::sql::Answers;
+use tidegate_mysql_dialect::Answers;
+use tidegate_mysql_wire::reply::Answer;
 
 /// What the steps of one statement have written so far.
 #[derive(Default)]

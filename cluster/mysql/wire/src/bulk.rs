@@ -7,10 +7,10 @@
 use std::ops::Range;
 
 use tidegate_gate::Limits;
+use tidegate_mysql_schema::quoting::{is_blank, is_word, outside_quotes};
+use tidegate_mysql_schema::types::MysqlError;
 
 use super::literals::Statement;
-use super::quoting::{is_blank, is_word, outside_quotes};
-use super::sql::Refusal;
 
 /// A statement with more values, or a longer shape, is cut.
 const VALUES_MAX: usize = 8_000;
@@ -39,7 +39,7 @@ pub struct Piece {
 pub fn check_size(
     statement: &Statement,
     sql_bytes_max: impl FnOnce() -> usize,
-) -> Result<(), Refusal> {
+) -> Result<(), MysqlError> {
     let (shape, default) = (&statement.shape, Limits::default().sql_bytes_max);
     if shape.len() <= default / BYTES_PER_TOKEN {
         return Ok(());
@@ -58,7 +58,7 @@ pub fn check_size(
         "Statement is too long: without its strings it may have {tokens_max} tokens and {bytes_max} bytes \
          (sql.sql_bytes_max); send long lists in several statements"
     );
-    Err(Refusal::new(3170, "HY000", message))
+    Err(MysqlError::new(3170, "HY000", message))
 }
 
 /// Words, numbers and signs.

@@ -1,17 +1,17 @@
 //! Character sets of clients. Text is UTF-8 in both directions, and is not converted.
 
-use super::sql::Refusal;
+use tidegate_mysql_schema::types::MysqlError;
 
 /// What `SET NAMES` and the `character_set_…` variables take: nothing has to be converted for these.
 const UNCONVERTED: [&str; 7] = ["utf8mb4", "utf8", "utf8mb3", "binary", "ascii", "null", ""];
 
 /// Refuses a character set that a session cannot change to.
-pub fn check_name(name: &str) -> Result<(), Refusal> {
+pub fn check_name(name: &str) -> Result<(), MysqlError> {
     if UNCONVERTED.contains(&name.to_ascii_lowercase().as_str()) {
         return Ok(());
     }
     let message = format!("Unknown character set: '{name:.64}' (this server uses utf8mb4)");
-    Err(Refusal::new(1115, "42000", message))
+    Err(MysqlError::new(1115, "42000", message))
 }
 
 /// Character sets in which the last byte of a character can be a backslash or a backtick, by the numbers of their
@@ -26,7 +26,7 @@ const UNSAFE: [(&str, &[u16]); 5] = [
 
 /// Refuses a login with the collation of this number. With any other, UTF-8 passes as it is, which is what the stock
 /// client sends when it names latin1 for want of a locale; other bytes are refused where text is stored.
-pub fn check_login(collation: u16) -> Result<(), Refusal> {
+pub fn check_login(collation: u16) -> Result<(), MysqlError> {
     // MariaDB's NO PAD collations have the number of their sibling plus 1024.
     let base = match collation {
         1_024..2_048 => collation - 1_024,
@@ -37,5 +37,5 @@ pub fn check_login(collation: u16) -> Result<(), Refusal> {
     };
     let message =
         format!("Unknown character set: '{name}' (this server uses utf8mb4: connect with that)");
-    Err(Refusal::new(1115, "42000", message))
+    Err(MysqlError::new(1115, "42000", message))
 }

@@ -3,10 +3,10 @@
 //! A command that is not known is answered as such. Servers that say OK to it seem to work until a client
 //! relies on what it did not do.
 
+use tidegate_mysql_schema::types::{MysqlError, wire};
 use tidegate_sql::Value;
 
 use super::packet::Fields;
-use super::sql::{Refusal, wire};
 
 /// Flag of a parameter's type: it has no sign.
 const UNSIGNED: u8 = 0x80;
@@ -124,7 +124,7 @@ pub fn parameters(
     body: &[u8],
     types: &mut Types,
     long: &[Option<Vec<u8>>],
-) -> Result<Vec<Value>, Refusal> {
+) -> Result<Vec<Value>, MysqlError> {
     if long.is_empty() {
         return Ok(Vec::new());
     }
@@ -157,7 +157,7 @@ pub fn text_or_bytes(bytes: &[u8]) -> Value {
     }
 }
 
-fn parameter(fields: &mut Fields<'_>, kind: u8, is_unsigned: bool) -> Result<Value, Refusal> {
+fn parameter(fields: &mut Fields<'_>, kind: u8, is_unsigned: bool) -> Result<Value, MysqlError> {
     let whole = |fields: &mut Fields<'_>, bytes: usize| {
         let number = fields.number(bytes).ok_or_else(malformed)?;
         let shift = 64 - 8 * bytes as u32;
@@ -224,16 +224,16 @@ fn time(fields: &mut Fields<'_>) -> Option<Value> {
     Some(Value::from(text))
 }
 
-fn malformed() -> Refusal {
-    Refusal::new(1835, "HY000", "Malformed communication packet.")
+fn malformed() -> MysqlError {
+    MysqlError::new(1835, "HY000", "Malformed communication packet.")
 }
 
-fn too_large(number: u64) -> Refusal {
+fn too_large(number: u64) -> MysqlError {
     let message = format!(
         "Out of range value {number}: numbers go up to {} here",
         i64::MAX
     );
-    Refusal::new(1264, "22003", message)
+    MysqlError::new(1264, "22003", message)
 }
 
 #[cfg(test)]

@@ -3,21 +3,21 @@
 //! A constant keeps its type. One of a few bytes in hexadecimal may be a number, so it stays in the shape. Other
 //! bytes become `_hex ?` or `_binary ?`, and text becomes `?`.
 
+use tidegate_mysql_schema::introducer::Introducer;
+use tidegate_mysql_schema::quoting::{is_word, put_string};
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::Value;
 
 use super::literals::Slot;
 use super::numbers::follows;
-use super::quoting::{is_word, put_string};
 use super::scanner::{Last, Scanner, Verb};
-use super::sql::Refusal;
-use super::sql::introducer::Introducer;
 
 /// Most bytes of a constant that can be read as a number.
 const NUMBER_BYTES_MAX: usize = 8;
 
 impl Scanner<'_> {
     /// A string in quotes.
-    pub fn string(&mut self) -> Result<(), Refusal> {
+    pub fn string(&mut self) -> Result<(), MysqlError> {
         let start = self.at;
         let bytes = self.quoted("string", !self.rules.no_escapes)?;
         match (self.verb, self.last) {
@@ -29,7 +29,7 @@ impl Scanner<'_> {
     }
 
     /// Reads a constant that begins with this word. False when none does.
-    pub fn constant(&mut self, word: &[u8]) -> Result<bool, Refusal> {
+    pub fn constant(&mut self, word: &[u8]) -> Result<bool, MysqlError> {
         let start = self.at;
         if let Some(bytes) = self.digits(word)? {
             let written = &self.text[start..self.at];
@@ -62,7 +62,7 @@ impl Scanner<'_> {
     }
 
     /// The bytes of `0x41`, `x'41'`, `0b1` or `b'1'`, if that begins with this word.
-    fn digits(&mut self, word: &[u8]) -> Result<Option<Vec<u8>>, Refusal> {
+    fn digits(&mut self, word: &[u8]) -> Result<Option<Vec<u8>>, MysqlError> {
         let bits = |letter: &u8| if letter | 0x20 == b'x' { 4 } else { 1 };
         match word {
             [b'0', letter @ (b'x' | b'b'), digits @ ..] if !digits.is_empty() => {
@@ -81,7 +81,7 @@ impl Scanner<'_> {
     }
 
     /// `_binary 'x'`, `_latin1 0xE9`, `N'x'`. False when no constant follows the word.
-    fn introduced(&mut self, word: &[u8], introducer: Introducer) -> Result<bool, Refusal> {
+    fn introduced(&mut self, word: &[u8], introducer: Introducer) -> Result<bool, MysqlError> {
         // SET scans its values again, and bytes cannot be written as a string.
         let is_value = self.verb == Verb::Rows && self.last != Last::Option;
         if self.verb == Verb::Set || (!is_value && introducer == Introducer::Binary) {

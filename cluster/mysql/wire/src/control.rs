@@ -2,8 +2,9 @@
 //!
 //! Each is read in order and to its last word: one with words left over is a syntax error, and does nothing.
 
-use super::orders::{Assignment, Order, syntax_error};
-use super::sql::Refusal;
+use tidegate_mysql_schema::types::MysqlError;
+
+use super::session_commands::{Assignment, SessionCommand, syntax_error};
 use super::words::{Kind, Word, words};
 
 /// Most words of one statement: LOCK TABLES of a dump names every table.
@@ -12,7 +13,7 @@ const WORDS_MAX: usize = 100_000;
 const NAME_BYTES_MAX: usize = 1_024;
 
 /// Reads what stands behind the first word; `None` for a syntax error.
-type Grammar = fn(&mut Rest<'_>) -> Option<Order>;
+type Grammar = fn(&mut Rest<'_>) -> Option<SessionCommand>;
 
 const STATEMENTS: [(&str, Grammar); 9] = [
     ("BEGIN", begin),
@@ -22,14 +23,18 @@ const STATEMENTS: [(&str, Grammar); 9] = [
         end(rest, true)
     }),
     ("ROLLBACK", rollback),
-    ("SAVEPOINT", |rest| rest.name().map(Order::Savepoint)),
+    ("SAVEPOINT", |rest| {
+        rest.name().map(SessionCommand::Savepoint)
+    }),
     ("RELEASE", |rest| {
         rest.expect(&["SAVEPOINT"])?;
-        rest.name().map(Order::Release)
+        rest.name().map(SessionCommand::Release)
     }),
-    ("USE", |rest| rest.name().map(Order::Use)),
+    ("USE", |rest| rest.name().map(SessionCommand::Use)),
     ("LOCK", lock),
-    ("UNLOCK", |rest| rest.tables().map(|()| Order::Unlock)),
+    ("UNLOCK", |rest| {
+        rest.tables().map(|()| SessionCommand::Unlock)
+    }),
 ];
 
 /// Words that have not been read.
@@ -73,20 +78,20 @@ impl Rest<'_> {
         }
     }
 
-    fn error(&self, sql: &str) -> Refusal {
+    fn error(&self, sql: &str) -> MysqlError {
         syntax_error(self.0.first().map_or("", |word| &sql[word.at..]))
     }
 }
 
 /// Reads a statement that begins with this word; `None` for one of another kind.
-pub fn read(sql: &str, first: &Word<'_>) -> Result<Option<Order>, Refusal> {
+pub fn read(sql: &str, first: &Word<'_>) -> Result<Option<SessionCommand>, MysqlError> {
     let Some((_, grammar)) = STATEMENTS.iter().find(|(verb, _)| first.is(verb)) else {
         return Ok(None);
     };
     let all = words(sql, WORDS_MAX + 1);
     if all.len() > WORDS_MAX {
         let what = format!("a statement about locks of more than {WORDS_MAX} words");
-        return Err(Refusal::unsupported(&what));
+        return Err(MysqlError::unsupported(&what));
     }
     let mut rest = Rest(&all[1..]);
     match grammar(&mut rest) {
@@ -100,7 +105,7 @@ pub fn characteristics(
     sql: &str,
     words: &[Word<'_>],
     scope: &str,
-) -> Result<Vec<Assignment>, Refusal> {
+) -> Result<Vec<Assignment>, MysqlError> {
     let (mut rest, mut set) = (Rest(words), Vec::<Assignment>::new());
     loop {
         let (name, value) = characteristic(&mut rest).ok_or_else(|| rest.error(sql))?;
@@ -135,15 +140,15 @@ fn characteristic(rest: &mut Rest<'_>) -> Option<(&'static str, String)> {
     Some(("transaction_isolation", format!("'{}'", level.join("-"))))
 }
 
-fn begin(rest: &mut Rest<'_>) -> Option<Order> {
+fn begin(rest: &mut Rest<'_>) -> Option<SessionCommand> {
     rest.take(&["WORK"]);
-    Some(Order::Begin {
+    Some(SessionCommand::Begin {
         read_only: None,
         snapshot: false,
     })
 }
 
-fn start(rest: &mut Rest<'_>) -> Option<Order> {
+fn start(rest: &mut Rest<'_>) -> Option<SessionCommand> {
     rest.expect(&["TRANSACTION"])?;
     let (mut read_only, mut snapshot) = (None, false);
     let mut has_more = !rest.0.is_empty();
@@ -158,13 +163,13 @@ fn start(rest: &mut Rest<'_>) -> Option<Order> {
         }
         has_more = rest.take(&[","]);
     }
-    Some(Order::Begin {
+    Some(SessionCommand::Begin {
         read_only,
         snapshot,
     })
 }
 
-fn rollback(rest: &mut Rest<'_>) -> Option<Order> {
+fn rollback(rest: &mut Rest<'_>) -> Option<SessionCommand> {
     rest.take(&["WORK"]);
     if !rest.take(&["TO"]) {
         return end(rest, false);
@@ -172,20 +177,20 @@ fn rollback(rest: &mut Rest<'_>) -> Option<Order> {
     if rest.0.len() > 1 {
         rest.take(&["SAVEPOINT"]);
     }
-    rest.name().map(Order::RollbackTo)
+    rest.name().map(SessionCommand::RollbackTo)
 }
 
-fn end(rest: &mut Rest<'_>, keeps: bool) -> Option<Order> {
+fn end(rest: &mut Rest<'_>, keeps: bool) -> Option<SessionCommand> {
     let chain = !rest.take(&["AND", "NO", "CHAIN"]) && rest.take(&["AND", "CHAIN"]);
     let release = !rest.take(&["NO", "RELEASE"]) && !chain && rest.take(&["RELEASE"]);
-    Some(Order::End {
+    Some(SessionCommand::End {
         keeps,
         chain,
         release,
     })
 }
 
-fn lock(rest: &mut Rest<'_>) -> Option<Order> {
+fn lock(rest: &mut Rest<'_>) -> Option<SessionCommand> {
     rest.tables()?;
     let mut tables = vec![(table_name(rest.0), table_lock(rest)?)];
     while rest.take(&[","]) {
@@ -196,7 +201,7 @@ fn lock(rest: &mut Rest<'_>) -> Option<Order> {
         () if rest.take(&["WAIT"]) => Some(rest.name()?.parse::<f64>().ok()?.ceil() as u64),
         () => None,
     };
-    Some(Order::Lock { tables, wait_s })
+    Some(SessionCommand::Lock { tables, wait_s })
 }
 
 /// The name that these words begin with, as it is written. A dot belongs to a plain word, or is one.

@@ -12,7 +12,7 @@ pub use super::sql_mode::SqlMode;
 
 /// Reads a statement as one that the session answers itself.
 pub fn read_order(statement: &Statement) {
-    drop(super::orders::Order::read(statement));
+    drop(super::session_commands::SessionCommand::read(statement));
 }
 
 /// What the parser's tokenizer finds in a shape.

@@ -5,7 +5,7 @@
 //! | [`packet`], [`login`], [`command`], [`reply`], [`value`] | the protocol's bytes |
 //! | [`literals`], `scanner`, `constants`, `numbers`, [`words`], [`bulk`] | a client's text: one statement after the other, its values as parameters |
 //! | [`sql_mode`], [`charsets`] | the settings that change how that text is read |
-//! | [`orders`], `control`, [`variables`] | statements that the session answers itself |
+//! | [`session_commands`], `control`, [`variables`] | statements that the session answers itself |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
@@ -19,14 +19,12 @@ pub mod fuzzing;
 pub mod literals;
 pub mod login;
 mod numbers;
-pub mod orders;
 pub mod packet;
 pub mod reply;
 mod scanner;
+pub mod session_commands;
 pub mod sql_mode;
 mod time_limit;
 pub mod value;
 pub mod variables;
 pub mod words;
-
-use tidegate_mysql_dialect::{self as sql, quoting};

@@ -20,10 +20,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use tidegate_mysql_schema::types::{Column, MysqlError};
 use tidegate_sql::Value;
 
 use super::scanner::Scanner;
-use super::sql::{Column, Refusal};
 
 /// Memory is asked for once for so many values.
 const VALUES_AT_ONCE: usize = 16 << 10;
@@ -70,7 +70,7 @@ pub struct Statement {
 }
 
 /// Reads the next statement from `at` on, which then is behind it. `None` when there is no more.
-pub fn next(text: &[u8], at: &mut usize, rules: Rules) -> Result<Option<Statement>, Refusal> {
+pub fn next(text: &[u8], at: &mut usize, rules: Rules) -> Result<Option<Statement>, MysqlError> {
     next_within(text, at, rules, |_| Ok(()))
 }
 
@@ -79,8 +79,8 @@ pub fn next_within(
     text: &[u8],
     at: &mut usize,
     rules: Rules,
-    mut reserve: impl FnMut(usize) -> Result<(), Refusal>,
-) -> Result<Option<Statement>, Refusal> {
+    mut reserve: impl FnMut(usize) -> Result<(), MysqlError>,
+) -> Result<Option<Statement>, MysqlError> {
     let mut scanner = Scanner::new(text, *at, rules);
     let mut reserved = 0;
     while scanner.step()? {

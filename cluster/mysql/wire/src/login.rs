@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_changes_the_user_may_leave_the_end_out() {
+    fn a_change_of_user_may_omit_its_last_fields() {
         let body = b"app\0\x02ab\0";
         let login = read_change(body, can::PLUGIN_AUTH).expect("a login");
         assert_eq!((login.user.as_str(), login.proof.len()), ("app", 2));

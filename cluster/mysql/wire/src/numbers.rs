@@ -3,7 +3,7 @@
 //! Applications write ids into their texts. One that is compared, set, listed or a limit may be taken out like
 //! a string; elsewhere a number may be the place of a column, or a count of digits on which a type depends.
 
-use super::quoting::is_word;
+use tidegate_mysql_schema::quoting::is_word;
 
 /// Behind an operand that ends there.
 const BEHIND: [&str; 18] = [

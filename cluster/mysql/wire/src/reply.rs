@@ -3,11 +3,11 @@
 //! Two forms of rows exist: text for a query, the bytes of each column's type for a prepared statement.
 //! Newer clients want an OK at the end of the rows where older ones want an EOF; both are served.
 
+use tidegate_mysql_schema::types::{Column, MysqlError};
 use tidegate_sql::Value;
 
 use super::login::can;
 use super::packet::{Packets, put_length, put_sized};
-use super::sql::{Column, Refusal};
 use super::value::{put_binary, put_text};
 
 /// Bits that each answer tells of the session.
@@ -70,7 +70,7 @@ pub fn ok(packets: &mut Packets, changes: u64, last_id: u64, status: u16) {
 }
 
 /// An error.
-pub fn failed(packets: &mut Packets, refusal: &Refusal) {
+pub fn failed(packets: &mut Packets, refusal: &MysqlError) {
     packets.add(|out| {
         out.push(0xff);
         out.extend_from_slice(&refusal.number.to_le_bytes());
@@ -219,7 +219,7 @@ mod tests {
             written(|packets| ok(packets, 1, 300, status::AUTOCOMMIT)),
             [9, 0, 0, 1, 0, 1, 0xfc, 44, 1, 2, 0, 0, 0]
         );
-        let refusal = Refusal::new(1062, "23000", "twice");
+        let refusal = MysqlError::new(1062, "23000", "twice");
         assert_eq!(
             written(|packets| failed(packets, &refusal)),
             b"\x0e\0\0\x01\xff\x26\x04#23000twice"

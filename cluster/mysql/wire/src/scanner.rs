@@ -3,13 +3,13 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use tidegate_mysql_schema::introducer::not_utf8;
+use tidegate_mysql_schema::quoting::{is_blank, is_word, put_name, unquoted};
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::Value;
 
 use super::literals::{Rules, Slot, Statement};
 use super::numbers;
-use super::quoting::{is_blank, is_word, put_name, unquoted};
-use super::sql::Refusal;
-use super::sql::introducer::not_utf8;
 use super::time_limit;
 
 /// The version that conditional comments are compared with.
@@ -145,7 +145,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// The statement, if there was one.
-    pub fn finish(mut self) -> Result<Option<Statement>, Refusal> {
+    pub fn finish(mut self) -> Result<Option<Statement>, MysqlError> {
         let blanks = self.shape.iter().rev().take_while(|byte| is_blank(**byte));
         let length = self.shape.len() - blanks.count();
         self.shape.truncate(length);
@@ -167,7 +167,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// One token. False at the end of the statement; empty statements are passed over.
-    pub fn step(&mut self) -> Result<bool, Refusal> {
+    pub fn step(&mut self) -> Result<bool, MysqlError> {
         let Some(byte) = self.text.get(self.at).copied() else {
             return Ok(false);
         };
@@ -303,7 +303,7 @@ impl<'a> Scanner<'a> {
         self.separate();
     }
 
-    fn comment(&mut self) -> Result<(), Refusal> {
+    fn comment(&mut self) -> Result<(), MysqlError> {
         let is_conditional = self.has(b"/*!");
         if is_conditional {
             let digits = self.text[self.at + 3..].iter().take(6);
@@ -348,7 +348,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// What stands between the quotes that begin here.
-    pub fn quoted(&mut self, what: &str, has_escapes: bool) -> Result<Vec<u8>, Refusal> {
+    pub fn quoted(&mut self, what: &str, has_escapes: bool) -> Result<Vec<u8>, MysqlError> {
         let read = unquoted(&self.text[self.at..], has_escapes);
         let (bytes, length) = read.ok_or_else(|| self.unfinished(what))?;
         self.at += length;
@@ -356,7 +356,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// A name in quotes.
-    fn name(&mut self) -> Result<(), Refusal> {
+    fn name(&mut self) -> Result<(), MysqlError> {
         let start = self.at;
         let name = self.quoted("name", false)?;
         if name.contains(&0) {
@@ -389,7 +389,7 @@ impl<'a> Scanner<'a> {
         at + blanks.count()
     }
 
-    fn word(&mut self) -> Result<(), Refusal> {
+    fn word(&mut self) -> Result<(), MysqlError> {
         let word = self.word_at(self.at);
         let is = |known: &&str| word.eq_ignore_ascii_case(known.as_bytes());
         if self.verb == Verb::Unknown {
@@ -489,7 +489,7 @@ impl<'a> Scanner<'a> {
             && matches!(self.text.get(self.past_blanks(self.at)), Some(b',' | b')'))
     }
 
-    fn variable(&mut self) -> Result<(), Refusal> {
+    fn variable(&mut self) -> Result<(), MysqlError> {
         let start = self.at;
         while self.peek(0) == b'@' {
             self.at += 1;
@@ -510,7 +510,7 @@ impl<'a> Scanner<'a> {
             }
         };
         if self.text[self.past_blanks(self.at)..].starts_with(b":=") {
-            return Err(Refusal::unsupported("@variable := value inside a query"));
+            return Err(MysqlError::unsupported("@variable := value inside a query"));
         }
         let name = String::from_utf8(name).map_err(|_| not_utf8())?;
         self.slots.push(Slot::Variable(name));
@@ -519,12 +519,12 @@ impl<'a> Scanner<'a> {
         Ok(())
     }
 
-    pub fn unfinished(&self, what: &str) -> Refusal {
+    pub fn unfinished(&self, what: &str) -> MysqlError {
         let from = self.at.min(self.text.len().saturating_sub(20));
         let near = String::from_utf8_lossy(&self.text[from..self.text.len().min(from + 80)]);
         let message = format!(
             "You have an error in your SQL syntax: a {what} is unterminated or invalid, near '{near}'"
         );
-        Refusal::new(1064, "42000", message)
+        MysqlError::new(1064, "42000", message)
     }
 }

@@ -1,9 +1,9 @@
 //! The values of `sql_mode`. Each is honoured, has nothing to act on here, or is refused.
 
+use tidegate_mysql_schema::types::{Modes, MysqlError};
 use tidegate_sql::Value;
 
 use super::literals::{Rules, Slot, Statement};
-use super::sql::{Modes, Refusal};
 
 /// What a session begins with.
 pub const DEFAULT: &str = "ONLY_FULL_GROUP_BY,STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE,\
@@ -51,14 +51,14 @@ impl Default for SqlMode {
 impl SqlMode {
     /// Reads what a client sets. The text is what `@@sql_mode` shows from then on: clients look for ANSI_QUOTES in
     /// it, so combination modes are spelled out.
-    pub fn read(text: &str) -> Result<(Self, String), Refusal> {
+    pub fn read(text: &str) -> Result<(Self, String), MysqlError> {
         let asked = || text.split(',').map(str::trim).filter(|w| !w.is_empty());
         let is_known = |word: &str| ACCEPTED.iter().any(|(m, _)| m.eq_ignore_ascii_case(word));
         if let Some(word) = asked().find(|word| !is_known(word)) {
             let message = format!(
                 "Variable 'sql_mode' can't be set to the value of '{word:.64}' (this server does not have that mode)"
             );
-            return Err(Refusal::new(1231, "42000", message));
+            return Err(MysqlError::new(1231, "42000", message));
         }
         let has = |name: &str| asked().any(|word| word.eq_ignore_ascii_case(name));
         let set = ACCEPTED.iter();
@@ -89,7 +89,7 @@ impl SqlMode {
 
 /// ALLOW_INVALID_DATES promises to store February 31, and a column would take the zero date for it. So a write with
 /// such a value is refused in that mode; all others mean the same with it and without.
-pub fn check_dates(rules: Rules, statement: &Statement, given: &[Value]) -> Result<(), Refusal> {
+pub fn check_dates(rules: Rules, statement: &Statement, given: &[Value]) -> Result<(), MysqlError> {
     let begins = |verb: &&str| {
         let first = statement.shape.get(..verb.len());
         first.is_some_and(|first| first.eq_ignore_ascii_case(verb))
@@ -103,7 +103,7 @@ pub fn check_dates(rules: Rules, statement: &Statement, given: &[Value]) -> Resu
     });
     let mut texts = literals.chain(given).filter_map(Value::as_text);
     match texts.find(|text| is_past_its_month(text) == Some(true)) {
-        Some(text) => Err(Refusal::unsupported(&format!(
+        Some(text) => Err(MysqlError::unsupported(&format!(
             "storing the date {text} (ALLOW_INVALID_DATES)"
         ))),
         None => Ok(()),

@@ -11,10 +11,10 @@
 use std::io::Write;
 
 use tidegate_mysql_functions::convert::print_fixed;
+use tidegate_mysql_schema::types::{Column, ColumnKind, flags, wire};
 use tidegate_sql::Value;
 
 use super::packet::put_sized;
-use super::sql::{Column, ColumnKind, flags, wire};
 
 /// `decimals` of a double that prints what it has.
 pub const FREE: u8 = 31;

@@ -8,12 +8,12 @@
 
 use std::time::Duration;
 
+use tidegate_mysql_schema::types::{Modes, MysqlError};
 use tidegate_sql::Value;
 
 use super::charsets;
 use super::literals::Rules;
 use super::login::VERSION;
-use super::sql::{Modes, Refusal};
 use super::sql_mode::{self, SqlMode};
 use super::time_limit;
 
@@ -139,7 +139,7 @@ pub struct Variables {
     usual: Usual,
 }
 
-/// What every statement asks for. Finding these by name was the largest of the door's own costs.
+/// What every statement asks for. Finding these by name was the largest of the server's own costs.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Usual {
     /// Each statement commits by itself.
@@ -218,7 +218,7 @@ impl Variables {
     }
 
     /// What `@@x`, `@@session.x` or `@@global.x` is.
-    pub fn get(&self, written: &str) -> Result<Value, Refusal> {
+    pub fn get(&self, written: &str) -> Result<Value, MysqlError> {
         let name = system_name(written);
         let value = self.system(&name).ok_or_else(|| unknown(&name))?;
         // Numbers are numbers, but for those that count with fractions.
@@ -229,7 +229,7 @@ impl Variables {
     }
 
     /// Sets a variable of the server for this session. `None` stands for DEFAULT.
-    pub fn set(&mut self, name: &str, value: Option<&Value>) -> Result<(), Refusal> {
+    pub fn set(&mut self, name: &str, value: Option<&Value>) -> Result<(), MysqlError> {
         let name = system_name(name);
         let at = self.place(&name).ok_or_else(|| unknown(&name))?;
         let (_, default, rule) = KNOWN[at];
@@ -238,7 +238,7 @@ impl Variables {
             _ if text == self.system[at].1 => return Ok(()),
             Rule::Fact => {
                 let message = format!("Variable '{name}' is a read only variable");
-                return Err(Refusal::new(1238, "HY000", message));
+                return Err(MysqlError::new(1238, "HY000", message));
             }
             Rule::Free => Some(text.clone()),
             Rule::Only(words) => {
@@ -341,12 +341,12 @@ pub fn system_name(written: &str) -> String {
 }
 
 /// Refuses a value that is longer than any that a variable takes.
-pub fn check_length(name: &str, value: Option<&Value>) -> Result<(), Refusal> {
+pub fn check_length(name: &str, value: Option<&Value>) -> Result<(), MysqlError> {
     if value.is_some_and(|value| value.size_bytes() > VALUE_BYTES_MAX) {
         let name = system_name(name);
         let message =
             format!("Variable '{name}' can't be set to a value of over {VALUE_BYTES_MAX} bytes");
-        return Err(Refusal::new(1231, "42000", message));
+        return Err(MysqlError::new(1231, "42000", message));
     }
     Ok(())
 }
@@ -362,21 +362,21 @@ pub fn text_of(value: &Value) -> String {
     }
 }
 
-fn unknown(name: &str) -> Refusal {
-    Refusal::new(1193, "HY000", format!("Unknown system variable '{name}'"))
+fn unknown(name: &str) -> MysqlError {
+    MysqlError::new(1193, "HY000", format!("Unknown system variable '{name}'"))
 }
 
-fn wrong(name: &str, text: &str, rule: Rule) -> Refusal {
+fn wrong(name: &str, text: &str, rule: Rule) -> MysqlError {
     match rule {
         Rule::Zone => {
             let message = format!(
                 "Unknown or incorrect time zone: '{text}' (use an offset such as '+02:00', or UTC)"
             );
-            Refusal::new(1298, "HY000", message)
+            MysqlError::new(1298, "HY000", message)
         }
         _ => {
             let message = format!("Variable '{name}' can't be set to the value of '{text}'");
-            Refusal::new(1231, "42000", message)
+            MysqlError::new(1231, "42000", message)
         }
     }
 }

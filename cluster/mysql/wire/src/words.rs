@@ -4,7 +4,7 @@
 //! loses parts of them (`SET SESSION TRANSACTION` without SESSION), and they are answered many times for
 //! each page.
 
-use super::quoting::unquoted;
+use tidegate_mysql_schema::quoting::unquoted;
 
 /// What a word is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use tidegate_access::enforcement::Enforcement;
 
 use super::keys::{KEYS, Kind};
 use super::low::{Low, Origin};
 use super::{Config, Extra, Problems};
 use crate::config::backup::doubt;
-use crate::enforcement::Demand;
 
 /// Everything the command line says about the configuration.
 #[derive(Debug, Clone, Default)]
@@ -60,7 +60,7 @@ fn token_file_warning(config: &Config) -> Option<String> {
     let file = config.auth.sources.as_ref()?.tokens.as_ref()?.display();
     let address = config.mysql.address?;
     let tls = config.tls.clients.as_ref();
-    let requires_tls = tls.is_some_and(|tls| tls.mode == Demand::Require);
+    let requires_tls = tls.is_some_and(|tls| tls.mode == Enforcement::Require);
     (!requires_tls).then(|| {
         format!(
             "the MySQL listener on {address} accepts logins without TLS, so any user who can read {file} can log in \

@@ -8,16 +8,17 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use tidegate_access::auth::Sources;
+use tidegate_access::enforcement::Enforcement;
+use tidegate_access::tls::ClientTlsFiles;
+use tidegate_access::tls::material::Files;
+
 pub use extra::{Extra, Transactions};
 pub use tidegate_engine::store::Synchronous;
 
 use super::Problems;
 use super::low::Low;
-use crate::auth::Sources;
 use crate::config::backup::{self, Access, Pace};
-use crate::enforcement::Demand;
-use crate::tls::DoorFiles;
-use crate::tls::material::Files;
 use reader::{Reader, host_name, is_http_url};
 
 /// Keys of the files for TLS between nodes.
@@ -272,16 +273,16 @@ pub struct TlsConfig {
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClientTlsConfig {
     /// Whether those without it are served.
-    pub mode: Demand,
+    pub mode: Enforcement,
     /// Where certificate and key lie.
-    pub files: DoorFiles,
+    pub files: ClientTlsFiles,
 }
 
 /// Tokens.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AuthConfig {
     /// Whether clients without one are served.
-    pub mode: Demand,
+    pub mode: Enforcement,
     /// Where it is written who is known, if anybody is asked.
     pub sources: Option<Sources>,
 }
@@ -290,7 +291,7 @@ pub struct AuthConfig {
 #[derive(Debug, Clone, PartialEq)]
 pub struct PeerTlsConfig {
     /// Whether nodes without it are spoken to.
-    pub mode: Demand,
+    pub mode: Enforcement,
     /// Where certificate, key and authorities lie.
     pub files: Files,
 }
@@ -344,14 +345,14 @@ impl Config {
 
     fn is_client_door_closed(&self) -> bool {
         let clients = self.tls.clients.as_ref();
-        clients.is_some_and(|tls| tls.mode == Demand::Require)
+        clients.is_some_and(|tls| tls.mode == Enforcement::Require)
             && self.auth.sources.is_some()
-            && self.auth.mode == Demand::Require
+            && self.auth.mode == Enforcement::Require
     }
 
     fn is_peer_door_closed(&self) -> bool {
         let peers = self.tls.peers.as_ref();
-        peers.is_some_and(|tls| tls.mode == Demand::Require)
+        peers.is_some_and(|tls| tls.mode == Enforcement::Require)
     }
 
     /// True when a listener is reachable from other machines.
@@ -407,10 +408,10 @@ fn cluster(read: &mut Reader<'_>, node: &str) -> ClusterConfig {
     }
 }
 
-fn demand(read: &mut Reader<'_>, path: &'static str) -> Demand {
+fn demand(read: &mut Reader<'_>, path: &'static str) -> Enforcement {
     match read.text(path).as_str() {
-        "prefer" => Demand::Prefer,
-        _ => Demand::Require,
+        "prefer" => Enforcement::Prefer,
+        _ => Enforcement::Require,
     }
 }
 
@@ -481,7 +482,7 @@ fn client_tls(read: &mut Reader<'_>) -> Option<ClientTlsConfig> {
     match (cert, key) {
         (Some(cert), Some(key)) => Some(ClientTlsConfig {
             mode,
-            files: DoorFiles { cert, key, ca },
+            files: ClientTlsFiles { cert, key, ca },
         }),
         (None, None) if ca.is_none() => None,
         _ => {

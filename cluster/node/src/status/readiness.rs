@@ -22,7 +22,7 @@ use tidegate_replica::source::retention;
 
 use crate::status::{NodeStatus, Probe, ReplicaStatus, Role, State, Verdict};
 
-/// A node with fewer free bytes than this has no room.
+/// A node with fewer free bytes than this is low on disk space.
 pub const DISK_FREE_MIN: u64 = 64 << 20;
 
 /// A proof older than this no longer makes a replica ready.

@@ -468,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_of_other_countries_are_read_if_somebody_says_so() {
+    fn numbers_of_other_countries_are_read_if_an_option_says_so() {
         let text = "id;name;price\n1;Ada, L.;1,5\n2;6\" pipe;\n";
         for known in [&[][..], &KNOWN] {
             let rows = read(text, "--decimal ,", known);
@@ -532,7 +532,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_names_nothing_is_a_row_if_it_has_numbers_or_somebody_says_so() {
+    fn a_line_that_names_nothing_is_a_row_if_it_has_numbers_or_an_option_says_so() {
         let known = [("first", "TEXT"), ("last", "TEXT")];
         assert_eq!(read("Ada,1815\n", "", &known).map(|rows| rows.len()), Ok(2));
         let text = "Vorname,Nachname\nAda,Lovelace\n";

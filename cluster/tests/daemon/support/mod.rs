@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use tidegate::config::{Config, Low};
 use tidegate::front::body::BodyBudget;
 use tidegate::front::hrana::streams::Streams;
-use tidegate::front::{self, Door, listener};
+use tidegate::front::{self, Frontend, listener};
 use tidegate::mounted::EngineSlot;
 use tidegate::status::{NodeStatus, StatusSender};
 use tidegate::tasks::Tasks;
@@ -54,7 +54,7 @@ impl Node {
         let (status, receiver) = watch::channel(status);
         let tasks = Tasks::new();
         let http = config.http;
-        let door = Arc::new(Door {
+        let door = Arc::new(Frontend {
             engine: EngineSlot::new(shown.subscribe()),
             forwarder: None,
             streams: Streams::new("n1", http.streams_max, http.stream_idle),

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use tidegate::backup::base::Base;
 use tidegate::backup::folder::BASES;
-use tidegate::backup::link::Link;
 use tidegate::backup::plan::{Plan, Target};
+use tidegate::backup::segment::LogSegment;
 use tidegate::backup::survey::survey;
 use tidegate_e2e::rng::Rng;
 use tidegate_engine::Seq;
@@ -65,7 +65,7 @@ impl World {
         Ok((links.collect(), bases.collect()))
     }
 
-    /// Everybody who reads heads does, whoever writes among them. True when something was found.
+    /// Every node that reads heads does, whichever of them writes. True when something was found.
     fn read_all(&mut self, what: &str) -> Result<bool> {
         let folder = self.folder()?;
         let mut told = Vec::new();
@@ -125,7 +125,7 @@ fn damage(rng: &mut Rng, mut bytes: Vec<u8>) -> Vec<u8> {
 fn forge_link(rng: &mut Rng, whole: &[u8]) -> Result<Vec<u8>> {
     let end = whole.iter().position(|byte| *byte == b'\n');
     let end = end.context("a line")?;
-    let mut link: Link = serde_json::from_slice(&whole[..end])?;
+    let mut link: LogSegment = serde_json::from_slice(&whole[..end])?;
     let number = *rng.choose(&NUMBERS).context("numbers")?;
     let word = text(rng);
     let at = usize::try_from(rng.below(link.states.len() as u64))?;

@@ -27,8 +27,8 @@ pub(super) fn name_sources(core: &mut OneSelect, depth: usize) {
     }
 }
 
-/// Mends HAVING and ORDER BY of a SELECT.
-pub(super) fn mend(
+/// Rewrites HAVING and ORDER BY of a SELECT.
+pub(super) fn fix(
     core: &mut OneSelect,
     order_by: &mut [SortedColumn],
     scope: &Scope<'_>,

@@ -14,8 +14,8 @@ pub(super) fn may_be_same(left: &Expr, operator: Operator, right: &Expr) -> bool
     is_arrow && is_literal(left) == is_literal(right)
 }
 
-/// Mends an expression.
-pub(super) fn mend(expr: &mut Expr) -> bool {
+/// Rewrites an expression.
+pub(super) fn fix(expr: &mut Expr) -> bool {
     let Expr::Binary(left, operator, right) = expr else {
         return false;
     };

@@ -29,8 +29,8 @@ use crate::place::Place;
 use crate::refusals;
 use crate::types::{Affinity, Collation};
 
-/// Mends an expression whose parts are mended.
-pub(super) fn mend(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool> {
+/// Rewrites an expression whose parts are rewritten.
+pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool> {
     match expr {
         // Asks for the truth of the left side, and compares nothing.
         Expr::Binary(_, Operator::Is | Operator::IsNot, right)

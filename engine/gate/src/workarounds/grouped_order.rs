@@ -14,7 +14,7 @@ use crate::names;
 use crate::walk::{self, Visitor};
 
 /// Rewrites a SELECT whose parts are rewritten.
-pub(super) fn mend(
+pub(super) fn fix(
     core: &mut OneSelect,
     order_by: &mut [SortedColumn],
     scope: &Scope<'_>,

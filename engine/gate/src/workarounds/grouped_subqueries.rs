@@ -28,7 +28,7 @@ use crate::names;
 use crate::walk::{self, Visitor};
 
 /// Rewrites a SELECT before its parts are looked at.
-pub(super) fn mend(
+pub(super) fn fix(
     core: &mut OneSelect,
     order_by: &mut [SortedColumn],
     scope: &mut Scope<'_>,

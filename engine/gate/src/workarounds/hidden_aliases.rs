@@ -17,7 +17,7 @@ use crate::names;
 use crate::walk::{self, Visitor};
 
 /// Rewrites a SELECT whose parts are rewritten.
-pub(super) fn mend(core: &mut OneSelect, scope: &Scope<'_>) -> Result<bool> {
+pub(super) fn fix(core: &mut OneSelect, scope: &Scope<'_>) -> Result<bool> {
     if named_in_on(core)?.is_empty() && named_elsewhere(core)?.is_empty() {
         return Ok(false);
     }

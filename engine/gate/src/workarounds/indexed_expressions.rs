@@ -12,8 +12,8 @@ use super::scope::Scope;
 use crate::error::Result;
 use crate::walk::{self, Visitor};
 
-/// Mends a SELECT whose parts are mended.
-pub(super) fn mend(
+/// Rewrites a SELECT whose parts are rewritten.
+pub(super) fn fix(
     core: &mut OneSelect,
     order_by: &[SortedColumn],
     scope: &Scope<'_>,

@@ -37,8 +37,8 @@ use crate::refusals;
 use crate::types::{Affinity, Collation};
 use crate::walk::{self, Visitor};
 
-/// Mends a SELECT whose parts are mended.
-pub(super) fn mend(
+/// Rewrites a SELECT whose parts are rewritten.
+pub(super) fn fix(
     core: &mut OneSelect,
     order_by: &mut [SortedColumn],
     scope: &mut Scope<'_>,

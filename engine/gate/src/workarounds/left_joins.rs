@@ -26,7 +26,7 @@ pub(super) fn is_suspect(clause: &mut FromClause) -> Result<bool> {
 }
 
 /// Rewrites a FROM clause.
-pub(super) fn mend(clause: &mut FromClause, scope: &Scope<'_>) -> Result<bool> {
+pub(super) fn fix(clause: &mut FromClause, scope: &Scope<'_>) -> Result<bool> {
     on_each_condition(clause, &mut |condition, right| {
         let mut of = TablesOf {
             right,

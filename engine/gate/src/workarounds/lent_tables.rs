@@ -16,7 +16,7 @@ use crate::weights::weight_of;
 const COPIES_MAX: usize = 16;
 
 /// Rewrites a SELECT, before anything else is.
-pub(super) fn mend(select: &mut Select) -> Result<bool> {
+pub(super) fn fix(select: &mut Select) -> Result<bool> {
     let Some(with) = &select.with else {
         return Ok(false);
     };

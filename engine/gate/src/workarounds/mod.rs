@@ -27,13 +27,13 @@
 //! | [`lent_tables`] | a WITH table is not found in a subquery of ON | the subquery gets the WITH clause |
 //! | [`window_names`] | a column beside a window function loses its name | an alias |
 //! | [`returned_subqueries`] | an upsert skips the subqueries of RETURNING for a row that it updates | nothing: it is refused |
-//! | [`views`] | a view of one of these kinds | its SELECT, mended, in the place of its name |
+//! | [`views`] | a view of one of these kinds | its SELECT, rewritten, in the place of its name |
 //!
 //! A view is stored as the client wrote it, so that a dump shows it like that and SQLite can read
-//! it; it is mended where it is read. What a trigger does is run by the engine alone: its body is
-//! stored mended, with nothing that SQLite would not know, or refused.
+//! it; it is rewritten where it is read. What a trigger does is run by the engine alone: its body is
+//! stored rewritten, with nothing that SQLite would not know, or refused.
 //!
-//! A kind can go when the engine has mended it: its test in `engine/tests/sql/answers.rs` then passes
+//! A kind can go when the engine has fixed it: its test in `engine/tests/sql/answers.rs` then passes
 //! without its file.
 
 mod aggregates;
@@ -77,33 +77,33 @@ pub(super) use returned_subqueries::check_returning;
 pub(super) use suspects::{Suspects, of_select};
 
 /// Rewrites what would be answered wrongly, or refuses it. Says whether it changed anything.
-pub(super) fn mend(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Result<bool> {
+pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Result<bool> {
     let mut pass = Pass::new(facts, place);
     pass.statement(statement)?;
     Ok(pass.changed)
 }
 
 /// The same for a SELECT that runs now as part of something else.
-pub(super) fn mend_select(select: &mut Select, facts: &SchemaFacts) -> Result<()> {
+pub(super) fn fix_select(select: &mut Select, facts: &SchemaFacts) -> Result<()> {
     walk::select(select, &mut Pass::new(facts, Place::Statement))
 }
 
 /// The same for what is to be stored in the schema. A view stays as it is, but must be one that
-/// can be mended when it is read.
-pub(super) fn mend_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
+/// can be rewritten when it is read.
+pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
     match statement {
         Stmt::CreateView { select, .. } => {
-            mend_select(&mut select.clone(), facts)?;
+            fix_select(&mut select.clone(), facts)?;
             Ok(false)
         }
-        Stmt::CreateTrigger { .. } => mend(statement, facts, Place::Schema),
+        Stmt::CreateTrigger { .. } => fix(statement, facts, Place::Schema),
         _ => Ok(false),
     }
 }
 
-/// True when the SELECT of a view cannot stand as it is: whoever reads the view has to write it
+/// True when the SELECT of a view cannot stand as it is: a statement that reads the view has to write it
 /// out.
-pub(super) fn is_mended(select: &Select, facts: &SchemaFacts) -> bool {
+pub(super) fn is_fixed(select: &Select, facts: &SchemaFacts) -> bool {
     let mut pass = Pass::new(facts, Place::Statement);
     let outcome = walk::select(&mut select.clone(), &mut pass);
     outcome.is_err() || pass.changed
@@ -127,7 +127,7 @@ impl<'f> Pass<'f> {
     }
 
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
-        self.changed |= read_twice::mend(read_twice::Reader::Change(statement))?;
+        self.changed |= read_twice::fix(read_twice::Reader::Change(statement))?;
         match statement {
             Stmt::Update(update) => {
                 walk::with(&mut update.with, self)?;
@@ -141,7 +141,7 @@ impl<'f> Pass<'f> {
                 walk::sets(&mut update.sets, self)?;
                 if let Some(from) = &mut update.from {
                     walk::from(from, None, self)?;
-                    self.changed |= left_joins::mend(from, &self.scope)?;
+                    self.changed |= left_joins::fix(from, &self.scope)?;
                 }
                 walk::optional(&mut update.where_clause, self)?;
                 walk::columns(&mut update.returning, self)
@@ -203,23 +203,23 @@ impl Visitor for Pass<'_> {
     }
 
     fn leave_expr(&mut self, expr: &mut Expr) -> Result<()> {
-        self.changed |= trigger_rows::mend(expr, &mut self.scope);
-        self.changed |= comparisons::mend(expr, &mut self.scope, self.place)?;
-        self.changed |= subqueries_beside_in::mend(expr, &mut self.scope, self.place)?;
-        self.changed |= self.pairs.mend(expr)? | arrows::mend(expr);
-        self.changed |= table_functions::mend_compared(expr, &self.scope);
+        self.changed |= trigger_rows::fix(expr, &mut self.scope);
+        self.changed |= comparisons::fix(expr, &mut self.scope, self.place)?;
+        self.changed |= subqueries_beside_in::fix(expr, &mut self.scope, self.place)?;
+        self.changed |= self.pairs.fix(expr)? | arrows::fix(expr);
+        self.changed |= table_functions::fix_compared(expr, &self.scope);
         Ok(())
     }
 
     fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
         self.changed |= views::write_out(clause, &self.scope)?;
-        self.changed |= table_functions::mend(clause)?;
+        self.changed |= table_functions::fix(clause)?;
         Ok(())
     }
 
     fn select(&mut self, select: &mut Select) -> Result<()> {
-        self.changed |= lent_tables::mend(select)? | table_functions::mend_hidden(select)?;
-        self.changed |= read_twice::mend(read_twice::Reader::Select(select))?;
+        self.changed |= lent_tables::fix(select)? | table_functions::fix_hidden(select)?;
+        self.changed |= read_twice::fix(read_twice::Reader::Select(select))?;
         scope::select(select, self)
     }
 
@@ -241,27 +241,27 @@ impl<'f> InScope<'f> for Pass<'f> {
 
     fn begin(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
         aliases::name_sources(core, self.scope.depth());
-        self.changed |= grouped_subqueries::mend(core, order_by, &mut self.scope)?;
-        self.changed |= right_joins::mend(core, &mut self.scope)?;
+        self.changed |= grouped_subqueries::fix(core, order_by, &mut self.scope)?;
+        self.changed |= right_joins::fix(core, &mut self.scope)?;
         self.pairs.note_core(core);
         Ok(())
     }
 
     fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
-        self.changed |= aliases::mend(core, order_by, &self.scope)?;
-        self.changed |= hidden_aliases::mend(core, &self.scope)?;
-        self.changed |= indexed_expressions::mend(core, order_by, &self.scope)?;
-        self.changed |= no_hash_join::mend(core, &mut self.scope)?;
+        self.changed |= aliases::fix(core, order_by, &self.scope)?;
+        self.changed |= hidden_aliases::fix(core, &self.scope)?;
+        self.changed |= indexed_expressions::fix(core, order_by, &self.scope)?;
+        self.changed |= no_hash_join::fix(core, &mut self.scope)?;
         if let OneSelect::Select {
             from: Some(from), ..
         } = core
         {
-            self.changed |= left_joins::mend(from, &self.scope)?;
+            self.changed |= left_joins::fix(from, &self.scope)?;
         }
         comparisons::check_merged(&self.scope)?;
-        self.changed |= window_names::mend(core, &self.scope)?;
-        self.changed |= latest::mend(core, order_by, &mut self.scope, self.place)?;
-        self.changed |= grouped_order::mend(core, order_by, &self.scope)?;
+        self.changed |= window_names::fix(core, &self.scope)?;
+        self.changed |= latest::fix(core, order_by, &mut self.scope, self.place)?;
+        self.changed |= grouped_order::fix(core, order_by, &self.scope)?;
         Ok(())
     }
 }

@@ -17,8 +17,8 @@ use crate::error::Result;
 use crate::names;
 use crate::walk::{self, Visitor};
 
-/// Mends a SELECT whose parts are mended.
-pub(super) fn mend(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
+/// Rewrites a SELECT whose parts are rewritten.
+pub(super) fn fix(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
     let OneSelect::Select {
         from: Some(from),
         where_clause,

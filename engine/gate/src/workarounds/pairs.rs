@@ -25,7 +25,7 @@ const MEMBERS_MAX: usize = 3;
 /// Bytes that copies of SELECTs may add to a statement: as much as a statement may have.
 const COPIED_BYTES_MAX: usize = 1 << 20;
 
-/// Mends the pairs of a statement.
+/// Rewrites the pairs of a statement.
 #[derive(Default)]
 pub(super) struct Pairs {
     /// Where the expressions stand of which only the truth counts.
@@ -90,8 +90,8 @@ impl Pairs {
         }
     }
 
-    /// Mends an expression whose parts are mended.
-    pub fn mend(&mut self, expr: &mut Expr) -> Result<bool> {
+    /// Rewrites an expression whose parts are rewritten.
+    pub fn fix(&mut self, expr: &mut Expr) -> Result<bool> {
         let Expr::InSelect { lhs, not, rhs } = &*expr else {
             return Ok(false);
         };

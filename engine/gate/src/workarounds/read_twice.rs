@@ -61,7 +61,7 @@ impl Reader<'_> {
 }
 
 /// Rewrites a WITH clause.
-pub(super) fn mend(mut reader: Reader<'_>) -> Result<bool> {
+pub(super) fn fix(mut reader: Reader<'_>) -> Result<bool> {
     if reader.clause().is_none_or(|with| with.is_none()) {
         return Ok(false);
     }
@@ -80,7 +80,7 @@ pub(super) fn mend(mut reader: Reader<'_>) -> Result<bool> {
 
 fn materialize(with: &mut With, has_constant: bool) -> bool {
     let mut changed = false;
-    // From the last: whoever reads a table stands behind it.
+    // From the last: a table's readers come after it.
     let mut read_twice = BTreeSet::new();
     for table in with.ctes.iter_mut().rev() {
         let name = key(table.tbl_name.as_str());

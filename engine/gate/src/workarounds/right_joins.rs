@@ -14,8 +14,8 @@ use crate::error::Result;
 use crate::refusals;
 use crate::walk::{self, Visitor};
 
-/// Mends the FROM clause of a SELECT.
-pub(super) fn mend(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
+/// Rewrites the FROM clause of a SELECT.
+pub(super) fn fix(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
     let OneSelect::Select {
         from: Some(from),
         columns,

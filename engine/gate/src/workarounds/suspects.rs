@@ -41,7 +41,7 @@ pub(crate) struct Suspects {
 }
 
 impl Suspects {
-    /// True when the statement must pass [`mend`](super::mend).
+    /// True when the statement must pass [`fix`](super::fix).
     pub fn any(self) -> bool {
         let beside_joins =
             self.has_expression_index || self.has_with || self.has_window || self.may_lose_rows;

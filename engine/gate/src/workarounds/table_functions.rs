@@ -20,8 +20,8 @@ pub(super) fn is_suspect(clause: &mut FromClause) -> bool {
     clause.joins.len() > 1 && walk::sources(clause).any(|source| is_call(source))
 }
 
-/// Mends the FROM clauses of a SELECT that names a row id of theirs: `*` does not show it.
-pub(super) fn mend_hidden(select: &mut Select) -> Result<bool> {
+/// Rewrites the FROM clauses of a SELECT that names a row id of theirs: `*` does not show it.
+pub(super) fn fix_hidden(select: &mut Select) -> Result<bool> {
     if !clauses(select).any(is_suspect) {
         return Ok(false);
     }
@@ -32,7 +32,7 @@ pub(super) fn mend_hidden(select: &mut Select) -> Result<bool> {
     }
     let mut changed = false;
     for clause in clauses(select) {
-        changed |= mend_naming(clause, &named)?;
+        changed |= fix_naming(clause, &named)?;
     }
     Ok(changed)
 }
@@ -44,12 +44,12 @@ fn clauses(select: &mut Select) -> impl Iterator<Item = &mut FromClause> {
     })
 }
 
-/// Mends a FROM clause.
-pub(super) fn mend(clause: &mut FromClause) -> Result<bool> {
-    mend_naming(clause, &Hidden::default())
+/// Rewrites a FROM clause.
+pub(super) fn fix(clause: &mut FromClause) -> Result<bool> {
+    fix_naming(clause, &Hidden::default())
 }
 
-fn mend_naming(clause: &mut FromClause, named: &Hidden) -> Result<bool> {
+fn fix_naming(clause: &mut FromClause, named: &Hidden) -> Result<bool> {
     if !is_suspect(clause) {
         return Ok(false);
     }
@@ -79,7 +79,7 @@ fn mend_naming(clause: &mut FromClause, named: &Hidden) -> Result<bool> {
 /// A column of a function beside a subquery, in brackets. `FROM json_each(?) WHERE key >= (SELECT max(a) FROM t
 /// JOIN u … WHERE t.b = key)` gives all rows where the subquery finds nothing, and the engine does not go that way
 /// with `(key)`.
-pub(super) fn mend_compared(expr: &mut Expr, scope: &Scope<'_>) -> bool {
+pub(super) fn fix_compared(expr: &mut Expr, scope: &Scope<'_>) -> bool {
     let (sides, has_subquery) = match expr {
         Expr::Binary(left, operator, right) if operator.is_comparison() => {
             let has_subquery = is_subquery(left) || is_subquery(right);

@@ -11,8 +11,8 @@ use super::forms::{bare, pair};
 use super::scope::Scope;
 use crate::types::Affinity;
 
-/// Mends a comparison.
-pub(super) fn mend(expr: &mut Expr, scope: &mut Scope<'_>) -> bool {
+/// Rewrites a comparison.
+pub(super) fn fix(expr: &mut Expr, scope: &mut Scope<'_>) -> bool {
     match expr {
         Expr::Binary(left, operator, right) if operator.is_comparison() => {
             say(left, &[right], scope) | say(right, &[left], scope)

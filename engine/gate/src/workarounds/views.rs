@@ -1,7 +1,7 @@
 //! Views that cannot stand as they are.
 //!
 //! The engine puts a view's own text into each statement that reads it. Where that text is of one
-//! of the kinds, the statement has to hold the SELECT itself, which is then mended like any other
+//! of the kinds, the statement has to hold the SELECT itself, which is then rewritten like any other
 //! part of it. Names in a view mean the schema's tables. So that they still do, a WITH table of
 //! the same name is refused.
 

@@ -12,7 +12,7 @@ use crate::error::Result;
 use crate::walk::{self, Visitor};
 
 /// Rewrites a SELECT whose parts are rewritten.
-pub(super) fn mend(core: &mut OneSelect, scope: &Scope<'_>) -> Result<bool> {
+pub(super) fn fix(core: &mut OneSelect, scope: &Scope<'_>) -> Result<bool> {
     let OneSelect::Select { columns, .. } = core else {
         return Ok(false);
     };

@@ -19,7 +19,7 @@ const JOURNAL_MAGIC: [u8; 8] = [0xd9, 0xd5, 0x05, 0xf9, 0x20, 0xa1, 0x63, 0xd7];
 const WAL_MODE: u8 = 2;
 const WAL_HEADER_BYTES: u64 = 32;
 /// Reserved at the end of each page by SQLite's checksum extension, and by it only. Any other number
-/// is room that nobody uses: the SQLite of macOS leaves 12 bytes.
+/// is unused space: the SQLite of macOS leaves 12 bytes.
 const CHECKSUM_BYTES: u8 = 8;
 /// Bytes copied at a time.
 const COPY_BYTES: u64 = 32 << 20;

@@ -44,7 +44,7 @@ fn a_file_whose_header_has_a_stale_number_of_pages_keeps_all_its_rows() {
 
 /// The SQLite of macOS leaves 12 bytes at the end of each page.
 #[test]
-fn pages_that_end_in_room_nobody_uses_are_taken_and_written() {
+fn pages_that_end_in_reserved_bytes_are_taken_and_written() {
     for reserved in [4, 12, 32] {
         let dir = tempfile::tempdir().unwrap();
         let path = file(dir.path(), "PRAGMA user_version = 1");

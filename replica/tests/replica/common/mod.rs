@@ -110,7 +110,7 @@ impl Primary {
         Self::serve(engine, "127.0.0.1:0").await
     }
 
-    /// A primary over a directory that somebody else has filled before.
+    /// A primary over a directory that other code has filled before.
     pub async fn adopt(dir: &Path, statements: &[&str]) -> Self {
         let store = tidegate_engine::Store::open(dir).expect("a directory");
         let mut connection = store.internal().expect("a connection");

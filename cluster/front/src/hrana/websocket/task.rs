@@ -1,6 +1,7 @@
 //! The task of one stream: answers its requests in order.
 
 use axum::body::Bytes;
+use tidegate_node::mounted::EngineSlot;
 use tokio::sync::mpsc;
 
 use super::{END_OK, FETCH_ENTRIES_MAX, Kind, Work, begin_ok, failed, lost, no_cursor, ok};
@@ -11,7 +12,6 @@ use crate::hrana::cursor::CursorRun;
 use crate::hrana::request::Request;
 use crate::hrana::response::{self, write_flag};
 use crate::hrana::stream::{Reply, Stream};
-use crate::mounted::EngineSlot;
 use crate::results;
 
 /// Bytes of one fetch, after which it ends early.

@@ -7,9 +7,9 @@ use sqlparser::ast::{
     Expr, FunctionArg, FunctionArgExpr, FunctionArgumentClause, FunctionArgumentList, OrderByExpr,
     Value as Literal,
 };
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::MysqlError;
 
-use super::super::column_type::Class;
-use super::super::types::Refusal;
 use super::Translator;
 use super::calls::{arguments, clauses, is_distinct};
 use super::strings::{Strings, concatenated};
@@ -22,7 +22,7 @@ impl Translator<'_> {
         name: &str,
         list: &FunctionArgumentList,
         over: &str,
-    ) -> Result<Option<Typed>, Refusal> {
+    ) -> Result<Option<Typed>, MysqlError> {
         if name == "count" {
             return self.count(list, over).map(Some);
         }
@@ -53,7 +53,7 @@ impl Translator<'_> {
         }
         let args = arguments(list)?;
         let ([arg], true) = (args.as_slice(), clauses(list).is_empty()) else {
-            return Err(Refusal::unsupported(&format!("this form of {name}()")));
+            return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         };
         let arg = self.expression(arg)?;
         let distinct = if is_distinct(list) { "DISTINCT " } else { "" };
@@ -109,7 +109,7 @@ impl Translator<'_> {
                 Class::Json,
             ),
             _ => {
-                return Err(Refusal::unsupported(&format!(
+                return Err(MysqlError::unsupported(&format!(
                     "the function {}()",
                     name.to_uppercase()
                 )));
@@ -121,7 +121,7 @@ impl Translator<'_> {
         }))
     }
 
-    fn count(&mut self, list: &FunctionArgumentList, over: &str) -> Result<Typed, Refusal> {
+    fn count(&mut self, list: &FunctionArgumentList, over: &str) -> Result<Typed, MysqlError> {
         let sql = match list.args.as_slice() {
             [
                 FunctionArg::Unnamed(
@@ -142,7 +142,7 @@ impl Translator<'_> {
                         let (set, all) = (set.join(" AND "), all.join(", "));
                         format!("count(DISTINCT CASE WHEN {set} THEN json_array({all}) END)")
                     }
-                    _ => return Err(Refusal::new(1064, "42000", "COUNT takes one argument")),
+                    _ => return Err(MysqlError::new(1064, "42000", "COUNT takes one argument")),
                 }
             }
         };
@@ -152,7 +152,7 @@ impl Translator<'_> {
         })
     }
 
-    fn group_concat(&mut self, list: &FunctionArgumentList) -> Result<Typed, Refusal> {
+    fn group_concat(&mut self, list: &FunctionArgumentList) -> Result<Typed, MysqlError> {
         let mut separator = "','".to_owned();
         let mut order: &[OrderByExpr] = &[];
         for clause in clauses(list) {
@@ -166,7 +166,7 @@ impl Translator<'_> {
                         _ => self.expression(&Expr::Value(value.clone()))?.sql,
                     };
                 }
-                _ => return Err(Refusal::unsupported("this form of GROUP_CONCAT()")),
+                _ => return Err(MysqlError::unsupported("this form of GROUP_CONCAT()")),
             }
         }
         let args = self.expressions(arguments(list)?)?;

@@ -8,27 +8,27 @@ use sqlparser::ast::{
     AlterTableOperation as Op, RenameTable, RenameTableNameKind, TableConstraint,
 };
 use sqlparser::tokenizer::Token;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::definitions::TABLE;
+use tidegate_mysql_schema::grammar::syntax;
+use tidegate_mysql_schema::keys::{Key, KeyKind};
+use tidegate_mysql_schema::mark::is_temporary;
+use tidegate_mysql_schema::types::{Context, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
-use super::super::definition::{ColumnDefinition, Table};
-use super::super::definitions::TABLE;
-use super::super::keys::{Key, KeyKind};
-use super::super::mark::is_temporary;
-use super::super::syntax;
-use super::super::types::{Context, Plan, Refusal, Step};
 use super::alter_syntax::{Alteration, Clause, Reader};
 use super::create::{check_name, check_names, drop_key, index_steps, next_id_steps};
 use super::table_change::{Change, unknown_key};
 use super::{Translator, ddl};
 
 /// `words` are those behind `ALTER TABLE`.
-pub fn alter_table(words: &[Token], context: &Context<'_>) -> Result<Plan, Refusal> {
+pub fn alter_table(words: &[Token], context: &Context<'_>) -> Result<Plan, MysqlError> {
     let alteration = Reader::new(words).table().map_err(|error| syntax(&error))?;
     Translator::new(context, Vec::new()).plan_alter(&alteration)
 }
 
 impl Translator<'_> {
-    fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, Refusal> {
+    fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, MysqlError> {
         let old = self.table(&alter.table)?.clone();
         let mut change = Change::new(&old, &alter.options)?;
         for clause in &alter.clauses {
@@ -73,12 +73,12 @@ impl Translator<'_> {
         }))
     }
 
-    fn rename_key(&self, change: &mut Change, from: &str, to: &str) -> Result<(), Refusal> {
+    fn rename_key(&self, change: &mut Change, from: &str, to: &str) -> Result<(), MysqlError> {
         let mut keys = change.new.keys.iter();
         let key = keys.find(|key| names::same(&key.name, from)).cloned();
         let key = key.ok_or_else(|| unknown_key(from))?;
         if key.kind == KeyKind::Primary || names::same(to, "PRIMARY") {
-            return Err(Refusal::new(
+            return Err(MysqlError::new(
                 1280,
                 "42000",
                 "Incorrect index name 'PRIMARY'",
@@ -92,7 +92,7 @@ impl Translator<'_> {
         Ok(())
     }
 
-    fn alter(&self, change: &mut Change, operation: &Op) -> Result<(), Refusal> {
+    fn alter(&self, change: &mut Change, operation: &Op) -> Result<(), MysqlError> {
         match operation {
             Op::AddColumn {
                 column_def,
@@ -158,7 +158,7 @@ impl Translator<'_> {
                 change.rename = Some(self.table_name(name)?);
                 Ok(())
             }
-            _ => Err(Refusal::unsupported("this form of ALTER TABLE")),
+            _ => Err(MysqlError::unsupported("this form of ALTER TABLE")),
         }
     }
 
@@ -166,7 +166,7 @@ impl Translator<'_> {
         &self,
         change: &mut Change,
         constraint: &TableConstraint,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let before = change.new.keys.len();
         let mut with = change.new.clone();
         with.constraint(constraint)?;
@@ -185,7 +185,7 @@ impl Translator<'_> {
     }
 
     /// The engine needs a unique key where a foreign one leads, and one that names no columns follows the primary key.
-    pub(super) fn check_keys_stay(&self, new: &Table) -> Result<(), Refusal> {
+    pub(super) fn check_keys_stay(&self, new: &Table) -> Result<(), MysqlError> {
         let definitions = self.context.definitions;
         let old = definitions.stored(&new.name).unwrap_or(new);
         for (_, reference) in definitions.references_to(&new.name) {
@@ -211,20 +211,20 @@ impl Translator<'_> {
                     "Cannot drop index '{}': needed in a foreign key constraint",
                     key.name
                 );
-                return Err(Refusal::new(1553, "HY000", message));
+                return Err(MysqlError::new(1553, "HY000", message));
             }
         }
         Ok(())
     }
 
-    fn rename(&self, table: &Table, to: &str) -> Result<Vec<Step>, Refusal> {
+    fn rename(&self, table: &Table, to: &str) -> Result<Vec<Step>, MysqlError> {
         if is_temporary(&table.name) {
-            return Err(Refusal::unsupported("RENAME of a temporary table"));
+            return Err(MysqlError::unsupported("RENAME of a temporary table"));
         }
         check_name(to)?;
         if self.context.definitions.lasting(to).is_some() && !names::same(&table.name, to) {
             let message = format!("Table '{to}' already exists");
-            return Err(Refusal::new(1050, "42S01", message));
+            return Err(MysqlError::new(1050, "42S01", message));
         }
         let mut steps = Vec::new();
         // Indexes are called after their table, and cannot be renamed.
@@ -247,7 +247,7 @@ impl Translator<'_> {
         Ok(steps)
     }
 
-    pub(super) fn plan_renames(&mut self, renames: &[RenameTable]) -> Result<Plan, Refusal> {
+    pub(super) fn plan_renames(&mut self, renames: &[RenameTable]) -> Result<Plan, MysqlError> {
         let mut steps = Vec::new();
         for rename in renames {
             let table = self.table(&rename.old_name)?.clone();

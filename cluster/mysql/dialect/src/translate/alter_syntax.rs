@@ -3,10 +3,9 @@
 use sqlparser::ast::{AlterTableOperation as Op, Ident, ObjectName, RenameTableNameKind};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
-
-use super::super::definition::Charset;
-use super::super::grammar::GRAMMAR;
-use super::super::limits::DEPTH_MAX;
+use tidegate_mysql_schema::definition::Charset;
+use tidegate_mysql_schema::grammar::GRAMMAR;
+use tidegate_mysql_schema::limits::DEPTH_MAX;
 
 /// Options with a value that say how a table is stored or changed. There is one way of each here.
 const STORAGE: [&str; 17] = [

@@ -3,7 +3,8 @@
 //! A short statement can stand for a long one: an alias, a `*` or an earlier assignment is written out wherever it
 //! is named, and some operands are needed twice. So bytes written and names searched are counted as they happen.
 
-use super::super::types::Refusal;
+use tidegate_mysql_schema::types::MysqlError;
+
 use super::Translator;
 use super::scope::Source;
 
@@ -24,7 +25,7 @@ impl Translator<'_> {
     }
 
     /// Counts work, and refuses the statement when it has needed too much.
-    pub(super) fn spend(&self, bytes: usize) -> Result<(), Refusal> {
+    pub(super) fn spend(&self, bytes: usize) -> Result<(), MysqlError> {
         self.note_work(bytes);
         if self.work.get() <= WORK_MAX {
             return Ok(());
@@ -36,7 +37,7 @@ impl Translator<'_> {
     }
 
     /// Counts one search for a name among all that can be seen, and gives their number.
-    pub(super) fn spend_on_search(&self) -> Result<usize, Refusal> {
+    pub(super) fn spend_on_search(&self) -> Result<usize, MysqlError> {
         let names = self.scopes.iter().map(|scope| {
             let fields = scope.sources.iter().map(|source| 1 + source.fields.len());
             fields.sum::<usize>() + scope.aliases.len() + scope.replaced.len()
@@ -46,7 +47,7 @@ impl Translator<'_> {
     }
 
     /// Counts writing out all columns of a table.
-    pub(super) fn spend_on_columns(&self, source: &Source) -> Result<(), Refusal> {
+    pub(super) fn spend_on_columns(&self, source: &Source) -> Result<(), MysqlError> {
         let each = STRUCTURE + 2 * source.alias.len();
         let columns = source
             .fields
@@ -57,10 +58,10 @@ impl Translator<'_> {
 }
 
 /// 3170, MySQL's number for a statement beyond a limit of its parser.
-pub(super) fn too_complex(why: &str) -> Refusal {
+pub(super) fn too_complex(why: &str) -> MysqlError {
     let message =
         format!("The statement is too complex: {why}. Split it, or nest fewer expressions");
-    Refusal::new(3170, "HY000", message)
+    MysqlError::new(3170, "HY000", message)
 }
 
 #[cfg(test)]

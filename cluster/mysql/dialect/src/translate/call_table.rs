@@ -3,12 +3,11 @@
 //! In a template `$1` is the first argument as it is, `#1` the same as a number and `&1` as text; `*` stands
 //! for all of them as text. `@1` is the first one as a time of day.
 
-use super::super::column_type::Class;
-
 /// Name, fewest and most arguments, template, class of the result.
 pub(super) type Row = (&'static str, usize, usize, &'static str, Class);
 
 use Class::{Date, Double, Integer, Json, Moment, Text, Time};
+use tidegate_mysql_schema::column_type::Class;
 
 /// All of them.
 pub(super) const CALLS: &[Row] = &[

@@ -5,9 +5,6 @@ use sqlparser::ast::{
     FunctionArgumentClause, FunctionArgumentList, FunctionArguments,
 };
 
-use super::super::column_type::Class;
-use super::super::definition::bare;
-use super::super::types::{Parameter, Refusal};
 use super::Translator;
 use super::call_table::CALLS;
 use super::decimals::{one_of, shortened};
@@ -16,19 +13,22 @@ use super::typed::{Shape, Typed, merged};
 use super::value_calls::{counting_case, field};
 
 use Class::{Decimal, Double, Integer, Json, Text};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 impl Translator<'_> {
-    pub(super) fn call(&mut self, function: &Function) -> Result<Typed, Refusal> {
+    pub(super) fn call(&mut self, function: &Function) -> Result<Typed, MysqlError> {
         let name = bare(&function.name).to_ascii_lowercase();
         if function.name.0.len() > 1 {
-            return Err(Refusal::unsupported("functions of a database"));
+            return Err(MysqlError::unsupported("functions of a database"));
         }
         let is_plain = matches!(function.parameters, FunctionArguments::None)
             && function.within_group.is_empty()
             && function.filter.is_none()
             && function.null_treatment.is_none();
         if !is_plain {
-            return Err(Refusal::unsupported(&format!("this form of {name}()")));
+            return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         }
         if let Some(result) = self.lock_result(&name, function)? {
             return Ok(result);
@@ -42,7 +42,7 @@ impl Translator<'_> {
             FunctionArguments::List(list) => list,
             FunctionArguments::None => &none,
             FunctionArguments::Subquery(_) => {
-                return Err(Refusal::unsupported("a subquery as argument"));
+                return Err(MysqlError::unsupported("a subquery as argument"));
             }
         };
         if let Some(over) = &function.over {
@@ -55,7 +55,7 @@ impl Translator<'_> {
             });
         }
         if !list.clauses.is_empty() || list.duplicate_treatment.is_some() {
-            return Err(Refusal::unsupported(&format!("this form of {name}()")));
+            return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         }
         let args = arguments(list)?;
         if let Some(typed) = self.call_by_argument(&name, &args)? {
@@ -66,7 +66,11 @@ impl Translator<'_> {
     }
 
     /// Calls whose arguments are no plain values.
-    fn call_by_argument(&mut self, name: &str, args: &[&Expr]) -> Result<Option<Typed>, Refusal> {
+    fn call_by_argument(
+        &mut self,
+        name: &str,
+        args: &[&Expr],
+    ) -> Result<Option<Typed>, MysqlError> {
         let digits = |at: usize| args.get(at).and_then(|arg| Self::constant_number(arg));
         let few = u8::try_from(digits(0).unwrap_or(0)).unwrap_or(0).min(6);
         if args.len() <= 1
@@ -79,7 +83,7 @@ impl Translator<'_> {
                 self.excluded_column(&column.value)?
             }
             ("values", _) => {
-                return Err(Refusal::unsupported(
+                return Err(MysqlError::unsupported(
                     "VALUES() outside of ON DUPLICATE KEY UPDATE",
                 ));
             }
@@ -117,7 +121,11 @@ impl Translator<'_> {
     }
 
     /// Calls of plain values.
-    pub(super) fn call_of_values(&mut self, name: &str, args: &[Typed]) -> Result<Typed, Refusal> {
+    pub(super) fn call_of_values(
+        &mut self,
+        name: &str,
+        args: &[Typed],
+    ) -> Result<Typed, MysqlError> {
         let Some((strings, args)) = string_arguments(name, args) else {
             return self.plain_call(name, args);
         };
@@ -135,7 +143,7 @@ impl Translator<'_> {
         })
     }
 
-    fn plain_call(&mut self, name: &str, args: &[Typed]) -> Result<Typed, Refusal> {
+    fn plain_call(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
         let made = match (name, args) {
             ("concat", [_, ..]) => concatenated(args),
             ("replace", [text, old, new]) => replaced([text, old, new]),
@@ -189,13 +197,13 @@ impl Translator<'_> {
         Ok(made.over(args))
     }
 
-    fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, Refusal> {
+    fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
         if let Some(typed) = self.session_call(name, args) {
             return Ok(typed);
         }
         let mut rows = CALLS.iter().filter(|row| row.0 == name).peekable();
         if rows.peek().is_none() {
-            return Err(Refusal::unsupported(&format!(
+            return Err(MysqlError::unsupported(&format!(
                 "the function {}()",
                 name.to_uppercase()
             )));
@@ -267,9 +275,9 @@ fn of_several(parts: &[&Typed], write: impl FnOnce(Vec<String>) -> String) -> Ty
 }
 
 /// 1582
-pub(super) fn wrong_count(name: &str) -> Refusal {
+pub(super) fn wrong_count(name: &str) -> MysqlError {
     let message = format!("Incorrect parameter count in the call to native function '{name}'");
-    Refusal::new(1582, "42000", message)
+    MysqlError::new(1582, "42000", message)
 }
 
 /// CEIL and FLOOR.
@@ -344,20 +352,20 @@ fn fill(template: &str, args: &[Typed]) -> String {
     sql
 }
 
-fn unit_name(unit: &Expr) -> Result<String, Refusal> {
+fn unit_name(unit: &Expr) -> Result<String, MysqlError> {
     let Expr::Identifier(unit) = unit else {
-        return Err(Refusal::unsupported("this unit"));
+        return Err(MysqlError::unsupported("this unit"));
     };
     let unit = unit.value.to_ascii_uppercase();
     Ok(unit.strip_prefix("SQL_TSI_").unwrap_or(&unit).to_owned())
 }
 
 /// The arguments as expressions.
-pub(super) fn arguments(list: &FunctionArgumentList) -> Result<Vec<&Expr>, Refusal> {
+pub(super) fn arguments(list: &FunctionArgumentList) -> Result<Vec<&Expr>, MysqlError> {
     let expression =
         |arg: &FunctionArg| matches!(arg, FunctionArg::Unnamed(FunctionArgExpr::Expr(_)));
     if !list.args.iter().all(expression) {
-        return Err(Refusal::unsupported("this argument"));
+        return Err(MysqlError::unsupported("this argument"));
     }
     Ok(list
         .args

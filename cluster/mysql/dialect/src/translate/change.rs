@@ -3,11 +3,11 @@
 use sqlparser::ast::{
     Assignment, AssignmentTarget, Expr, OrderByExpr, TableFactor, TableWithJoins, Update,
 };
+use tidegate_mysql_schema::definition::{Table, bare};
+use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::types::{MysqlError, Plan};
 use tidegate_sql::names;
 
-use super::super::definition::{Table, bare};
-use super::super::mark::called;
-use super::super::types::{Plan, Refusal};
 use super::Translator;
 use super::aggregates::is_descending;
 use super::scope::{Scope, row_id};
@@ -15,17 +15,17 @@ use super::typed::{Bond, Typed};
 use super::upsert::Assignments;
 
 impl Translator<'_> {
-    pub(super) fn plan_update(&mut self, update: &Update) -> Result<Plan, Refusal> {
+    pub(super) fn plan_update(&mut self, update: &Update) -> Result<Plan, MysqlError> {
         let is_plain = update.from.is_none()
             && update.returning.is_none()
             && update.output.is_none()
             && update.settings.is_none();
         if !is_plain {
-            return Err(Refusal::unsupported("this form of UPDATE"));
+            return Err(MysqlError::unsupported("this form of UPDATE"));
         }
         self.is_update_ignore = update.or.is_some();
         if self.is_update_ignore && !update.order_by.is_empty() {
-            return Err(Refusal::unsupported("UPDATE IGNORE with ORDER BY"));
+            return Err(MysqlError::unsupported("UPDATE IGNORE with ORDER BY"));
         }
         match &update.table {
             TableWithJoins {
@@ -42,7 +42,12 @@ impl Translator<'_> {
         }
     }
 
-    fn update_one(&mut self, table: &Table, alias: &str, update: &Update) -> Result<Plan, Refusal> {
+    fn update_one(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        update: &Update,
+    ) -> Result<Plan, MysqlError> {
         let (sets, condition) = self.seeing(table, alias, |this| {
             // Before SET, which changes what the columns' names mean.
             let condition = this.filter("where clause", update.selection.as_ref())?;
@@ -92,7 +97,7 @@ impl Translator<'_> {
         condition: Option<Typed>,
         order: &[OrderByExpr],
         limit: &Expr,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let mut terms = Vec::with_capacity(order.len());
         for term in order {
             let typed = self.in_clause("order clause", |this| this.expression(&term.expr))?;
@@ -115,9 +120,9 @@ impl Translator<'_> {
     }
 
     /// The join gives row numbers and new values, and the update takes them from there.
-    fn update_joined(&mut self, update: &Update) -> Result<Plan, Refusal> {
+    fn update_joined(&mut self, update: &Update) -> Result<Plan, MysqlError> {
         if update.limit.is_some() || !update.order_by.is_empty() {
-            return Err(Refusal::new(
+            return Err(MysqlError::new(
                 1221,
                 "HY000",
                 "Incorrect usage of UPDATE and LIMIT",
@@ -129,7 +134,7 @@ impl Translator<'_> {
         done
     }
 
-    fn update_from_join(&mut self, update: &Update) -> Result<Plan, Refusal> {
+    fn update_from_join(&mut self, update: &Update) -> Result<Plan, MysqlError> {
         let from = self.from(std::slice::from_ref(&update.table))?;
         let condition = self.filter("where clause", update.selection.as_ref())?;
         let alias = self.updated_alias(&update.assignments)?;
@@ -143,7 +148,7 @@ impl Translator<'_> {
             .find(|source| names::same(&source.alias, &alias));
         let table = own.and_then(|source| self.context.definitions.table(&source.table));
         let table = table
-            .ok_or_else(|| Refusal::unsupported("UPDATE of a subquery"))?
+            .ok_or_else(|| MysqlError::unsupported("UPDATE of a subquery"))?
             .clone();
         let mut sets = self.sets(&table, &alias, &update.assignments)?;
         let id = row_id(&table);
@@ -170,11 +175,11 @@ impl Translator<'_> {
     }
 
     /// The one table that SET names.
-    fn updated_alias(&self, assignments: &[Assignment]) -> Result<String, Refusal> {
+    fn updated_alias(&self, assignments: &[Assignment]) -> Result<String, MysqlError> {
         let mut found: Option<String> = None;
         for assignment in assignments {
             let AssignmentTarget::ColumnName(name) = &assignment.target else {
-                return Err(Refusal::unsupported("SET of several columns"));
+                return Err(MysqlError::unsupported("SET of several columns"));
             };
             let parts: Vec<&str> = name
                 .0
@@ -198,12 +203,12 @@ impl Translator<'_> {
             };
             match &found {
                 Some(known) if !names::same(known, &alias) => {
-                    return Err(Refusal::unsupported("UPDATE of several tables at once"));
+                    return Err(MysqlError::unsupported("UPDATE of several tables at once"));
                 }
                 _ => found = Some(alias),
             }
         }
-        found.ok_or_else(|| Refusal::unsupported("this UPDATE"))
+        found.ok_or_else(|| MysqlError::unsupported("this UPDATE"))
     }
 }
 

@@ -4,9 +4,9 @@
 //! a parameter it is converted before it is bound, and the column stays bare, so that its index serves.
 
 use sqlparser::ast::Expr;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
-use super::super::column_type::Class;
-use super::super::types::{Content, Parameter, Refusal};
 use super::Translator;
 use super::budget::too_complex;
 use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
@@ -33,7 +33,7 @@ impl Translator<'_> {
         left: &Typed,
         operator: &str,
         right: &Typed,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let is_equality = matches!(operator, "=" | "IS");
         let is_repeatable = left.is_repeatable() && right.is_repeatable();
         if is_equality {
@@ -81,7 +81,7 @@ impl Translator<'_> {
     }
 
     /// Both sides as one kind of value, with the collation that holds between them.
-    fn harmonized(&mut self, left: &Typed, right: &Typed) -> Result<(String, String), Refusal> {
+    fn harmonized(&mut self, left: &Typed, right: &Typed) -> Result<(String, String), MysqlError> {
         self.spend(left.size() + right.size())?;
         if are_moments(left, right) {
             return Ok((
@@ -105,7 +105,7 @@ impl Translator<'_> {
     }
 
     /// The same for `<` and its like.
-    fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(String, String), Refusal> {
+    fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(String, String), MysqlError> {
         let harmonized = self.harmonized(left, right)?;
         Ok(match are_ordered_as_blobs(left, right) {
             true => (left.blob(), right.blob()),
@@ -140,7 +140,7 @@ impl Translator<'_> {
         &mut self,
         operand: &Typed,
         values: &[Typed],
-    ) -> Result<Option<(String, Vec<String>)>, Refusal> {
+    ) -> Result<Option<(String, Vec<String>)>, MysqlError> {
         let mut left: Option<String> = None;
         let mut texts = Vec::with_capacity(values.len());
         for value in values {
@@ -153,7 +153,11 @@ impl Translator<'_> {
         Ok(Some((left.unwrap_or_else(|| operand.operand()), texts)))
     }
 
-    fn equal_to_each(&mut self, operand: &Typed, values: &[Typed]) -> Result<Vec<String>, Refusal> {
+    fn equal_to_each(
+        &mut self,
+        operand: &Typed,
+        values: &[Typed],
+    ) -> Result<Vec<String>, MysqlError> {
         let tests = values
             .iter()
             .map(|value| Ok(self.compare(operand, "=", value)?.sql));
@@ -165,7 +169,7 @@ impl Translator<'_> {
         &mut self,
         operand: &Typed,
         values: &[Typed],
-    ) -> Result<(String, Vec<String>), Refusal> {
+    ) -> Result<(String, Vec<String>), MysqlError> {
         if !operand.is_repeatable()
             && let Some((operand, values)) = self.against_all(operand, values)?
         {
@@ -175,7 +179,7 @@ impl Translator<'_> {
     }
 
     /// `NULLIF(value, other)`
-    pub(super) fn null_if(&mut self, value: &Typed, other: &Typed) -> Result<String, Refusal> {
+    pub(super) fn null_if(&mut self, value: &Typed, other: &Typed) -> Result<String, MysqlError> {
         if !value.is_repeatable() {
             let (a, b) = self.harmonized(value, other)?;
             if a.strip_suffix(Strings::of([value, other]).collation())
@@ -193,7 +197,7 @@ impl Translator<'_> {
     }
 
     /// One side, as the other one asks for it.
-    fn beside(&mut self, side: &Typed, other: &Typed) -> Result<String, Refusal> {
+    fn beside(&mut self, side: &Typed, other: &Typed) -> Result<String, MysqlError> {
         use Class as C;
         Ok(match (side.class, other.class) {
             (C::Text | C::Bytes, class) if class.is_number() => match side.shape {
@@ -216,7 +220,9 @@ impl Translator<'_> {
                 _ => format!("mysql_as_number(mysql_time({}))", side.sql),
             },
             (C::Time, C::Date | C::Moment) | (C::Date | C::Moment, C::Time) => {
-                return Err(Refusal::unsupported("comparing a time of day with a day"));
+                return Err(MysqlError::unsupported(
+                    "comparing a time of day with a day",
+                ));
             }
             (C::Time, other) if other.is_number() => side.number(),
             _ => side.operand(),
@@ -229,7 +235,7 @@ impl Translator<'_> {
         negated: bool,
         low: &Expr,
         high: &Expr,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let (expr, low, high) = (
             self.expression(expr)?,
             self.expression(low)?,
@@ -265,7 +271,7 @@ impl Translator<'_> {
         expr: &Expr,
         list: &[Expr],
         negated: bool,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         if let Expr::Tuple(parts) = expr {
             return self.rows_in_list(parts, list, negated);
         }
@@ -316,11 +322,11 @@ impl Translator<'_> {
         parts: &[Expr],
         list: &[Expr],
         negated: bool,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let mut rows = Vec::with_capacity(list.len());
         for row in list {
             let Expr::Tuple(values) = row else {
-                return Err(Refusal::new(
+                return Err(MysqlError::new(
                     1241,
                     "21000",
                     format!("Operand should contain {} column(s)", parts.len()),
@@ -334,10 +340,14 @@ impl Translator<'_> {
     }
 
     /// `a = 1 AND b = 2`
-    pub(super) fn rows_equal(&mut self, left: &[Expr], right: &[Expr]) -> Result<String, Refusal> {
+    pub(super) fn rows_equal(
+        &mut self,
+        left: &[Expr],
+        right: &[Expr],
+    ) -> Result<String, MysqlError> {
         if left.len() != right.len() {
             let message = format!("Operand should contain {} column(s)", left.len());
-            return Err(Refusal::new(1241, "21000", message));
+            return Err(MysqlError::new(1241, "21000", message));
         }
         let mut tests = Vec::with_capacity(left.len());
         for (a, b) in left.iter().zip(right) {
@@ -352,7 +362,7 @@ impl Translator<'_> {
         expr: &Expr,
         query: &sqlparser::ast::Query,
         negated: bool,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let not = if negated { "NOT " } else { "" };
         if let Expr::Tuple(parts) = expr {
             return self.row_in_subquery(parts, query, not);
@@ -401,11 +411,11 @@ impl Translator<'_> {
         parts: &[Expr],
         query: &sqlparser::ast::Query,
         not: &str,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let (sql, fields) = self.subquery(query)?;
         if fields.len() != parts.len() {
             let message = format!("Operand should contain {} column(s)", parts.len());
-            return Err(Refusal::new(1241, "21000", message));
+            return Err(MysqlError::new(1241, "21000", message));
         }
         let mut row = Vec::with_capacity(parts.len());
         // Texts again by their bytes, on both sides.
@@ -432,7 +442,9 @@ impl Translator<'_> {
             }
             let (a, b) = self.harmonized(&left, &right)?;
             if b != right.sql {
-                return Err(Refusal::unsupported("columns of other types IN a subquery"));
+                return Err(MysqlError::unsupported(
+                    "columns of other types IN a subquery",
+                ));
             }
             row.push(a);
         }

@@ -3,21 +3,21 @@
 use sqlparser::ast::{
     CreateIndex, CreateTable, CreateTableLikeKind, ObjectName, ObjectType, Statement,
 };
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Table, bare, hex_literal};
+use tidegate_mysql_schema::definitions::TABLE;
+use tidegate_mysql_schema::keys::{Key, KeyKind, key_part};
+use tidegate_mysql_schema::mark::is_temporary;
+use tidegate_mysql_schema::types::{MysqlError, Parameter, Place, Plan, Step, Temporary};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
-use super::super::column_type::Class;
-use super::super::definition::{ColumnDefinition, DefaultValue, Table, bare, hex_literal};
-use super::super::definitions::TABLE;
-use super::super::keys::{Key, KeyKind, key_part};
-use super::super::mark::is_temporary;
-use super::super::types::{Parameter, Place, Plan, Refusal, Step, Temporary};
 use super::{Translator, ddl};
 
 impl Translator<'_> {
-    pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, Refusal> {
+    pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, MysqlError> {
         if create.query.is_some() || create.or_replace || create.partition_by.is_some() {
-            return Err(Refusal::unsupported("this form of CREATE TABLE"));
+            return Err(MysqlError::unsupported("this form of CREATE TABLE"));
         }
         let name = self.table_name(&create.name)?;
         check_name(&name)?;
@@ -30,7 +30,7 @@ impl Translator<'_> {
                 return Ok(Plan::Nothing);
             }
             let message = format!("Table '{name}' already exists");
-            return Err(Refusal::new(1050, "42S01", message));
+            return Err(MysqlError::new(1050, "42S01", message));
         }
         let mut table = match &create.like {
             Some(CreateTableLikeKind::Plain(like) | CreateTableLikeKind::Parenthesized(like)) => {
@@ -49,7 +49,7 @@ impl Translator<'_> {
         };
         if table.columns.is_empty() {
             let message = "A table must have at least 1 column";
-            return Err(Refusal::new(1113, "42000", message));
+            return Err(MysqlError::new(1113, "42000", message));
         }
         check_names(&table)?;
         for column in &mut table.columns {
@@ -86,9 +86,9 @@ impl Translator<'_> {
         steps
     }
 
-    pub(super) fn plan_create_index(&mut self, create: &CreateIndex) -> Result<Plan, Refusal> {
+    pub(super) fn plan_create_index(&mut self, create: &CreateIndex) -> Result<Plan, MysqlError> {
         if create.predicate.is_some() || create.if_not_exists {
-            return Err(Refusal::unsupported("this form of CREATE INDEX"));
+            return Err(MysqlError::unsupported("this form of CREATE INDEX"));
         }
         let mut table = self.table(&create.table_name)?.clone();
         let parts = create
@@ -111,7 +111,7 @@ impl Translator<'_> {
     }
 
     /// Adds a key to the definition, and gives the step that makes its index.
-    pub(super) fn add_key(&self, table: &mut Table, key: Key) -> Result<Step, Refusal> {
+    pub(super) fn add_key(&self, table: &mut Table, key: Key) -> Result<Step, MysqlError> {
         let name = key.name.clone();
         if !name.is_empty()
             && table
@@ -120,7 +120,7 @@ impl Translator<'_> {
                 .any(|known| names::same(&known.name, &name))
         {
             let message = format!("Duplicate key name '{name}'");
-            return Err(Refusal::new(1061, "42000", message));
+            return Err(MysqlError::new(1061, "42000", message));
         }
         table.keys.push(key);
         table.settle()?;
@@ -128,11 +128,11 @@ impl Translator<'_> {
         let key = table
             .keys
             .last()
-            .ok_or_else(|| Refusal::unsupported("this key"))?;
+            .ok_or_else(|| MysqlError::unsupported("this key"))?;
         Ok(ddl(index_sql(table, key)))
     }
 
-    pub(super) fn plan_drop(&mut self, statement: &Statement) -> Result<Plan, Refusal> {
+    pub(super) fn plan_drop(&mut self, statement: &Statement) -> Result<Plan, MysqlError> {
         let Statement::Drop {
             object_type,
             if_exists,
@@ -142,7 +142,7 @@ impl Translator<'_> {
             ..
         } = statement
         else {
-            return Err(Refusal::unsupported("this DROP"));
+            return Err(MysqlError::unsupported("this DROP"));
         };
         match (object_type, table) {
             (ObjectType::Table, _) => {}
@@ -156,7 +156,7 @@ impl Translator<'_> {
             }
             // There are none.
             (ObjectType::View, _) if *if_exists => return Ok(Plan::Nothing),
-            (other, _) => return Err(Refusal::unsupported(&format!("DROP {other}"))),
+            (other, _) => return Err(MysqlError::unsupported(&format!("DROP {other}"))),
         }
         self.drop_tables(dropped, *if_exists, *temporary)
     }
@@ -166,7 +166,7 @@ impl Translator<'_> {
         dropped: &[ObjectName],
         if_exists: bool,
         only_temporary: bool,
-    ) -> Result<Plan, Refusal> {
+    ) -> Result<Plan, MysqlError> {
         let definitions = self.context.definitions;
         let (mut stored, mut lasting) = (Vec::new(), Vec::new());
         for name in dropped {
@@ -177,7 +177,7 @@ impl Translator<'_> {
                 _ if if_exists => {}
                 _ => {
                     let message = format!("Unknown table '{}.{name}'", self.context.database);
-                    return Err(Refusal::new(1051, "42S02", message));
+                    return Err(MysqlError::new(1051, "42S02", message));
                 }
             }
         }
@@ -200,7 +200,7 @@ impl Translator<'_> {
     }
 
     /// MySQL keeps a table that others refer to; SQLite would delete their rows with it.
-    fn check_parents(&self, dropped: &[Table]) -> Result<(), Refusal> {
+    fn check_parents(&self, dropped: &[Table]) -> Result<(), MysqlError> {
         let mut keys = dropped
             .iter()
             .flat_map(|table| self.context.definitions.references_to(&table.name));
@@ -212,7 +212,7 @@ impl Translator<'_> {
             "Cannot drop table '{}' referenced by a foreign key constraint '{}' on table '{}'.",
             key.parent, key.name, child.name
         );
-        Err(Refusal::new(3730, "HY000", message))
+        Err(MysqlError::new(3730, "HY000", message))
     }
 
     /// With foreign keys a DROP empties the tables that refer to the dropped one.
@@ -233,7 +233,7 @@ impl Translator<'_> {
 }
 
 /// The steps that make a table, with its indexes and its definition.
-pub fn create_steps(table: &Table) -> Result<Vec<Step>, Refusal> {
+pub fn create_steps(table: &Table) -> Result<Vec<Step>, MysqlError> {
     let mut steps = vec![ddl(table_sql(table, &table.name)?)];
     steps.extend(index_steps(table));
     if let Some(next) = table.next_id {
@@ -274,16 +274,16 @@ fn definition_step(table: &Table) -> Step {
 }
 
 /// A table whose name begins with a mark would be hidden, and swept.
-pub(super) fn check_name(name: &str) -> Result<(), Refusal> {
+pub(super) fn check_name(name: &str) -> Result<(), MysqlError> {
     if is_temporary(&name.to_lowercase()) || name.contains('\0') {
         let message = format!("Incorrect table name '{name}'");
-        return Err(Refusal::new(1103, "42000", message));
+        return Err(MysqlError::new(1103, "42000", message));
     }
     Ok(())
 }
 
 /// SQLite ends the text of a schema at a NUL, and MySQL allows none in a name.
-pub(super) fn check_names(table: &Table) -> Result<(), Refusal> {
+pub(super) fn check_names(table: &Table) -> Result<(), MysqlError> {
     let columns = table.columns.iter().map(|column| &column.name);
     let keys = table.keys.iter().map(|key| &key.name);
     let references = table.foreign_keys.iter();
@@ -295,21 +295,21 @@ pub(super) fn check_names(table: &Table) -> Result<(), Refusal> {
     {
         Some(name) => {
             let message = format!("Incorrect name '{}'", name.escape_debug());
-            Err(Refusal::new(1166, "42000", message))
+            Err(MysqlError::new(1166, "42000", message))
         }
         None => Ok(()),
     }
 }
 
 /// Takes a key out of the definition, and gives the step that drops its index.
-pub(super) fn drop_key(table: &mut Table, name: &str) -> Result<Step, Refusal> {
+pub(super) fn drop_key(table: &mut Table, name: &str) -> Result<Step, MysqlError> {
     let at = table
         .keys
         .iter()
         .position(|key| names::same(&key.name, name));
     let Some(at) = at else {
         let message = format!("Can't DROP '{name}'; check that column/key exists");
-        return Err(Refusal::new(1091, "42000", message));
+        return Err(MysqlError::new(1091, "42000", message));
     };
     let key = table.keys.remove(at);
     Ok(ddl(format!(
@@ -319,10 +319,10 @@ pub(super) fn drop_key(table: &mut Table, name: &str) -> Result<Step, Refusal> {
 }
 
 /// The engine's CREATE TABLE, under a name that may be another one for a while.
-pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, Refusal> {
+pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError> {
     if is_temporary(&table.name) && !table.foreign_keys.is_empty() {
         let message = "Cannot add foreign key constraint (to a temporary table)";
-        return Err(Refusal::new(1215, "HY000", message));
+        return Err(MysqlError::new(1215, "HY000", message));
     }
     let numbered = table.auto_increment().map(|column| column.name.clone());
     let mut parts: Vec<String> = table
@@ -345,7 +345,7 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, Refusal> {
         {
             let message = "Incorrect table definition; there can be only one auto column and it must be \
                            defined as a key";
-            return Err(Refusal::new(1075, "42000", message));
+            return Err(MysqlError::new(1075, "42000", message));
         }
     }
     let primary = table.keys.iter().find(|key| key.kind == KeyKind::Primary);

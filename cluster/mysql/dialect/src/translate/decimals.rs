@@ -6,12 +6,11 @@
 //! rounding to the scale corrects it.
 
 use sqlparser::ast::BinaryOperator as Op;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::ColumnKind;
 
-use super::super::column_type::Class;
-use super::super::types::ColumnKind;
 use super::Translator;
-use super::expression::number_value;
-use super::typed::{Bond, Shape, Typed, as_merged};
+use super::typed::{Bond, Shape, Typed, as_merged, number_value};
 
 const AS_NUMBER: &str = "mysql_decimal_number(";
 /// With more digits behind the point, ordinary amounts leave the 15 digits of a double.

@@ -1,20 +1,20 @@
 //! DELETE, from one table or from several at once, and TRUNCATE.
 
 use sqlparser::ast::{Delete, FromTable, TableFactor, TableWithJoins, Truncate};
+use tidegate_mysql_schema::definition::{Table, bare};
+use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Plan, Step};
 use tidegate_sql::names;
 
-use super::super::definition::{Table, bare};
-use super::super::mark::called;
-use super::super::types::{Answers, Parameter, Plan, Refusal, Step};
 use super::change::aliased;
 use super::scope::{Scope, row_id};
 use super::typed::Bond;
 use super::{Translator, ddl};
 
 impl Translator<'_> {
-    pub(super) fn plan_delete(&mut self, delete: &Delete) -> Result<Plan, Refusal> {
+    pub(super) fn plan_delete(&mut self, delete: &Delete) -> Result<Plan, MysqlError> {
         if delete.returning.is_some() || delete.output.is_some() || delete.settings.is_some() {
-            return Err(Refusal::unsupported("this form of DELETE"));
+            return Err(MysqlError::unsupported("this form of DELETE"));
         }
         let (FromTable::WithFromKeyword(from) | FromTable::WithoutKeyword(from)) = &delete.from;
         match (from.as_slice(), &delete.using) {
@@ -50,7 +50,7 @@ impl Translator<'_> {
         table: &Table,
         alias: &str,
         delete: &Delete,
-    ) -> Result<Plan, Refusal> {
+    ) -> Result<Plan, MysqlError> {
         let condition = self.seeing(table, alias, |this| {
             let condition = this.filter("where clause", delete.selection.as_ref())?;
             match delete.limit.as_ref() {
@@ -71,9 +71,9 @@ impl Translator<'_> {
         targets: &[String],
         from: &[TableWithJoins],
         delete: &Delete,
-    ) -> Result<Plan, Refusal> {
+    ) -> Result<Plan, MysqlError> {
         if delete.limit.is_some() || !delete.order_by.is_empty() {
-            return Err(Refusal::unsupported(
+            return Err(MysqlError::unsupported(
                 "DELETE from several tables with LIMIT",
             ));
         }
@@ -91,7 +91,7 @@ impl Translator<'_> {
             let table = source.and_then(|source| self.context.definitions.table(&source.table));
             let (Some(source), Some(table)) = (source, table) else {
                 let message = format!("Unknown table '{target}' in MULTI DELETE");
-                return Err(Refusal::new(1109, "42S02", message));
+                return Err(MysqlError::new(1109, "42S02", message));
             };
             let id = row_id(table);
             let rows = format!(
@@ -133,7 +133,7 @@ impl Translator<'_> {
         &mut self,
         from: &[TableWithJoins],
         delete: &Delete,
-    ) -> Result<(String, String), Refusal> {
+    ) -> Result<(String, String), MysqlError> {
         let from = self.from(from)?;
         let condition = self.filter("where clause", delete.selection.as_ref())?;
         let condition =
@@ -141,7 +141,7 @@ impl Translator<'_> {
         Ok((from, condition))
     }
 
-    pub(super) fn plan_truncate(&mut self, truncate: &Truncate) -> Result<Plan, Refusal> {
+    pub(super) fn plan_truncate(&mut self, truncate: &Truncate) -> Result<Plan, MysqlError> {
         let mut steps = Vec::new();
         for target in &truncate.table_names {
             let table = self.table(&target.name)?;
@@ -154,7 +154,7 @@ impl Translator<'_> {
                     "Cannot truncate a table referenced in a foreign key constraint (`{}`, CONSTRAINT `{}`)",
                     child.name, key.name
                 );
-                return Err(Refusal::new(1701, "42000", message));
+                return Err(MysqlError::new(1701, "42000", message));
             }
             let mut delete = ddl(format!("DELETE FROM {}", names::quote(&table.name)));
             delete.answers = Answers::Nothing;

@@ -1,11 +1,11 @@
 //! Expressions: names, constants, conditions.
 
 use sqlparser::ast::{Expr, Ident, InTarget, Value as Literal};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
-use super::super::column_type::Class;
-use super::super::types::{Content, Parameter, Refusal, flags};
 use super::Translator;
 use super::budget::{EXPRESSION, NESTING_MAX, too_complex};
 use super::decimals::one_of;
@@ -13,7 +13,7 @@ use super::typed::{Bond, Shape, Typed, merged};
 
 impl Translator<'_> {
     /// Any expression.
-    pub(super) fn expression(&mut self, expr: &Expr) -> Result<Typed, Refusal> {
+    pub(super) fn expression(&mut self, expr: &Expr) -> Result<Typed, MysqlError> {
         let mut bare = expr;
         while let Expr::Nested(inner) = bare {
             bare = inner;
@@ -35,11 +35,11 @@ impl Translator<'_> {
     pub(super) fn expressions<'e>(
         &mut self,
         list: impl IntoIterator<Item = &'e Expr>,
-    ) -> Result<Vec<Typed>, Refusal> {
+    ) -> Result<Vec<Typed>, MysqlError> {
         list.into_iter().map(|expr| self.expression(expr)).collect()
     }
 
-    fn node(&mut self, expr: &Expr) -> Result<Typed, Refusal> {
+    fn node(&mut self, expr: &Expr) -> Result<Typed, MysqlError> {
         match expr {
             Expr::Identifier(name) => self.name(name),
             Expr::CompoundIdentifier(parts) => self.qualified(parts),
@@ -67,7 +67,7 @@ impl Translator<'_> {
             } => match target {
                 InTarget::List(list) => self.in_list(expr, list, *negated),
                 InTarget::Subquery(query) => self.in_subquery(expr, query, *negated),
-                _ => Err(Refusal::unsupported("this IN")),
+                _ => Err(MysqlError::unsupported("this IN")),
             },
             Expr::Like {
                 negated,
@@ -108,7 +108,7 @@ impl Translator<'_> {
     }
 
     /// A condition: a subquery in brackets is one, a list is not.
-    pub(super) fn condition(&mut self, expr: &Expr) -> Result<Typed, Refusal> {
+    pub(super) fn condition(&mut self, expr: &Expr) -> Result<Typed, MysqlError> {
         let mut bare = expr;
         while let Expr::Nested(inner) = bare {
             bare = inner;
@@ -129,7 +129,7 @@ impl Translator<'_> {
         Ok(condition)
     }
 
-    pub(super) fn name(&mut self, name: &Ident) -> Result<Typed, Refusal> {
+    pub(super) fn name(&mut self, name: &Ident) -> Result<Typed, MysqlError> {
         if name.quote_style == Some('"') && !self.context.modes.ansi_quotes {
             return Ok(self.text_constant(&name.value));
         }
@@ -147,7 +147,7 @@ impl Translator<'_> {
         Err(self.unknown_column(&name.value))
     }
 
-    pub(super) fn qualified(&mut self, parts: &[Ident]) -> Result<Typed, Refusal> {
+    pub(super) fn qualified(&mut self, parts: &[Ident]) -> Result<Typed, MysqlError> {
         let (table, name) = match parts {
             [table, name] => (&table.value, &name.value),
             [database, table, name]
@@ -155,7 +155,7 @@ impl Translator<'_> {
             {
                 (&table.value, &name.value)
             }
-            _ => return Err(Refusal::unsupported("this name")),
+            _ => return Err(MysqlError::unsupported("this name")),
         };
         if let Some((alias, columns)) = &self.row_alias
             && alias.eq_ignore_ascii_case(table)
@@ -199,7 +199,7 @@ impl Translator<'_> {
     }
 
     /// A column of the row that an INSERT could not add.
-    pub(super) fn excluded_column(&mut self, name: &str) -> Result<Typed, Refusal> {
+    pub(super) fn excluded_column(&mut self, name: &str) -> Result<Typed, MysqlError> {
         self.spend_on_search()?;
         let scope = self.scopes.last();
         let known = scope.and_then(|scope| scope.find(name, self.clause).ok().flatten());
@@ -214,12 +214,12 @@ impl Translator<'_> {
         })
     }
 
-    pub(super) fn unknown_column(&self, name: &str) -> Refusal {
+    pub(super) fn unknown_column(&self, name: &str) -> MysqlError {
         let message = format!("Unknown column '{name}' in '{}'", self.clause);
-        Refusal::new(1054, "42S22", message)
+        MysqlError::new(1054, "42S22", message)
     }
 
-    pub(super) fn literal(&mut self, value: &Literal) -> Result<Typed, Refusal> {
+    pub(super) fn literal(&mut self, value: &Literal) -> Result<Typed, MysqlError> {
         Ok(match value {
             Literal::Number(text, _) => number(text)?,
             Literal::Placeholder(place) => return self.placeholder(place),
@@ -232,8 +232,8 @@ impl Translator<'_> {
             | Literal::DoubleQuotedString(text)
             | Literal::NationalStringLiteral(text) => self.text_constant(text),
             Literal::HexStringLiteral(_) => {
-                let bytes = super::super::definition::hex_bytes(value);
-                let bytes = bytes.ok_or_else(|| Refusal::unsupported("this constant"))?;
+                let bytes = tidegate_mysql_schema::definition::hex_bytes(value);
+                let bytes = bytes.ok_or_else(|| MysqlError::unsupported("this constant"))?;
                 Typed {
                     is_hex: true,
                     ..self.bytes_constant(bytes)
@@ -241,18 +241,18 @@ impl Translator<'_> {
             }
             Literal::SingleQuotedByteStringLiteral(bits) => {
                 let number = i64::from_str_radix(bits, 2);
-                let number = number.map_err(|_| Refusal::unsupported("this constant"))?;
+                let number = number.map_err(|_| MysqlError::unsupported("this constant"))?;
                 Typed::new(number.to_string(), Class::Integer).shaped(Shape::Constant)
             }
-            _ => return Err(Refusal::unsupported("this constant")),
+            _ => return Err(MysqlError::unsupported("this constant")),
         })
     }
 
-    fn placeholder(&mut self, place: &str) -> Result<Typed, Refusal> {
+    fn placeholder(&mut self, place: &str) -> Result<Typed, MysqlError> {
         let number = place
             .strip_prefix('?')
             .and_then(|n| n.parse::<usize>().ok());
-        let given = number.ok_or_else(|| Refusal::unsupported("named parameters"))?;
+        let given = number.ok_or_else(|| MysqlError::unsupported("named parameters"))?;
         let is_number = self.context.numbers.get(given).copied().unwrap_or(false);
         let sql = self.bind(Parameter::Given(given));
         if is_number {
@@ -278,7 +278,7 @@ impl Translator<'_> {
         }
     }
 
-    fn is_null(&mut self, inner: &Expr, wanted: bool) -> Result<Typed, Refusal> {
+    fn is_null(&mut self, inner: &Expr, wanted: bool) -> Result<Typed, MysqlError> {
         let inner = self.expression(inner)?;
         // A zero date counts as NULL in a NOT NULL column: old MySQL code asks so.
         let test = if wanted { "IS NULL" } else { "IS NOT NULL" };
@@ -288,7 +288,7 @@ impl Translator<'_> {
             .over([&inner]))
     }
 
-    fn is_truth(&mut self, inner: &Expr, test: &str, negated: bool) -> Result<Typed, Refusal> {
+    fn is_truth(&mut self, inner: &Expr, test: &str, negated: bool) -> Result<Typed, MysqlError> {
         let inner = self.condition(inner)?;
         let not = if negated { "NOT " } else { "" };
         let sql = format!("({not}coalesce({} {test}, 0))", inner.operand());
@@ -300,7 +300,7 @@ impl Translator<'_> {
         operand: Option<&Expr>,
         conditions: &[sqlparser::ast::CaseWhen],
         otherwise: Option<&Expr>,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let operand = operand
             .map(|operand| self.expression(operand))
             .transpose()?;
@@ -347,7 +347,7 @@ impl Translator<'_> {
         })
     }
 
-    fn scalar_subquery(&mut self, query: &sqlparser::ast::Query) -> Result<Typed, Refusal> {
+    fn scalar_subquery(&mut self, query: &sqlparser::ast::Query) -> Result<Typed, MysqlError> {
         let (sql, field) = self.subquery_of_one(query)?;
         Ok(Typed {
             kind: field.kind,
@@ -358,7 +358,9 @@ impl Translator<'_> {
 
     /// The value of a constant, where one is needed: LIMIT, the digits of ROUND.
     pub(super) fn constant_number(expr: &Expr) -> Option<i64> {
-        super::super::definition::word_of(expr)?.parse().ok()
+        tidegate_mysql_schema::definition::word_of(expr)?
+            .parse()
+            .ok()
     }
 
     /// A constant text that the client wrote where no parameter can stand.
@@ -383,20 +385,7 @@ fn collated(inner: Typed, name: &str) -> Typed {
     }
 }
 
-/// The value of a number that the text holds.
-pub(super) fn number_value(sql: &str) -> Option<Value> {
-    let digits = sql.strip_prefix('-').unwrap_or(sql);
-    if !digits.starts_with(|c: char| c.is_ascii_digit()) {
-        return None;
-    }
-    match (sql.parse::<i64>(), sql.parse::<f64>()) {
-        (Ok(integer), _) => Some(Value::Integer(integer)),
-        (_, Ok(real)) => Some(Value::Real(real)),
-        _ => None,
-    }
-}
-
-fn number(text: &str) -> Result<Typed, Refusal> {
+fn number(text: &str) -> Result<Typed, MysqlError> {
     let text = text.trim_start_matches('+');
     let constant = |text: &str, class| Typed::new(text, class).shaped(Shape::Constant);
     if text.contains(['e', 'E']) {
@@ -413,7 +402,7 @@ fn number(text: &str) -> Result<Typed, Refusal> {
     }
     if text.parse::<i64>().is_err() {
         let message = format!("BIGINT value is out of range in '{text}'");
-        return Err(Refusal::new(1690, "22003", message));
+        return Err(MysqlError::new(1690, "22003", message));
     }
     Ok(constant(text, Class::Integer))
 }

@@ -3,16 +3,16 @@
 use sqlparser::ast::{
     Expr, Join, JoinConstraint, JoinOperator, ObjectName, TableAlias, TableFactor, TableWithJoins,
 };
+use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::types::{MysqlError, unknown_table};
 use tidegate_sql::names;
 
-use super::super::definition::bare;
-use super::super::types::Refusal;
+use super::Translator;
 use super::scope::{Field, Scope, Source};
-use super::{Translator, unknown_table};
 
 impl Translator<'_> {
     /// Writes FROM, and lets the innermost scope see what is in it.
-    pub(super) fn from(&mut self, from: &[TableWithJoins]) -> Result<String, Refusal> {
+    pub(super) fn from(&mut self, from: &[TableWithJoins]) -> Result<String, MysqlError> {
         let mut sql = String::new();
         for (at, tables) in from.iter().enumerate() {
             // A comma binds as a join does here, and MySQL's binds less: ON cannot see what is before it,
@@ -23,7 +23,7 @@ impl Translator<'_> {
         Ok(sql)
     }
 
-    fn joined(&mut self, tables: &TableWithJoins) -> Result<String, Refusal> {
+    fn joined(&mut self, tables: &TableWithJoins) -> Result<String, MysqlError> {
         let mut sql = match &tables.relation {
             // What stands first in brackets needs none.
             TableFactor::NestedJoin {
@@ -38,13 +38,13 @@ impl Translator<'_> {
         Ok(sql)
     }
 
-    fn join(&mut self, join: &Join) -> Result<String, Refusal> {
+    fn join(&mut self, join: &Join) -> Result<String, MysqlError> {
         use JoinOperator as J;
         let (word, constraint) = match &join.join_operator {
             J::Join(on) | J::Inner(on) | J::StraightJoin(on) | J::CrossJoin(on) => ("JOIN", on),
             J::Left(on) | J::LeftOuter(on) => ("LEFT JOIN", on),
             J::Right(on) | J::RightOuter(on) => ("RIGHT JOIN", on),
-            _ => return Err(Refusal::unsupported("this join")),
+            _ => return Err(MysqlError::unsupported("this join")),
         };
         if let TableFactor::NestedJoin {
             table_with_joins,
@@ -64,7 +64,7 @@ impl Translator<'_> {
         word: &str,
         inner: &TableWithJoins,
         constraint: &JoinConstraint,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let is_inner = |join: &Join| {
             matches!(
                 join.join_operator,
@@ -72,7 +72,7 @@ impl Translator<'_> {
             )
         };
         if word != "JOIN" || !inner.joins.iter().all(is_inner) {
-            return Err(Refusal::unsupported(
+            return Err(MysqlError::unsupported(
                 "an outer join with several tables in brackets",
             ));
         }
@@ -88,7 +88,11 @@ impl Translator<'_> {
         }
     }
 
-    fn constraint(&mut self, word: &str, constraint: &JoinConstraint) -> Result<String, Refusal> {
+    fn constraint(
+        &mut self,
+        word: &str,
+        constraint: &JoinConstraint,
+    ) -> Result<String, MysqlError> {
         match constraint {
             JoinConstraint::None => Ok(String::new()),
             JoinConstraint::On(condition) => {
@@ -105,14 +109,14 @@ impl Translator<'_> {
                 let columns = self.common_columns();
                 self.using(word, &columns)
             }
-            JoinConstraint::UsingAlias(..) => Err(Refusal::unsupported("USING … AS")),
+            JoinConstraint::UsingAlias(..) => Err(MysqlError::unsupported("USING … AS")),
         }
     }
 
     /// USING as ON; the column is then shown once.
-    fn using(&mut self, word: &str, columns: &[String]) -> Result<String, Refusal> {
+    fn using(&mut self, word: &str, columns: &[String]) -> Result<String, MysqlError> {
         if word == "RIGHT JOIN" {
-            return Err(Refusal::unsupported("RIGHT JOIN with USING"));
+            return Err(MysqlError::unsupported("RIGHT JOIN with USING"));
         }
         let mut tests = Vec::with_capacity(columns.len());
         for column in columns {
@@ -170,7 +174,7 @@ impl Translator<'_> {
             .map_or(&[], |scope| scope.sources.as_slice())
     }
 
-    fn factor(&mut self, factor: &TableFactor) -> Result<String, Refusal> {
+    fn factor(&mut self, factor: &TableFactor) -> Result<String, MysqlError> {
         match factor {
             TableFactor::Table {
                 name,
@@ -213,17 +217,17 @@ impl Translator<'_> {
             }
             TableFactor::Derived { alias: None, .. } => {
                 let message = "Every derived table must have its own alias";
-                Err(Refusal::new(1248, "42000", message))
+                Err(MysqlError::new(1248, "42000", message))
             }
-            _ => Err(Refusal::unsupported("this in FROM")),
+            _ => Err(MysqlError::unsupported("this in FROM")),
         }
     }
 
     /// A subquery in FROM does not see its neighbours.
     fn outside<T>(
         &mut self,
-        run: impl FnOnce(&mut Self) -> Result<T, Refusal>,
-    ) -> Result<T, Refusal> {
+        run: impl FnOnce(&mut Self) -> Result<T, MysqlError>,
+    ) -> Result<T, MysqlError> {
         let scope = self.scopes.pop();
         // An empty one in its place: it is not run for each row of an outer query either.
         self.scopes.push(Scope::default());
@@ -233,7 +237,11 @@ impl Translator<'_> {
         done
     }
 
-    fn named(&mut self, name: &ObjectName, alias: Option<&TableAlias>) -> Result<String, Refusal> {
+    fn named(
+        &mut self,
+        name: &ObjectName,
+        alias: Option<&TableAlias>,
+    ) -> Result<String, MysqlError> {
         let own = bare(name);
         let alias = alias.map_or(own.as_str(), |alias| alias.name.value.as_str());
         if let Some((sql, fields)) = self.information_schema(name)? {
@@ -271,7 +279,7 @@ impl Translator<'_> {
         Ok(sql)
     }
 
-    fn see(&mut self, source: Source) -> Result<(), Refusal> {
+    fn see(&mut self, source: Source) -> Result<(), MysqlError> {
         self.spend_on_columns(&source)?;
         self.spend(self.sources().len() + self.with.len())?;
         let scope = self
@@ -284,7 +292,7 @@ impl Translator<'_> {
             .any(|known| names::same(&known.alias, &source.alias))
         {
             let message = format!("Not unique table/alias: '{}'", source.alias);
-            return Err(Refusal::new(1066, "42000", message));
+            return Err(MysqlError::new(1066, "42000", message));
         }
         scope.sources.push(source);
         Ok(())
@@ -295,7 +303,7 @@ impl Translator<'_> {
         &mut self,
         clause: &'static str,
         filter: Option<&Expr>,
-    ) -> Result<Option<super::typed::Typed>, Refusal> {
+    ) -> Result<Option<super::typed::Typed>, MysqlError> {
         let Some(filter) = filter else {
             return Ok(None);
         };

@@ -6,17 +6,13 @@
 
 use std::collections::HashSet;
 
+use tidegate_mysql_schema::keys::KeyKind;
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::super::keys::KeyKind;
-use super::super::types::Refusal;
 use super::Translator;
 use super::budget::EXPRESSION;
-use super::select::Output;
-use super::typed::{Shape, Typed};
-
-/// A column, and the one that it equals; `None` for any other value.
-pub(super) type Equality = (String, Option<String>);
+use super::typed::{Output, Shape, Typed};
 
 impl Translator<'_> {
     /// Remembers `a = b` for the innermost SELECT.
@@ -37,7 +33,7 @@ impl Translator<'_> {
         &self,
         groups: &[Typed],
         outputs: &[Output],
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let is_grouped = !groups.is_empty() || outputs.iter().any(|(_, typed)| typed.aggregate);
         if !is_grouped || !self.context.modes.only_full_group_by {
             return Ok(());
@@ -60,11 +56,11 @@ impl Translator<'_> {
             "{problem} #{at} of SELECT list is not in GROUP BY clause and contains nonaggregated column '{name}'; \
              this is incompatible with sql_mode=only_full_group_by"
         );
-        Err(Refusal::new(number, "42000", message))
+        Err(MysqlError::new(number, "42000", message))
     }
 
     /// The columns of the innermost SELECT's tables that its groups do not determine.
-    fn undetermined(&self, groups: &[Typed]) -> Result<HashSet<String>, Refusal> {
+    fn undetermined(&self, groups: &[Typed]) -> Result<HashSet<String>, MysqlError> {
         let Some(scope) = self.scopes.last() else {
             return Ok(HashSet::new());
         };

@@ -1,12 +1,12 @@
 //! INSERT and REPLACE.
 
 use sqlparser::ast::{Expr, Insert, OnInsert, Query, SetExpr, TableObject};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
+use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::types::{MysqlError, Plan, flags};
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::definition::{ColumnDefinition, Table, bare};
-use super::super::mark::called;
-use super::super::types::{Plan, Refusal, flags};
 use super::Translator;
 use super::change::aliased;
 use super::insert_checks::Rows;
@@ -17,9 +17,9 @@ use super::typed::{Bond, Shape, Typed};
 use super::upsert::DO_NOTHING;
 
 impl Translator<'_> {
-    pub(super) fn plan_insert(&mut self, insert: &Insert) -> Result<Plan, Refusal> {
+    pub(super) fn plan_insert(&mut self, insert: &Insert) -> Result<Plan, MysqlError> {
         let TableObject::TableName(name) = &insert.table else {
-            return Err(Refusal::unsupported("this INSERT"));
+            return Err(MysqlError::unsupported("this INSERT"));
         };
         let is_plain = insert.or.is_none()
             && insert.partitioned.is_none()
@@ -28,7 +28,7 @@ impl Translator<'_> {
             && insert.settings.is_none()
             && insert.multi_table_insert_type.is_none();
         if !is_plain {
-            return Err(Refusal::unsupported("this form of INSERT"));
+            return Err(MysqlError::unsupported("this form of INSERT"));
         }
         let table = self.table(name)?.clone();
         let columns = self.insert_columns(&table, insert)?;
@@ -55,7 +55,7 @@ impl Translator<'_> {
         insert: &Insert,
         rows: Rows,
         ids: Ids,
-    ) -> Result<Plan, Refusal> {
+    ) -> Result<Plan, MysqlError> {
         let rows = match insert.ignore && insert.on.is_none() && self.context.foreign_key_checks {
             true => self.without_orphans(table, rows)?,
             false => rows,
@@ -76,7 +76,7 @@ impl Translator<'_> {
                 });
                 self.on_duplicate(table, sets)?
             }
-            Some(_) => return Err(Refusal::unsupported("ON CONFLICT")),
+            Some(_) => return Err(MysqlError::unsupported("ON CONFLICT")),
         };
         let updates = !upsert.is_empty() && upsert != DO_NOTHING;
         // Behind OR IGNORE the engine would drop the update.
@@ -105,7 +105,7 @@ impl Translator<'_> {
         &self,
         table: &Table,
         insert: &Insert,
-    ) -> Result<Vec<ColumnDefinition>, Refusal> {
+    ) -> Result<Vec<ColumnDefinition>, MysqlError> {
         let mut wanted: Vec<String> = insert.columns.iter().map(bare).collect();
         for set in &insert.assignments {
             wanted.push(target(set)?);
@@ -129,7 +129,7 @@ impl Translator<'_> {
             let column = table.find(name).ok_or_else(|| self.unknown_column(name))?;
             if columns.iter().any(|known| known.name == column.name) {
                 let message = format!("Column '{name}' specified twice");
-                return Err(Refusal::new(1110, "42000", message));
+                return Err(MysqlError::new(1110, "42000", message));
             }
             columns.push(column.clone());
         }
@@ -142,7 +142,7 @@ impl Translator<'_> {
         table: &Table,
         columns: &[ColumnDefinition],
         strict: bool,
-    ) -> Result<Vec<(String, String)>, Refusal> {
+    ) -> Result<Vec<(String, String)>, MysqlError> {
         let mut more = Vec::new();
         for column in &table.columns {
             let is_named = columns.iter().any(|known| known.name == column.name);
@@ -159,7 +159,7 @@ impl Translator<'_> {
         columns: &[ColumnDefinition],
         rows: &[&[Expr]],
         insert: &Insert,
-    ) -> Result<(Rows, Ids), Refusal> {
+    ) -> Result<(Rows, Ids), MysqlError> {
         let strict = self.context.modes.strict && !insert.ignore;
         let manner = Manner {
             strict,
@@ -184,7 +184,7 @@ impl Translator<'_> {
         for (at, row) in rows.iter().enumerate() {
             if row.len() != columns.len() {
                 let message = format!("Column count doesn't match value count at row {}", at + 1);
-                return Err(Refusal::new(1136, "21S01", message));
+                return Err(MysqlError::new(1136, "21S01", message));
             }
             let mut values = self.row(table, columns, row, manner)?;
             ids.push(id_at.map_or("NULL", |at| &values[at]).to_owned());
@@ -204,7 +204,7 @@ impl Translator<'_> {
         columns: &[ColumnDefinition],
         row: &[Expr],
         manner: Manner,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, MysqlError> {
         let mut values = Vec::with_capacity(table.columns.len());
         for (column, value) in columns.iter().zip(row) {
             let value = match self.value_for(column, value, manner) {
@@ -229,7 +229,7 @@ impl Translator<'_> {
         table: &Table,
         columns: &[ColumnDefinition],
         values: &[String],
-    ) -> Result<Scope, Refusal> {
+    ) -> Result<Scope, MysqlError> {
         let name = called(&table.name);
         let mut scope = Scope {
             sources: vec![Source::of_table(table, name)],
@@ -255,7 +255,7 @@ impl Translator<'_> {
         column: &ColumnDefinition,
         value: &Expr,
         manner: Manner,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         if is_default(value) {
             return self.default_of(column, manner.strict);
         }
@@ -263,7 +263,7 @@ impl Translator<'_> {
         let may_be_null = column.nullable || column.auto_increment || manner.forgives_null;
         if typed.sql == "NULL" && !may_be_null {
             let message = format!("Column '{}' cannot be null", column.name);
-            return Err(Refusal::new(1048, "23000", message));
+            return Err(MysqlError::new(1048, "23000", message));
         }
         self.note_nul(column, &typed, false);
         self.fitted(column, &typed, manner)
@@ -276,7 +276,7 @@ impl Translator<'_> {
         columns: &[ColumnDefinition],
         source: &Query,
         insert: &Insert,
-    ) -> Result<(Rows, Ids), Refusal> {
+    ) -> Result<(Rows, Ids), MysqlError> {
         let strict = self.context.modes.strict && !insert.ignore;
         let manner = Manner {
             strict,
@@ -286,7 +286,7 @@ impl Translator<'_> {
         let (sql, outputs) = self.query(source, true)?;
         if outputs.len() != columns.len() {
             let message = "Column count doesn't match value count at row 1";
-            return Err(Refusal::new(1136, "21S01", message));
+            return Err(MysqlError::new(1136, "21S01", message));
         }
         let renamed: Vec<String> = (0..outputs.len()).map(|at| format!("\"c{at}\"")).collect();
         let with = format!("WITH \"mysql_rows\"({}) AS ({sql})", renamed.join(", "));
@@ -325,8 +325,8 @@ impl Translator<'_> {
         &mut self,
         table: &Table,
         alias: &str,
-        run: impl FnOnce(&mut Self) -> Result<T, Refusal>,
-    ) -> Result<T, Refusal> {
+        run: impl FnOnce(&mut Self) -> Result<T, MysqlError>,
+    ) -> Result<T, MysqlError> {
         let sources = vec![Source::of_table(table, alias)];
         self.spend_on_columns(&sources[0])?;
         self.scopes.push(Scope {
@@ -340,11 +340,11 @@ impl Translator<'_> {
 }
 
 /// The column that an assignment names.
-pub(super) fn target(set: &sqlparser::ast::Assignment) -> Result<String, Refusal> {
+pub(super) fn target(set: &sqlparser::ast::Assignment) -> Result<String, MysqlError> {
     match &set.target {
         sqlparser::ast::AssignmentTarget::ColumnName(name) => Ok(bare(name)),
         sqlparser::ast::AssignmentTarget::Tuple(_) => {
-            Err(Refusal::unsupported("SET of several columns"))
+            Err(MysqlError::unsupported("SET of several columns"))
         }
     }
 }

@@ -2,12 +2,12 @@
 //! whether they have their parents.
 
 use tidegate_mysql_functions::error_text;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::keys::{Key, KeyKind};
+use tidegate_mysql_schema::types::{Answers, Content, MysqlError, Step};
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::definition::{ColumnDefinition, Table};
-use super::super::keys::{Key, KeyKind};
-use super::super::types::{Answers, Content, Refusal, Step};
 use super::Translator;
 use super::typed::Typed;
 
@@ -69,7 +69,7 @@ impl Translator<'_> {
         &mut self,
         table: &Table,
         rows: &Rows,
-    ) -> Result<Option<Step>, Refusal> {
+    ) -> Result<Option<Step>, MysqlError> {
         let keys = self.keys_given_nul(table);
         if keys.is_empty() {
             return Ok(None);
@@ -109,7 +109,7 @@ impl Translator<'_> {
                 several.join(" OR ")
             ));
         }
-        let Refusal {
+        let MysqlError {
             number,
             state,
             message,
@@ -131,7 +131,11 @@ impl Translator<'_> {
 
     /// For INSERT IGNORE: the rows that have their parents. A parent in the same table may be among the rows, so
     /// such a key is left to the engine, which fails the statement.
-    pub(super) fn without_orphans(&mut self, table: &Table, rows: Rows) -> Result<Rows, Refusal> {
+    pub(super) fn without_orphans(
+        &mut self,
+        table: &Table,
+        rows: Rows,
+    ) -> Result<Rows, MysqlError> {
         let mut tests = Vec::new();
         for key in &table.foreign_keys {
             let parent = self.context.definitions.table(&key.parent);
@@ -164,7 +168,7 @@ impl Translator<'_> {
     }
 
     /// What a new row holds in a column.
-    fn value_in(&mut self, rows: &Rows, column: &ColumnDefinition) -> Result<String, Refusal> {
+    fn value_in(&mut self, rows: &Rows, column: &ColumnDefinition) -> Result<String, MysqlError> {
         match rows.has(column) {
             true => Ok(format!("{NEW}.{}", names::quote(&column.name))),
             false => self.default_of(column, false),
@@ -173,8 +177,8 @@ impl Translator<'_> {
 }
 
 /// The refusal of a write that would lose a row to such a key.
-pub(super) fn differs_behind_nul() -> Refusal {
-    Refusal::unsupported(
+pub(super) fn differs_behind_nul() -> MysqlError {
+    MysqlError::unsupported(
         "texts that differ only behind a NUL in a case-insensitive unique key (give the column a _bin collation)",
     )
 }

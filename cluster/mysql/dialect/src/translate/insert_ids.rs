@@ -5,10 +5,10 @@
 //! Other rows behind VALUES return their ids. Those of a SELECT may be more than a result holds, so the first
 //! new id is looked up after them.
 
+use tidegate_mysql_schema::definition::Table;
+use tidegate_mysql_schema::types::{Answers, Parameter, Step};
 use tidegate_sql::names;
 
-use super::super::definition::Table;
-use super::super::types::{Answers, Parameter, Step};
 use super::Translator;
 use super::scope::row_id;
 

@@ -1,21 +1,21 @@
 //! Small tables of values inside of a statement: `information_schema`, and SHOW with a WHERE.
 
 use sqlparser::ast::{Expr, ObjectName};
+use tidegate_mysql_schema::catalogue::processes::ProcessList;
+use tidegate_mysql_schema::catalogue::{Listing, schema};
+use tidegate_mysql_schema::column_type::kind_of;
+use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::types::{Answers, Context, MysqlError, Parameter, Plan, unknown_table};
 
-use super::super::catalogue::processes::ProcessList;
-use super::super::catalogue::{Listing, schema};
-use super::super::definition::bare;
-use super::super::types::{Answers, Context, Parameter, Plan, Refusal};
+use super::Translator;
 use super::scope::{Field, Scope, Source};
-use super::typed::kind_of;
-use super::{Translator, unknown_table};
 
 impl Translator<'_> {
     /// The SELECT that stands for a table of `information_schema`, with its columns.
     pub(super) fn information_schema(
         &mut self,
         name: &ObjectName,
-    ) -> Result<Option<(String, Vec<Field>)>, Refusal> {
+    ) -> Result<Option<(String, Vec<Field>)>, MysqlError> {
         let [database, _] = name.0.as_slice() else {
             return Ok(None);
         };
@@ -59,7 +59,7 @@ pub fn filtered(
     listing: &Listing,
     condition: &Expr,
     context: &Context<'_>,
-) -> Result<Plan, Refusal> {
+) -> Result<Plan, MysqlError> {
     let mut translator = Translator::new(context, Vec::new());
     let (sql, fields) = translator.listed(listing);
     let sources = vec![Source {

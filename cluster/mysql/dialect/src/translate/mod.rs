@@ -51,18 +51,20 @@ use std::sync::Arc;
 
 use sqlparser::ast::{ObjectName, Statement};
 use tidegate_mysql_functions::fit::Fit;
+use tidegate_mysql_schema::column_limits;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
+use tidegate_mysql_schema::types::{
+    Answers, Content, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database,
+    unknown_table,
+};
 use tidegate_sql::value::Value;
 
-use super::column_limits;
-use super::definition::{ColumnDefinition, Table, bare};
-use super::types::{Answers, Content, Context, Parameter, Place, Plan, Refusal, Step};
 pub use alter::alter_table;
 pub use create::{create_steps, drop_steps};
 pub use listed::filtered;
 use moments::TimeChecks;
 pub use options::alter_database;
 use scope::{Field, Scope};
-pub use typed::kind_of;
 
 /// Writes one statement.
 pub struct Translator<'a> {
@@ -116,7 +118,7 @@ pub fn translate(
     titles: Vec<String>,
     contents: &[Content],
     lacks_decimals: bool,
-) -> Result<Plan, Refusal> {
+) -> Result<Plan, MysqlError> {
     let mut translator = Translator::new(context, titles);
     translator.contents = contents;
     translator.binds_nul = contents.contains(&Content::WithNul);
@@ -151,7 +153,7 @@ impl<'a> Translator<'a> {
         }
     }
 
-    fn statement(&mut self, statement: &Statement) -> Result<Plan, Refusal> {
+    fn statement(&mut self, statement: &Statement) -> Result<Plan, MysqlError> {
         let modes = &self.context.modes;
         let is_strict_write = modes.strict
             && match statement {
@@ -234,7 +236,7 @@ impl<'a> Translator<'a> {
     }
 
     /// Refuses names of other databases, and gives the table's own name.
-    fn table_name(&self, name: &ObjectName) -> Result<String, Refusal> {
+    fn table_name(&self, name: &ObjectName) -> Result<String, MysqlError> {
         let parts: Vec<&str> = name
             .0
             .iter()
@@ -245,12 +247,12 @@ impl<'a> Translator<'a> {
             [_] => Ok(bare(name)),
             [database, _] if database.eq_ignore_ascii_case(self.context.database) => Ok(bare(name)),
             [database, _] => Err(unknown_database(database)),
-            _ => Err(Refusal::unsupported("this name")),
+            _ => Err(MysqlError::unsupported("this name")),
         }
     }
 
     /// A table that must exist.
-    fn table(&self, name: &ObjectName) -> Result<&Table, Refusal> {
+    fn table(&self, name: &ObjectName) -> Result<&Table, MysqlError> {
         let name = self.table_name(name)?;
         self.context
             .definitions
@@ -262,24 +264,13 @@ impl<'a> Translator<'a> {
     fn in_clause<T>(
         &mut self,
         clause: &'static str,
-        run: impl FnOnce(&mut Self) -> Result<T, Refusal>,
-    ) -> Result<T, Refusal> {
+        run: impl FnOnce(&mut Self) -> Result<T, MysqlError>,
+    ) -> Result<T, MysqlError> {
         let before = std::mem::replace(&mut self.clause, clause);
         let done = run(self);
         self.clause = before;
         done
     }
-}
-
-/// 1049
-pub fn unknown_database(name: &str) -> Refusal {
-    Refusal::new(1049, "42000", format!("Unknown database '{name}'"))
-}
-
-/// 1146
-pub fn unknown_table(database: &str, name: &str) -> Refusal {
-    let message = format!("Table '{database}.{name}' doesn't exist");
-    Refusal::new(1146, "42S02", message)
 }
 
 /// One statement that changes tables.

@@ -4,13 +4,13 @@
 //! as their instants do. So one side keeps its form, a column if there is one, and the other side is brought into it.
 //! Earlier releases left two exceptions: a default that rows hold [`Unconverted`], and values that lack their fraction.
 
-use tidegate_mysql_functions::fit::{Fit, Room};
+use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
 use tidegate_mysql_functions::read_date::{self, COMPARED, COMPARED_STRICTLY};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::Unconverted;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::definition::Unconverted;
-use super::super::types::{Parameter, Refusal};
 use super::Translator;
 use super::typed::{Shape, Typed};
 
@@ -164,7 +164,7 @@ impl Translator<'_> {
         }
         let [.., column] = time.origin.clone().unwrap_or_default();
         let fit = Fit {
-            room: Room::Time(6),
+            room: ColumnLimit::Time(6),
             strict: true,
             no_zero_date: false,
             no_zero_in_date: false,
@@ -261,7 +261,7 @@ impl Translator<'_> {
     }
 
     /// `DATE '…'`, `TIME '…'` and `TIMESTAMP '…'`, in the form of their type.
-    pub(super) fn time_constant(&mut self, text: &str, class: Class) -> Result<Typed, Refusal> {
+    pub(super) fn time_constant(&mut self, text: &str, class: Class) -> Result<Typed, MysqlError> {
         let fraction = text.rsplit_once('.').filter(|_| text.contains(':'));
         let digits = fraction.map_or(0, |(_, digits)| digits.len().min(6));
         let (written, name) = match class {
@@ -279,7 +279,8 @@ impl Translator<'_> {
             ),
             _ => (Some(text.to_owned()), ""),
         };
-        let incorrect = || Refusal::new(1525, "HY000", format!("Incorrect {name} value: '{text}'"));
+        let incorrect =
+            || MysqlError::new(1525, "HY000", format!("Incorrect {name} value: '{text}'"));
         let sql = self.bind_text(&written.ok_or_else(incorrect)?);
         let constant = Typed::new(sql, class).shaped(Shape::Constant);
         Ok(match class {

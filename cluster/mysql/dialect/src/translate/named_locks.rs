@@ -8,10 +8,10 @@ use sqlparser::ast::{
     BinaryOperator, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Query,
     SelectItem, SetExpr,
 };
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::types::{Answers, LOCK_CALL, MysqlError, Parameter, Step};
 
-use super::super::column_type::Class;
-use super::super::definition::bare;
-use super::super::types::{Answers, Parameter, Refusal, Step};
 use super::Translator;
 use super::scope::Scope;
 use super::typed::Typed;
@@ -24,19 +24,10 @@ const FUNCTIONS: [(&str, usize); 5] = [
     ("is_free_lock", 1),
     ("is_used_lock", 1),
 ];
-/// How the step of a call begins.
-const CALL: &str = "/*named lock*/SELECT ";
-
-impl Step {
-    /// Its row is a lock function's name in lower case, and the arguments. The function's result is what is kept.
-    pub fn calls_lock_function(&self) -> bool {
-        self.sql.starts_with(CALL)
-    }
-}
 
 impl Translator<'_> {
     /// The steps for the calls in a SELECT that has only a select list.
-    pub(super) fn lock_steps(&mut self, query: &Query) -> Result<Vec<Step>, Refusal> {
+    pub(super) fn lock_steps(&mut self, query: &Query) -> Result<Vec<Step>, MysqlError> {
         let mut calls = Vec::new();
         if let SetExpr::Select(select) = query.body.as_ref()
             && select.from.is_empty()
@@ -52,19 +43,19 @@ impl Translator<'_> {
         calls.into_iter().map(|call| self.lock_step(call)).collect()
     }
 
-    fn lock_step(&mut self, call: &Function) -> Result<Step, Refusal> {
+    fn lock_step(&mut self, call: &Function) -> Result<Step, MysqlError> {
         let (name, args) = (name_of(call), arguments(call));
         if !FUNCTIONS.contains(&(name.as_str(), args.len())) {
             let message =
                 format!("Incorrect parameter count in the call to native function '{name}'");
-            return Err(Refusal::new(1582, "42000", message));
+            return Err(MysqlError::new(1582, "42000", message));
         }
         self.scopes.push(Scope::default());
         let args = self.expressions(args);
         self.scopes.pop();
         let args: String = args?.iter().map(|arg| format!(", {}", arg.sql)).collect();
         self.lock_calls.push(std::ptr::from_ref(call).addr());
-        Ok(self.step(format!("{CALL}'{name}'{args}"), Answers::Keep))
+        Ok(self.step(format!("{LOCK_CALL}'{name}'{args}"), Answers::Keep))
     }
 
     /// The result of a lock function; `None` for another function.
@@ -72,13 +63,13 @@ impl Translator<'_> {
         &mut self,
         name: &str,
         call: &Function,
-    ) -> Result<Option<Typed>, Refusal> {
+    ) -> Result<Option<Typed>, MysqlError> {
         if !is_lock_function(name) {
             return Ok(None);
         }
         let address = std::ptr::from_ref(call).addr();
         let Some(at) = self.lock_calls.iter().position(|known| *known == address) else {
-            return Err(Refusal::unsupported(&format!(
+            return Err(MysqlError::unsupported(&format!(
                 "{name}() in a statement with tables, in a subquery or under a condition"
             )));
         };

@@ -1,15 +1,20 @@
 //! Operators. Some of SQLite's look the same and mean something else: `||`, `/`, `<>` on texts.
 
 use sqlparser::ast::{BinaryOperator as Op, Expr, UnaryOperator};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{MysqlError, flags};
 
-use super::super::column_type::Class;
-use super::super::types::{Refusal, flags};
 use super::Translator;
 use super::strings::concatenated;
 use super::typed::{Bond, Shape, Typed};
 
 impl Translator<'_> {
-    pub(super) fn binary(&mut self, left: &Expr, op: &Op, right: &Expr) -> Result<Typed, Refusal> {
+    pub(super) fn binary(
+        &mut self,
+        left: &Expr,
+        op: &Op,
+        right: &Expr,
+    ) -> Result<Typed, MysqlError> {
         match op {
             Op::And | Op::PGOverlap => return self.chain(left, right, Bond::And),
             Op::Or => return self.chain(left, right, Bond::Or),
@@ -23,7 +28,7 @@ impl Translator<'_> {
             }
             Op::Eq if matches!(left, Expr::Tuple(_)) => {
                 let (Expr::Tuple(a), Expr::Tuple(b)) = (left, right) else {
-                    return Err(Refusal::unsupported("a row compared with a subquery"));
+                    return Err(MysqlError::unsupported("a row compared with a subquery"));
                 };
                 let sql = self.rows_equal(a, b)?;
                 return Ok(Typed::new(sql, Class::Integer).bound(Bond::And));
@@ -62,7 +67,7 @@ impl Translator<'_> {
     }
 
     /// Arithmetic, with the digits that MySQL gives the result.
-    pub(super) fn computed(&self, a: &Typed, op: &Op, b: &Typed) -> Result<Typed, Refusal> {
+    pub(super) fn computed(&self, a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
         let class = class_of(a, b);
         if let Some(exact) = self.exactly(a, op, b, class) {
             return Ok(exact);
@@ -111,7 +116,7 @@ impl Translator<'_> {
     }
 
     /// AND and OR keep no brackets around their own kind on the left.
-    fn chain(&mut self, left: &Expr, right: &Expr, bond: Bond) -> Result<Typed, Refusal> {
+    fn chain(&mut self, left: &Expr, right: &Expr, bond: Bond) -> Result<Typed, MysqlError> {
         // The tree leans to the left, and may do so a thousand times.
         let mut terms = vec![right];
         let mut rest = left;
@@ -130,7 +135,7 @@ impl Translator<'_> {
             rest = left;
         }
         terms.push(rest);
-        let terms: Result<Vec<Typed>, Refusal> = terms
+        let terms: Result<Vec<Typed>, MysqlError> = terms
             .into_iter()
             .rev()
             .map(|term| self.condition(term))
@@ -149,7 +154,7 @@ impl Translator<'_> {
     }
 
     /// `day + INTERVAL 1 MONTH`
-    fn moved(&mut self, left: &Expr, op: &Op, right: &Expr) -> Result<Option<Typed>, Refusal> {
+    fn moved(&mut self, left: &Expr, op: &Op, right: &Expr) -> Result<Option<Typed>, MysqlError> {
         let (day, interval) = match (left, right) {
             (day, Expr::Interval(interval)) => (day, interval),
             (Expr::Interval(interval), day) if matches!(op, Op::Plus) => (day, interval),
@@ -160,7 +165,7 @@ impl Translator<'_> {
             .map(Some)
     }
 
-    pub(super) fn unary(&mut self, op: UnaryOperator, inner: &Expr) -> Result<Typed, Refusal> {
+    pub(super) fn unary(&mut self, op: UnaryOperator, inner: &Expr) -> Result<Typed, MysqlError> {
         match op {
             UnaryOperator::Not | UnaryOperator::BangNot => {
                 let inner = self.condition(inner)?;
@@ -194,14 +199,15 @@ impl Translator<'_> {
                 })
             }
             UnaryOperator::Plus => self.expression(inner),
-            _ => Err(Refusal::unsupported("this operator")),
+            _ => Err(MysqlError::unsupported("this operator")),
         }
     }
 }
 
 /// The one number that is too large without its sign.
 fn is_least(expr: &Expr) -> bool {
-    super::super::definition::word_of(expr).is_some_and(|text| text == "9223372036854775808")
+    tidegate_mysql_schema::definition::word_of(expr)
+        .is_some_and(|text| text == "9223372036854775808")
 }
 
 /// Digits behind the point of a sum: 31 where a double may have any.
@@ -225,7 +231,7 @@ fn class_of(a: &Typed, b: &Typed) -> Class {
 }
 
 /// Operators that are none of arithmetic.
-fn other_operator(a: &Typed, op: &Op, b: &Typed) -> Result<Typed, Refusal> {
+fn other_operator(a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
     let (x, y) = (a.number(), b.number());
     let sql = match op {
         Op::BitwiseAnd => format!("{x} & {y}"),
@@ -251,7 +257,7 @@ fn other_operator(a: &Typed, op: &Op, b: &Typed) -> Result<Typed, Refusal> {
                 ..Typed::new(text, Class::Text)
             });
         }
-        _ => return Err(Refusal::unsupported("this operator")),
+        _ => return Err(MysqlError::unsupported("this operator")),
     };
     let mut made = Typed::new(sql, Class::Integer).bound(Bond::Operator);
     if *op != Op::Xor {

@@ -2,15 +2,14 @@
 
 use sqlparser::ast::Statement;
 use sqlparser::tokenizer::Token;
+use tidegate_mysql_schema::definition::counts_case;
+use tidegate_mysql_schema::grammar::syntax;
+use tidegate_mysql_schema::types::{Context, MysqlError, Plan, unknown_database};
 
-use super::super::definition::counts_case;
-use super::super::syntax;
-use super::super::types::{Context, Plan, Refusal};
 use super::alter_syntax::Reader;
-use super::unknown_database;
 
 /// Whatever has no translation.
-pub(super) fn without_effect(statement: &Statement) -> Result<Plan, Refusal> {
+pub(super) fn without_effect(statement: &Statement) -> Result<Plan, MysqlError> {
     match statement {
         // The engine keeps its statistics itself.
         Statement::Analyze(_) | Statement::OptimizeTable { .. } | Statement::Flush { .. } => {
@@ -19,7 +18,7 @@ pub(super) fn without_effect(statement: &Statement) -> Result<Plan, Refusal> {
         other => {
             let text = other.to_string();
             let words: Vec<&str> = text.split_whitespace().take(2).collect();
-            Err(Refusal::unsupported(&words.join(" ")))
+            Err(MysqlError::unsupported(&words.join(" ")))
         }
     }
 }
@@ -28,7 +27,7 @@ pub(super) fn without_effect(statement: &Statement) -> Result<Plan, Refusal> {
 pub(super) fn create_database(
     statement: &Statement,
     context: &Context<'_>,
-) -> Result<Plan, Refusal> {
+) -> Result<Plan, MysqlError> {
     let (name, if_not_exists) = match statement {
         Statement::CreateDatabase {
             db_name,
@@ -40,11 +39,11 @@ pub(super) fn create_database(
             if_not_exists,
             ..
         } => (schema_name.to_string(), *if_not_exists),
-        _ => return Err(Refusal::unsupported("this statement")),
+        _ => return Err(MysqlError::unsupported("this statement")),
     };
     let name = name.trim_matches('`');
     if !name.eq_ignore_ascii_case(context.database) {
-        return Err(Refusal {
+        return Err(MysqlError {
             number: 1044,
             ..unknown_database(name)
         });
@@ -53,12 +52,12 @@ pub(super) fn create_database(
         return Ok(Plan::Nothing);
     }
     let message = format!("Can't create database '{name}'; database exists");
-    Err(Refusal::new(1007, "HY000", message))
+    Err(MysqlError::new(1007, "HY000", message))
 }
 
 /// The database has no settings, so only those are accepted that it behaves by. `words` are those behind
 /// `ALTER DATABASE`.
-pub fn alter_database(words: &[Token], context: &Context<'_>) -> Result<Plan, Refusal> {
+pub fn alter_database(words: &[Token], context: &Context<'_>) -> Result<Plan, MysqlError> {
     let change = Reader::new(words)
         .database()
         .map_err(|error| syntax(&error))?;
@@ -69,14 +68,14 @@ pub fn alter_database(words: &[Token], context: &Context<'_>) -> Result<Plan, Re
         return Err(unknown_database(&name));
     }
     if let Some(other) = change.other {
-        return Err(Refusal::unsupported(&format!(
+        return Err(MysqlError::unsupported(&format!(
             "ALTER DATABASE with {other}"
         )));
     }
     change.charset.check()?;
     if counts_case(&change.charset.resolved().1) {
         let what = "a case-sensitive collation for the database: name it in each CREATE TABLE";
-        return Err(Refusal::unsupported(what));
+        return Err(MysqlError::unsupported(what));
     }
     Ok(Plan::Nothing)
 }

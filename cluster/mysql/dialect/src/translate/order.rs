@@ -1,14 +1,13 @@
 //! ORDER BY and LIMIT.
 
 use sqlparser::ast::{Expr, LimitClause, OrderBy, OrderByExpr, OrderByKind};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
-use super::super::column_type::Class;
-use super::super::types::{Parameter, Refusal};
 use super::Translator;
 use super::aggregates::is_descending;
 use super::moments::may_lack_fraction;
-use super::select::Output;
-use super::typed::{Bond, Shape, Typed};
+use super::typed::{Bond, Output, Shape, Typed};
 
 /// Two counts up to this have a sum within 64 bits.
 const HALF: i64 = i64::MAX / 2;
@@ -22,7 +21,7 @@ impl Translator<'_> {
         &mut self,
         order: &OrderBy,
         outputs: &[Output],
-    ) -> Result<Vec<Sorted>, Refusal> {
+    ) -> Result<Vec<Sorted>, MysqlError> {
         let terms = order_terms(order)?;
         let mut parts = Vec::with_capacity(terms.len());
         for term in terms {
@@ -121,7 +120,7 @@ impl Translator<'_> {
     }
 
     /// How many rows a LIMIT reaches, with those that it skips.
-    pub(super) fn rows_reached(&mut self, limit: &LimitClause) -> Result<String, Refusal> {
+    pub(super) fn rows_reached(&mut self, limit: &LimitClause) -> Result<String, MysqlError> {
         let (count, offset) = self.count_and_offset(limit)?;
         Ok(match offset {
             Some(offset) if count != "-1" => {
@@ -131,7 +130,7 @@ impl Translator<'_> {
         })
     }
 
-    pub(super) fn limit(&mut self, limit: &LimitClause) -> Result<String, Refusal> {
+    pub(super) fn limit(&mut self, limit: &LimitClause) -> Result<String, MysqlError> {
         Ok(match self.count_and_offset(limit)? {
             (count, None) => format!(" LIMIT {count}"),
             (count, Some(offset)) => format!(" LIMIT {count} OFFSET {offset}"),
@@ -141,7 +140,7 @@ impl Translator<'_> {
     fn count_and_offset(
         &mut self,
         limit: &LimitClause,
-    ) -> Result<(String, Option<String>), Refusal> {
+    ) -> Result<(String, Option<String>), MysqlError> {
         let (count, offset) = match limit {
             LimitClause::OffsetCommaLimit { offset, limit } => (Some(limit), Some(offset)),
             LimitClause::LimitOffset {
@@ -151,7 +150,7 @@ impl Translator<'_> {
             } if limit_by.is_empty() => {
                 (limit.as_ref(), offset.as_ref().map(|offset| &offset.value))
             }
-            LimitClause::LimitOffset { .. } => return Err(Refusal::unsupported("LIMIT BY")),
+            LimitClause::LimitOffset { .. } => return Err(MysqlError::unsupported("LIMIT BY")),
         };
         let count = count.map_or(Ok("-1".to_owned()), |count| self.row_count(count))?;
         Ok((
@@ -160,9 +159,9 @@ impl Translator<'_> {
         ))
     }
 
-    pub(super) fn row_count(&mut self, count: &Expr) -> Result<String, Refusal> {
+    pub(super) fn row_count(&mut self, count: &Expr) -> Result<String, MysqlError> {
         // 18446744073709551615 means all.
-        let number = super::super::definition::word_of(count);
+        let number = tidegate_mysql_schema::definition::word_of(count);
         if number.is_some_and(|n| n.parse::<u64>().is_ok_and(|n| i64::try_from(n).is_err())) {
             return Ok("-1".into());
         }
@@ -170,7 +169,7 @@ impl Translator<'_> {
         Ok(match typed.shape {
             Shape::Given(given) | Shape::Number(given) => self.bind(Parameter::Number(given)),
             Shape::Constant => typed.sql,
-            _ => return Err(Refusal::unsupported("an expression in LIMIT")),
+            _ => return Err(MysqlError::unsupported("an expression in LIMIT")),
         })
     }
 }
@@ -184,10 +183,10 @@ fn order_text(order: &[Sorted], key: impl Fn(usize, &Typed) -> String) -> String
     }
 }
 
-pub(super) fn order_terms(order: &OrderBy) -> Result<&[OrderByExpr], Refusal> {
+pub(super) fn order_terms(order: &OrderBy) -> Result<&[OrderByExpr], MysqlError> {
     match &order.kind {
         OrderByKind::Expressions(terms) if order.interpolate.is_none() => Ok(terms),
-        _ => Err(Refusal::unsupported("this ORDER BY")),
+        _ => Err(MysqlError::unsupported("this ORDER BY")),
     }
 }
 

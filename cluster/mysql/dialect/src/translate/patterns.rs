@@ -1,10 +1,10 @@
 //! LIKE and REGEXP.
 
 use sqlparser::ast::Expr;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::word_of;
+use tidegate_mysql_schema::types::MysqlError;
 
-use super::super::column_type::Class;
-use super::super::definition::word_of;
-use super::super::types::Refusal;
 use super::Translator;
 use super::strings::Strings;
 use super::typed::{Bond, Typed};
@@ -17,7 +17,7 @@ impl Translator<'_> {
         pattern: &Expr,
         escape: Option<&Expr>,
         negated: bool,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let (given, pattern) = (self.expression(expr)?, self.expression(pattern)?);
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
         let survives_folding = escape.is_none_or(|escape| word_of(escape).is_some_and(has_no_case));
@@ -46,7 +46,7 @@ impl Translator<'_> {
         expr: &Expr,
         pattern: &Expr,
         negated: bool,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let both = self.expressions([expr, pattern])?;
         let found = self.call_of_values("regexp_like", &both)?;
         Ok(match negated {

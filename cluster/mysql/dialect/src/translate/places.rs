@@ -3,7 +3,7 @@
 //! A value is bound when it is met, and again when it turns out that it has to be converted. Only what the
 //! text still names is kept, so that a large one is not sent twice.
 
-use super::super::types::Parameter;
+use tidegate_mysql_schema::types::Parameter;
 
 /// The text with its parameters numbered from one in their order, and those that it names.
 pub(super) fn compact(sql: &str, all: Vec<Parameter>) -> (String, Vec<Parameter>) {

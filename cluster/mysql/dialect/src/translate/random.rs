@@ -4,8 +4,9 @@
 //! column. So there the value is computed from a random seed, the row and the number of the call, and each
 //! repetition gives the same.
 
-use super::super::column_type::Class;
-use super::super::types::Parameter;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::Parameter;
+
 use super::Translator;
 use super::typed::{Bond, Typed};
 

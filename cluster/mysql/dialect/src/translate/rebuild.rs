@@ -1,9 +1,9 @@
 //! An ALTER TABLE that copies the table: make, copy, drop, rename, then indexes and triggers again.
 
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::types::{Answers, MysqlError, Step};
 use tidegate_sql::names;
 
-use super::super::definition::{ColumnDefinition, Table};
-use super::super::types::{Answers, Refusal, Step};
 use super::create::{index_steps, next_id_steps, table_sql};
 use super::scope::Source;
 use super::stored::Manner;
@@ -20,7 +20,7 @@ impl Translator<'_> {
         old: &Table,
         new: &Table,
         from: &[Option<String>],
-    ) -> Result<Vec<Step>, Refusal> {
+    ) -> Result<Vec<Step>, MysqlError> {
         self.check_rebuild(old, new)?;
         let (own, rebuilt) = (names::quote(&old.name), names::quote(REBUILT));
         let mut steps = vec![ddl(table_sql(new, REBUILT)?)];
@@ -47,7 +47,12 @@ impl Translator<'_> {
         Ok(steps)
     }
 
-    fn copy(&mut self, old: &Table, new: &Table, from: &[Option<String>]) -> Result<Step, Refusal> {
+    fn copy(
+        &mut self,
+        old: &Table,
+        new: &Table,
+        from: &[Option<String>],
+    ) -> Result<Step, MysqlError> {
         let source = Source::of_table(old, &old.name);
         let (mut targets, mut values) = (Vec::new(), Vec::new());
         for (column, from) in new.columns.iter().zip(from) {
@@ -80,7 +85,7 @@ impl Translator<'_> {
         old: &ColumnDefinition,
         new: &ColumnDefinition,
         value: Typed,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let strict = self.context.modes.strict;
         let is_same = old.kind == new.kind
             && (old.auto_increment || !new.auto_increment)
@@ -129,10 +134,10 @@ impl Translator<'_> {
     }
 
     /// An error where the new table would lack something that the client did not ask to be rid of.
-    fn check_rebuild(&self, old: &Table, new: &Table) -> Result<(), Refusal> {
+    fn check_rebuild(&self, old: &Table, new: &Table) -> Result<(), MysqlError> {
         let definitions = self.context.definitions;
         if let Some(rule) = definitions.unsaid(&old.name) {
-            return Err(Refusal::unsupported(&format!(
+            return Err(MysqlError::unsupported(&format!(
                 "this ALTER TABLE of a table that was given {rule} in SQLite syntax: change it with `tidegate sql`"
             )));
         }
@@ -146,7 +151,7 @@ impl Translator<'_> {
                     "Cannot drop column '{column}': needed in a foreign key constraint '{}' of table '{}' (RENAME COLUMN by itself gives it another name)",
                     key.name, child.name
                 );
-                return Err(Refusal::new(1829, "HY000", message));
+                return Err(MysqlError::new(1829, "HY000", message));
             }
         }
         Ok(())

@@ -1,12 +1,11 @@
 //! What a name stands for: tables with their columns, aliases, and what surrounds a subquery.
 
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::Table;
+use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::types::{ColumnKind, MysqlError, flags};
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::definition::Table;
-use super::super::mark::called;
-use super::super::types::{ColumnKind, Refusal, flags};
-use super::grouping::Equality;
 use super::typed::{Bond, Shape, Typed};
 
 /// A column of a table, a subquery or a WITH table.
@@ -118,7 +117,7 @@ impl Source {
 
 impl Scope {
     /// A name without a table.
-    pub fn find(&self, name: &str, clause: &str) -> Result<Option<Typed>, Refusal> {
+    pub fn find(&self, name: &str, clause: &str) -> Result<Option<Typed>, MysqlError> {
         let alias = || {
             let found = self
                 .aliases
@@ -141,7 +140,7 @@ impl Scope {
         match (found.next(), found.next()) {
             (Some(_), Some(_)) => {
                 let message = format!("Column '{name}' in {clause} is ambiguous");
-                Err(Refusal::new(1052, "23000", message))
+                Err(MysqlError::new(1052, "23000", message))
             }
             (Some(typed), None) => Ok(Some(self.as_set(name, typed))),
             (None, _) => Ok(alias()),
@@ -189,3 +188,6 @@ pub fn row_id(table: &Table) -> &'static str {
         .copied()
         .unwrap_or("rowid")
 }
+
+/// A column, and the one that it equals; `None` for any other value.
+pub(super) type Equality = (String, Option<String>);

@@ -4,11 +4,11 @@
 //! rows together and is not worked out, so as a number it is refused.
 
 use sqlparser::ast::{ObjectName, SearchModifier, Value as Literal};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::keys::KeyKind;
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::keys::KeyKind;
-use super::super::types::Refusal;
 use super::Translator;
 use super::typed::Typed;
 
@@ -19,11 +19,11 @@ impl Translator<'_> {
         columns: &[ObjectName],
         wanted: &Literal,
         how: Option<&SearchModifier>,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let is_boolean = match how {
             None | Some(SearchModifier::InNaturalLanguageMode) => 0,
             Some(SearchModifier::InBooleanMode) => 1,
-            Some(_) => return Err(Refusal::unsupported("WITH QUERY EXPANSION")),
+            Some(_) => return Err(MysqlError::unsupported("WITH QUERY EXPANSION")),
         };
         let columns = columns.iter().map(|column| {
             let parts = column.0.iter().filter_map(|part| part.as_ident()).cloned();
@@ -46,7 +46,7 @@ impl Translator<'_> {
     }
 
     /// MySQL searches by a key over just these columns.
-    fn check_key(&self, columns: &[Typed]) -> Result<(), Refusal> {
+    fn check_key(&self, columns: &[Typed]) -> Result<(), MysqlError> {
         let origins: Option<Vec<_>> = columns.iter().map(|c| c.origin.as_ref()).collect();
         let table = origins.as_ref().and_then(|all| {
             let [alias, table, _] = all.first()?;
@@ -71,7 +71,7 @@ impl Translator<'_> {
     }
 }
 
-fn no_key() -> Refusal {
+fn no_key() -> MysqlError {
     let message = "Can't find FULLTEXT index matching the column list";
-    Refusal::new(1191, "HY000", message)
+    MysqlError::new(1191, "HY000", message)
 }

@@ -4,28 +4,25 @@ use sqlparser::ast::{
     Cte, Distinct, Expr, GroupByExpr, LimitClause, OrderBy, Query, Select, SelectItem,
     SelectItemQualifiedWildcardKind, SetExpr, With,
 };
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::definition::bare;
 use super::super::titles;
-use super::super::types::{Answers, Column, Plan, Refusal, flags};
 use super::Translator;
 use super::budget::STRUCTURE;
 use super::moments::may_lack_fraction;
 use super::order::{Sorted, output_at};
 use super::scope::{Field, Scope, row_id};
 use super::sets::{column_at, named_again};
-use super::typed::{Bond, Shape, Typed};
-
-/// A column of a result: its name and what it is.
-pub(super) type Output = (String, Typed);
+use super::typed::{Bond, Output, Shape, Typed};
 
 /// The ORDER BY and the LIMIT of a SELECT.
 type Tail<'q> = (Option<&'q OrderBy>, Option<&'q LimitClause>);
 
 impl Translator<'_> {
-    pub(super) fn plan_query(&mut self, query: &Query) -> Result<Plan, Refusal> {
+    pub(super) fn plan_query(&mut self, query: &Query) -> Result<Plan, MysqlError> {
         let titles = std::mem::take(&mut self.titles);
         let counts = match query.body.as_ref() {
             SetExpr::Select(select) => select
@@ -57,7 +54,7 @@ impl Translator<'_> {
     }
 
     /// A subquery, with its columns as others see them.
-    pub(super) fn subquery(&mut self, query: &Query) -> Result<(String, Vec<Field>), Refusal> {
+    pub(super) fn subquery(&mut self, query: &Query) -> Result<(String, Vec<Field>), MysqlError> {
         let clause = std::mem::replace(&mut self.clause, "field list");
         let done = self.query(query, true);
         self.clause = clause;
@@ -66,13 +63,13 @@ impl Translator<'_> {
     }
 
     /// One that gives a single column, as values need it.
-    pub(super) fn subquery_of_one(&mut self, query: &Query) -> Result<(String, Field), Refusal> {
+    pub(super) fn subquery_of_one(&mut self, query: &Query) -> Result<(String, Field), MysqlError> {
         let (sql, fields) = self.subquery(query)?;
         match <[Field; 1]>::try_from(fields) {
             Ok([field]) => Ok((sql, field)),
             Err(_) => {
                 let message = "Operand should contain 1 column(s)";
-                Err(Refusal::new(1241, "21000", message))
+                Err(MysqlError::new(1241, "21000", message))
             }
         }
     }
@@ -82,14 +79,14 @@ impl Translator<'_> {
         &mut self,
         query: &Query,
         is_read: bool,
-    ) -> Result<(String, Vec<Output>), Refusal> {
+    ) -> Result<(String, Vec<Output>), MysqlError> {
         let is_plain = query.fetch.is_none()
             && query.for_clause.is_none()
             && query.settings.is_none()
             && query.format_clause.is_none()
             && query.pipe_operators.is_empty();
         if !is_plain {
-            return Err(Refusal::unsupported("this form of SELECT"));
+            return Err(MysqlError::unsupported("this form of SELECT"));
         }
         // The server reads the locking clauses.
         let seen = self.with.len();
@@ -119,7 +116,7 @@ impl Translator<'_> {
         Ok((with.unwrap_or_default() + &sql, outputs))
     }
 
-    fn with_tables(&mut self, with: &With) -> Result<String, Refusal> {
+    fn with_tables(&mut self, with: &With) -> Result<String, MysqlError> {
         let mut parts = Vec::with_capacity(with.cte_tables.len());
         let was_recursive = self.is_recursive;
         self.is_recursive |= with.recursive;
@@ -131,7 +128,7 @@ impl Translator<'_> {
         Ok(format!("WITH {recursive}{} ", parts.join(", ")))
     }
 
-    fn with_table(&mut self, table: &Cte, recursive: bool) -> Result<String, Refusal> {
+    fn with_table(&mut self, table: &Cte, recursive: bool) -> Result<String, MysqlError> {
         let name = table.alias.name.value.clone();
         let columns: Vec<String> = table
             .alias
@@ -170,7 +167,7 @@ impl Translator<'_> {
         select: &Select,
         tail: Tail<'_>,
         is_read: bool,
-    ) -> Result<(String, Vec<Output>), Refusal> {
+    ) -> Result<(String, Vec<Output>), MysqlError> {
         check_plain(select)?;
         self.spend(STRUCTURE)?;
         self.scopes.push(Scope::default());
@@ -184,7 +181,7 @@ impl Translator<'_> {
         select: &Select,
         (order, limit): Tail<'_>,
         is_read: bool,
-    ) -> Result<(String, Vec<Output>), Refusal> {
+    ) -> Result<(String, Vec<Output>), MysqlError> {
         let from = self.from(&select.from)?;
         let mut conditions: Vec<Typed> = self
             .filter("where clause", select.selection.as_ref())?
@@ -253,7 +250,7 @@ impl Translator<'_> {
         condition: Option<&Typed>,
         order: &[Sorted],
         limit: &LimitClause,
-    ) -> Result<Option<Typed>, Refusal> {
+    ) -> Result<Option<Typed>, MysqlError> {
         let definitions = self.context.definitions;
         let ([source], true) = (
             self.scope().sources.as_slice(),
@@ -282,11 +279,11 @@ impl Translator<'_> {
         select: &Select,
         outputs: &[Output],
         is_read: bool,
-    ) -> Result<(String, bool), Refusal> {
+    ) -> Result<(String, bool), MysqlError> {
         let is_distinct = match &select.distinct {
             None | Some(Distinct::All) => false,
             Some(Distinct::Distinct) => true,
-            Some(Distinct::On(_)) => return Err(Refusal::unsupported("DISTINCT ON")),
+            Some(Distinct::On(_)) => return Err(MysqlError::unsupported("DISTINCT ON")),
         };
         let values = outputs.iter().map(|(_, typed)| typed);
         let is_key = |typed: &Typed| typed.kind.flags & flags::PRIMARY_KEY != 0;
@@ -323,7 +320,7 @@ impl Translator<'_> {
         self.scopes.last_mut().expect("called inside of a SELECT")
     }
 
-    pub(super) fn projection(&mut self, items: &[SelectItem]) -> Result<Vec<Output>, Refusal> {
+    pub(super) fn projection(&mut self, items: &[SelectItem]) -> Result<Vec<Output>, MysqlError> {
         let mut outputs = Vec::with_capacity(items.len());
         for item in items {
             match item {
@@ -342,13 +339,13 @@ impl Translator<'_> {
                 ) => {
                     self.star(Some(&bare(name)), &mut outputs)?;
                 }
-                _ => return Err(Refusal::unsupported("this in a select list")),
+                _ => return Err(MysqlError::unsupported("this in a select list")),
             }
         }
         Ok(outputs)
     }
 
-    fn star(&self, of: Option<&str>, outputs: &mut Vec<Output>) -> Result<(), Refusal> {
+    fn star(&self, of: Option<&str>, outputs: &mut Vec<Output>) -> Result<(), MysqlError> {
         let before = outputs.len();
         let sources = self.scopes.last().map_or(&[][..], |scope| &scope.sources);
         self.spend(sources.len())?;
@@ -369,21 +366,21 @@ impl Translator<'_> {
         }
         match (outputs.len() > before, of) {
             (true, _) => Ok(()),
-            (false, Some(table)) => Err(Refusal::new(
+            (false, Some(table)) => Err(MysqlError::new(
                 1051,
                 "42S02",
                 format!("Unknown table '{table}'"),
             )),
-            (false, None) => Err(Refusal::new(1096, "HY000", "No tables used")),
+            (false, None) => Err(MysqlError::new(1096, "HY000", "No tables used")),
         }
     }
 
-    fn group_by(&mut self, group: &GroupByExpr, outputs: &[Output]) -> Result<String, Refusal> {
+    fn group_by(&mut self, group: &GroupByExpr, outputs: &[Output]) -> Result<String, MysqlError> {
         let GroupByExpr::Expressions(terms, modifiers) = group else {
-            return Err(Refusal::unsupported("GROUP BY ALL"));
+            return Err(MysqlError::unsupported("GROUP BY ALL"));
         };
         if !modifiers.is_empty() {
-            return Err(Refusal::unsupported("WITH ROLLUP"));
+            return Err(MysqlError::unsupported("WITH ROLLUP"));
         }
         let mut parts = Vec::with_capacity(terms.len());
         for term in terms {
@@ -403,7 +400,7 @@ impl Translator<'_> {
     }
 }
 
-fn check_plain(select: &Select) -> Result<(), Refusal> {
+fn check_plain(select: &Select) -> Result<(), MysqlError> {
     let is_plain = select.top.is_none()
         && select.exclude.is_none()
         && select.into.is_none()
@@ -419,7 +416,7 @@ fn check_plain(select: &Select) -> Result<(), Refusal> {
     if is_plain {
         Ok(())
     } else {
-        Err(Refusal::unsupported("this form of SELECT"))
+        Err(MysqlError::unsupported("this form of SELECT"))
     }
 }
 

@@ -1,19 +1,18 @@
 //! UNION, EXCEPT and INTERSECT.
 
 use sqlparser::ast::{Expr, OrderBy, SetExpr, SetOperator, SetQuantifier};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{Content, MysqlError};
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::types::{Content, Refusal};
 use super::Translator;
 use super::aggregates::is_descending;
 use super::budget::EXPRESSION;
 use super::order::order_terms;
-use super::select::Output;
-use super::typed::{Typed, as_merged, merged};
+use super::typed::{Output, Typed, as_merged, merged};
 
 impl Translator<'_> {
-    pub(super) fn set(&mut self, body: &SetExpr) -> Result<(String, Vec<Output>), Refusal> {
+    pub(super) fn set(&mut self, body: &SetExpr) -> Result<(String, Vec<Output>), MysqlError> {
         // The tree leans to the left, and may do so hundreds of times.
         let mut others = Vec::new();
         let mut first = body;
@@ -34,7 +33,7 @@ impl Translator<'_> {
                 let (sql, outputs) = self.query(query, true)?;
                 (format!("SELECT * FROM ({sql})"), outputs)
             }
-            _ => return Err(Refusal::unsupported("this form of SELECT")),
+            _ => return Err(MysqlError::unsupported("this form of SELECT")),
         };
         others.reverse();
         for (at, &(word, other)) in others.iter().enumerate() {
@@ -45,7 +44,7 @@ impl Translator<'_> {
             }
             if outputs.len() != values.len() {
                 let message = "The used SELECT statements have a different number of columns";
-                return Err(Refusal::new(1222, "21000", message));
+                return Err(MysqlError::new(1222, "21000", message));
             }
             let both = outputs.iter().zip(&values).map(|((name, a), (_, b))| {
                 let (class, kind, binary) = merged(&[a, b]);
@@ -80,7 +79,7 @@ impl Translator<'_> {
         right: &str,
         outputs: &[Output],
         is_repeated: bool,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let columns = outputs.iter().enumerate().map(|(at, (_, typed))| Typed {
             sql: column_at(at),
             ..typed.clone()
@@ -127,7 +126,7 @@ impl Translator<'_> {
         own: &[Output],
         both: &[Output],
         is_left: bool,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let changes = own
             .iter()
             .zip(both)
@@ -159,7 +158,7 @@ impl Translator<'_> {
         sql: String,
         order: &OrderBy,
         outputs: &[Output],
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let mut terms = Vec::new();
         for term in order_terms(order)? {
             self.spend(EXPRESSION + outputs.len())?;
@@ -171,7 +170,9 @@ impl Translator<'_> {
                     .and_then(|at| usize::try_from(at).ok()?.checked_sub(1)),
             };
             let Some(at) = at.filter(|at| *at < outputs.len()) else {
-                return Err(Refusal::unsupported("ORDER BY an expression behind UNION"));
+                return Err(MysqlError::unsupported(
+                    "ORDER BY an expression behind UNION",
+                ));
             };
             terms.push((at, if is_descending(term) { " DESC" } else { "" }));
         }
@@ -207,14 +208,14 @@ fn is_plain(typed: &Typed) -> bool {
     !typed.is_string() || typed.content == Some(Content::Plain)
 }
 
-fn word_of(op: &SetOperator, quantifier: &SetQuantifier) -> Result<&'static str, Refusal> {
+fn word_of(op: &SetOperator, quantifier: &SetQuantifier) -> Result<&'static str, MysqlError> {
     let is_distinct = matches!(quantifier, SetQuantifier::None | SetQuantifier::Distinct);
     Ok(match op {
         SetOperator::Union if *quantifier == SetQuantifier::All => "UNION ALL",
         SetOperator::Union if is_distinct => "UNION",
         SetOperator::Except if is_distinct => "EXCEPT",
         SetOperator::Intersect if is_distinct => "INTERSECT",
-        _ => return Err(Refusal::unsupported("this set operation")),
+        _ => return Err(MysqlError::unsupported("this set operation")),
     })
 }
 

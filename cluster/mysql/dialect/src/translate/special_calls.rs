@@ -3,16 +3,16 @@
 use sqlparser::ast::{
     BinaryOperator, CeilFloorKind, DataType, DateTimeField, Expr, Interval, TrimWhereField,
 };
+use tidegate_mysql_schema::column_type::{Class, ColumnType, kind_of};
+use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
-use super::super::column_type::{Class, ColumnType};
-use super::super::types::{Content, Parameter, Refusal};
 use super::Translator;
 use super::calls::whole;
 use super::strings::Strings;
-use super::typed::{Shape, Typed, kind_of};
+use super::typed::{Shape, Typed};
 
 impl Translator<'_> {
-    pub(super) fn special(&mut self, expr: &Expr) -> Result<Typed, Refusal> {
+    pub(super) fn special(&mut self, expr: &Expr) -> Result<Typed, MysqlError> {
         match expr {
             Expr::Cast {
                 expr,
@@ -68,7 +68,7 @@ impl Translator<'_> {
             } => self.trim(expr, trim_where.as_ref(), trim_what.as_deref()),
             Expr::TypedString(typed) => {
                 let text = typed.value.value.clone().into_string();
-                let text = text.ok_or_else(|| Refusal::unsupported("this constant"))?;
+                let text = text.ok_or_else(|| MysqlError::unsupported("this constant"))?;
                 self.time_constant(&text, ColumnType::read(&typed.data_type)?.class())
             }
             Expr::Prefixed { prefix, value } => {
@@ -88,30 +88,30 @@ impl Translator<'_> {
             } => self.among(left, right, true),
             Expr::MatchAgainst { .. } => {
                 let what = "MATCH … AGAINST as a number (it finds rows, in a condition)";
-                Err(Refusal::unsupported(what))
+                Err(MysqlError::unsupported(what))
             }
-            Expr::Interval(_) => Err(Refusal::unsupported("INTERVAL outside of a sum")),
-            Expr::Tuple(_) => Err(Refusal::new(
+            Expr::Interval(_) => Err(MysqlError::unsupported("INTERVAL outside of a sum")),
+            Expr::Tuple(_) => Err(MysqlError::new(
                 1241,
                 "21000",
                 "Operand should contain 1 column(s)",
             )),
-            _ => Err(Refusal::unsupported("this expression")),
+            _ => Err(MysqlError::unsupported("this expression")),
         }
     }
 
     /// `= ANY (SELECT …)` and `<> ALL (SELECT …)` are IN and NOT IN.
-    fn among(&mut self, left: &Expr, right: &Expr, negated: bool) -> Result<Typed, Refusal> {
+    fn among(&mut self, left: &Expr, right: &Expr, negated: bool) -> Result<Typed, MysqlError> {
         match right {
             Expr::Subquery(query) => self.in_subquery(left, query, negated),
-            _ => Err(Refusal::unsupported("ANY and ALL without a subquery")),
+            _ => Err(MysqlError::unsupported("ANY and ALL without a subquery")),
         }
     }
 
     /// Words that are calls without brackets, and the session's values.
-    pub(super) fn bare_word(&mut self, word: &str) -> Result<Option<Typed>, Refusal> {
+    pub(super) fn bare_word(&mut self, word: &str) -> Result<Option<Typed>, MysqlError> {
         if word.starts_with('@') {
-            return Err(Refusal::unsupported("variables inside a query"));
+            return Err(MysqlError::unsupported("variables inside a query"));
         }
         let name = word.to_ascii_lowercase();
         let is_call = matches!(
@@ -163,7 +163,7 @@ impl Translator<'_> {
         )
     }
 
-    fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, Refusal> {
+    fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
         let inner = self.expression(expr)?;
         let made = match to {
             DataType::Unsigned | DataType::UnsignedInteger => Typed::new(
@@ -219,12 +219,12 @@ impl Translator<'_> {
         day: &Typed,
         interval: &Interval,
         back: bool,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let unit = interval.leading_field.as_ref().map(unit_of);
-        let unit = unit.ok_or_else(|| Refusal::unsupported("INTERVAL without a unit"))?;
+        let unit = unit.ok_or_else(|| MysqlError::unsupported("INTERVAL without a unit"))?;
         if !UNITS.contains(&unit.as_str()) {
             let message = format!("You have an error in your SQL syntax near '{unit}'");
-            return Err(Refusal::new(1064, "42000", message));
+            return Err(MysqlError::new(1064, "42000", message));
         }
         let amount = self.expression(&interval.value)?;
         Ok(self.added(day, &amount, &unit, back))
@@ -266,7 +266,7 @@ impl Translator<'_> {
             .with_decimals(digits)
     }
 
-    fn extract(&mut self, field: &DateTimeField, inner: &Typed) -> Result<Typed, Refusal> {
+    fn extract(&mut self, field: &DateTimeField, inner: &Typed) -> Result<Typed, MysqlError> {
         let unit = unit_of(field).to_ascii_lowercase();
         // Units of two words are their digits side by side.
         let digits = match unit.as_str() {
@@ -298,7 +298,7 @@ impl Translator<'_> {
             "week",
         ];
         if !known.contains(&unit.as_str()) {
-            return Err(Refusal::unsupported(&format!("EXTRACT({unit})")));
+            return Err(MysqlError::unsupported(&format!("EXTRACT({unit})")));
         }
         let of = match unit.as_str() {
             "hour" | "minute" | "second" | "microsecond" => inner.clock(),
@@ -313,7 +313,7 @@ impl Translator<'_> {
         expr: &Expr,
         from: Option<&Expr>,
         length: Option<&Expr>,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let text = self.expression(expr)?;
         let from = from.map(|from| self.expression(from)).transpose()?;
         let length = length.map(|length| self.expression(length)).transpose()?;
@@ -331,7 +331,7 @@ impl Translator<'_> {
         expr: &Expr,
         place: Option<&TrimWhereField>,
         what: Option<&Expr>,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         let text = self.expression(expr)?;
         let sides = match place {
             None | Some(TrimWhereField::Both) => 3,
@@ -411,18 +411,20 @@ const UNITS: [&str; 20] = [
 ];
 
 /// What a cast to a type with a size does: it cuts, and never fails.
-fn options_of_cast(to: &ColumnType) -> Result<tidegate_mysql_functions::fit::Fit, Refusal> {
-    use tidegate_mysql_functions::fit::{Fit, Room};
+fn options_of_cast(to: &ColumnType) -> Result<tidegate_mysql_functions::fit::Fit, MysqlError> {
+    use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
     let size = to.size.and_then(|size| u32::try_from(size).ok());
     let room = match to.class() {
-        Class::Decimal => Room::Decimal(size.unwrap_or(10), u32::from(to.decimals()), true),
-        Class::Double => Room::Double,
-        Class::Date => Room::Date,
-        Class::Time => Room::Time(size.unwrap_or(0)),
-        Class::Moment => Room::Moment(size.unwrap_or(0)),
-        Class::Text => Room::Letters(to.size.unwrap_or(u64::from(u32::MAX))),
-        Class::Bytes => Room::Bytes(to.size.unwrap_or(u64::from(u32::MAX)), to.word == "binary"),
-        _ => return Err(Refusal::unsupported(&format!("CAST to {}", to.text()))),
+        Class::Decimal => ColumnLimit::Decimal(size.unwrap_or(10), u32::from(to.decimals()), true),
+        Class::Double => ColumnLimit::Double,
+        Class::Date => ColumnLimit::Date,
+        Class::Time => ColumnLimit::Time(size.unwrap_or(0)),
+        Class::Moment => ColumnLimit::Moment(size.unwrap_or(0)),
+        Class::Text => ColumnLimit::Letters(to.size.unwrap_or(u64::from(u32::MAX))),
+        Class::Bytes => {
+            ColumnLimit::Bytes(to.size.unwrap_or(u64::from(u32::MAX)), to.word == "binary")
+        }
+        _ => return Err(MysqlError::unsupported(&format!("CAST to {}", to.text()))),
     };
     Ok(Fit {
         room,

@@ -1,14 +1,13 @@
 //! What a column stores for a value, or for none: the same in INSERT, UPDATE and ALTER TABLE.
 
+use tidegate_mysql_schema::column_limits;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue};
+use tidegate_mysql_schema::types::{MysqlError, Parameter, flags, wire};
 use tidegate_sql::value::Value;
 
-use super::super::column_limits;
-use super::super::column_type::Class;
-use super::super::definition::{ColumnDefinition, DefaultValue};
-use super::super::types::{Parameter, Refusal, flags, wire};
 use super::Translator;
-use super::expression::number_value;
-use super::typed::{Shape, Typed};
+use super::typed::{Shape, Typed, number_value};
 
 /// How values are taken.
 #[derive(Debug, Clone, Copy)]
@@ -25,10 +24,10 @@ impl Translator<'_> {
         &mut self,
         column: &ColumnDefinition,
         strict: bool,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         if strict && column.needs_value() {
             let message = format!("Field '{}' doesn't have a default value", column.name);
-            return Err(Refusal::new(1364, "HY000", message));
+            return Err(MysqlError::new(1364, "HY000", message));
         }
         if let Some(number) = column.inexact_default() {
             // This fails, and only where a row takes it.
@@ -59,7 +58,7 @@ impl Translator<'_> {
         column: &ColumnDefinition,
         typed: &Typed,
         manner: Manner,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let forgives = manner.forgives_null && !column.nullable && !column.auto_increment;
         let fit = self.fit_of(column, manner.strict, forgives);
         // A time that an expression makes may have other digits than its type says.

@@ -5,11 +5,11 @@
 //! ignores what follows a NUL: so text that may hold one is compared by its bytes in lower case.
 
 use tidegate_mysql_functions::convert::from_bytes;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::keys::KeyKind;
+use tidegate_mysql_schema::types::Content;
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::keys::KeyKind;
-use super::super::types::Content;
 use super::Translator;
 use super::moments::{may_lack_fraction, padded};
 use super::typed::{Shape, Typed};

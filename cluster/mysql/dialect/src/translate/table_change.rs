@@ -1,11 +1,11 @@
 //! What ALTER TABLE does to a definition, column by column.
 
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
+use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Table, default_value};
+use tidegate_mysql_schema::keys::{ForeignKey, Key, KeyKind};
+use tidegate_mysql_schema::types::{MysqlError, Step};
 use tidegate_sql::names;
 
-use super::super::definition::{ColumnDefinition, DefaultValue, Table, default_value};
-use super::super::keys::{ForeignKey, Key, KeyKind};
-use super::super::types::{Refusal, Step};
 use super::alter_syntax::Options;
 use super::create::column_sql;
 use super::ddl;
@@ -26,7 +26,7 @@ pub(super) struct Change {
 
 impl Change {
     /// Begins with the options, since columns that the statement declares take the new character set.
-    pub fn new(old: &Table, options: &Options) -> Result<Self, Refusal> {
+    pub fn new(old: &Table, options: &Options) -> Result<Self, MysqlError> {
         options.default.check()?;
         options.convert.check()?;
         let mut new = old.clone();
@@ -66,7 +66,7 @@ impl Change {
         &mut self,
         column: &ColumnDef,
         to: Option<&MySQLColumnPosition>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let keys = |table: &Table| table.keys.len() + table.foreign_keys.len();
         let before = keys(&self.new);
         self.new.column(column)?;
@@ -87,7 +87,7 @@ impl Change {
         self.move_column(&column.name.value, to)
     }
 
-    fn position(&self, name: &str) -> Result<usize, Refusal> {
+    fn position(&self, name: &str) -> Result<usize, MysqlError> {
         let at = self
             .new
             .columns
@@ -95,7 +95,7 @@ impl Change {
             .position(|column| names::same(&column.name, name));
         at.ok_or_else(|| {
             let message = format!("Unknown column '{name}' in '{}'", self.new.name);
-            Refusal::new(1054, "42S22", message)
+            MysqlError::new(1054, "42S22", message)
         })
     }
 
@@ -104,7 +104,7 @@ impl Change {
         &mut self,
         name: &str,
         to: Option<&MySQLColumnPosition>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let Some(to) = to else {
             return Ok(());
         };
@@ -119,7 +119,7 @@ impl Change {
         Ok(())
     }
 
-    pub fn drop_column(&mut self, name: &str, if_exists: bool) -> Result<(), Refusal> {
+    pub fn drop_column(&mut self, name: &str, if_exists: bool) -> Result<(), MysqlError> {
         let at = match self.position(name) {
             Ok(at) => at,
             Err(_) if if_exists => return Ok(()),
@@ -154,7 +154,7 @@ impl Change {
         name: &str,
         (column, keys): (ColumnDefinition, Vec<(KeyKind, Option<ForeignKey>)>),
         to: Option<&MySQLColumnPosition>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let at = self.position(name)?;
         let old = self.new.columns[at].clone();
         if !names::same(name, &column.name) {
@@ -208,7 +208,7 @@ impl Change {
         fits && sql(old) == sql(new) && (old.checks_json || !new.checks_json)
     }
 
-    pub fn rename_column(&mut self, from: &str, to: &str) -> Result<(), Refusal> {
+    pub fn rename_column(&mut self, from: &str, to: &str) -> Result<(), MysqlError> {
         let at = self.position(from)?;
         if self
             .new
@@ -218,7 +218,7 @@ impl Change {
             .any(|(other, c)| other != at && names::same(&c.name, to))
         {
             let message = format!("Duplicate column name '{to}'");
-            return Err(Refusal::new(1060, "42S21", message));
+            return Err(MysqlError::new(1060, "42S21", message));
         }
         self.new.columns[at].name = to.to_owned();
         let parts = self
@@ -251,12 +251,12 @@ impl Change {
         &mut self,
         name: &Ident,
         operation: &AlterColumnOperation,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), MysqlError> {
         let at = self.position(&name.value)?;
         self.new.columns[at].default = match operation {
             AlterColumnOperation::SetDefault { value } => default_value(value)?,
             AlterColumnOperation::DropDefault => None,
-            _ => return Err(Refusal::unsupported("this form of ALTER TABLE")),
+            _ => return Err(MysqlError::unsupported("this form of ALTER TABLE")),
         };
         self.rebuild = true;
         self.new.columns[at].settle_default()
@@ -264,7 +264,7 @@ impl Change {
 }
 
 /// 1091
-pub(super) fn unknown_key(name: &str) -> Refusal {
+pub(super) fn unknown_key(name: &str) -> MysqlError {
     let message = format!("Can't DROP '{name}'; check that column/key exists");
-    Refusal::new(1091, "42000", message)
+    MysqlError::new(1091, "42000", message)
 }

@@ -1,7 +1,9 @@
 //! An expression on its way: SQLite's text, and what MySQL would say of its type.
 
-use super::super::column_type::Class;
-use super::super::types::{ColumnKind, Content, flags, wire};
+use tidegate_mysql_schema::column_type::{Class, kind_of};
+use tidegate_mysql_schema::types::{ColumnKind, Content, flags, wire};
+use tidegate_sql::value::Value;
+
 use super::decimals::shortened;
 
 /// The longest text that is written twice where there is another way. Nested, it would double with each level.
@@ -216,36 +218,6 @@ pub fn is_random(sql: &str) -> bool {
     ["random(", "uuid4", "uuid("].into_iter().any(has)
 }
 
-/// The type of an expression.
-pub fn kind_of(class: Class) -> ColumnKind {
-    let (wire, length, decimals) = match class {
-        Class::Integer => (wire::LONGLONG, 21, 0),
-        Class::Decimal => (wire::DECIMAL, 33, 4),
-        Class::Double => (wire::DOUBLE, 23, 31),
-        Class::Text => (wire::VAR_STRING, 1_020, 31),
-        Class::Bytes => (wire::VAR_STRING, 255, 31),
-        Class::Date => (wire::DATE, 10, 0),
-        Class::Time => (wire::TIME, 10, 0),
-        Class::Moment => (wire::DATETIME, 19, 0),
-        Class::Json => (wire::JSON, u32::MAX, 31),
-        Class::Null => (wire::NULL, 0, 0),
-    };
-    let is_text = class == Class::Text;
-    ColumnKind {
-        wire,
-        length,
-        decimals,
-        flags: if is_text {
-            0
-        } else if class.is_number() {
-            flags::BINARY | flags::NUMERIC
-        } else {
-            flags::BINARY
-        },
-        charset: if is_text { 255 } else { 63 },
-    }
-}
-
 /// What CASE, IF, COALESCE and UNION make of several types.
 pub fn merged(parts: &[&Typed]) -> (Class, ColumnKind, bool) {
     let typed = parts.iter().filter(|part| part.class != Class::Null);
@@ -311,4 +283,20 @@ fn merge(a: (Class, ColumnKind), b: (Class, ColumnKind)) -> (Class, ColumnKind) 
         kind.wire = wire::LONGLONG;
     }
     (class, kind)
+}
+
+/// A column of a result: its name and what it is.
+pub(super) type Output = (String, Typed);
+
+/// The value of a number that the text holds.
+pub(super) fn number_value(sql: &str) -> Option<Value> {
+    let digits = sql.strip_prefix('-').unwrap_or(sql);
+    if !digits.starts_with(|c: char| c.is_ascii_digit()) {
+        return None;
+    }
+    match (sql.parse::<i64>(), sql.parse::<f64>()) {
+        (Ok(integer), _) => Some(Value::Integer(integer)),
+        (_, Ok(real)) => Some(Value::Real(real)),
+        _ => None,
+    }
 }

@@ -8,13 +8,13 @@
 //! the one statement: several would need a transaction, which shares its fsync with no other client.
 
 use sqlparser::ast::Assignment;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::keys::{Key, KeyKind};
+use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::super::column_type::Class;
-use super::super::definition::{ColumnDefinition, Table};
-use super::super::keys::{Key, KeyKind};
-use super::super::mark::called;
-use super::super::types::Refusal;
 use super::Translator;
 use super::create::columns_of;
 use super::insert::{is_default, target};
@@ -49,7 +49,7 @@ impl Translator<'_> {
         &mut self,
         table: &Table,
         sets: &[Assignment],
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, MysqlError> {
         let name = called(&table.name);
         self.excluded = true;
         let sets = self.seeing(table, name, |this| this.sets(table, name, sets));
@@ -115,7 +115,7 @@ impl Translator<'_> {
         table: &Table,
         alias: &str,
         assignments: &[Assignment],
-    ) -> Result<Vec<Set>, Refusal> {
+    ) -> Result<Vec<Set>, MysqlError> {
         let strict = self.context.modes.strict && !self.is_update_ignore;
         let manner = Manner {
             strict,
@@ -163,7 +163,7 @@ impl Translator<'_> {
         table: &Table,
         alias: &str,
         sets: &[Set],
-    ) -> Result<Assignments, Refusal> {
+    ) -> Result<Assignments, MysqlError> {
         let assign = |column: &ColumnDefinition, value: &str| {
             format!("{} = {value}", names::quote(&column.name))
         };

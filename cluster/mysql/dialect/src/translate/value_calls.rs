@@ -1,7 +1,8 @@
 //! Calls whose SQL depends on the types of their arguments.
 
-use super::super::column_type::Class;
-use super::super::types::{Parameter, Refusal};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
+
 use super::Translator;
 use super::calls::wrong_count;
 use super::strings::Strings;
@@ -45,7 +46,7 @@ impl Translator<'_> {
     }
 
     /// UNIX_TIMESTAMP and FROM_UNIXTIME, which know the session's zone.
-    pub(super) fn unix(&mut self, name: &str, args: &[Typed]) -> Result<Typed, Refusal> {
+    pub(super) fn unix(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
         let zone = |translator: &mut Self| translator.bind(Parameter::Zone);
         Ok(match (name, args) {
             ("unix_timestamp", []) => Typed::new(self.bind(Parameter::UnixNow), Class::Integer),

@@ -3,9 +3,9 @@
 use sqlparser::ast::{
     FunctionArgumentList, WindowFrame, WindowFrameBound, WindowFrameUnits, WindowType,
 };
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::MysqlError;
 
-use super::super::column_type::Class;
-use super::super::types::Refusal;
 use super::Translator;
 use super::aggregates::is_descending;
 use super::calls::arguments;
@@ -17,7 +17,7 @@ impl Translator<'_> {
         name: &str,
         list: &FunctionArgumentList,
         over: &WindowType,
-    ) -> Result<Typed, Refusal> {
+    ) -> Result<Typed, MysqlError> {
         const OWN: [&str; 11] = [
             "row_number",
             "rank",
@@ -54,7 +54,9 @@ impl Translator<'_> {
             let aggregate = self.aggregate(name, list, &over)?;
             aggregate
                 .filter(|_| name != "group_concat")
-                .ok_or_else(|| Refusal::unsupported(&format!("{}() OVER", name.to_uppercase())))?
+                .ok_or_else(|| {
+                    MysqlError::unsupported(&format!("{}() OVER", name.to_uppercase()))
+                })?
         };
         let call = Typed {
             aggregate: false,
@@ -67,13 +69,13 @@ impl Translator<'_> {
     }
 
     /// ` OVER (…)`
-    fn over(&mut self, over: &WindowType) -> Result<String, Refusal> {
+    fn over(&mut self, over: &WindowType) -> Result<String, MysqlError> {
         let WindowType::WindowSpec(spec) = over else {
-            return Err(Refusal::unsupported("named windows"));
+            return Err(MysqlError::unsupported("named windows"));
         };
         let mut parts = Vec::new();
         if spec.window_name.is_some() {
-            return Err(Refusal::unsupported("named windows"));
+            return Err(MysqlError::unsupported("named windows"));
         }
         if !spec.partition_by.is_empty() {
             let by = self.expressions(&spec.partition_by)?;
@@ -95,11 +97,11 @@ impl Translator<'_> {
         Ok(format!(" OVER ({})", parts.join(" ")))
     }
 
-    fn frame(&mut self, frame: &WindowFrame) -> Result<String, Refusal> {
+    fn frame(&mut self, frame: &WindowFrame) -> Result<String, MysqlError> {
         let units = match frame.units {
             WindowFrameUnits::Rows => "ROWS",
             WindowFrameUnits::Range => "RANGE",
-            WindowFrameUnits::Groups => return Err(Refusal::unsupported("GROUPS")),
+            WindowFrameUnits::Groups => return Err(MysqlError::unsupported("GROUPS")),
         };
         let start = self.frame_bound(&frame.start_bound)?;
         match &frame.end_bound {
@@ -111,7 +113,7 @@ impl Translator<'_> {
         }
     }
 
-    fn frame_bound(&mut self, bound: &WindowFrameBound) -> Result<String, Refusal> {
+    fn frame_bound(&mut self, bound: &WindowFrameBound) -> Result<String, MysqlError> {
         let (count, way) = match bound {
             WindowFrameBound::CurrentRow => return Ok("CURRENT ROW".into()),
             WindowFrameBound::Preceding(count) => (count, "PRECEDING"),

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use tidegate_access::tls::names;
 use tidegate_replica::dial::{WITHOUT_TLS, asks_for_tls};
 
 use super::reader::{Reader, valid_id};
 use super::{Config, Mode};
-use crate::tls::names;
 
 impl Config {
     /// Reports every rule that is broken.
     pub(super) fn check(&self, read: &mut Reader<'_>) {
-        self.check_doors(read);
+        self.check_listeners(read);
         self.check_tls(read);
         self.check_mode(read);
         if self.cluster.ack > 0 && self.cluster.ack_timeout.is_zero() {
@@ -36,7 +36,7 @@ impl Config {
     }
 
     /// A node that listens outside loopback must secure its listeners, or set `listen.insecure`.
-    fn check_doors(&self, read: &mut Reader<'_>) {
+    fn check_listeners(&self, read: &mut Reader<'_>) {
         let of_peers = match &self.tls.peers {
             Some(_) => "set tls.peer_mode to `require`",
             None => {

@@ -4,7 +4,7 @@ use sqlparser::ast::{ColumnOption, Expr, Ident, Value as Literal};
 
 use super::super::column_type::{Class, ColumnType};
 use super::super::keys::{ForeignKey, KeyKind};
-use super::super::types::Refusal;
+use super::super::types::MysqlError;
 use super::{bare, same, word_of};
 
 /// A column.
@@ -66,7 +66,7 @@ impl ColumnDefinition {
         name: &Ident,
         data: &sqlparser::ast::DataType,
         options: impl Iterator<Item = &'o ColumnOption>,
-    ) -> Result<(Self, Vec<ColumnKey>), Refusal> {
+    ) -> Result<(Self, Vec<ColumnKey>), MysqlError> {
         let mut column = Self {
             name: name.value.clone(),
             kind: ColumnType::read(data)?,
@@ -94,7 +94,7 @@ impl ColumnDefinition {
         Ok((column, keys))
     }
 
-    fn option(&mut self, option: &ColumnOption) -> Result<(), Refusal> {
+    fn option(&mut self, option: &ColumnOption) -> Result<(), MysqlError> {
         match option {
             ColumnOption::Null => self.nullable = true,
             ColumnOption::NotNull => self.nullable = false,
@@ -114,14 +114,14 @@ impl ColumnDefinition {
                 self.nullable &= !self.auto_increment;
             }
             ColumnOption::Generated { .. } => {
-                return Err(Refusal::unsupported("generated columns"));
+                return Err(MysqlError::unsupported("generated columns"));
             }
             ColumnOption::Check(check) if asks_for_json(&check.expr, &self.name) => {
                 self.checks_json = true;
             }
-            ColumnOption::Check(_) => return Err(Refusal::unsupported("CHECK")),
-            ColumnOption::Invisible => return Err(Refusal::unsupported("INVISIBLE")),
-            _ => return Err(Refusal::unsupported("this option of a column")),
+            ColumnOption::Check(_) => return Err(MysqlError::unsupported("CHECK")),
+            ColumnOption::Invisible => return Err(MysqlError::unsupported("INVISIBLE")),
+            _ => return Err(MysqlError::unsupported("this option of a column")),
         }
         Ok(())
     }
@@ -167,7 +167,7 @@ pub fn hex_literal(bytes: &[u8]) -> String {
 }
 
 /// What stands behind DEFAULT; nothing for NULL.
-pub fn default_value(value: &Expr) -> Result<Option<DefaultValue>, Refusal> {
+pub fn default_value(value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
     let is_now = |name: &str| {
         ["CURRENT_TIMESTAMP", "NOW", "LOCALTIME", "LOCALTIMESTAMP"]
             .iter()
@@ -182,11 +182,11 @@ pub fn default_value(value: &Expr) -> Result<Option<DefaultValue>, Refusal> {
             let bytes = hex_bytes(&literal.value).map(DefaultValue::Bytes);
             bytes
                 .map(Some)
-                .ok_or_else(|| Refusal::unsupported("this constant"))
+                .ok_or_else(|| MysqlError::unsupported("this constant"))
         }
         Expr::Prefixed { prefix, value } if same(&prefix.value, "_binary") => default_value(value),
         other => word_of(other)
             .map(|text| Some(DefaultValue::Text(text)))
-            .ok_or_else(|| Refusal::unsupported("an expression as DEFAULT")),
+            .ok_or_else(|| MysqlError::unsupported("an expression as DEFAULT")),
     }
 }

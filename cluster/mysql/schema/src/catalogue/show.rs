@@ -5,8 +5,9 @@ use tidegate_mysql_functions::patterns::matches_like;
 
 use super::super::definition::Table;
 use super::super::mark::{called, is_temporary};
-use super::super::translate::{unknown_database, unknown_table};
-use super::super::types::{Answers, Context, Parameter, Place, Plan, Refusal, Step};
+use super::super::types::{
+    Answers, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database, unknown_table,
+};
 use super::{Listing, columns, keys, lists, tables};
 use crate::quoting::with_ansi_quotes;
 
@@ -62,9 +63,9 @@ impl Words<'_> {
     }
 
     /// `t`, `db.t`, `t FROM db`
-    fn table(&mut self, context: &Context<'_>) -> Result<String, Refusal> {
+    fn table(&mut self, context: &Context<'_>) -> Result<String, MysqlError> {
         let syntax = || {
-            Refusal::new(
+            MysqlError::new(
                 1064,
                 "42000",
                 "You have an error in your SQL syntax near the table's name",
@@ -81,7 +82,7 @@ impl Words<'_> {
     }
 
     /// `FROM db`, or nothing.
-    fn database(&mut self, context: &Context<'_>) -> Result<(), Refusal> {
+    fn database(&mut self, context: &Context<'_>) -> Result<(), MysqlError> {
         if self.take_one(&["FROM", "IN"])
             && let Some(name) = self.text()
         {
@@ -91,7 +92,7 @@ impl Words<'_> {
     }
 
     /// LIKE and WHERE.
-    fn filter(&mut self, listing: Listing, by: usize) -> Result<Shown, Refusal> {
+    fn filter(&mut self, listing: Listing, by: usize) -> Result<Shown, MysqlError> {
         if self.take("WHERE") {
             let rest = self.tokens[self.at..]
                 .iter()
@@ -108,13 +109,13 @@ impl Words<'_> {
             });
         }
         if !self.is_done() {
-            return Err(Refusal::unsupported("this form of SHOW"));
+            return Err(MysqlError::unsupported("this form of SHOW"));
         }
         Ok(Shown::Plan(plan(&listing)))
     }
 }
 
-fn check_database(name: &str, context: &Context<'_>) -> Result<(), Refusal> {
+fn check_database(name: &str, context: &Context<'_>) -> Result<(), MysqlError> {
     if name.eq_ignore_ascii_case(context.database) {
         Ok(())
     } else {
@@ -130,7 +131,7 @@ fn plan(listing: &Listing) -> Plan {
 }
 
 /// Reads a statement that begins with SHOW, DESCRIBE, DESC or EXPLAIN. `None` for what is none of these.
-pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, Refusal>> {
+pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, MysqlError>> {
     let mut words = Words { tokens, at: 0 };
     if words.take("SHOW") {
         return Some(show(&mut words, context));
@@ -150,14 +151,14 @@ pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, Ref
                 | "TABLE"
         );
         if is_plan {
-            return Some(Err(Refusal::unsupported("EXPLAIN of a query")));
+            return Some(Err(MysqlError::unsupported("EXPLAIN of a query")));
         }
         return Some(describe(&mut words, context));
     }
     None
 }
 
-fn describe(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal> {
+fn describe(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
     let name = words.table(context)?;
     let mut listing = columns::shown(table(&name, context)?, false);
     if let Some(column) = words.text() {
@@ -170,12 +171,12 @@ fn describe(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refus
     Ok(Shown::Plan(plan(&listing)))
 }
 
-fn table<'c>(name: &str, context: &Context<'c>) -> Result<&'c Table, Refusal> {
+fn table<'c>(name: &str, context: &Context<'c>) -> Result<&'c Table, MysqlError> {
     let table = context.definitions.table(name);
     table.ok_or_else(|| unknown_table(context.database, name))
 }
 
-fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal> {
+fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
     words.take_one(&["GLOBAL", "SESSION", "LOCAL", "EXTENDED"]);
     let full = words.take("FULL");
     let word = words.peek();
@@ -242,7 +243,7 @@ fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal> 
 }
 
 /// Lists that are empty, with one or two words for a name.
-fn other(word: &str, words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal> {
+fn other(word: &str, words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
     let both = format!("{word} {}", words.peek());
     let listing = match (lists::empty(&both), lists::empty(word)) {
         (Some(listing), _) => {
@@ -250,13 +251,13 @@ fn other(word: &str, words: &mut Words<'_>, context: &Context<'_>) -> Result<Sho
             listing
         }
         (None, Some(listing)) => listing,
-        (None, None) => return Err(Refusal::unsupported(&format!("SHOW {word}"))),
+        (None, None) => return Err(MysqlError::unsupported(&format!("SHOW {word}"))),
     };
     words.database(context)?;
     words.filter(listing, 0)
 }
 
-fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal> {
+fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
     if words.take_one(&["DATABASE", "SCHEMA"]) {
         if words.take("IF") {
             words.take("NOT");
@@ -274,7 +275,7 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Refusal
         return Ok(Shown::Plan(plan(&listing)));
     }
     if !words.take("TABLE") {
-        return Err(Refusal::unsupported("this SHOW CREATE"));
+        return Err(MysqlError::unsupported("this SHOW CREATE"));
     }
     let name = words.table(context)?;
     let table = table(&name, context)?;

@@ -6,7 +6,7 @@ use tidegate_sql::value::Value;
 
 use super::super::column_limits::{bounds, fit_for};
 use super::super::column_type::Class;
-use super::super::types::{Modes, Refusal};
+use super::super::types::{Modes, MysqlError};
 use super::{ColumnDefinition, DefaultValue, Unconverted};
 
 /// Dumps and older applications declare zero dates, whatever the session's `sql_mode` is.
@@ -19,7 +19,7 @@ const MODES: Modes = Modes {
 
 impl ColumnDefinition {
     /// Checks the default that a statement declares, and writes it as MySQL reports it.
-    pub fn settle_default(&mut self) -> Result<(), Refusal> {
+    pub fn settle_default(&mut self) -> Result<(), MysqlError> {
         if let Some(DefaultValue::Bytes(bytes)) = &self.default {
             self.default = Some(self.default_of_bytes(bytes)?);
         }
@@ -47,7 +47,7 @@ impl ColumnDefinition {
     }
 
     /// What a hexadecimal constant means for this column.
-    fn default_of_bytes(&self, bytes: &[u8]) -> Result<DefaultValue, Refusal> {
+    fn default_of_bytes(&self, bytes: &[u8]) -> Result<DefaultValue, MysqlError> {
         if self.kind.class().is_number() {
             let shifted =
                 |number: u64, byte: &u8| Some(number.checked_mul(256)? | u64::from(*byte));
@@ -64,9 +64,9 @@ impl ColumnDefinition {
         }
     }
 
-    fn invalid_default(&self, why: &str) -> Refusal {
+    fn invalid_default(&self, why: &str) -> MysqlError {
         let message = format!("Invalid default value for '{}' ({why})", self.name);
-        Refusal::new(1067, "42000", message)
+        MysqlError::new(1067, "42000", message)
     }
 
     /// A number that MySQL stores and the engine cannot: the table is made, and a row that would take it is refused.

@@ -17,7 +17,7 @@ pub use super::definitions::Definitions;
 pub enum Plan {
     /// Steps for the engine; several run in one transaction.
     Run(Vec<Step>),
-    /// The door knows the answer itself.
+    /// The server answers without the engine.
     Rows {
         /// The result's columns.
         columns: Vec<Column>,
@@ -29,7 +29,7 @@ pub enum Plan {
     /// Accepted without effect.
     Nothing,
     /// Refused by name.
-    Refuse(Refusal),
+    Refuse(MysqlError),
 }
 
 /// A change of a session's temporary tables.
@@ -60,7 +60,7 @@ pub struct Step {
     /// The statement changes tables: definitions are read anew after it, and a transaction that is open
     /// is committed before it.
     pub is_ddl: bool,
-    /// An error when it gives a row: the one that its first value spells for [`Refusal::from_engine`], or else that of
+    /// An error when it gives a row: the one that its first value spells for [`MysqlError::from_engine`], or else that of
     /// `foreign_key_check` before the end of a rebuild.
     pub must_be_empty: bool,
     /// Where it runs.
@@ -273,7 +273,7 @@ pub mod flags {
 
 /// Refused, or failed: MySQL's number, its SQLSTATE and the text.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refusal {
+pub struct MysqlError {
     /// MySQL's number.
     pub number: u16,
     /// Five characters.
@@ -353,7 +353,7 @@ impl Modes {
     }
 }
 
-impl Refusal {
+impl MysqlError {
     /// With one of MySQL's numbers.
     pub fn new(number: u16, state: &'static str, message: impl Into<String>) -> Self {
         Self {
@@ -369,7 +369,7 @@ impl Refusal {
         Some(Self::new(number, state, text))
     }
 
-    /// What this door does not do.
+    /// A feature of MySQL that is not supported.
     pub fn unsupported(what: &str) -> Self {
         Self::new(
             1235,
@@ -404,7 +404,7 @@ impl Answers {
 
 impl Parameter {
     /// What to bind. `given` are the statement's parameters.
-    pub fn value(&self, given: &[Value], moment: &Moment<'_>) -> Result<Value, Refusal> {
+    pub fn value(&self, given: &[Value], moment: &Moment<'_>) -> Result<Value, MysqlError> {
         // Equal bytes are equal values, however the client has sent them.
         let of = |n: &usize| match given.get(*n) {
             Some(Value::Blob(bytes)) => from_bytes(bytes.clone()),
@@ -459,10 +459,10 @@ fn as_moment(value: Value, digits: Option<u8>) -> Value {
 }
 
 /// A random one (version 4).
-fn uuid() -> Result<String, Refusal> {
+fn uuid() -> Result<String, MysqlError> {
     let mut bytes = [0_u8; 16];
     getrandom::fill(&mut bytes).map_err(|error| {
-        Refusal::new(
+        MysqlError::new(
             1105,
             "HY000",
             format!("cannot generate random numbers: {error}"),
@@ -479,4 +479,25 @@ fn uuid() -> Result<String, Refusal> {
         &hex[20..],
     ];
     Ok(parts.join("-"))
+}
+
+/// 1049
+pub fn unknown_database(name: &str) -> MysqlError {
+    MysqlError::new(1049, "42000", format!("Unknown database '{name}'"))
+}
+
+/// 1146
+pub fn unknown_table(database: &str, name: &str) -> MysqlError {
+    let message = format!("Table '{database}.{name}' doesn't exist");
+    MysqlError::new(1146, "42S02", message)
+}
+
+/// How the step that calls a lock function begins.
+pub const LOCK_CALL: &str = "/*named lock*/SELECT ";
+
+impl Step {
+    /// Its row is a lock function's name in lower case, and the arguments. The function's result is what is kept.
+    pub fn calls_lock_function(&self) -> bool {
+        self.sql.starts_with(LOCK_CALL)
+    }
 }

@@ -16,8 +16,7 @@ use tidegate_mysql_functions::json::quote;
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
-use super::column_type::Class;
-use super::translate::kind_of;
+use super::column_type::{Class, kind_of};
 use super::types::Column;
 
 /// A table of values.

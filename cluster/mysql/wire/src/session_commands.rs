@@ -3,11 +3,11 @@
 //! They are about the session and its transactions, never about tables. A question such as `SELECT
 //! @@version, DATABASE()` is one too: it is read here where nothing else stands in it.
 
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::Value;
 
 use super::control;
 use super::literals::{Slot, Statement};
-use super::sql::Refusal;
 use super::words::{Kind, Word, words};
 
 /// Most words of a SET, and most items of a question.
@@ -15,7 +15,7 @@ const WORDS_MAX: usize = 4_000;
 
 /// What a session is told.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Order {
+pub enum SessionCommand {
     /// A transaction begins; one that is open is committed.
     Begin {
         /// READ ONLY or READ WRITE, if it says either.
@@ -125,9 +125,9 @@ const FUNCTIONS: [&str; 11] = [
     "ROW_COUNT",
 ];
 
-impl Order {
+impl SessionCommand {
     /// Reads a statement; `None` for one about tables.
-    pub fn read(statement: &Statement) -> Result<Option<Self>, Refusal> {
+    pub fn read(statement: &Statement) -> Result<Option<Self>, MysqlError> {
         let sql = &statement.shape;
         let first = words(sql, 1);
         let Some(first) = first.first() else {
@@ -150,14 +150,14 @@ impl Order {
 }
 
 /// Error 1064, for a statement that cannot be read from here on.
-pub fn syntax_error(rest: &str) -> Refusal {
+pub fn syntax_error(rest: &str) -> MysqlError {
     let near: String = rest.chars().take(80).collect();
     let message = format!("You have an error in your SQL syntax near '{near}'");
-    Refusal::new(1064, "42000", message)
+    MysqlError::new(1064, "42000", message)
 }
 
 /// MariaDB's HARD and SOFT make no difference: nothing is left half done either way.
-fn kill(sql: &str) -> Result<Order, Refusal> {
+fn kill(sql: &str) -> Result<SessionCommand, MysqlError> {
     let all = words(sql, 4);
     let mut rest = &all[1..];
     let mut take = |wanted: &str| {
@@ -168,21 +168,25 @@ fn kill(sql: &str) -> Result<Order, Refusal> {
     let _ = take("HARD") || take("SOFT");
     let only_statement = !take("CONNECTION") && take("QUERY");
     let id = rest.first().ok_or_else(|| syntax_error(""))?;
-    Ok(Order::Kill {
+    Ok(SessionCommand::Kill {
         id: sql[id.at..].to_owned(),
         only_statement,
     })
 }
 
-fn show(sql: &str) -> Result<Option<Order>, Refusal> {
+fn show(sql: &str) -> Result<Option<SessionCommand>, MysqlError> {
     match &words(sql, 7)[..] {
-        [_, what] if what.is("PROCESSLIST") => Ok(Some(Order::Processes { is_full: false })),
+        [_, what] if what.is("PROCESSLIST") => {
+            Ok(Some(SessionCommand::Processes { is_full: false }))
+        }
         [_, full, what] if full.is("FULL") && what.is("PROCESSLIST") => {
-            Ok(Some(Order::Processes { is_full: true }))
+            Ok(Some(SessionCommand::Processes { is_full: true }))
         }
         [_, what, rest @ ..] if what.is("WARNINGS") || what.is("ERRORS") => match rest {
-            [] => Ok(Some(Order::Warnings)),
-            [limit, _] | [limit, _, _, _] if limit.is("LIMIT") => Ok(Some(Order::Warnings)),
+            [] => Ok(Some(SessionCommand::Warnings)),
+            [limit, _] | [limit, _, _, _] if limit.is("LIMIT") => {
+                Ok(Some(SessionCommand::Warnings))
+            }
             [other, ..] => Err(syntax_error(&sql[other.at..])),
         },
         _ => Ok(None),
@@ -190,13 +194,13 @@ fn show(sql: &str) -> Result<Option<Order>, Refusal> {
 }
 
 /// `SET a = 1, @b = 'x'`, `SET NAMES x COLLATE y`, `SET TRANSACTION …`.
-fn set(sql: &str) -> Result<Order, Refusal> {
+fn set(sql: &str) -> Result<SessionCommand, MysqlError> {
     let all = words(sql, WORDS_MAX);
     if all.len() == WORDS_MAX {
-        return Err(Refusal::new(1064, "42000", "this SET is too long"));
+        return Err(MysqlError::new(1064, "42000", "this SET is too long"));
     }
     if let Some((scope, rest)) = transaction(&all[1..]) {
-        return control::characteristics(sql, rest, scope).map(Order::Set);
+        return control::characteristics(sql, rest, scope).map(SessionCommand::Set);
     }
     let mut parts = vec![];
     let (mut depth, mut start) = (0_i32, 1);
@@ -210,10 +214,12 @@ fn set(sql: &str) -> Result<Order, Refusal> {
     parts.push(&all[start.min(all.len())..]);
     let assignments = parts.into_iter().map(|part| assignment(sql, part));
     let assignments: Result<Vec<_>, _> = assignments.collect();
-    Ok(Order::Set(assignments?.into_iter().flatten().collect()))
+    Ok(SessionCommand::Set(
+        assignments?.into_iter().flatten().collect(),
+    ))
 }
 
-fn assignment(sql: &str, mut part: &[Word<'_>]) -> Result<Vec<Assignment>, Refusal> {
+fn assignment(sql: &str, mut part: &[Word<'_>]) -> Result<Vec<Assignment>, MysqlError> {
     let near = part.first().map_or("", |word| &sql[word.at..]);
     let wrong = || syntax_error(near);
     let first = part.first().ok_or_else(wrong)?;
@@ -330,5 +336,5 @@ fn alias<'a, 'b>(rest: &'b [Word<'a>]) -> (Option<String>, &'b [Word<'a>]) {
 }
 
 #[cfg(test)]
-#[path = "orders_tests.rs"]
+#[path = "session_commands_tests.rs"]
 mod tests;

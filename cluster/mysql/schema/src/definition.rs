@@ -1,7 +1,7 @@
 //! A table as MySQL knows it.
 //!
-//! The engine's schema has no room for comments, key prefixes, members of an ENUM or `ON UPDATE`, so each
-//! table made through this door has a row in `mysql_schema` with the text of its `SHOW CREATE TABLE`. That
+//! The engine's schema has no place for comments, key prefixes, members of an ENUM or `ON UPDATE`, so each
+//! table created by a MySQL client has a row in `mysql_schema` with the text of its `SHOW CREATE TABLE`. That
 //! text is read back by the same parser that read the client's.
 
 mod collation;
@@ -18,7 +18,7 @@ use super::column_type::{quote_name, quote_text};
 use super::keys::{ForeignKey, Key, KeyKind, action, key_part};
 pub use super::spelling::{bare, word_of};
 use super::spelling::{last_name, names};
-use super::types::Refusal;
+use super::types::MysqlError;
 pub use collation::{Charset, counts_case};
 pub use column::{
     ColumnDefinition, DefaultValue, Unconverted, default_value, hex_bytes, hex_literal,
@@ -51,7 +51,7 @@ pub struct Table {
 
 impl Table {
     /// Reads a CREATE TABLE of MySQL.
-    pub fn read(create: &CreateTable) -> Result<Self, Refusal> {
+    pub fn read(create: &CreateTable) -> Result<Self, MysqlError> {
         let mut table = Self {
             name: last_name(&create.name)?,
             engine: "InnoDB".into(),
@@ -104,7 +104,7 @@ impl Table {
     }
 
     /// Adds a column with the keys that are written behind it.
-    pub fn column(&mut self, column: &ColumnDef) -> Result<(), Refusal> {
+    pub fn column(&mut self, column: &ColumnDef) -> Result<(), MysqlError> {
         let options = column.options.iter().map(|option| &option.option);
         let (column, keys) = ColumnDefinition::read(&column.name, &column.data_type, options)?;
         for (kind, reference) in keys {
@@ -123,14 +123,14 @@ impl Table {
             .any(|known| same(&known.name, &column.name))
         {
             let message = format!("Duplicate column name '{}'", column.name);
-            return Err(Refusal::new(1060, "42S21", message));
+            return Err(MysqlError::new(1060, "42S21", message));
         }
         self.columns.push(column);
         Ok(())
     }
 
     /// Adds a key or a foreign key.
-    pub fn constraint(&mut self, constraint: &TableConstraint) -> Result<(), Refusal> {
+    pub fn constraint(&mut self, constraint: &TableConstraint) -> Result<(), MysqlError> {
         use TableConstraint as C;
         let name = |names: [&Option<Ident>; 2]| {
             let given = names.into_iter().flatten().next();
@@ -164,8 +164,8 @@ impl Table {
                 return Ok(());
             }
             // Kept nowhere by MySQL 5.7, and by 8.0 as a rule of its own.
-            C::Check(_) => return Err(Refusal::unsupported("CHECK")),
-            _ => return Err(Refusal::unsupported("this constraint")),
+            C::Check(_) => return Err(MysqlError::unsupported("CHECK")),
+            _ => return Err(MysqlError::unsupported("this constraint")),
         };
         let parts = columns.iter().map(key_part).collect::<Result<_, _>>()?;
         self.keys.push(Key { name, kind, parts });
@@ -173,19 +173,23 @@ impl Table {
     }
 
     /// What holds only for the whole: names of keys, NOT NULL of the primary one, its place.
-    pub fn settle(&mut self) -> Result<(), Refusal> {
+    pub fn settle(&mut self) -> Result<(), MysqlError> {
         self.index_references();
         self.keys.sort_by_key(|key| key.kind != KeyKind::Primary);
         let primaries = self.keys.iter().filter(|key| key.kind == KeyKind::Primary);
         if primaries.count() > 1 {
-            return Err(Refusal::new(1068, "42000", "Multiple primary key defined"));
+            return Err(MysqlError::new(
+                1068,
+                "42000",
+                "Multiple primary key defined",
+            ));
         }
         for at in 0..self.keys.len() {
             let key = &self.keys[at];
             for (part, _) in &key.parts {
                 if self.find(part).is_none() {
                     let message = format!("Key column '{part}' doesn't exist in table");
-                    return Err(Refusal::new(1072, "42000", message));
+                    return Err(MysqlError::new(1072, "42000", message));
                 }
             }
             if key.kind == KeyKind::Primary {

@@ -232,7 +232,7 @@ impl Definitions {
     }
 
     /// For tests: the tables of these CREATE TABLE statements of MySQL.
-    #[cfg(test)]
+    #[doc(hidden)]
     pub fn of(statements: &[&str]) -> Self {
         let tables = statements.iter().map(|sql| {
             let table = parse(sql).expect("a CREATE TABLE");

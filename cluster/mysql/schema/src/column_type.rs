@@ -7,7 +7,7 @@ use sqlparser::ast::{
     BinaryLength, CharacterLength, DataType, EnumMember, ExactNumberInfo, TypeModifier,
 };
 
-use super::types::{ColumnKind, Refusal, flags, wire};
+use super::types::{ColumnKind, MysqlError, flags, wire};
 
 /// What a value is, for the rules of comparing and storing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -65,7 +65,7 @@ impl Class {
 
 impl ColumnType {
     /// Reads the parser's type; refuses those that are not stored here.
-    pub fn read(data: &DataType) -> Result<Self, Refusal> {
+    pub fn read(data: &DataType) -> Result<Self, MysqlError> {
         use DataType as T;
         let plain = |word| Ok(Self::new(word));
         match data {
@@ -104,7 +104,7 @@ impl ColumnType {
         }
     }
 
-    fn number(data: &DataType) -> Result<Self, Refusal> {
+    fn number(data: &DataType) -> Result<Self, MysqlError> {
         use DataType as T;
         let (word, unsigned, size) = match data {
             T::TinyInt(n) => ("tinyint", false, *n),
@@ -125,7 +125,7 @@ impl ColumnType {
             T::DoubleUnsigned(n) => return Ok(Self::floating("double", n, true)),
             T::Float(n) => return Ok(Self::floating("float", n, false)),
             T::FloatUnsigned(n) => return Ok(Self::floating("float", n, true)),
-            other => return Err(Refusal::unsupported(&format!("the type {other}"))),
+            other => return Err(MysqlError::unsupported(&format!("the type {other}"))),
         };
         Ok(Self {
             unsigned,
@@ -133,11 +133,11 @@ impl ColumnType {
         })
     }
 
-    fn custom(name: &str, modifiers: &[TypeModifier]) -> Result<Self, Refusal> {
+    fn custom(name: &str, modifiers: &[TypeModifier]) -> Result<Self, MysqlError> {
         let word = match name.to_ascii_lowercase().as_str() {
             "text" => "text",
             "year" => "year",
-            other => return Err(Refusal::unsupported(&format!("the type {other}"))),
+            other => return Err(MysqlError::unsupported(&format!("the type {other}"))),
         };
         let size = match modifiers {
             [TypeModifier::Number(n, _)] if word == "year" => n.parse().ok(),
@@ -146,7 +146,7 @@ impl ColumnType {
         Ok(Self::new(word).sized(size))
     }
 
-    fn decimal(info: &ExactNumberInfo, unsigned: bool) -> Result<Self, Refusal> {
+    fn decimal(info: &ExactNumberInfo, unsigned: bool) -> Result<Self, MysqlError> {
         let (size, scale) = match info {
             ExactNumberInfo::None => (10, 0),
             ExactNumberInfo::Precision(n) => (*n, 0),
@@ -154,7 +154,7 @@ impl ColumnType {
         };
         if size > 65 || scale > 30 || scale > size {
             let message = format!("Too-big precision {size} specified. Maximum is 65.");
-            return Err(Refusal::new(1426, "42000", message));
+            return Err(MysqlError::new(1426, "42000", message));
         }
         Ok(Self {
             unsigned,
@@ -376,20 +376,20 @@ impl ColumnType {
     }
 }
 
-fn length(length: &Option<CharacterLength>, default: u64) -> Result<u64, Refusal> {
+fn length(length: &Option<CharacterLength>, default: u64) -> Result<u64, MysqlError> {
     match length {
         None => Ok(default),
         Some(CharacterLength::IntegerLength { length, .. }) => Ok(*length),
-        Some(CharacterLength::Max) => Err(Refusal::unsupported("VARCHAR(MAX)")),
+        Some(CharacterLength::Max) => Err(MysqlError::unsupported("VARCHAR(MAX)")),
     }
 }
 
-fn enum_members(members: &[EnumMember]) -> Result<Vec<String>, Refusal> {
+fn enum_members(members: &[EnumMember]) -> Result<Vec<String>, MysqlError> {
     members
         .iter()
         .map(|member| match member {
             EnumMember::Name(name) => Ok(name.clone()),
-            EnumMember::NamedValue(..) => Err(Refusal::unsupported("ENUM with numbers")),
+            EnumMember::NamedValue(..) => Err(MysqlError::unsupported("ENUM with numbers")),
         })
         .collect()
 }
@@ -414,4 +414,34 @@ pub fn quote_text(text: &str) -> String {
 /// A name as MySQL writes it.
 pub fn quote_name(name: &str) -> String {
     format!("`{}`", name.replace('`', "``"))
+}
+
+/// The type of an expression.
+pub fn kind_of(class: Class) -> ColumnKind {
+    let (wire, length, decimals) = match class {
+        Class::Integer => (wire::LONGLONG, 21, 0),
+        Class::Decimal => (wire::DECIMAL, 33, 4),
+        Class::Double => (wire::DOUBLE, 23, 31),
+        Class::Text => (wire::VAR_STRING, 1_020, 31),
+        Class::Bytes => (wire::VAR_STRING, 255, 31),
+        Class::Date => (wire::DATE, 10, 0),
+        Class::Time => (wire::TIME, 10, 0),
+        Class::Moment => (wire::DATETIME, 19, 0),
+        Class::Json => (wire::JSON, u32::MAX, 31),
+        Class::Null => (wire::NULL, 0, 0),
+    };
+    let is_text = class == Class::Text;
+    ColumnKind {
+        wire,
+        length,
+        decimals,
+        flags: if is_text {
+            0
+        } else if class.is_number() {
+            flags::BINARY | flags::NUMERIC
+        } else {
+            flags::BINARY
+        },
+        charset: if is_text { 255 } else { 63 },
+    }
 }

@@ -14,6 +14,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::limits;
+use super::types::MysqlError;
 use crate::introducer::Introducer;
 
 /// MySQL as it is by default.
@@ -330,6 +331,18 @@ fn interval(parser: &mut Parser) -> Result<Expr, ParserError> {
         last_field: None,
         fractional_seconds_precision: None,
     }))
+}
+
+/// 1064
+pub fn syntax(error: &ParserError) -> MysqlError {
+    let why = match error {
+        ParserError::TokenizerError(why) | ParserError::ParserError(why) => why.as_str(),
+        ParserError::RecursionLimitExceeded => return limits::too_deep(),
+    };
+    let message = format!(
+        "You have an error in your SQL syntax; check the manual that corresponds to your MySQL server version for the right syntax to use ({why})"
+    );
+    MysqlError::new(1064, "42000", message)
 }
 
 #[cfg(test)]

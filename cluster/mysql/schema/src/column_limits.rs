@@ -1,17 +1,17 @@
 //! Derives from a column's definition the rule that checks and converts its values.
 
-use tidegate_mysql_functions::fit::{Bounds, Fit, Misfit, Room};
+use tidegate_mysql_functions::fit::{Bounds, ColumnLimit, Fit, Misfit};
 use tidegate_sql::Value;
 
 use super::column_type::{Class, ColumnType};
 use super::definition::ColumnDefinition;
-use super::types::{ColumnKind, Modes, Refusal};
+use super::types::{ColumnKind, Modes, MysqlError};
 
 /// The rule for a column.
 pub fn fit_for(column: &ColumnDefinition, modes: &Modes, strict: bool) -> Fit {
     Fit {
         room: match column.checks_json {
-            true => Room::JsonText(column.kind.length_max().unwrap_or(u64::from(u32::MAX))),
+            true => ColumnLimit::JsonText(column.kind.length_max().unwrap_or(u64::from(u32::MAX))),
             false => room(&column.kind),
         },
         strict,
@@ -23,40 +23,47 @@ pub fn fit_for(column: &ColumnDefinition, modes: &Modes, strict: bool) -> Fit {
     }
 }
 
-fn room(kind: &ColumnType) -> Room {
+fn room(kind: &ColumnType) -> ColumnLimit {
     let small = |size: Option<u64>| size.and_then(|size| u32::try_from(size).ok()).unwrap_or(0);
     let most = kind.length_max().unwrap_or(u64::from(u32::MAX));
     match kind.word {
-        "enum" => return Room::Enum(kind.members.clone()),
-        "set" => return Room::Set(kind.members.clone()),
-        "char" | "varchar" => return Room::Letters(most),
-        "binary" => return Room::Bytes(most, true),
-        "float" => return Room::Single,
+        "enum" => return ColumnLimit::Enum(kind.members.clone()),
+        "set" => return ColumnLimit::Set(kind.members.clone()),
+        "char" | "varchar" => return ColumnLimit::Letters(most),
+        "binary" => return ColumnLimit::Bytes(most, true),
+        "float" => return ColumnLimit::Single,
         _ => {}
     }
     match kind.class() {
         Class::Integer if kind.word == "bit" => {
-            Room::Bits(kind.range().map_or(i64::MAX, |(_, most)| most))
+            ColumnLimit::Bits(kind.range().map_or(i64::MAX, |(_, most)| most))
         }
         Class::Integer => {
             let (least, largest) = kind.range().unwrap_or((i64::MIN, i64::MAX));
-            Room::Integer(least, largest)
+            ColumnLimit::Integer(least, largest)
         }
-        Class::Decimal => Room::Decimal(small(kind.size), small(kind.scale), !kind.unsigned),
-        Class::Double => Room::Double,
-        Class::Bytes => Room::Bytes(most, false),
-        Class::Date => Room::Date,
-        Class::Time => Room::Time(small(kind.size)),
-        Class::Moment => Room::Moment(small(kind.size)),
-        Class::Json => Room::Json,
-        Class::Text | Class::Null => Room::Text(most),
+        Class::Decimal => ColumnLimit::Decimal(small(kind.size), small(kind.scale), !kind.unsigned),
+        Class::Double => ColumnLimit::Double,
+        Class::Bytes => ColumnLimit::Bytes(most, false),
+        Class::Date => ColumnLimit::Date,
+        Class::Time => ColumnLimit::Time(small(kind.size)),
+        Class::Moment => ColumnLimit::Moment(small(kind.size)),
+        Class::Json => ColumnLimit::Json,
+        Class::Text | Class::Null => ColumnLimit::Text(most),
     }
 }
 
 /// A number of the statement's text as the column takes it. A DECIMAL is read with all of its digits.
-pub fn fit_constant(fit: &Fit, class: Class, digits: &str, value: Value) -> Result<Value, Refusal> {
+pub fn fit_constant(
+    fit: &Fit,
+    class: Class,
+    digits: &str,
+    value: Value,
+) -> Result<Value, MysqlError> {
     let fitted = match (class, &fit.room) {
-        (Class::Decimal, Room::Integer(..) | Room::Decimal(..)) => fit.apply(Value::from(digits)),
+        (Class::Decimal, ColumnLimit::Integer(..) | ColumnLimit::Decimal(..)) => {
+            fit.apply(Value::from(digits))
+        }
         (Class::Decimal, _) => fit.apply(value),
         _ => fit.apply_to_double(value),
     };
@@ -102,6 +109,6 @@ pub fn fits_already(column: &ColumnDefinition, class: Class, kind: &ColumnKind) 
 }
 
 /// As a refusal of the statement.
-pub fn refusal(misfit: &Misfit) -> Refusal {
-    Refusal::new(misfit.number, misfit.state, misfit.message.clone())
+pub fn refusal(misfit: &Misfit) -> MysqlError {
+    MysqlError::new(misfit.number, misfit.state, misfit.message.clone())
 }

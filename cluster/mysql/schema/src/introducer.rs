@@ -1,6 +1,6 @@
 //! Character set introducers of string constants.
 
-use crate::Refusal;
+use crate::types::MysqlError;
 
 /// The character set that a constant says it is in: `_latin1'x'`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Introducer {
     }
 
     /// The text that these bytes are in it.
-    pub fn text(self, bytes: Vec<u8>) -> Result<String, Refusal> {
+    pub fn text(self, bytes: Vec<u8>) -> Result<String, MysqlError> {
         let latin1 = |byte: u8| {
             let special = byte.checked_sub(0x80).filter(|at| *at < 32);
             let special = special.and_then(|at| LATIN1.chars().nth(usize::from(at)));
@@ -51,7 +51,7 @@ impl Introducer {
             Self::Binary | Self::Utf8 => String::from_utf8(bytes).map_err(|_| not_utf8()),
             Self::Latin1 => Ok(bytes.into_iter().map(latin1).collect()),
             Self::Ascii if bytes.is_ascii() => Self::Utf8.text(bytes),
-            Self::Ascii | Self::Foreign => Err(Refusal::unsupported(
+            Self::Ascii | Self::Foreign => Err(MysqlError::unsupported(
                 "constants in other character sets than utf8mb4, latin1 and binary",
             )),
         }
@@ -59,6 +59,6 @@ impl Introducer {
 }
 
 /// The error for bytes that are not UTF-8.
-pub fn not_utf8() -> Refusal {
-    Refusal::new(1300, "HY000", "Invalid utf8mb4 character string")
+pub fn not_utf8() -> MysqlError {
+    MysqlError::new(1300, "HY000", "Invalid utf8mb4 character string")
 }

@@ -9,7 +9,7 @@ use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_sql::STACK_BYTES;
 
-use super::types::Refusal;
+use super::types::MysqlError;
 
 /// Most steps of a tree's depth: the same as the gate's.
 pub const DEPTH_MAX: usize = 100;
@@ -56,7 +56,7 @@ impl Item {
 }
 
 /// A bound on the depth of the tree that these tokens make.
-pub fn depth(tokens: &[TokenWithSpan]) -> Result<usize, Refusal> {
+pub fn depth(tokens: &[TokenWithSpan]) -> Result<usize, MysqlError> {
     let (mut item, mut outer) = (Item::default(), Vec::new());
     let (mut joins, mut copies) = (0, 0);
     for (at, token) in tokens.iter().enumerate() {
@@ -109,7 +109,7 @@ pub fn depth(tokens: &[TokenWithSpan]) -> Result<usize, Refusal> {
         () => return Ok(depth + joins * JOIN_TOKENS),
     };
     let message = format!("Statement is too complex: it may have {what}");
-    Err(Refusal::new(3170, "HY000", message))
+    Err(MysqlError::new(3170, "HY000", message))
 }
 
 fn is_long_definition(tokens: &[TokenWithSpan]) -> bool {
@@ -122,8 +122,8 @@ fn is_long_definition(tokens: &[TokenWithSpan]) -> bool {
 /// Runs what makes, reads and drops a tree of this [`depth`].
 pub fn with_stack<T: Send>(
     depth: usize,
-    run: impl FnOnce() -> Result<T, Refusal> + Send,
-) -> Result<T, Refusal> {
+    run: impl FnOnce() -> Result<T, MysqlError> + Send,
+) -> Result<T, MysqlError> {
     if depth <= SHALLOW_MAX {
         return run();
     }
@@ -132,7 +132,7 @@ pub fn with_stack<T: Send>(
     std::thread::scope(|scope| {
         let running = thread.spawn_scoped(scope, run).map_err(|error| {
             let message = format!("Out of memory; no stack for so long an expression ({error})");
-            Refusal::new(1041, "HY000", message)
+            MysqlError::new(1041, "HY000", message)
         })?;
         let ran = running.join();
         ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
@@ -174,10 +174,10 @@ pub fn is_chain_too_long(operand: &Expr) -> bool {
 }
 
 /// Of brackets, operators or both.
-pub fn too_deep() -> Refusal {
+pub fn too_deep() -> MysqlError {
     let message = format!(
         "You have an error in your SQL syntax: the statement is too deep (it may nest {DEPTH_MAX} brackets, and \
          chain {DEPTH_MAX} operators other than AND and OR)"
     );
-    Refusal::new(1064, "42000", message)
+    MysqlError::new(1064, "42000", message)
 }

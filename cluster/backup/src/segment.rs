@@ -18,9 +18,9 @@ use tidegate_replica::archive::line::{Mark, POSITION_MAX};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::base::{FORMAT, Holds, PLAIN, hex, seal};
+use super::destination::{Destination, Part, is_fresh};
 use super::encrypted::refuse_encrypted;
 use super::pieces::{Content, Piece};
-use super::site::{Part, Site, is_fresh};
 use crate::Error;
 use crate::error::CHANGED;
 
@@ -33,7 +33,7 @@ const PLAIN_BYTES: usize = 4 << 20;
 
 /// What it says of itself. Hashes are written as 32 hexadecimal digits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Link {
+pub struct LogSegment {
     /// [`FORMAT`], or an earlier one.
     pub format: u32,
     /// The cluster's id.
@@ -84,8 +84,8 @@ pub struct State {
 /// One that lies there, with its batches.
 pub struct Stored {
     /// What it says of itself.
-    pub link: Link,
-    site: Site,
+    pub link: LogSegment,
+    destination: Destination,
     name: String,
     batches: Batches,
 }
@@ -99,14 +99,14 @@ enum Batches {
 
 /// Batches of a link that was not packed: it may be long.
 struct Plain {
-    site: Site,
+    destination: Destination,
     name: String,
     at: u64,
     total: u64,
     read: std::io::Cursor<Vec<u8>>,
 }
 
-impl Link {
+impl LogSegment {
     /// Its name.
     pub fn mark(&self) -> Mark {
         Mark::new(self.from, self.epoch)
@@ -179,12 +179,16 @@ impl State {
 
 impl Stored {
     /// Opens it, and checks what it says of itself. `None` when nothing is there. `is`: its cluster, and its name.
-    pub fn load(site: &Site, name: &str, is: (&str, Mark)) -> Result<Option<Self>, Error> {
-        let Some(mut read) = site.fetch(name, 0, FIRST_BYTES)? else {
+    pub fn load(
+        destination: &Destination,
+        name: &str,
+        is: (&str, Mark),
+    ) -> Result<Option<Self>, Error> {
+        let Some(mut read) = destination.fetch(name, 0, FIRST_BYTES)? else {
             return Ok(None);
         };
-        refuse_encrypted(site, name, &read.bytes)?;
-        let at = site.place(name);
+        refuse_encrypted(destination, name, &read.bytes)?;
+        let at = destination.place(name);
         let mut searched = 0;
         let end = loop {
             let found = read.bytes[searched..]
@@ -197,21 +201,21 @@ impl Stored {
             // What is no line of ours is not read to its end.
             let may_end = read.bytes.starts_with(b"{") && searched < HEAD_BYTES_MAX;
             let more = match may_end && (searched as u64) < read.total {
-                true => site.fetch(name, searched as u64, searched)?,
+                true => destination.fetch(name, searched as u64, searched)?,
                 false => None,
             };
             let more = more.filter(|part| !part.bytes.is_empty());
-            let more = more.ok_or_else(|| Error::changed(site, name))?;
+            let more = more.ok_or_else(|| Error::changed(destination, name))?;
             read.bytes.extend(more.bytes);
         };
         let link = serde_json::from_slice(&read.bytes[..end]);
-        let link: Link =
+        let link: LogSegment =
             link.map_err(|error| Error::Damaged(format!("{at}: {error}: it {CHANGED}")))?;
         link.check(&at, is)?;
         read.bytes.drain(..=end);
         Ok(Some(Self {
             link,
-            site: site.clone(),
+            destination: destination.clone(),
             name: name.to_owned(),
             batches: Batches::Behind(end as u64 + 1, read),
         }))
@@ -219,7 +223,7 @@ impl Stored {
 
     /// Where people find it.
     pub fn at(&self) -> String {
-        self.site.place(&self.name)
+        self.destination.place(&self.name)
     }
 
     /// Fetches its batches, or the first of them if there are many.
@@ -232,16 +236,16 @@ impl Stored {
         }
         match &mut self.batches {
             Batches::Open(content) => Ok(content),
-            Batches::Behind(..) => Err(Error::changed(&self.site, &self.name)),
+            Batches::Behind(..) => Err(Error::changed(&self.destination, &self.name)),
         }
     }
 
     fn content(&self, from: u64, read: Vec<u8>, total: u64) -> Result<Box<dyn Read + Send>, Error> {
-        let (site, name) = (self.site.clone(), self.name.clone());
+        let (destination, name) = (self.destination.clone(), self.name.clone());
         let is_all = from + read.len() as u64 == total;
         if self.link.format == PLAIN {
             return Ok(Box::new(Plain {
-                site,
+                destination,
                 name,
                 at: from + read.len() as u64,
                 total,
@@ -257,8 +261,8 @@ impl Stored {
                     is_packed: true,
                 };
                 let opened = match is_all {
-                    true => piece.unpack(&site, read)?,
-                    false => piece.fetch(&site)?,
+                    true => piece.unpack(&destination, read)?,
+                    false => piece.fetch(&destination)?,
                 };
                 (opened, Vec::new())
             }
@@ -268,7 +272,7 @@ impl Stored {
             }
             _ => return Err(self.damaged()),
         };
-        Ok(Box::new(Content::new(&site, opened, pieces)))
+        Ok(Box::new(Content::new(&destination, opened, pieces)))
     }
 
     /// The batch of the next state, whole. A long one lies in `dir` meanwhile.
@@ -302,7 +306,7 @@ impl Stored {
     }
 
     fn damaged(&self) -> Error {
-        Error::changed(&self.site, &self.name)
+        Error::changed(&self.destination, &self.name)
     }
 }
 
@@ -315,7 +319,7 @@ impl Read for Plain {
         if self.at >= self.total {
             return Ok(0);
         }
-        let more = self.site.fetch(&self.name, self.at, PLAIN_BYTES);
+        let more = self.destination.fetch(&self.name, self.at, PLAIN_BYTES);
         let Some(part) = more.map_err(std::io::Error::other)? else {
             return Ok(0);
         };
@@ -324,3 +328,7 @@ impl Read for Plain {
         self.read.read(buffer)
     }
 }
+
+// Released name.
+#[doc(hidden)]
+pub use LogSegment as Link;

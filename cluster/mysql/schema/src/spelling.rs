@@ -2,7 +2,7 @@
 
 use sqlparser::ast::{Expr, Ident, ObjectName, UnaryOperator, Value as Literal};
 
-use super::types::Refusal;
+use super::types::MysqlError;
 
 /// A constant as text: `utf8mb4`, `'x'`, `5`, `-1`.
 pub fn word_of(expr: &Expr) -> Option<String> {
@@ -39,10 +39,10 @@ pub fn bare(name: &ObjectName) -> String {
 }
 
 /// The same, where there must be one.
-pub fn last_name(name: &ObjectName) -> Result<String, Refusal> {
+pub fn last_name(name: &ObjectName) -> Result<String, MysqlError> {
     let last = bare(name);
     if last.is_empty() {
-        return Err(Refusal::unsupported("this name"));
+        return Err(MysqlError::unsupported("this name"));
     }
     Ok(last)
 }

@@ -14,7 +14,7 @@ fn with_room(bytes_max: u64) -> Bench {
 }
 
 #[test]
-fn a_large_batch_logs_each_page_once_where_there_is_room() {
+fn a_large_batch_logs_each_page_once_within_the_cache_budget() {
     let logged = |bytes_max| {
         let mut bench = with_room(bytes_max);
         bench.run(LARGE);
@@ -33,7 +33,7 @@ fn a_batch_beyond_the_bound_still_asks_for_a_snapshot() {
 }
 
 #[test]
-fn batches_share_a_transaction_until_the_room_is_used_or_the_schema_changes() {
+fn batches_share_a_transaction_until_the_cache_budget_is_used_or_the_schema_changes() {
     let mut bench = with_room(2 << 20);
     let row = "INSERT INTO t (v) VALUES (randomblob(400000))";
     let mut reached = vec![bench.pair.replica.applier.position()];

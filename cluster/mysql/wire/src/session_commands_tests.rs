@@ -3,19 +3,19 @@
 use super::super::literals::{Rules, next};
 use super::*;
 
-fn read(sql: &str) -> Result<Option<Order>, Refusal> {
+fn read(sql: &str) -> Result<Option<SessionCommand>, MysqlError> {
     let statement = next(sql.as_bytes(), &mut 0, Rules::default());
-    Order::read(&statement.expect("readable").expect("one"))
+    SessionCommand::read(&statement.expect("readable").expect("one"))
 }
 
 #[test]
 fn transactions_begin_and_end_in_many_words() {
-    let end = |keeps, chain| Order::End {
+    let end = |keeps, chain| SessionCommand::End {
         keeps,
         chain,
         release: false,
     };
-    let begin = |read_only, snapshot| Order::Begin {
+    let begin = |read_only, snapshot| SessionCommand::Begin {
         read_only,
         snapshot,
     };
@@ -32,28 +32,31 @@ fn transactions_begin_and_end_in_many_words() {
         ("ROLLBACK AND CHAIN", end(false, true)),
         (
             "ROLLBACK TO SAVEPOINT `a b`",
-            Order::RollbackTo("a b".into()),
+            SessionCommand::RollbackTo("a b".into()),
         ),
-        ("ROLLBACK WORK TO x", Order::RollbackTo("x".into())),
-        ("SAVEPOINT trans2", Order::Savepoint("trans2".into())),
-        ("RELEASE SAVEPOINT x", Order::Release("x".into())),
-        ("USE `shop`", Order::Use("shop".into())),
+        ("ROLLBACK WORK TO x", SessionCommand::RollbackTo("x".into())),
+        (
+            "SAVEPOINT trans2",
+            SessionCommand::Savepoint("trans2".into()),
+        ),
+        ("RELEASE SAVEPOINT x", SessionCommand::Release("x".into())),
+        ("USE `shop`", SessionCommand::Use("shop".into())),
         (
             "LOCK TABLES `t` WRITE",
-            Order::Lock {
+            SessionCommand::Lock {
                 wait_s: None,
                 tables: vec![("`t`".into(), true)],
             },
         ),
         (
             "LOCK TABLES t a READ /*!32311 LOCAL */, `d`.`u` AS b READ",
-            Order::Lock {
+            SessionCommand::Lock {
                 wait_s: None,
                 tables: vec![("t".into(), false), ("`d`.`u`".into(), false)],
             },
         ),
-        ("UNLOCK TABLES", Order::Unlock),
-        ("SHOW WARNINGS", Order::Warnings),
+        ("UNLOCK TABLES", SessionCommand::Unlock),
+        ("SHOW WARNINGS", SessionCommand::Warnings),
     ] {
         assert_eq!(read(sql), Ok(Some(order)), "{sql}");
     }
@@ -71,7 +74,7 @@ fn transactions_begin_and_end_in_many_words() {
 #[test]
 fn a_set_names_its_variables_and_their_values() {
     let set = |sql: &str| match read(sql) {
-        Ok(Some(Order::Set(set))) => {
+        Ok(Some(SessionCommand::Set(set))) => {
             let set = set.into_iter();
             let texts = set.map(|one| {
                 format!(
@@ -116,7 +119,7 @@ fn a_set_names_its_variables_and_their_values() {
 
 #[test]
 fn a_question_names_its_columns_as_they_are_written() {
-    let Ok(Some(Order::Ask(items))) =
+    let Ok(Some(SessionCommand::Ask(items))) =
         read("SELECT @@version, database() , @a AS b, @@x `y` LIMIT 1")
     else {
         panic!("a question");

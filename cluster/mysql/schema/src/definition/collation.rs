@@ -2,7 +2,7 @@
 
 use super::super::column_type::Class;
 use super::super::spelling::default_collation;
-use super::super::types::Refusal;
+use super::super::types::MysqlError;
 use super::{ColumnDefinition, Table};
 
 /// `CHARACTER SET` and `COLLATE` of a statement, in lower case.
@@ -34,12 +34,12 @@ impl Charset {
     }
 
     /// Refuses a collation whose name does not tell whether case counts.
-    pub fn check(&self) -> Result<(), Refusal> {
+    pub fn check(&self) -> Result<(), MysqlError> {
         match self.collation.as_deref() {
             Some(name)
                 if !counts_case(name) && !name.ends_with("_ci") && !name.ends_with("_w2") =>
             {
-                Err(Refusal::new(
+                Err(MysqlError::new(
                     1273,
                     "HY000",
                     format!("Unknown collation: '{name}'"),

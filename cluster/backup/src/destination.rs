@@ -61,18 +61,18 @@ pub struct Part {
 }
 
 /// A place, as it is handed around.
-pub type Site = Arc<dyn Objects>;
+pub type Destination = Arc<dyn Objects>;
 
 /// The place that the user wrote: a folder, or `s3://bucket/prefix`.
-pub fn open(to: &str, access: &Access) -> Result<Site, String> {
+pub fn open(to: &str, access: &Access) -> Result<Destination, String> {
     check(to, access)?;
-    let site: Site = match to.strip_prefix(BUCKET) {
+    let destination: Destination = match to.strip_prefix(BUCKET) {
         Some(bucket) => Arc::new(Bucket::open(bucket, access)?),
         None => Arc::new(Disk::new(to)),
     };
     Ok(match &access.keys {
-        Some(file) => Arc::new(Encrypted::new(site, file)?),
-        None => site,
+        Some(file) => Arc::new(Encrypted::new(destination, file)?),
+        None => destination,
     })
 }
 
@@ -81,8 +81,8 @@ pub fn open(to: &str, access: &Access) -> Result<Site, String> {
 pub const GLIMPSE: usize = 64;
 
 /// True when an object has this name, whether or not it can be read.
-pub(crate) fn exists(site: &Site, name: &str) -> Result<bool, Error> {
-    match site.fetch(name, 0, GLIMPSE) {
+pub(crate) fn exists(destination: &Destination, name: &str) -> Result<bool, Error> {
+    match destination.fetch(name, 0, GLIMPSE) {
         Ok(part) => Ok(part.is_some()),
         Err(Error::Damaged(_) | Error::WrongKey(_)) => Ok(true),
         Err(error) => Err(error),
@@ -132,6 +132,10 @@ pub fn read_ahead<T: Sync, R: Send>(
         Ok(())
     })
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Destination as Site;
 
 #[cfg(test)]
 mod tests {

@@ -8,7 +8,7 @@ use sqlparser::ast::{
 
 use super::column_type::quote_name;
 use super::definition::{bare, word_of};
-use super::types::Refusal;
+use super::types::MysqlError;
 
 /// What a key is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -112,7 +112,7 @@ pub fn action(action: &ReferentialAction) -> &'static str {
 }
 
 /// `name`, or `name(191)`, which the parser takes for a call.
-pub fn key_part(column: &IndexColumn) -> Result<(String, Option<u64>), Refusal> {
+pub fn key_part(column: &IndexColumn) -> Result<(String, Option<u64>), MysqlError> {
     match &column.column.expr {
         Expr::Identifier(name) => Ok((name.value.clone(), None)),
         Expr::Function(Function { name, args, .. }) => {
@@ -127,9 +127,9 @@ pub fn key_part(column: &IndexColumn) -> Result<(String, Option<u64>), Refusal> 
             };
             match prefix {
                 Some(prefix) => Ok((bare(name), Some(prefix))),
-                None => Err(Refusal::unsupported("a key over an expression")),
+                None => Err(MysqlError::unsupported("a key over an expression")),
             }
         }
-        _ => Err(Refusal::unsupported("a key over an expression")),
+        _ => Err(MysqlError::unsupported("a key over an expression")),
     }
 }

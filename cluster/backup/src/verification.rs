@@ -15,10 +15,10 @@ use std::time::{Duration, Instant};
 use tidegate_engine::{Seq, clock};
 use tidegate_replica::archive::line::Mark;
 
+use super::destination::fresh;
 use super::folder::{BASES, EXAMS, Folder};
 use super::plan::{Plan, Target};
 use super::restore::stage;
-use super::site::fresh;
 use crate::Error;
 
 #[doc(hidden)]
@@ -28,9 +28,9 @@ pub use crate::released::{examine, examine_end};
 const PAUSE: Duration = Duration::from_secs(3600);
 
 /// Examines now and then, beside everything else.
-pub struct Examiner {
+pub struct Verifier {
     every: Duration,
-    /// Where there is room for the whole database.
+    /// A directory with space for the whole database.
     scratch: PathBuf,
     looked: Option<Instant>,
     /// When one went well, in milliseconds since 1970; before the first one, when the archive began.
@@ -48,7 +48,7 @@ struct Passed {
     damage: Option<String>,
 }
 
-impl Examiner {
+impl Verifier {
     /// Zero examines nothing.
     pub fn new(every: Duration, scratch: &Path) -> Self {
         Self {
@@ -206,3 +206,7 @@ fn beside(scratch: &Path, restore: impl FnOnce(&Path) -> Result<(), Error>) -> R
     std::fs::remove_dir_all(&dir).ok();
     outcome
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Verifier as Examiner;
