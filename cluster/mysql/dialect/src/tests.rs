@@ -1,5 +1,6 @@
 //! Statements of MySQL in, SQLite's text out; then the same on a real engine.
 
+use tidegate_mysql_schema::testing::{MOMENT, context};
 use tidegate_sql::value::Value;
 
 use super::*;
@@ -29,26 +30,6 @@ const TABLES: [&str; 3] = [
     ) COMMENT='of posts'",
     "CREATE TABLE codes (code varchar(10) COLLATE utf8mb4_bin PRIMARY KEY, doc json, raw varbinary(16))",
 ];
-
-pub(super) const MODES: Modes = Modes {
-    strict: false,
-    no_zero_date: false,
-    no_zero_in_date: false,
-    only_full_group_by: false,
-    ..Modes::DEFAULT
-};
-
-pub(super) fn context(definitions: &Definitions) -> Context<'_> {
-    Context {
-        database: "app",
-        modes: MODES,
-        found_rows: false,
-        foreign_key_checks: true,
-        numbers: &[],
-        variables: &[],
-        definitions,
-    }
-}
 
 fn steps(sql: &str) -> Vec<Step> {
     let definitions = Definitions::of(&TABLES);
@@ -196,17 +177,6 @@ fn an_insert_converts_its_values_before_they_are_bound() {
     assert_eq!(values, [Value::Integer(12), "y".repeat(255).into()]);
     assert!(steps[0].answers.has_made_ids(&[]));
 }
-
-const MOMENT: Moment<'static> = Moment {
-    now_us: 1_704_067_200_000_000,
-    zone_s: 0,
-    last_id: 0,
-    row_count: 0,
-    found_rows: 0,
-    connection: 1,
-    user: "root@localhost",
-    kept: &[],
-};
 
 #[test]
 fn what_is_not_known_to_mean_the_same_is_refused_by_name() {

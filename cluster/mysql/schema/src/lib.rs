@@ -25,4 +25,6 @@ pub mod limits;
 pub mod mark;
 pub mod quoting;
 pub mod spelling;
+#[doc(hidden)]
+pub mod testing;
 pub mod types;

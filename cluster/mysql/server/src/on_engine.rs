@@ -6,38 +6,8 @@ use tidegate_engine::functions::convert;
 use tidegate_engine::value::Value;
 use tidegate_engine::{Engine, Options, Params, Session};
 use tidegate_mysql_dialect::*;
+use tidegate_mysql_schema::testing::{MODES, MOMENT, context};
 use tidegate_mysql_wire::literals;
-
-const MODES: Modes = Modes {
-    strict: false,
-    no_zero_date: false,
-    no_zero_in_date: false,
-    only_full_group_by: false,
-    ..Modes::DEFAULT
-};
-
-const MOMENT: Moment<'static> = Moment {
-    now_us: 1_704_067_200_000_000,
-    zone_s: 0,
-    last_id: 0,
-    row_count: 0,
-    found_rows: 0,
-    connection: 1,
-    user: "root@localhost",
-    kept: &[],
-};
-
-fn context(definitions: &Definitions) -> Context<'_> {
-    Context {
-        database: "app",
-        modes: MODES,
-        found_rows: false,
-        foreign_key_checks: true,
-        numbers: &[],
-        variables: &[],
-        definitions,
-    }
-}
 
 /// A database whose statements come in MySQL's words.
 pub(super) struct Server {

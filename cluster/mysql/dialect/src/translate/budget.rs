@@ -66,8 +66,8 @@ pub(super) fn too_complex(why: &str) -> MysqlError {
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::tests::context;
     use super::super::super::{Definitions, Plan, plan};
+    use tidegate_mysql_schema::testing::context;
 
     /// The bytes of a statement's translation, or the number of its refusal.
     fn translated(sql: &str) -> Result<usize, u16> {
