@@ -150,8 +150,8 @@ fn large_bars(large: &Large) -> [Verdict; 7] {
     let updates: Vec<_> = updates
         .map(|[answered, applied]| applied / answered)
         .collect();
-    let replayed = large.replayed.iter();
-    // The difference of two restores: less than a second is noise, and may be below zero.
+    // The difference of two restores. That of the INSERTs is within the noise, so it gives no rate.
+    let replayed = large.replayed.iter().skip(1);
     let replayed: Vec<_> = replayed
         .map(|(rows, took)| *rows as f64 / took.max(1.0))
         .collect();
@@ -180,12 +180,7 @@ fn large_bars(large: &Large) -> [Verdict; 7] {
             100.0,
             "MB/s",
         ),
-        Verdict::at_least(
-            "restore of changes: INSERTs / UPDATEs",
-            &replayed,
-            50_000.0,
-            "rows/s",
-        ),
+        Verdict::at_least("restore of changes: UPDATEs", &replayed, 50_000.0, "rows/s"),
     ]
 }
 

@@ -192,7 +192,7 @@ pub fn table(out: &mut String, sizes: &[Large]) -> Result<()> {
     if sizes.is_empty() {
         return Ok(());
     }
-    out.push_str("\n## A large table with an index\n\nOne run each, and the median of five restores. The time that changes add is the difference between two restores, so a small or negative figure is noise. The restore rate among the targets assumes at least one second.\n\n");
+    out.push_str("\n## A large table with an index\n\nOne run each, and the median of five restores. The time that changes add is the difference between two restores, so a small or negative figure is noise. No rate is derived for the INSERTs, whose share is too small to measure.\n\n");
     let mut row = |name: &str, cell: &dyn Fn(&Large) -> String| {
         let cells: Vec<_> = sizes.iter().map(cell).collect();
         writeln!(out, "| {name} | {} |", cells.join(" | "))
