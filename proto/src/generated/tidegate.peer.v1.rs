@@ -926,6 +926,7 @@ pub mod session_request {
 /// Further fields of SessionRequest, numbered from 11. The two messages are encoded one after the
 /// other and sent in SessionParts, however small they are. A primary ignores the fields that it
 /// does not know.
+#[non_exhaustive]
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionRequestExtension {
     /// With SessionExecute: the statement was derived from the schema at this position of the log.
@@ -945,6 +946,7 @@ pub struct SessionRequestExtension {
 }
 /// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
 /// to a replica whose request asked for it: other callers expect a small reply in one piece.
+#[non_exhaustive]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SessionReplyExtension {
     /// The request's `kill` was understood.
