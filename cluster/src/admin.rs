@@ -242,9 +242,9 @@ async fn history_of(State(admin): State<Arc<Admin>>) -> Response<Body> {
 /// The database as it is now, for a backup. 503 when it cannot be taken.
 async fn copy(State(admin): State<Arc<Admin>>) -> Response<Body> {
     let status = admin.status.borrow().clone();
-    match copy::answer(&admin.engine, status).await {
+    match copy::stream(&admin.engine, status).await {
         Ok(answer) => answer,
-        Err(why) => told(StatusCode::SERVICE_UNAVAILABLE, why),
+        Err(error) => told(StatusCode::SERVICE_UNAVAILABLE, error.into()),
     }
 }
 
@@ -300,7 +300,7 @@ async fn base_backup(State(admin): State<Arc<Admin>>) -> Response<Body> {
                         `backup`";
             told(StatusCode::ACCEPTED, text.to_owned())
         }
-        Err(why) => told(StatusCode::INTERNAL_SERVER_ERROR, why),
+        Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, error.into()),
     }
 }
 

@@ -1,16 +1,16 @@
 //! The archive as one node sees it: where it stands, and how it goes on.
 //!
-//! What is written already is found by name, link after link, for as long as it is on the history of this node. So
-//! the next writer continues where the last one ended, a node that others overtook notices, and what only a former
-//! primary had is left beside. A state is read in a short view each second with changes; a link takes those of some
-//! seconds. A new base is made from the same view as the link that ends there.
+//! What is written already is found by name, log segment after log segment, for as long as it is on the history of this
+//! node. So the next writer continues where the last one ended, a node that others overtook notices, and what only a
+//! former primary had is left beside. A state is read in a short view each second with changes; a log segment takes
+//! those of some seconds. A new base is made from the same view as the log segment that ends there.
 //!
-//! Where nothing fits (the log does not reach back, or a link of another history has the name of the next one) the
-//! archive begins anew with a base: what was before stays, and there is a hole between.
+//! Where nothing fits (the log does not reach back, or a log segment of another history has the name of the next one)
+//! the archive begins anew with a base: what was before stays, and there is a hole between.
 //!
 //! Three steps, so that no database is held open while a slow folder is written to: [`Archive::look`] reads the
 //! folder, [`Archive::read`] the database, and [`Archive::write`] writes. A store may take long for that: meanwhile
-//! [`Beside`] reads on, so that no second is missing afterwards, and a new base is written beside the links.
+//! [`Beside`] reads on, so that no second is missing afterwards, and a new base is written beside the log segments.
 
 mod audit;
 mod chain;
@@ -93,8 +93,8 @@ enum Course {
 }
 
 impl Archive {
-    /// Of this node's cluster. `is_alone`: no other node writes, whatever happens. `scratch`: a directory with space for
-    /// the whole database.
+    /// Of this node's cluster. `is_alone`: no other node writes, whatever happens. `scratch`: a directory with space
+    /// for the whole database.
     pub fn new(
         destination: &Destination,
         maker: Maker,
@@ -137,7 +137,7 @@ impl Archive {
         }
     }
 
-    /// It is time for the next link, or to see whether another node has written one.
+    /// It is time for the next log segment, or to see whether another node has written one.
     pub fn is_due(&self, now: Instant) -> bool {
         let since = self
             .looked
@@ -171,7 +171,7 @@ impl Archive {
     }
 
     /// Finds out where the archive ends for a node that stands there, whose log is complete from `floor` on. After an
-    /// error everything is as it was, and it is due again when a link would be.
+    /// error everything is as it was, and it is due again when a log segment would be.
     pub fn look(&mut self, own: &Standing, floor: Seq, now: Instant) -> Result<(), String> {
         let looked = self.look_now(own, floor, now);
         if looked.is_err() {
@@ -314,7 +314,7 @@ impl Archive {
             }
             Err(error) => return Err(error.to_string()),
         };
-        // After a commit in between it is taken with the next link instead.
+        // After a commit in between it is taken with the next log segment instead.
         if reading.mark == tip.mark && reading.opening == tip.opening {
             reading.committed_ms = tip.committed_ms;
             self.making
@@ -323,7 +323,7 @@ impl Archive {
         Ok(())
     }
 
-    /// Writes a link of what was read, and begins a base if one was read with it.
+    /// Writes a log segment of what was read, and begins a base if one was read with it.
     pub fn write(&mut self, now: Instant) -> Result<(), String> {
         if !self.is_due(now) {
             return Ok(());
@@ -343,11 +343,11 @@ impl Archive {
             self.repair.made(&base.seal, now);
             work.tip.adopt(base);
         }
-        let Some((link, batches)) = work.link(&self.maker) else {
+        let Some((segment, batches)) = work.link(&self.maker) else {
             self.is_well = was_well;
             return Ok(());
         };
-        let Some(link) = self.folder.add_link(link, batches)? else {
+        let Some(segment) = self.folder.write_segment(segment, batches)? else {
             // Another node was faster: the next turn sees how far it went.
             self.looked = None;
             return Ok(());
@@ -357,7 +357,7 @@ impl Archive {
             // What is before may be needed yet.
             self.retention.go_on(&self.folder, now);
         }
-        if let Some(last) = work.written(&link).filter(|last| last.copy.is_some()) {
+        if let Some(last) = work.written(&segment).filter(|last| last.copy.is_some()) {
             work.tip.since_base = 0;
             let way = &work.tip.way;
             self.making.begin(&self.folder, &self.maker, last, way);
@@ -407,7 +407,7 @@ impl Archive {
         }
     }
 
-    /// No link can be added behind one that cannot be read.
+    /// No log segment can be added behind one that cannot be read.
     fn begin_behind_damage(&mut self, why: String, tip: &Tip) -> Course {
         let course = self.begin_anew(&why);
         self.note_at(why, Some(tip));

@@ -33,7 +33,7 @@ use super::verification::Verifier;
 
 const PERIOD: Duration = Duration::from_secs(1);
 /// A node that stops waits so long for the place to take its last seconds.
-const LAST_LINK_MAX: Duration = Duration::from_secs(2);
+const LAST_SEGMENT_MAX: Duration = Duration::from_secs(2);
 
 /// See the module's head.
 pub struct Archiver {
@@ -142,7 +142,7 @@ impl Archiver {
             let turn = tokio::task::spawn_blocking(move || self.turn(Some(archive)).1);
             turn.await.ok()?.err()
         };
-        let failed = tokio::time::timeout(LAST_LINK_MAX, last).await;
+        let failed = tokio::time::timeout(LAST_SEGMENT_MAX, last).await;
         if let Some(why) = failed.unwrap_or_else(|late| Some(late.to_string())) {
             tracing::warn!(why, "the archive may lack this node's last commits");
         }
@@ -178,12 +178,12 @@ impl Archiver {
         let is_alone = self.uploader.is_some();
         let mut archive = match known {
             Some(archive) => archive,
-            None => match destination::open(&self.to, &self.access) {
+            None => match destination::connect(&self.to, &self.access) {
                 Ok(destination) => {
                     let maker = Maker::of(&status);
                     Archive::new(&destination, maker, self.pace, is_alone, &self.scratch)
                 }
-                Err(why) => return (None, Err(why)),
+                Err(why) => return (None, Err(why.into())),
             },
         };
         let (now, is_ours) = (

@@ -45,7 +45,7 @@ pub struct Base {
     /// What it holds.
     #[serde(flatten)]
     pub holds: Holds,
-    /// Hash of the way to it, if links lead here; see [`LogSegment::way`](super::segment::LogSegment::way).
+    /// Hash of the way to it, if log segments lead here; see [`LogSegment::way`](super::segment::LogSegment::way).
     #[serde(default)]
     pub follows: String,
     /// Hash of each piece, in order; empty while it is on its way.

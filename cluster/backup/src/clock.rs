@@ -31,11 +31,11 @@ pub(super) fn recorded(before_ms: i64, committed_ms: i64) -> i64 {
 /// Takes the times of base backups in the order of their positions, and tells those that were dated by a clock that
 /// was behind: they look older than they are.
 #[derive(Default)]
-pub(super) struct Order {
+pub(super) struct TimeOrder {
     latest_ms: Option<i64>,
 }
 
-impl Order {
+impl TimeOrder {
     /// False when an earlier base backup has a later time that can be believed.
     pub(super) fn admits(&mut self, ms: i64) -> bool {
         let is_behind = self.latest_ms.is_some_and(|latest| falls(latest, ms));

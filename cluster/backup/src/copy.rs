@@ -20,6 +20,10 @@ use super::base::{Base, Maker};
 use super::destination::{self, Access};
 use super::folder::{COPIES, Folder};
 use super::found::Found;
+use crate::Error;
+
+#[doc(hidden)]
+pub use crate::released::answer;
 
 /// Chunks that wait for a slow reader.
 const CHUNKS_MAX: usize = 4;
@@ -35,13 +39,15 @@ pub enum Refused {
     ByPlace(String),
 }
 
-/// Copies, and answers.
-pub async fn answer(slot: &EngineSlot, status: NodeStatus) -> Result<Response<Body>, String> {
+/// Takes a backup, and streams it as the response.
+pub async fn stream(slot: &EngineSlot, status: NodeStatus) -> Result<Response<Body>, Error> {
     let (permit, reading) = take(slot, &status).await?;
-    let base = Base::new(&Maker::of(&status), &reading, "")?;
-    let snapshot = reading.copy.ok_or("no pages were read")?;
+    let base = Base::new(&Maker::of(&status), &reading, "").map_err(Error::Failed)?;
+    let snapshot = reading
+        .copy
+        .ok_or_else(|| Error::failed("no pages were read"))?;
     let content = snapshot.content();
-    let mut first = serde_json::to_vec(&base).map_err(|error| error.to_string())?;
+    let mut first = serde_json::to_vec(&base).map_err(Error::failed)?;
     first.push(b'\n');
     let length = first.len() as u64 + content.bytes;
     let (chunks, body) = mpsc::channel::<std::io::Result<Bytes>>(CHUNKS_MAX);
@@ -87,17 +93,24 @@ pub async fn put(
         let maker = Maker::of(&status);
         let cluster = maker.cluster.clone();
         // The whole database is read for it: not in vain, if that can be known.
-        let opening = aside(move || {
-            let folder = Folder::new(&destination::open(&to, &access)?, &cluster);
-            folder.prepare(true).map(|()| folder)
+        let opening = off_thread(move || {
+            let folder = Folder::new(&destination::connect(&to, &access)?, &cluster);
+            folder.prepare(true)?;
+            Ok(folder)
         });
-        let folder = opening.await.map_err(Refused::ByPlace)?;
-        let (permit, reading) = take(&slot, &status).await.map_err(Refused::Now)?;
-        let writing = aside(move || {
+        let folder = opening
+            .await
+            .map_err(|error| Refused::ByPlace(error.into()))?;
+        let (permit, reading) = take(&slot, &status)
+            .await
+            .map_err(|error| Refused::Now(error.into()))?;
+        let writing = off_thread(move || {
             let _permit = permit;
-            folder.add_base(COPIES, &maker, &reading, "")
+            folder.write_base(COPIES, &maker, &reading, "")
         });
-        let found = writing.await.map_err(Refused::ByPlace)?;
+        let found = writing
+            .await
+            .map_err(|error| Refused::ByPlace(error.into()))?;
         tracing::info!(
             position = found.base.position,
             "an on-demand backup was taken"
@@ -109,11 +122,11 @@ pub async fn put(
 }
 
 /// Waits for what takes long and holds no database.
-pub(super) async fn aside<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, String> + Send + 'static,
-) -> Result<T, String> {
+pub(super) async fn off_thread<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+) -> Result<T, Error> {
     let done = tokio::task::spawn_blocking(work).await;
-    done.unwrap_or_else(|error| Err(error.to_string()))
+    done.unwrap_or_else(|error| Err(Error::failed(error)))
 }
 
 /// What is told of one, for programs.
@@ -133,26 +146,28 @@ pub fn told(base: &Base, place: Option<String>) -> Value {
 async fn take(
     slot: &EngineSlot,
     status: &NodeStatus,
-) -> Result<(SemaphorePermit<'static>, Reading), String> {
+) -> Result<(SemaphorePermit<'static>, Reading), Error> {
     if status.state != State::Ready {
-        return Err(format!(
+        return Err(Error::Unavailable(format!(
             "{} is {}: take the backup of a node that is ready",
             status.node,
             status.state.as_str()
-        ));
+        )));
     }
+    let unavailable = |why: &str| Error::Unavailable(why.to_owned());
     let permit = ONE_AT_A_TIME.try_acquire();
-    let permit = permit.map_err(|_| "another backup is in progress; try again when it is done")?;
+    let permit = permit
+        .map_err(|_| unavailable("another backup is in progress; try again when it is done"))?;
     let engine = slot
         .get()
-        .ok_or("this node has no database open at the moment")?;
+        .ok_or_else(|| unavailable("this node has no database open at the moment"))?;
     let open = slot.clone();
     // A caller that wants to close the database waits for its holders.
     let is_closing = move || open.get().is_none();
     let taking = move || Reader::first(engine.store(), &is_closing);
     let taken = tokio::task::spawn_blocking(taking).await;
     let reading = taken
-        .map_err(|error| error.to_string())?
-        .map_err(|error| format!("the backup failed: {error}"))?;
+        .map_err(Error::failed)?
+        .map_err(|error| Error::failed(error).within("the backup failed"))?;
     Ok((permit, reading))
 }

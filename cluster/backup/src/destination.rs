@@ -18,7 +18,7 @@ use super::pieces::PIECE_BYTES;
 use crate::Error;
 
 #[doc(hidden)]
-pub use crate::released::{Trouble, ahead};
+pub use crate::released::{Trouble, ahead, open};
 
 /// So many pieces are read ahead at a time.
 pub const PIECES: usize = 4;
@@ -60,18 +60,18 @@ pub struct Part {
     pub total: u64,
 }
 
-/// A place, as it is handed around.
+/// A backup destination, shared.
 pub type Destination = Arc<dyn Objects>;
 
-/// The place that the user wrote: a folder, or `s3://bucket/prefix`.
-pub fn open(to: &str, access: &Access) -> Result<Destination, String> {
-    check(to, access)?;
+/// The destination that the user named: a directory, or `s3://bucket/prefix`.
+pub fn connect(to: &str, access: &Access) -> Result<Destination, Error> {
+    check(to, access).map_err(Error::Misconfigured)?;
     let destination: Destination = match to.strip_prefix(BUCKET) {
-        Some(bucket) => Arc::new(Bucket::open(bucket, access)?),
+        Some(bucket) => Arc::new(Bucket::open(bucket, access).map_err(Error::Misconfigured)?),
         None => Arc::new(Disk::new(to)),
     };
     Ok(match &access.keys {
-        Some(file) => Arc::new(Encrypted::new(destination, file)?),
+        Some(file) => Arc::new(Encrypted::new(destination, file).map_err(Error::Misconfigured)?),
         None => destination,
     })
 }
@@ -103,18 +103,18 @@ pub fn is_fresh(word: &str) -> bool {
 
 /// Does this with each, so many at a time, and hands over what came of it in order. The first error ends it.
 pub fn read_ahead<T: Sync, R: Send>(
-    lanes: usize,
+    workers: usize,
     all: &[T],
     work: impl Fn(&T) -> R + Sync,
     mut take: impl FnMut(R) -> Result<(), Error>,
 ) -> Result<(), Error> {
     std::thread::scope(|scope| {
-        let lanes = lanes.min(all.len());
-        let lanes: Vec<_> = (0..lanes)
-            .map(|lane| {
+        let workers = workers.min(all.len());
+        let workers: Vec<_> = (0..workers)
+            .map(|worker| {
                 // One waits here while the next is being made.
                 let (done, next) = sync_channel(0);
-                let (work, mine) = (&work, all.iter().skip(lane).step_by(lanes));
+                let (work, mine) = (&work, all.iter().skip(worker).step_by(workers));
                 scope.spawn(move || {
                     for one in mine {
                         if done.send(work(one)).is_err() {
@@ -126,7 +126,7 @@ pub fn read_ahead<T: Sync, R: Send>(
             })
             .collect();
         for index in 0..all.len() {
-            let made = lanes[index % lanes.len()].recv();
+            let made = workers[index % workers.len()].recv();
             take(made.map_err(|_| Error::failed("read-ahead was interrupted"))?)?;
         }
         Ok(())

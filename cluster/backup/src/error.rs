@@ -11,7 +11,7 @@ pub(crate) const CHANGED: &str = "differs from what was written";
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The destination did not answer, or refused. The object may be intact: try again.
+    /// The destination or the node did not answer, or refused. The object may be intact: try again.
     #[error("{0}")]
     Unavailable(String),
     /// An object is missing or was changed. Use another backup, and take a new base backup.
@@ -26,6 +26,9 @@ pub enum Error {
     /// The archive does not contain the requested state.
     #[error("{0}")]
     NotRecoverable(String),
+    /// The URL, credentials, CA file or key file of a destination cannot be used. Correct the settings.
+    #[error("{0}")]
+    Misconfigured(String),
     /// Any other failure: of the database, the local disk, or a comparison of restored rows.
     #[error("{0}")]
     Failed(String),
@@ -64,6 +67,7 @@ impl Error {
         | Self::WrongKey(why)
         | Self::TooNew(why)
         | Self::NotRecoverable(why)
+        | Self::Misconfigured(why)
         | Self::Failed(why)) = &mut self;
         *why = format!("{context}: {why}");
         self
@@ -96,7 +100,8 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::destination::{Access, open};
+    use crate::destination::{Access, connect};
+    use crate::folder::Folder;
     use crate::pieces::{Content, Packer, Piece};
 
     fn destination(dir: &Path, digit: &str) -> Destination {
@@ -106,7 +111,24 @@ mod tests {
             keys: Some(keys),
             ..Access::default()
         };
-        open(dir.to_str().expect("UTF-8"), &access).expect("a directory")
+        connect(dir.to_str().expect("UTF-8"), &access).expect("a directory")
+    }
+
+    #[test]
+    fn settings_that_cannot_work_are_told_apart_from_a_destination_that_is_down() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let access = Access {
+            keys: Some(dir.path().join("no-such-key")),
+            ..Access::default()
+        };
+        let error = connect(dir.path().to_str().expect("UTF-8"), &access).err();
+        assert!(matches!(error, Some(Error::Misconfigured(why)) if why.contains("no-such-key")));
+
+        let file = dir.path().join("file");
+        std::fs::write(&file, "").expect("a file");
+        let destination = connect(file.to_str().expect("UTF-8"), &Access::default());
+        let listed = Folder::find_all(&destination.expect("valid settings"));
+        assert!(matches!(listed, Err(Error::Unavailable(_))));
     }
 
     #[test]

@@ -3,12 +3,12 @@
 //! ```text
 //! <cluster id>/base/<state>/<word>-0000 …   pieces of the database
 //! <cluster id>/base/<state>/base.json       what they are: without it there is no backup
-//! <cluster id>/log/<state>                  a link that begins there
+//! <cluster id>/log/<state>                  a log segment that begins there
 //! <cluster id>/log/<state>.<word>-0000 …    its contents, where they are long
 //! <cluster id>/kept/<state>                 the base with which the archive begins: what was before is given up
 //! <cluster id>/exam/<time>                  when a restore verification passed
 //! <cluster id>/renew/<state>.<seal>         a request for a base backup that supersedes this one
-//! <cluster id>/copy/<state>/…               a backup that an operator asked for, like a base: no link goes on from it
+//! <cluster id>/copy/<state>/…               a backup that an operator asked for, like a base: no log segment goes on from it
 //! ```
 //!
 //! Nothing is ever overwritten. So two nodes that write at a time do no harm, and what is there never changes.
@@ -31,7 +31,7 @@ use crate::Error;
 pub const BASES: &str = "base";
 /// See [`BASES`].
 pub const COPIES: &str = "copy";
-/// Where links lie.
+/// Where log segments lie.
 pub const LINKS: &str = "log";
 /// Where it is said when it was examined.
 pub const EXAMS: &str = "exam";
@@ -68,7 +68,7 @@ impl Folder {
     }
 
     /// Every cluster that has a part in it, by id.
-    pub fn all(destination: &Destination) -> Result<Vec<Self>, String> {
+    pub fn find_all(destination: &Destination) -> Result<Vec<Self>, Error> {
         let mut all = destination.names("")?;
         all.retain(|name| ClusterId::parse(name).is_some());
         all.sort();
@@ -118,7 +118,7 @@ impl Folder {
     }
 
     /// Every base that was not given up, or every backup that an operator asked for.
-    pub fn bases(&self, kind: &str) -> Result<BTreeSet<Mark>, String> {
+    pub fn list_bases(&self, kind: &str) -> Result<BTreeSet<Mark>, Error> {
         let mut marks: Vec<Mark> = self.marks(kind)?.into_iter().collect();
         if kind == BASES {
             let first = self.first()?;
@@ -135,8 +135,8 @@ impl Folder {
         Ok(there)
     }
 
-    /// Every link that begins there or later, and was not given up.
-    pub fn links(&self, from: Seq) -> Result<BTreeSet<Mark>, String> {
+    /// Every log segment that begins there or later, and was not given up.
+    pub fn list_segments(&self, from: Seq) -> Result<BTreeSet<Mark>, Error> {
         let first = Mark::new(from.max(self.first()?).get(), 0);
         let names = self
             .destination
@@ -149,7 +149,7 @@ impl Folder {
         format!("{}/{kind}/{mark}/{BASE}", self.cluster)
     }
 
-    /// The name of a link.
+    /// The name of a log segment.
     pub fn link_name(&self, mark: Mark) -> String {
         format!("{}/{LINKS}/{mark}", self.cluster)
     }
@@ -159,7 +159,7 @@ impl Folder {
         self.destination.place(&self.base_name(BASES, mark))
     }
 
-    /// Where people find a link.
+    /// Where people find a log segment.
     pub fn link_place(&self, mark: Mark) -> String {
         self.destination.place(&self.link_name(mark))
     }
@@ -179,31 +179,34 @@ impl Folder {
         }
     }
 
-    /// Writes what was read as a base, or as a backup that an operator asked for. `follows`: the way to it, if links
-    /// lead there. Gives the one that is there already, if there is a whole one of the same state.
-    pub fn add_base(
+    /// Writes what was read as a base, or as a backup that an operator asked for. `follows`: the way to it, if log
+    /// segments lead there. Gives the one that is there already, if there is a whole one of the same state.
+    pub fn write_base(
         &self,
         kind: &str,
         maker: &Maker,
         reading: &Reading,
         follows: &str,
-    ) -> Result<Found, String> {
-        let base = Base::new(maker, reading, follows)?;
-        let copy = reading.copy.as_ref().ok_or("no pages were read")?;
-        let Some(mut writer) = Writer::begin(&self.destination, kind, base.clone())? else {
-            return Ok(self.base_backup(kind, base.mark())?);
+    ) -> Result<Found, Error> {
+        let base = Base::new(maker, reading, follows).map_err(Error::Failed)?;
+        let copy = reading
+            .copy
+            .as_ref()
+            .ok_or_else(|| Error::failed("no pages were read"))?;
+        let Some(mut writer) = Writer::start(&self.destination, kind, base.clone())? else {
+            return self.base_backup(kind, base.mark());
         };
         let (mut offset, mut chunk) = (0, vec![0; 1 << 20]);
         while offset < base.bytes {
             let length = copy.read_at(offset, &mut chunk);
-            let length = length.map_err(|error| error.to_string())?;
-            writer.write(&chunk[..length])?;
+            let length = length.map_err(Error::failed)?;
+            writer.append(&chunk[..length])?;
             offset += length as u64;
         }
-        writer.finish()
+        writer.complete()
     }
 
-    /// What a link says of itself, if it is there. Its contents are read when they are asked for.
+    /// What a log segment says of itself, if it is there. Its contents are read when they are asked for.
     pub fn segment(&self, mark: Mark) -> Result<Option<Stored>, Error> {
         Stored::load(
             &self.destination,
@@ -212,33 +215,37 @@ impl Folder {
         )
     }
 
-    /// Creates a link of these batches, and gives it back as it lies there. `None` when another one has its name.
-    pub fn add_link(
+    /// Creates a log segment of these batches, and gives it back as it lies there. `None` when another one has its
+    /// name.
+    pub fn write_segment(
         &self,
-        link: LogSegment,
+        segment: LogSegment,
         batches: &[Spool],
-    ) -> Result<Option<LogSegment>, String> {
-        let (name, word) = (self.link_name(link.mark()), fresh()?);
+    ) -> Result<Option<LogSegment>, Error> {
+        let (name, word) = (
+            self.link_name(segment.mark()),
+            fresh().map_err(Error::Failed)?,
+        );
         let mut packer = Packer::new(&self.destination, format!("{name}.{word}-"));
         for batch in batches {
             packer.copy(batch.reader())?;
         }
-        let (link, contents) = match packer.small() {
+        let (segment, contents) = match packer.small() {
             Some(small) => {
-                let small = small?;
-                (link.sealed(String::new(), vec![hash(&small)]), small)
+                let small = small.map_err(Error::Failed)?;
+                (segment.sealed(String::new(), vec![hash(&small)]), small)
             }
-            None => (link.sealed(word, packer.finish()?), Vec::new()),
+            None => (segment.sealed(word, packer.finish()?), Vec::new()),
         };
-        let mut text = serde_json::to_vec(&link).map_err(|error| error.to_string())?;
+        let mut text = serde_json::to_vec(&segment).map_err(Error::failed)?;
         text.push(b'\n');
         text.extend(contents);
         if packer.commit(&name, text)? {
-            return Ok(Some(link));
+            return Ok(Some(segment));
         }
-        match self.segment(link.mark()) {
+        match self.segment(segment.mark()) {
             // The answer to the first attempt was lost.
-            Ok(Some(there)) if there.link.seal == link.seal => return Ok(Some(link)),
+            Ok(Some(there)) if there.link.seal == segment.seal => return Ok(Some(segment)),
             Ok(Some(_)) => packer.discard(),
             Ok(None) | Err(_) => {}
         }

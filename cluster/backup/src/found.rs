@@ -40,11 +40,7 @@ pub struct Found {
 impl Writer {
     /// Begins one of this kind ([`BASES`](super::folder::BASES)). `None` when the same state lies there already,
     /// and was read back whole. A damaged one is replaced.
-    pub fn begin(
-        destination: &Destination,
-        kind: &str,
-        base: Base,
-    ) -> Result<Option<Self>, String> {
+    pub fn start(destination: &Destination, kind: &str, base: Base) -> Result<Option<Self>, Error> {
         let dir = format!("{}/{kind}/{}", base.cluster, base.mark());
         let name = format!("{dir}/{BASE}");
         let replaces = exists(destination, &name)?;
@@ -54,7 +50,7 @@ impl Writer {
             };
             tracing::warn!(why, "replacing a damaged backup of the same position");
         }
-        let upload = fresh()?;
+        let upload = fresh().map_err(Error::Failed)?;
         Ok(Some(Self {
             packer: Packer::new(destination, format!("{dir}/{upload}-")),
             destination: destination.clone(),
@@ -65,16 +61,16 @@ impl Writer {
     }
 
     /// Appends bytes of the database.
-    pub fn write(&mut self, bytes: &[u8]) -> Result<(), String> {
-        self.packer.write(bytes)
+    pub fn append(&mut self, bytes: &[u8]) -> Result<(), Error> {
+        Ok(self.packer.write(bytes)?)
     }
 
     /// Makes it one, if everything has arrived.
-    pub fn finish(mut self) -> Result<Found, String> {
+    pub fn complete(mut self) -> Result<Found, Error> {
         self.base.format = FORMAT;
         self.base.pieces = self.packer.finish()?;
         let base = self.base.sealed();
-        let text = serde_json::to_vec_pretty(&base).map_err(|error| error.to_string())?;
+        let text = serde_json::to_vec_pretty(&base).map_err(Error::failed)?;
         let (destination, name) = (self.destination, self.name);
         // Another node may have repaired it during the upload.
         if self.replaces
@@ -129,8 +125,8 @@ impl Found {
 
     /// Where people find it.
     pub fn dir(&self) -> String {
-        let destination = self.destination.place(&self.name);
-        let dir = destination.strip_suffix(BASE).unwrap_or(&destination);
+        let place = self.destination.place(&self.name);
+        let dir = place.strip_suffix(BASE).unwrap_or(&place);
         dir.trim_end_matches('/').to_owned()
     }
 

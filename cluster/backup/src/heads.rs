@@ -1,5 +1,5 @@
-//! What links say of themselves, one after the other, and some read ahead: a chain has thousands, and a far store takes
-//! its time for each.
+//! What log segments say of themselves, one after the other, and some read ahead: a chain has thousands, and a far
+//! store takes its time for each.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,23 +17,23 @@ const HELD_MAX: usize = 64;
 pub struct Heads<'a> {
     folder: &'a Folder,
     /// Those that are known to be there.
-    links: BTreeSet<Mark>,
+    segments: BTreeSet<Mark>,
     read: BTreeMap<Mark, Result<Option<LogSegment>, Error>>,
 }
 
 impl<'a> Heads<'a> {
-    /// Of the links that were found.
-    pub fn new(folder: &'a Folder, links: BTreeSet<Mark>) -> Self {
+    /// Of the log segments that were found.
+    pub fn new(folder: &'a Folder, segments: BTreeSet<Mark>) -> Self {
         Self {
             folder,
-            links,
+            segments,
             read: BTreeMap::new(),
         }
     }
 
     /// All of them, by name.
     pub fn links(&self) -> &BTreeSet<Mark> {
-        &self.links
+        &self.segments
     }
 
     /// Where people find one.
@@ -41,21 +41,26 @@ impl<'a> Heads<'a> {
         self.folder.link_place(mark)
     }
 
-    /// What a link says of itself, if it is there. Those behind it in the order of names will be asked for next.
+    /// What a log segment says of itself, if it is there. Those behind it in the order of names will be asked for next.
     pub fn header(&mut self, mark: Mark) -> Result<Option<LogSegment>, Error> {
-        if !self.links.contains(&mark) {
+        if !self.segments.contains(&mark) {
             return read(self.folder, mark);
         }
         if !self.read.contains_key(&mark) {
-            let next: Vec<Mark> = self.links.range(mark..).take(HELD_MAX).copied().collect();
+            let next: Vec<Mark> = self
+                .segments
+                .range(mark..)
+                .take(HELD_MAX)
+                .copied()
+                .collect();
             self.read.clear();
             let mut names = next.iter();
             read_ahead(
                 HEADS,
                 &next,
                 |mark| read(self.folder, *mark),
-                |link| {
-                    self.read.extend(names.next().map(|mark| (*mark, link)));
+                |segment| {
+                    self.read.extend(names.next().map(|mark| (*mark, segment)));
                     Ok(())
                 },
             )?;

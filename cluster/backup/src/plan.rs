@@ -1,7 +1,7 @@
-//! The way to a position or a second: a base, and the links that lead on from it.
+//! The way to a position or a second: a base, and the log segments that lead on from it.
 //!
 //! Only heads are read for it, so it costs little to look first. The newest base before the target begins it. Where a
-//! link is missing nothing is guessed: the places before and behind the hole are named.
+//! log segment is missing nothing is guessed: the places before and behind the hole are named.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use serde::Serialize;
 use tidegate_engine::Seq;
 use tidegate_replica::archive::line::Mark;
 
-use super::clock::{self, Order};
+use super::clock::{self, TimeOrder};
 use super::destination::{HEADS, read_ahead};
 use super::folder::{BASES, COPIES, Folder};
 use super::found::Found;
@@ -40,7 +40,7 @@ pub struct Point {
 /// A part of the way.
 #[derive(Debug, Clone)]
 pub struct Stage {
-    /// The link.
+    /// The log segment.
     pub link: LogSegment,
     /// How many of its states are passed.
     pub states: usize,
@@ -99,9 +99,9 @@ impl From<&State> for Point {
 impl Plan {
     /// To the target in a cluster's archive.
     pub fn to(folder: &Folder, target: Target) -> Result<Self, Error> {
-        let links = folder.links(Seq::ZERO)?;
-        let (bases, copies) = (folder.bases(BASES)?, folder.bases(COPIES)?);
-        let all: BTreeSet<Mark> = bases.union(&links).copied().collect();
+        let segments = folder.list_segments(Seq::ZERO)?;
+        let (bases, copies) = (folder.list_bases(BASES)?, folder.list_bases(COPIES)?);
+        let all: BTreeSet<Mark> = bases.union(&segments).copied().collect();
         let base = choose(folder, (BASES, &bases), &all, target)?;
         let copy = choose(folder, (COPIES, &copies), &all, target)?;
         let later = base.later.into_iter().chain(copy.later);
@@ -109,7 +109,7 @@ impl Plan {
         let unreadable = [base.unreadable, copy.unreadable].concat();
         let line = base
             .found
-            .map(|base| Self::from_base(base, Heads::new(folder, links), target));
+            .map(|base| Self::from_base(base, Heads::new(folder, segments), target));
         let line_end = line.as_ref().map(Self::end);
         let mut plan = match (line, copy.found.map(Self::of_base)) {
             (Some(line), Some(copy)) if copy.reached() > line.reached() => Self {
@@ -148,9 +148,9 @@ impl Plan {
 
     /// From one base to a later one, over everything that lies between them.
     pub fn spanning(folder: &Folder, from: Mark, to: Mark) -> Result<Self, Error> {
-        let links = Heads::new(folder, folder.links(from.at)?);
+        let segments = Heads::new(folder, folder.list_segments(from.at)?);
         let target = Target::Position(to.at.get());
-        let plan = Self::from_base(folder.base_backup(BASES, from)?, links, target);
+        let plan = Self::from_base(folder.base_backup(BASES, from)?, segments, target);
         match (plan.reached().position == to.at.get(), plan.broken.clone()) {
             (true, _) => Ok(plan),
             (false, why) => {
@@ -161,12 +161,12 @@ impl Plan {
         }
     }
 
-    fn from_base(base: Found, mut links: Heads<'_>, target: Target) -> Self {
+    fn from_base(base: Found, mut segments: Heads<'_>, target: Target) -> Self {
         let (mut at, mut way) = (base.base.mark(), base.base.way().to_owned());
         let mut plan = Self::of_base(base);
         while plan.next.is_none() {
-            let link = match next(&mut links, at, &way) {
-                Ok(Some(link)) => link,
+            let segment = match next(&mut segments, at, &way) {
+                Ok(Some(segment)) => segment,
                 Ok(None) => break,
                 Err(why) => {
                     plan.broken = Some(why);
@@ -174,22 +174,25 @@ impl Plan {
                 }
             };
             let mut passed = 0;
-            for state in &link.states {
+            for state in &segment.states {
                 if !target.admits(Point::from(state)) {
                     plan.next = Some(Point::from(state));
                     break;
                 }
                 passed += 1;
                 way = state.way(&way);
-                at = Mark::new(state.position, link.epoch);
+                at = Mark::new(state.position, segment.epoch);
                 // A later epoch went on from the middle of it.
-                if at.next(links.links()).any(|mark| mark.epoch > at.epoch) {
+                if at.next(segments.links()).any(|mark| mark.epoch > at.epoch) {
                     break;
                 }
             }
             if passed > 0 {
                 let states = passed;
-                plan.stages.push(Stage { link, states });
+                plan.stages.push(Stage {
+                    link: segment,
+                    states,
+                });
             }
         }
         plan.archived = plan.archived.max(at.at);
@@ -239,7 +242,7 @@ impl Plan {
             .filter(|copy| copy.dir() != own);
         let other = copy.map(Self::of_base).or_else(|| {
             let is_in_base = error.to_string().contains(&own);
-            let bases = folder.bases(BASES).ok().filter(|_| is_in_base)?;
+            let bases = folder.list_bases(BASES).ok().filter(|_| is_in_base)?;
             let before = bases.range(..self.base.base.mark()).next_back()?;
             Self::spanning(folder, *before, end).ok()
         })?;
@@ -252,12 +255,16 @@ impl Plan {
 
     /// Ends it at the last state whose digests are there.
     pub fn end_proven(&mut self) {
-        while let Some(Stage { link, states }) = self.stages.last_mut() {
-            let mut proven = link.states[..*states].iter();
+        while let Some(Stage {
+            link: segment,
+            states,
+        }) = self.stages.last_mut()
+        {
+            let mut proven = segment.states[..*states].iter();
             let proven = proven.rposition(|state| state.holds.is_some());
             let left = proven.map_or(0, |last| last + 1);
             if left < *states {
-                self.next = link.states.get(left).map(Point::from);
+                self.next = segment.states.get(left).map(Point::from);
             }
             *states = left;
             if left > 0 {
@@ -268,7 +275,7 @@ impl Plan {
     }
 
     /// What lies behind the last state that was found, and before something that the archive has later, is unknown.
-    /// `starts`: where a restore can begin. `line_end`: how far links lead from a base backup.
+    /// `starts`: where a restore can begin. `line_end`: how far log segments lead from a base backup.
     fn require_no_hole(
         &self,
         folder: &Folder,
@@ -313,7 +320,7 @@ fn choose(
         .filter(|mark| !mark.is_left(all))
         .copied()
         .collect();
-    let (mut choice, mut order) = (Choice::default(), Order::default());
+    let (mut choice, mut order) = (Choice::default(), TimeOrder::default());
     let take = |read: Result<Found, Error>| {
         // The key of an old one may be gone.
         match read.map_err(Error::with_right_keys) {
@@ -341,13 +348,13 @@ fn choose(
     Ok(choice)
 }
 
-/// The link that goes on from there.
-fn next(links: &mut Heads<'_>, at: Mark, way: &str) -> Result<Option<LogSegment>, Error> {
+/// The log segment that goes on from there.
+fn next(segments: &mut Heads<'_>, at: Mark, way: &str) -> Result<Option<LogSegment>, Error> {
     let mut other = None;
-    for mark in at.next(links.links()).collect::<Vec<_>>() {
-        match links.header(mark)? {
-            Some(link) if link.follows == way => return Ok(Some(link)),
-            Some(_) => other = other.or(Some(links.place(mark))),
+    for mark in at.next(segments.links()).collect::<Vec<_>>() {
+        match segments.header(mark)? {
+            Some(segment) if segment.follows == way => return Ok(Some(segment)),
+            Some(_) => other = other.or(Some(segments.place(mark))),
             None => {}
         }
     }

@@ -1,22 +1,31 @@
 //! Released functions that report errors as text or as [`Trouble`]. Each calls its successor, which returns an
 //! [`Error`]; new code uses those.
 
+use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
+use std::time::Duration;
 
-use tidegate_engine::Spool;
+use axum::body::Body;
+use axum::http::Response;
 use tidegate_engine::snapshot::restored::Restoring;
+use tidegate_engine::{Seq, Spool};
+use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::NodeStatus;
 use tidegate_replica::archive::line::Mark;
+use tidegate_replica::archive::reading::Reading;
 
-use crate::destination::{self, Destination};
+use crate::base::{Base, Maker};
+use crate::destination::{self, Access, Destination};
 use crate::folder::Folder;
-use crate::found::Found;
+use crate::found::{Found, Writer};
 use crate::heads::Heads;
 use crate::pieces::{self, Piece};
 use crate::plan::{Plan, Target};
 use crate::restore::{self, Becomes, Proven};
 use crate::segment::{LogSegment, State, Stored};
-use crate::{Error, encrypted, verification};
+use crate::survey::{Survey, inspect};
+use crate::{Error, copy, encrypted, retention, verification};
 
 type Text<T> = Result<T, String>;
 
@@ -53,6 +62,37 @@ impl From<Trouble> for String {
 }
 
 impl Folder {
+    /// See [`Self::find_all`].
+    pub fn all(destination: &Destination) -> Text<Vec<Self>> {
+        Ok(Self::find_all(destination)?)
+    }
+
+    /// See [`Self::list_bases`].
+    pub fn bases(&self, kind: &str) -> Text<BTreeSet<Mark>> {
+        Ok(self.list_bases(kind)?)
+    }
+
+    /// See [`Self::list_segments`].
+    pub fn links(&self, from: Seq) -> Text<BTreeSet<Mark>> {
+        Ok(self.list_segments(from)?)
+    }
+
+    /// See [`Self::write_base`].
+    pub fn add_base(
+        &self,
+        kind: &str,
+        maker: &Maker,
+        reading: &Reading,
+        follows: &str,
+    ) -> Text<Found> {
+        Ok(self.write_base(kind, maker, reading, follows)?)
+    }
+
+    /// See [`Self::write_segment`].
+    pub fn add_link(&self, segment: LogSegment, batches: &[Spool]) -> Text<Option<LogSegment>> {
+        Ok(self.write_segment(segment, batches)?)
+    }
+
     /// See [`Self::base_backup`].
     pub fn base(&self, kind: &str, mark: Mark) -> Result<Found, Trouble> {
         Ok(self.base_backup(kind, mark)?)
@@ -73,6 +113,23 @@ impl Found {
     /// See [`Self::stream`].
     pub fn pieces(&self, sink: &mut dyn FnMut(&[u8]) -> Text<()>) -> Text<()> {
         read_all(self.site(), &self.all_pieces(), sink)
+    }
+}
+
+impl Writer {
+    /// See [`Self::start`].
+    pub fn begin(destination: &Destination, kind: &str, base: Base) -> Text<Option<Self>> {
+        Ok(Self::start(destination, kind, base)?)
+    }
+
+    /// See [`Self::append`].
+    pub fn write(&mut self, bytes: &[u8]) -> Text<()> {
+        Ok(self.append(bytes)?)
+    }
+
+    /// See [`Self::complete`].
+    pub fn finish(self) -> Text<Found> {
+        Ok(self.complete()?)
     }
 }
 
@@ -131,6 +188,26 @@ impl Stored {
     pub fn check(&mut self, dir: &Path) -> Text<()> {
         Ok(self.verify(dir)?)
     }
+}
+
+/// See [`destination::connect`].
+pub fn open(to: &str, access: &Access) -> Text<Destination> {
+    Ok(destination::connect(to, access)?)
+}
+
+/// See [`copy::stream`].
+pub async fn answer(slot: &EngineSlot, status: NodeStatus) -> Text<Response<Body>> {
+    Ok(copy::stream(slot, status).await?)
+}
+
+/// See [`inspect`].
+pub fn survey(folder: &Folder, contents: Option<&Path>) -> Text<Survey> {
+    Ok(inspect(folder, contents)?)
+}
+
+/// See [`retention::expire`].
+pub fn remove(folder: &Folder, keep: Duration, now_ms: i64) -> Text<usize> {
+    Ok(retention::expire(folder, keep, now_ms)?)
 }
 
 /// See [`destination::read_ahead`].

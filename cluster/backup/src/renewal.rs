@@ -1,13 +1,13 @@
 //! Requests for a new base backup.
 //!
 //! Any node may be asked for one, or find damage, but one node writes the archive. So a request is an object in the
-//! archive, named after the base backup that is to be superseded: the writer looks for that one name, and nothing has to
-//! be removed afterwards. It holds the damage that was found, or nothing.
+//! archive, named after the base backup that is to be superseded: the writer looks for that one name, and nothing has
+//! to be removed afterwards. It holds the damage that was found, or nothing.
 
 use std::time::{Duration, Instant};
 
 use super::base::Base;
-use super::copy::aside;
+use super::copy::off_thread;
 use super::destination::{self, Access};
 use super::folder::{BASES, Folder, RENEW};
 use super::found::Found;
@@ -31,9 +31,10 @@ pub(super) fn urgent(name: &str) -> String {
     format!("{name}.now")
 }
 
-pub(super) fn request(folder: &Folder, name: &str, why: &str) -> Result<(), String> {
+pub(super) fn request(folder: &Folder, name: &str, why: &str) -> Result<(), Error> {
     let text = format!("{why}\n");
-    folder.site().create(name, text.into_bytes()).map(drop)
+    folder.site().create(name, text.into_bytes())?;
+    Ok(())
 }
 
 /// The reason of a request, if there is one and it can be read.
@@ -48,13 +49,13 @@ pub async fn force(
     (to, access): (String, Access),
     cluster: String,
     position: u64,
-) -> Result<Option<Found>, String> {
+) -> Result<Option<Found>, Error> {
     let folder =
-        aside(move || Ok(Folder::new(&destination::open(&to, &access)?, &cluster))).await?;
+        off_thread(move || Ok(Folder::new(&destination::connect(&to, &access)?, &cluster))).await?;
     let (began, mut asked) = (Instant::now(), None);
     while began.elapsed() < WAIT_MAX {
         let folder = folder.clone();
-        let step = aside(move || Ok((step(&folder, position, &mut asked)?, asked)));
+        let step = off_thread(move || Ok((step(&folder, position, &mut asked)?, asked)));
         let (found, now_asked) = step.await?;
         if found.is_some() {
             return Ok(found);

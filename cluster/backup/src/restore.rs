@@ -54,7 +54,7 @@ pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, E
     let done = fetch_base(plan, &scratch)
         .map(Restoring::hurried)
         .and_then(|restoring| {
-            let proven = follow_links(folder, plan, &restoring)?;
+            let proven = follow_segments(folder, plan, &restoring)?;
             let installed = match into {
                 Becomes::Node(_) => restoring
                     .into_cluster(plan.archived)
@@ -73,7 +73,7 @@ pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, E
 /// Goes it in a directory of its own, up to where a caller can make something of it.
 pub fn stage(folder: &Folder, plan: &Plan, dir: &Path) -> Result<(Restoring, Proven), Error> {
     let restoring = fetch_base(plan, dir)?;
-    let proven = follow_links(folder, plan, &restoring)?;
+    let proven = follow_segments(folder, plan, &restoring)?;
     Ok((restoring, proven))
 }
 
@@ -87,7 +87,7 @@ fn fetch_base(plan: &Plan, dir: &Path) -> Result<Restoring, Error> {
         .map_err(of_engine)
 }
 
-fn follow_links(folder: &Folder, plan: &Plan, restoring: &Restoring) -> Result<Proven, Error> {
+fn follow_segments(folder: &Folder, plan: &Plan, restoring: &Restoring) -> Result<Proven, Error> {
     let base = &plan.base.base;
     let room_bytes = Limits::read().memory / ROOM_SHARE;
     let mut copy = Replay::begin(restoring.store(), room_bytes).map_err(of_engine)?;

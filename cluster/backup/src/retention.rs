@@ -15,11 +15,14 @@ use serde::{Deserialize, Serialize};
 use tidegate_engine::{Seq, clock};
 use tidegate_replica::archive::line::Mark;
 
-use super::clock::Order;
+use super::clock::TimeOrder;
 use super::destination::{HEADS, read_ahead};
 use super::folder::{BASES, Folder, KEPT, LINKS, RENEW};
 use super::found::BASE;
 use crate::Error;
+
+#[doc(hidden)]
+pub use crate::released::remove;
 
 /// From when it was said until it is done.
 const GRACE: Duration = Duration::from_secs(24 * 3600);
@@ -69,13 +72,13 @@ impl Retention {
         self.begun = Some(now);
         let (folder, keep) = (folder.clone(), self.keep);
         self.thread = Some(std::thread::spawn(move || {
-            match remove(&folder, keep, clock::now_ms()) {
+            match expire(&folder, keep, clock::now_ms()) {
                 Ok(0) => {}
                 Ok(removed) => {
                     tracing::info!(removed, "expired backups were removed from the archive")
                 }
                 Err(why) => {
-                    tracing::warn!(why, "expired backups could not be removed from the archive")
+                    tracing::warn!(%why, "expired backups could not be removed from the archive")
                 }
             }
         }));
@@ -83,11 +86,11 @@ impl Retention {
 }
 
 /// Gives up what is old enough, and removes what was given up a day ago. Says how many things were removed.
-pub fn remove(folder: &Folder, keep: Duration, now_ms: i64) -> Result<usize, String> {
+pub fn expire(folder: &Folder, keep: Duration, now_ms: i64) -> Result<usize, Error> {
     let before =
         |span: Duration| now_ms.saturating_sub(i64::try_from(span.as_millis()).unwrap_or(i64::MAX));
     if let Some(oldest) = oldest(folder, before(keep))? {
-        let text = serde_json::to_vec(&Kept { since_ms: now_ms }).map_err(|e| e.to_string())?;
+        let text = serde_json::to_vec(&Kept { since_ms: now_ms }).map_err(Error::failed)?;
         folder.site().create(&kept_name(folder, oldest), text)?;
     }
     for mark in folder.kept()?.into_iter().rev() {
@@ -113,8 +116,8 @@ pub fn remove(folder: &Folder, keep: Duration, now_ms: i64) -> Result<usize, Str
 
 /// The newest intact base that is older than that, if there is something before it and a younger one behind it.
 fn oldest(folder: &Folder, before_ms: i64) -> Result<Option<Mark>, Error> {
-    let bases = folder.bases(BASES)?;
-    let mut all = folder.links(Seq::ZERO)?;
+    let bases = folder.list_bases(BASES)?;
+    let mut all = folder.list_segments(Seq::ZERO)?;
     all.extend(&bases);
     let mut line: Vec<Mark> = bases
         .iter()
@@ -122,7 +125,7 @@ fn oldest(folder: &Folder, before_ms: i64) -> Result<Option<Mark>, Error> {
         .copied()
         .collect();
     line.pop();
-    let (mut order, mut old) = (Order::default(), Vec::new());
+    let (mut order, mut old) = (TimeOrder::default(), Vec::new());
     for mark in line {
         let committed_ms = match folder
             .base_backup(BASES, mark)

@@ -1,10 +1,10 @@
-//! A link of an archive: the way from one state to later ones.
+//! A log segment of an archive: the way from one state to later ones.
 //!
 //! A line of JSON says what it is; the batches follow, one for each state, as they would be sent to a replica.
 //!
-//! Each state has a hash of the whole way to it, and a link holds that of the state where it begins. So nothing can be
-//! put in between, left out, or put in another's place. A link may also begin in the middle of another one: the rest
-//! of that is what only a former primary had.
+//! Each state has a hash of the whole way to it, and a log segment holds that of the state where it begins. So nothing
+//! can be put in between, left out, or put in another's place. A log segment may also begin in the middle of another
+//! one: the rest of that is what only a former primary had.
 //!
 //! The batches are one content, packed like that of a base. As a rule it is short, and lies behind the line.
 
@@ -26,9 +26,9 @@ use crate::error::CHANGED;
 
 /// The first line is shorter than this.
 const HEAD_BYTES_MAX: usize = 256 << 20;
-/// So much is read at first: most links are shorter.
+/// So much is read at first: most log segments are shorter.
 const FIRST_BYTES: usize = 64 << 10;
-/// Of a link that was not packed so much is read at a time.
+/// Of a log segment that was not packed so much is read at a time.
 const PLAIN_BYTES: usize = 4 << 20;
 
 /// What it says of itself. Hashes are written as 32 hexadecimal digits.
@@ -57,7 +57,7 @@ pub struct LogSegment {
     /// Hash of each piece of its batches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pieces: Vec<String>,
-    /// With what their names begin behind that of the link; empty when there is one, behind the line.
+    /// With what their names begin behind that of the log segment; empty when there is one, behind the line.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub upload: String,
     /// Hash of everything above, as this program writes it.
@@ -97,7 +97,7 @@ enum Batches {
     Open(Box<dyn Read + Send>),
 }
 
-/// Batches of a link that was not packed: it may be long.
+/// Batches of a log segment that was not packed: it may be long.
 struct Plain {
     destination: Destination,
     name: String,
@@ -208,13 +208,13 @@ impl Stored {
             let more = more.ok_or_else(|| Error::changed(destination, name))?;
             read.bytes.extend(more.bytes);
         };
-        let link = serde_json::from_slice(&read.bytes[..end]);
-        let link: LogSegment =
-            link.map_err(|error| Error::Damaged(format!("{at}: {error}: it {CHANGED}")))?;
-        link.check(&at, is)?;
+        let segment = serde_json::from_slice(&read.bytes[..end]);
+        let segment: LogSegment =
+            segment.map_err(|error| Error::Damaged(format!("{at}: {error}: it {CHANGED}")))?;
+        segment.check(&at, is)?;
         read.bytes.drain(..=end);
         Ok(Some(Self {
-            link,
+            link: segment,
             destination: destination.clone(),
             name: name.to_owned(),
             batches: Batches::Behind(end as u64 + 1, read),

@@ -14,8 +14,8 @@ use tidegate_replica::settings::Settings;
 use tokio::sync::watch;
 
 use super::base::Base;
-use super::copy::aside;
-use super::destination::{self, Access, Trouble};
+use super::copy::off_thread;
+use super::destination::{self, Access};
 use super::folder::{BASES, Folder};
 
 /// A peer that has named no base backup yet is asked again after this time.
@@ -91,12 +91,12 @@ impl Sharing {
         let (mark, seal) = named.split_once('/')?;
         let (mark, seal) = (mark.parse::<Mark>().ok()?, seal.to_owned());
         let (to, access) = (self.to.clone(), self.access.clone());
-        let is_here = aside(move || {
-            let folder = Folder::new(&destination::open(&to, &access)?, &cluster);
-            match folder.base(BASES, mark) {
+        let is_here = off_thread(move || {
+            let folder = Folder::new(&destination::connect(&to, &access)?, &cluster);
+            match folder.base_backup(BASES, mark) {
                 Ok(found) => Ok(found.base.seal == seal),
-                Err(Trouble::Damaged(_)) => Ok(false),
-                Err(Trouble::Away(why)) => Err(why),
+                Err(error) if error.is_unreadable() => Ok(false),
+                Err(error) => Err(error),
             }
         });
         let alarm = match is_here.await {

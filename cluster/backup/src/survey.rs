@@ -17,6 +17,9 @@ use super::plan::Point;
 use super::segment::LogSegment;
 use crate::Error;
 
+#[doc(hidden)]
+pub use crate::released::survey;
+
 /// A stretch of which every second can be restored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Stretch {
@@ -37,7 +40,7 @@ pub struct Survey {
     pub stretches: Vec<Stretch>,
     /// Single states that an operator asked for.
     pub copies: Vec<Point>,
-    /// Whole databases, and links between them.
+    /// Whole databases, and log segments between them.
     pub parts: (usize, usize),
     /// States whose digests are there.
     pub proofs: usize,
@@ -47,7 +50,7 @@ pub struct Survey {
     pub problems: Vec<String>,
 }
 
-/// Links of former primaries that may lie over the beginning of another one.
+/// Log segments of former primaries that may lie over the beginning of another one.
 const EPOCHS_MAX: usize = 16;
 
 /// A state from which nothing was seen to go on yet.
@@ -68,11 +71,11 @@ struct Lines {
     ends: BTreeMap<String, End>,
     /// Bases in the middle of a line, in the same way.
     bases: BTreeMap<String, Point>,
-    /// Where a restore that gets to a link begins.
+    /// Where a restore that gets to a log segment begins.
     begun: BTreeMap<Mark, Option<Point>>,
     /// Those of them from which a restore can begin, with their epochs.
     whole: BTreeMap<String, (Point, u64)>,
-    /// The furthest state that links lead to without a gap.
+    /// The furthest state that log segments lead to without a gap.
     covered: Option<Mark>,
     /// Named once.
     missing: BTreeSet<String>,
@@ -80,7 +83,7 @@ struct Lines {
 
 /// Reads the heads of everything; with `contents` every byte, for which that directory takes what does not fit into
 /// memory.
-pub fn survey(folder: &Folder, contents: Option<&Path>) -> Result<Survey, String> {
+pub fn inspect(folder: &Folder, contents: Option<&Path>) -> Result<Survey, Error> {
     let mut survey = Survey {
         cluster: folder.cluster().to_owned(),
         name: String::new(),
@@ -91,7 +94,7 @@ pub fn survey(folder: &Folder, contents: Option<&Path>) -> Result<Survey, String
         bytes: 0,
         problems: Vec::new(),
     };
-    let (links, bases) = (folder.links(Seq::ZERO)?, folder.bases(BASES)?);
+    let (segments, bases) = (folder.list_segments(Seq::ZERO)?, folder.list_bases(BASES)?);
     let mut lines = Lines {
         first: folder.first()?,
         ..Lines::default()
@@ -102,25 +105,25 @@ pub fn survey(folder: &Folder, contents: Option<&Path>) -> Result<Survey, String
             lines.take_base(&base, at, is_whole);
         }
     }
-    for mark in folder.bases(COPIES)? {
+    for mark in folder.list_bases(COPIES)? {
         let taken = survey.take_base(folder, (COPIES, mark), contents);
         survey
             .copies
             .extend(taken.and_then(|(_, at, is_whole)| is_whole.then_some(at)));
     }
-    let marks: Vec<Mark> = links.iter().copied().collect();
-    let lanes = if contents.is_some() { PIECES } else { HEADS };
+    let marks: Vec<Mark> = segments.iter().copied().collect();
+    let workers = if contents.is_some() { PIECES } else { HEADS };
     read_ahead(
-        lanes,
+        workers,
         &marks,
         |mark| read(folder, *mark, contents),
-        |link| {
-            match link {
-                Ok(link) => {
+        |segment| {
+            match segment {
+                Ok(segment) => {
                     survey.parts.1 += 1;
-                    survey.bytes += link.bytes();
-                    survey.proofs += link.states.iter().filter(|s| s.holds.is_some()).count();
-                    lines.take_link(folder, &bases, &link);
+                    survey.bytes += segment.bytes();
+                    survey.proofs += segment.states.iter().filter(|s| s.holds.is_some()).count();
+                    lines.take_segment(folder, &bases, &segment);
                 }
                 Err(why) => survey.problems.push(why.into()),
             }
@@ -131,7 +134,7 @@ pub fn survey(folder: &Folder, contents: Option<&Path>) -> Result<Survey, String
     survey
         .problems
         .extend(missing.map(|at| format!("{at} is missing")));
-    let all: BTreeSet<Mark> = links.union(&bases).copied().collect();
+    let all: BTreeSet<Mark> = segments.union(&bases).copied().collect();
     survey.stretches = lines.stretches(&all);
     Ok(survey)
 }
@@ -187,37 +190,39 @@ impl Lines {
     }
 
     /// They come in the order of their beginnings, so what one follows was there before.
-    fn take_link(&mut self, folder: &Folder, bases: &BTreeSet<Mark>, link: &LogSegment) {
-        let Some(last) = link.end() else { return };
-        let base = link.base.parse::<Mark>().ok();
+    fn take_segment(&mut self, folder: &Folder, bases: &BTreeSet<Mark>, segment: &LogSegment) {
+        let Some(last) = segment.end() else { return };
+        let base = segment.base.parse::<Mark>().ok();
         // One of two writers may not have heard of the newest base, and name one that was given up since.
         let lost = base.filter(|mark| mark.at >= self.first && !bases.contains(mark));
-        let before = self.ends.remove(&link.follows).map(|end| end.from);
+        let before = self.ends.remove(&segment.follows).map(|end| end.from);
         let before = before
-            .or_else(|| self.in_the_middle(folder, link))
-            .or_else(|| self.first_kept(link));
-        let begins = lost.is_some_and(|mark| mark.at.get() == link.from);
-        // A node that found a link missing has written one in its place, which reaches beyond this one's beginning.
-        let is_bridged = |end: Mark| end.at.get() > link.from && end.epoch.get() >= link.epoch;
+            .or_else(|| self.in_the_middle(folder, segment))
+            .or_else(|| self.first_kept(segment));
+        let begins = lost.is_some_and(|mark| mark.at.get() == segment.from);
+        // A node that found a log segment missing has written one in its place, which reaches beyond this one's
+        // beginning.
+        let is_bridged =
+            |end: Mark| end.at.get() > segment.from && end.epoch.get() >= segment.epoch;
         if before.is_none() && self.covered.is_some_and(is_bridged) {
             return;
         }
         if before.is_some() {
-            self.covered = Some(Mark::new(last.position, link.epoch));
+            self.covered = Some(Mark::new(last.position, segment.epoch));
         }
         if before.is_none() && !begins {
-            self.missing.insert(self.before(folder, link));
+            self.missing.insert(self.before(folder, segment));
         }
         let lost = lost.map(|mark| folder.base_name(BASES, mark));
         self.missing
             .extend(lost.map(|name| folder.site().place(&name)));
-        let way = link.way(link.states.len());
+        let way = segment.way(segment.states.len());
         let from = before
             .flatten()
-            .or(self.start(&link.follows))
+            .or(self.start(&segment.follows))
             .or(self.start(&way));
-        self.begun.insert(link.mark(), from);
-        let (to, epoch) = (Point::from(last), link.epoch);
+        self.begun.insert(segment.mark(), from);
+        let (to, epoch) = (Point::from(last), segment.epoch);
         self.ends.insert(way, End { from, to, epoch });
     }
 
@@ -226,33 +231,36 @@ impl Lines {
         self.whole.get(way).map(|(at, _)| *at)
     }
 
-    /// A later epoch may go on from the middle of a link.
-    fn in_the_middle(&self, folder: &Folder, link: &LogSegment) -> Option<Option<Point>> {
-        let before = self.begun.range(..Mark::new(link.from, 0)).rev();
-        let earlier = before.filter(|(mark, _)| mark.epoch.get() < link.epoch);
+    /// A later epoch may go on from the middle of a log segment.
+    fn in_the_middle(&self, folder: &Folder, segment: &LogSegment) -> Option<Option<Point>> {
+        let before = self.begun.range(..Mark::new(segment.from, 0)).rev();
+        let earlier = before.filter(|(mark, _)| mark.epoch.get() < segment.epoch);
         earlier.take(EPOCHS_MAX).find_map(|(mark, from)| {
             let other = folder.segment(*mark).ok()??.link;
-            let at = other.states.iter().position(|s| s.position == link.from)?;
-            (other.way(at + 1) == link.follows).then_some(*from)
+            let at = other
+                .states
+                .iter()
+                .position(|s| s.position == segment.from)?;
+            (other.way(at + 1) == segment.follows).then_some(*from)
         })
     }
 
     /// What was before may have been removed for good, up to a base.
-    fn first_kept(&self, link: &LogSegment) -> Option<Option<Point>> {
-        let base = self.bases.get(&link.follows);
+    fn first_kept(&self, segment: &LogSegment) -> Option<Option<Point>> {
+        let base = self.bases.get(&segment.follows);
         let is_first = |at: &&Point| self.ends.is_empty() || Seq::new(at.position) == self.first;
-        base.filter(is_first).map(|_| self.start(&link.follows))
+        base.filter(is_first).map(|_| self.start(&segment.follows))
     }
 
-    /// The name of the link that must have led to this one: it began where another one ends.
-    fn before(&self, folder: &Folder, link: &LogSegment) -> String {
+    /// The name of the log segment that must have led to this one: it began where another one ends.
+    fn before(&self, folder: &Folder, segment: &LogSegment) -> String {
         let ends = self.ends.values().map(|end| end.to.position);
         let ends = ends.chain(self.bases.values().map(|at| at.position));
-        match ends.filter(|position| *position < link.from).max() {
-            Some(begun) => folder.link_place(Mark::new(begun, link.epoch)),
+        match ends.filter(|position| *position < segment.from).max() {
+            Some(begun) => folder.link_place(Mark::new(begun, segment.epoch)),
             None => format!(
                 "the log segment that ends at {}",
-                folder.link_place(link.mark())
+                folder.link_place(segment.mark())
             ),
         }
     }

@@ -1,8 +1,8 @@
 //! The archive held against itself.
 //!
-//! A base is made from live pages, and links lead to the same state from the base before. So a caller that restores the
-//! older one and goes all the way must find exactly what the newer one holds. It is a restore like any other, and
-//! finds whatever would have been in the way of one: parts, keys, rights.
+//! A base is made from live pages, and log segments lead to the same state from the base before. So a caller that
+//! restores the older one and goes all the way must find exactly what the newer one holds. It is a restore like any
+//! other, and finds whatever would have been in the way of one: parts, keys, rights.
 //!
 //! The node that writes the archive does it now and then. That it went well is written there, by the time, so that
 //! every node knows when that was last.
@@ -126,7 +126,7 @@ fn last(folder: &Folder) -> Result<i64, Error> {
     if let Some(passed) = passed {
         return Ok(passed);
     }
-    for mark in folder.bases(BASES)? {
+    for mark in folder.list_bases(BASES)? {
         match folder
             .base_backup(BASES, mark)
             .map_err(Error::with_right_keys)
@@ -169,13 +169,18 @@ fn newest(folder: &Folder, scratch: &Path) -> Result<Passed, Error> {
 
 /// Bases from which the archive goes on, and not those of what only a former primary had.
 fn line(folder: &Folder) -> Result<BTreeSet<Mark>, Error> {
-    let mut bases = folder.bases(BASES)?;
-    let all: BTreeSet<Mark> = folder.links(Seq::ZERO)?.union(&bases).copied().collect();
+    let mut bases = folder.list_bases(BASES)?;
+    let all: BTreeSet<Mark> = folder
+        .list_segments(Seq::ZERO)?
+        .union(&bases)
+        .copied()
+        .collect();
     bases.retain(|mark| !mark.is_left(&all));
     Ok(bases)
 }
 
-/// Restores the base before this one, goes on to it, and compares. Where no links lead to it, it is restored itself.
+/// Restores the base before this one, goes on to it, and compares. Where no log segments lead to it, it is restored
+/// itself.
 pub fn verify_base(folder: &Folder, mark: Mark, scratch: &Path) -> Result<(), Error> {
     let base = folder.base_backup(BASES, mark)?;
     let expected = base.base.fingerprint().map_err(Error::Failed)?;

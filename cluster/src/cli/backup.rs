@@ -12,7 +12,7 @@ use crate::backup::copy::told as told_of;
 use crate::backup::destination::Destination;
 use crate::backup::folder::{BASES, COPIES, Folder};
 use crate::backup::found::Writer;
-use crate::backup::survey::{Survey, survey};
+use crate::backup::survey::{Survey, inspect};
 use crate::backup::verification;
 
 /// The first line of a copy is shorter than this: some 100,000 tables.
@@ -123,7 +123,7 @@ async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exi
     };
     let base: Base = serde_json::from_slice(&head).map_err(Failure::failed)?;
     let bytes = base.bytes;
-    let begun = Writer::begin(to, COPIES, base.clone()).map_err(Failure::failed)?;
+    let begun = Writer::start(to, COPIES, base.clone()).map_err(Failure::failed)?;
     let Some(mut writer) = begun else {
         let found = format!(
             "an intact backup of position {} exists there already",
@@ -133,17 +133,17 @@ async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exi
         return Ok(Exit::Success);
     };
     let mut arrived = rest.len() as u64;
-    writer.write(&rest).map_err(Failure::failed)?;
+    writer.append(&rest).map_err(Failure::failed)?;
     while let Some(chunk) = copy.next().await? {
         arrived += chunk.len() as u64;
-        writer.write(&chunk).map_err(Failure::failed)?;
+        writer.append(&chunk).map_err(Failure::failed)?;
     }
     if arrived != bytes {
         return Err(Failure::failed(format!(
             "the backup was interrupted after {arrived} of {bytes} bytes; run it again"
         )));
     }
-    let found = writer.finish().map_err(Failure::failed)?;
+    let found = writer.complete().map_err(Failure::failed)?;
     let text = format!(
         "backed up {}, position {}, into {}",
         counted(found.base.holds.tables.len(), found.base.holds.rows()),
@@ -165,13 +165,13 @@ fn look(at: &Looked, closely: Closely, output: Output) -> Result<Exit, Failure> 
     let destination = at.store.open(&at.at)?;
     let temporary = std::env::temp_dir();
     let scratch = (closely >= Closely::Everything).then_some(temporary.as_path());
-    let clusters = Folder::all(&destination).map_err(Failure::usage)?;
-    let surveys = clusters.iter().map(|cluster| survey(cluster, scratch));
-    let surveys: Result<Vec<Survey>, String> = surveys.collect();
+    let clusters = Folder::find_all(&destination).map_err(Failure::usage)?;
+    let surveys = clusters.iter().map(|cluster| inspect(cluster, scratch));
+    let surveys: Result<Vec<Survey>, _> = surveys.collect();
     let mut surveys = surveys.map_err(Failure::failed)?;
     if closely == Closely::Rows {
         for (cluster, survey) in clusters.iter().zip(&mut surveys) {
-            for base in cluster.bases(BASES).map_err(Failure::failed)? {
+            for base in cluster.list_bases(BASES).map_err(Failure::failed)? {
                 survey.problems.extend(
                     verification::verify_base(cluster, base, &temporary)
                         .err()
@@ -215,9 +215,9 @@ fn told(survey: &Survey, closely: Closely) -> String {
             copy.position
         );
     }
-    let (bases, links) = survey.parts;
+    let (bases, segments) = survey.parts;
     text += &format!(
-        "  {bases} base backups, {links} log segments, {} digests, {:.1} MB uncompressed\n",
+        "  {bases} base backups, {segments} log segments, {} digests, {:.1} MB uncompressed\n",
         survey.proofs,
         survey.bytes as f64 / 1e6
     );

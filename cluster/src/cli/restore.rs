@@ -200,7 +200,10 @@ fn plan(args: &RestoreArgs) -> Result<(Folder, Plan), Failure> {
         }
         return Ok((folder, plan));
     }
-    let folder = cluster(args, Folder::all(&destination).map_err(Failure::usage)?)?;
+    let folder = cluster(
+        args,
+        Folder::find_all(&destination).map_err(Failure::usage)?,
+    )?;
     let target = args.at.as_ref().map_or(Target::End, |at| at.target);
     let plan = Plan::to(&folder, target).map_err(Failure::failed)?;
     Ok((folder, plan))

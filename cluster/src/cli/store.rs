@@ -64,6 +64,6 @@ impl StoreArgs {
         if let Some(doubt) = destination::doubt(to, &access) {
             eprintln!("tidegate: warning: {doubt}");
         }
-        destination::open(to, &access).map_err(Failure::usage)
+        destination::connect(to, &access).map_err(Failure::usage)
     }
 }

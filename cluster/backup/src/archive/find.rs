@@ -17,7 +17,7 @@ use crate::heads::Heads;
 impl Archive {
     /// Goes on from the last state on this node's history, or begins again. Another one may be at it, and has read
     /// states that this one has not: so the node that has just come lets it write first, and waits twice as long as
-    /// between links. `damage`: what was lost, if that is why it is looked for.
+    /// between log segments. `damage`: what was lost, if that is why it is looked for.
     pub(super) fn find(
         &mut self,
         (own, floor): (&Standing, Seq),
@@ -25,7 +25,7 @@ impl Archive {
         now: Instant,
     ) -> Result<(), Error> {
         self.course = Course::Look;
-        let mut bases: Vec<Mark> = self.folder.bases(BASES)?.into_iter().collect();
+        let mut bases: Vec<Mark> = self.folder.list_bases(BASES)?.into_iter().collect();
         bases.sort_unstable_by_key(|mark| (mark.epoch, mark.at));
         if bases.is_empty() {
             self.require_mounted(&mut damage)?;
@@ -57,7 +57,7 @@ impl Archive {
     /// There is no base backup. A folder of which nothing at all is left is probably not mounted, and a new archive in
     /// the mount point would be on this node's own disk.
     fn require_mounted(&self, damage: &mut Option<String>) -> Result<(), Error> {
-        let has_log = !self.folder.links(Seq::ZERO)?.is_empty();
+        let has_log = !self.folder.list_segments(Seq::ZERO)?.is_empty();
         if self.was_there && !has_log && self.folder.marks(BASES)?.is_empty() {
             return Err(Error::Unavailable(format!(
                 "{} is empty, although it held an archive: mount it again, or restart the node to begin a new \
@@ -96,10 +96,13 @@ impl Archive {
                 Place::Apart => {}
                 Place::Ahead => return Ok(Some((tip, Step::Further))),
                 Place::Here => {
-                    let links = self.folder.links(mark.at)?;
+                    let segments = self.folder.list_segments(mark.at)?;
                     let epoch = own.history.epoch();
-                    let last = links.iter().rfind(|link| link.epoch == epoch).copied();
-                    let step = follow(Heads::new(&self.folder, links), &mut tip, own)?;
+                    let last = segments
+                        .iter()
+                        .rfind(|segment| segment.epoch == epoch)
+                        .copied();
+                    let step = follow(Heads::new(&self.folder, segments), &mut tip, own)?;
                     if matches!(step, Step::Free(_))
                         && last.is_some_and(|last| last.at > tip.mark.at)
                     {

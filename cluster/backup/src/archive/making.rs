@@ -14,7 +14,7 @@ use crate::folder::{BASES, Folder};
 const PAUSE_MIN: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 
-/// Makes one at a time, while links go on.
+/// Makes one at a time, while log segments go on.
 #[derive(Default)]
 pub(super) struct Making {
     thread: Option<JoinHandle<Result<Base, Error>>>,
@@ -59,14 +59,14 @@ impl Making {
     }
 }
 
-/// Writes a base of what was read. `follows`: the way to it, if links lead there.
+/// Writes a base of what was read. `follows`: the way to it, if log segments lead there.
 pub(super) fn make(
     folder: &Folder,
     maker: &Maker,
     reading: &Reading,
     follows: &str,
 ) -> Result<Base, Error> {
-    let base = folder.add_base(BASES, maker, reading, follows)?.base;
+    let base = folder.write_base(BASES, maker, reading, follows)?.base;
     let (position, bytes) = (base.position, base.bytes);
     tracing::info!(position, bytes, "a base backup was archived");
     Ok(base)

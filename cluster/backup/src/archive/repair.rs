@@ -197,7 +197,7 @@ impl Archive {
             Some(Finding::Newer(base)) => {
                 let mark = base.mark();
                 if !work.tip.adopt(*base) {
-                    // Another node has begun anew, or has gone on behind a link that is lost.
+                    // Another node has begun anew, or has gone on behind a log segment that is lost.
                     self.auditor.pass_over(mark);
                     (self.course, self.looked) = (Course::Look, None);
                 }

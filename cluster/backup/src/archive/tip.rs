@@ -21,19 +21,19 @@ pub struct Tip {
     /// The node that wrote it.
     pub(crate) node: String,
     pub(super) opening: Nonce,
-    /// Hash of the way to it, which the next link holds.
+    /// Hash of the way to it, which the next log segment holds.
     pub(super) way: String,
-    /// The link that ends there; a base may have none.
+    /// The log segment that ends there; a base may have none.
     pub(super) link: Option<Mark>,
     /// The newest base.
     pub(crate) base: Base,
-    /// Bytes of links since.
+    /// Bytes of log segments since.
     pub(super) since_base: u64,
-    /// Those links.
+    /// Those log segments.
     pub(super) segments: Vec<Arc<Segment>>,
 }
 
-/// What is remembered of a link, to see later that it is still there.
+/// What is remembered of a log segment, to see later that it is still there.
 #[derive(Debug)]
 pub(super) struct Segment {
     pub(super) mark: Mark,
@@ -63,28 +63,30 @@ impl Tip {
         })
     }
 
-    /// Goes on over so many states of a link.
-    pub(super) fn take(&mut self, link: &LogSegment, states: usize) {
-        let Some(end) = link.states[..states].last() else {
+    /// Goes on over so many states of a log segment.
+    pub(super) fn take(&mut self, segment: &LogSegment, states: usize) {
+        let Some(end) = segment.states[..states].last() else {
             return;
         };
         let mut before_ms = self.committed_ms;
-        let mut times = link.states[..states].iter().map(|state| state.committed_ms);
+        let mut times = segment.states[..states]
+            .iter()
+            .map(|state| state.committed_ms);
         let falls = times.any(|ms| clock::falls(std::mem::replace(&mut before_ms, ms), ms));
-        self.mark = Mark::new(end.position, link.epoch);
+        self.mark = Mark::new(end.position, segment.epoch);
         self.committed_ms = end.committed_ms;
-        self.way = link.way(states);
-        self.link = Some(link.mark());
-        self.node.clone_from(&link.node);
+        self.way = segment.way(states);
+        self.link = Some(segment.mark());
+        self.node.clone_from(&segment.node);
         // A caller that opened a log segment has read this.
-        self.opening = nonce(&link.opening).unwrap_or(self.opening);
-        self.since_base += link.bytes();
+        self.opening = nonce(&segment.opening).unwrap_or(self.opening);
+        self.since_base += segment.bytes();
         self.segments.push(Arc::new(Segment {
-            mark: link.mark(),
-            seal: link.seal.clone(),
-            upload: link.upload.clone(),
-            pieces: link.pieces.clone(),
-            bytes: link.bytes(),
+            mark: segment.mark(),
+            seal: segment.seal.clone(),
+            upload: segment.upload.clone(),
+            pieces: segment.pieces.clone(),
+            bytes: segment.bytes(),
             end: (self.mark, self.way.clone()),
             falls,
         }));

@@ -12,8 +12,8 @@ use crate::base::{FORMAT, Holds, Maker, hex};
 use crate::clock;
 use crate::segment::{LogSegment, State};
 
-/// Links may weigh so much before another base is made, however small the last one is.
-const LINKS_BYTES_MIN: u64 = 64 << 20;
+/// Log segments may weigh so much before another base is made, however small the last one is.
+const SEGMENTS_BYTES_MIN: u64 = 64 << 20;
 /// What waits for the folder lies beside the database.
 const UNWRITTEN_BYTES_MAX: u64 = 64 << 20;
 
@@ -22,7 +22,7 @@ pub(super) struct Work {
     pub(super) tip: Tip,
     /// What was read: also while something is being written.
     gathered: Arc<Mutex<Gathered>>,
-    /// What the next link holds: the disks have it.
+    /// What the next log segment holds: the disks have it.
     ready: States,
     /// The last of these.
     last: Option<Reading>,
@@ -99,8 +99,8 @@ impl Work {
     pub(super) fn wants_base(&self, pace: Pace) -> bool {
         let (base, gathered) = (&self.tip.base, self.gathered());
         let age_ms = u128::try_from(gathered.last_ms - base.committed_ms).unwrap_or(0);
-        let links = self.tip.since_base + self.ready.bytes() + gathered.read.bytes();
-        age_ms >= pace.base_every.as_millis() || links > base.bytes.max(LINKS_BYTES_MIN)
+        let segments = self.tip.since_base + self.ready.bytes() + gathered.read.bytes();
+        age_ms >= pace.base_every.as_millis() || segments > base.bytes.max(SEGMENTS_BYTES_MIN)
     }
 
     /// Nothing waits to be written.
@@ -155,13 +155,13 @@ impl Work {
         Ok(())
     }
 
-    /// What was collected, as a link without its contents; `None` if that is nothing.
+    /// What was collected, as a log segment without its contents; `None` if that is nothing.
     pub(super) fn link(&self, maker: &Maker) -> Option<(LogSegment, &[Spool])> {
         let last = self
             .last
             .as_ref()
             .filter(|_| !self.ready.states.is_empty())?;
-        let link = LogSegment {
+        let segment = LogSegment {
             format: FORMAT,
             cluster: maker.cluster.clone(),
             node: maker.node.clone(),
@@ -176,12 +176,12 @@ impl Work {
             upload: String::new(),
             seal: String::new(),
         };
-        Some((link, &self.ready.batches))
+        Some((segment, &self.ready.batches))
     }
 
     /// The archive has it. Gives the state where it ends.
-    pub(super) fn written(&mut self, link: &LogSegment) -> Option<Reading> {
-        self.tip.take(link, link.states.len());
+    pub(super) fn written(&mut self, segment: &LogSegment) -> Option<Reading> {
+        self.tip.take(segment, segment.states.len());
         self.ready = States::default();
         self.last.take()
     }
