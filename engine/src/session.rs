@@ -34,7 +34,8 @@ use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::facts::Facts;
 use crate::threads::handing;
 use crate::threads::idempotency::{self, Once};
-use crate::threads::jobs::{ReadJob, Step, WriteJob, WriterJob};
+use crate::threads::jobs::{ReadJob, WriteJob, WriterJob};
+use crate::threads::step::Step;
 use crate::threads::known::Known;
 use crate::threads::read_queue::{Class, Waiting};
 use crate::threads::shared::Shared;
@@ -176,7 +177,7 @@ impl Session {
             Some(transaction) if transaction.when_suspended(|_| ()).is_none() => {
                 let (respond, answer) = oneshot::channel();
                 let sql = sql.to_owned();
-                transaction.send(self.shared(), Step::Describe { sql, respond })?;
+                (self.shared()).send_step(transaction, Step::Describe { sql, respond })?;
                 answer.await.map_err(|_| transaction.why_ended())??
             }
             _ => self.describe_outside(sql).await?,

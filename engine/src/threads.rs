@@ -1,10 +1,11 @@
 //! The threads that run statements, and what they share.
 
-mod access;
+pub(crate) mod access;
 mod acks;
 pub(crate) mod cancel;
 pub(crate) mod checkpoint;
 mod commit;
+mod commit_group;
 mod dependents;
 mod drop_column;
 pub(crate) mod facts;
@@ -22,9 +23,11 @@ pub(crate) mod queue;
 pub(crate) mod read_queue;
 pub(crate) mod reader;
 mod rebuilds;
+mod replay;
 mod rows;
 pub(crate) mod shared;
 pub(crate) mod statement;
+pub(crate) mod step;
 pub(crate) mod suspendable;
 mod touched;
 mod transaction;

@@ -34,6 +34,7 @@ pub(crate) struct Program {
     pub(crate) trigger_ids: Vec<i64>,
     /// It makes one value of several rows.
     pub(crate) aggregates: bool,
+    pub(crate) opens_virtual_table: bool,
     /// It calls a function whose value cannot be recorded.
     pub(crate) is_volatile: bool,
 }
@@ -107,6 +108,7 @@ impl Scan {
         write!(FirstWord(&mut self.text), "{instruction:?}").ok();
         match self.text.as_str() {
             "AggStep" | "AggFinal" | "Count" => self.program.aggregates = true,
+            "VOpen" => self.program.opens_virtual_table = true,
             "OpenRead" | "OpenWrite" | "ClearBtree" | "NewRowid" | "Function" | "Program" => {
                 let printed = format!("{instruction:?}");
                 let words = printed.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
@@ -151,6 +153,7 @@ impl Scan {
                     _ => program.trigger_ids.push(root),
                 }
             }
+            ["VOpen", "cursor_id", ..] => program.opens_virtual_table = true,
             ["External", name, ..] => program.is_volatile |= VOLATILE_FUNCTIONS.contains(name),
             _ => {}
         }

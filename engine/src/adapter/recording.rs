@@ -68,9 +68,10 @@ impl Recording {
     }
 }
 
-/// The statement starts over, with the same ids.
-pub(crate) fn rewind_ids() {
-    playing(|playing| playing.next_id = playing.recording.first_id);
+/// The statement starts over, with the same ids and random values. A check of foreign keys may run it several times,
+/// and a replay need not run it as often.
+pub(crate) fn rewind() {
+    playing(|playing| (playing.next_id, playing.random_used) = (playing.recording.first_id, 0));
 }
 
 /// The time for a statement.

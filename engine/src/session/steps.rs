@@ -10,17 +10,20 @@ use crate::locking::{Isolation, LOCK_NOWAIT, OnLocked, locks_of_read};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
-use crate::threads::jobs::{Request, RunStep, Step, StepReply};
+use crate::threads::step::{Request, RunStep, Step, StepReply};
 use crate::threads::shared::Role;
 use crate::threads::suspendable::TURN;
 use crate::threads::transaction_pool;
+
+/// No longer text is inspected to see whether it is a COMMIT that may join a group.
+const COMMIT_BYTES_MAX: usize = 24;
 
 /// What a suspended transaction needs no replay for.
 enum Shortcut {
     Rollback,
     /// It has written nothing, and all that it read was true at its last statement.
     Commit,
-    /// It has written nothing, and sees the newest commit.
+    /// It sees the newest commit, and no table that the transaction has written.
     Read,
 }
 
@@ -133,8 +136,12 @@ impl Session {
             cancel,
             reserves_ids: false,
         };
-        if let Err(error) = transaction.send(self.shared(), Step::Run(RunStep { request, respond }))
-        {
+        let step = RunStep {
+            request,
+            may_join: sql.len() <= COMMIT_BYTES_MAX && matches!(self.classify(sql), Ok(Kind::Commit)),
+            respond,
+        };
+        if let Err(error) = self.shared().send_step(transaction, Step::Run(step)) {
             self.transaction = None;
             return Err(error);
         }
@@ -154,13 +161,16 @@ impl Session {
         let transaction = self.transaction.as_ref()?;
         let (isolation, has_written) =
             transaction.when_suspended(|j| (j.isolation, j.has_written))?;
-        let is_locking = locks_of_read(sql).is_some();
-        match self.classify(sql).ok()? {
+        let shared = self.shared();
+        let known = shared.facts.get().inspect(sql, &shared.options.limits).ok()?;
+        match known.kind {
             Kind::Rollback => Some(Shortcut::Rollback),
-            _ if has_written => None,
-            Kind::Commit => Some(Shortcut::Commit),
-            Kind::Read if isolation == Isolation::ReadCommitted && !is_locking => {
-                Some(Shortcut::Read)
+            Kind::Commit if !has_written => Some(Shortcut::Commit),
+            Kind::Read if isolation == Isolation::ReadCommitted && locks_of_read(sql).is_none() => {
+                // The writer has looked its tables up if it has run it in such a transaction before.
+                let access = known.access[usize::from(self.foreign_keys)].get();
+                let is_apart = || transaction.when_suspended(|j| Some(j.is_invisible_to(access?)))?;
+                (!has_written || is_apart()?).then_some(Shortcut::Read)
             }
             _ => None,
         }

@@ -1,7 +1,7 @@
-//! All that a session can ask of the engine's threads.
+//! What a session can ask of the writer and the readers.
 //!
-//! Writes, loans of the write lock and the node's own tasks go to the writer, reads to the readers, and the
-//! steps of an open transaction to the thread that has it. Each carries the way back for its answer.
+//! Writes, loans of the write lock, suspended transactions and the node's own tasks go to the writer, and reads to
+//! the readers. Each carries the way back for its answer.
 
 use std::sync::{Arc, mpsc};
 use std::time::Instant;
@@ -10,15 +10,11 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use crate::adapter::{Connection, Description};
-use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::table::Owner;
-use crate::result::{Params, ResultSet};
-use crate::statement_gate::SessionValues;
-use crate::threads::cancel::Cancel;
+use crate::result::ResultSet;
 use crate::threads::facts::Facts;
 use crate::threads::idempotency::Once;
-use crate::threads::known::Known;
 use crate::threads::statement::{Reply, Statement};
 use crate::threads::transaction_link::Start;
 
@@ -128,61 +124,3 @@ impl ReadJob {
     }
 }
 
-/// One request of a session to its transaction.
-pub(crate) enum Step {
-    /// Run a statement.
-    Run(RunStep),
-    /// Describe a statement under the transaction's schema.
-    Describe {
-        sql: String,
-        respond: oneshot::Sender<Result<(Description, Arc<Known>)>>,
-    },
-    /// The session is gone, or the node closes: roll back.
-    Close,
-    /// The snapshot stands in the way of a checkpoint: roll back.
-    Evict,
-    /// The session was killed, for this reason: roll back.
-    Kill(String),
-    /// Another writer waits for the write lock.
-    Wanted,
-}
-
-/// A statement for a transaction, and the way back for its answer.
-pub(crate) struct RunStep {
-    pub(crate) request: Request,
-    pub(crate) respond: oneshot::Sender<StepReply>,
-}
-
-/// A statement for a transaction, not yet inspected: its schema may differ from everybody's.
-pub(crate) struct Request {
-    pub(crate) sql: String,
-    pub(crate) params: Params,
-    pub(crate) want_rows: bool,
-    pub(crate) values: SessionValues,
-    /// It must not write if the schema has changed behind this position.
-    pub(crate) schema_read_at: Option<u64>,
-    pub(crate) cancel: Arc<Cancel>,
-    /// It is an INSERT that takes its row ids from its recording.
-    pub(crate) reserves_ids: bool,
-}
-
-impl Request {
-    /// Moves it out, for a journal.
-    pub(crate) fn take(&mut self) -> Self {
-        Self {
-            sql: std::mem::take(&mut self.sql),
-            params: std::mem::take(&mut self.params),
-            cancel: self.cancel.clone(),
-            ..*self
-        }
-    }
-}
-
-/// The answer to a statement.
-pub(crate) struct StepReply {
-    pub(crate) outcome: Result<Reply>,
-    /// False when the transaction has ended.
-    pub(crate) open: bool,
-    /// Where it committed what it had written.
-    pub(crate) committed: Option<Seq>,
-}

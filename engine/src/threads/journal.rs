@@ -1,4 +1,4 @@
-//! The journal of a transaction: what it asked, what it was answered, and the replay that must give the same.
+//! The journal of a transaction: what it asked, and what it was answered. Its `replay` must give the same.
 //!
 //! Rows are compared as well as answers: `UPDATE job SET owner = 7 WHERE owner IS NULL LIMIT 1` answers "1 row" for
 //! another row too.
@@ -13,13 +13,11 @@ use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::Isolation;
 use crate::locking::manager::Charge;
-use crate::log::logged;
-use crate::threads::access::Pin;
-use crate::threads::cancel::Cancel;
-use crate::threads::jobs::Request;
+use crate::locking::table::Name;
+use crate::threads::access::{Access, Pin};
+use crate::threads::step::Request;
 use crate::threads::statement::Reply;
 use crate::threads::touched::{self, Touched};
-use crate::threads::transaction::Transaction;
 use crate::value::ValueRef;
 
 /// A transaction whose replay is no dearer than this is suspended as soon as another writer waits.
@@ -65,6 +63,19 @@ pub(crate) struct Recorded {
     pub(crate) rows: Option<u128>,
     /// It is a ROLLBACK TO.
     pub(crate) undoes: bool,
+    pub(crate) effect: Effect,
+    /// How long its last run took.
+    pub(crate) took: Duration,
+}
+
+/// What a statement of a concurrent transaction leaves for later ones to see.
+pub(crate) enum Effect {
+    /// A read.
+    Nothing,
+    /// Rows of the tables that it writes, which depend on those that it reads.
+    Write(Arc<Access>),
+    /// A savepoint, or a write of a serial transaction: it is in every replay.
+    Control,
 }
 
 impl Journal {
@@ -100,73 +111,44 @@ impl Journal {
         })
     }
 
-    /// The rows that were changed since this was last asked; `None` when they are too many.
-    pub(crate) fn touched(&mut self, transaction: &mut Transaction<'_>) -> Result<Option<Touched>> {
-        let before = transaction.head_before().ok_or(Error::Closed)?;
-        Touched::since(transaction.parts().0, self.mark.get_or_insert(before))
-    }
-
-    /// After a ROLLBACK TO the log gives its positions again.
-    pub(crate) fn note_undone(&mut self, transaction: &mut Transaction<'_>) -> Result<()> {
-        if let Some(mark) = &mut self.mark {
-            *mark = logged::head(transaction.parts().0)?.min(*mark);
+    /// The entries that a statement with this reach depends on, if replaying them alone is cheap and saves work.
+    ///
+    /// Only under READ COMMITTED, where a statement promises nothing about the earlier ones. COMMIT replays all.
+    pub(crate) fn entries_for(&self, access: &Access) -> Option<Vec<bool>> {
+        if self.isolation != Isolation::ReadCommitted || !access.is_complete() {
+            return None;
         }
-        Ok(())
-    }
-
-    /// Runs all entries in a transaction that has just begun. False when something differs.
-    pub(crate) fn replay(
-        &mut self,
-        transaction: &mut Transaction<'_>,
-        cancel: &Arc<Cancel>,
-        time_left: Duration,
-    ) -> Result<bool> {
-        let started = Instant::now();
-        self.mark = None;
-        let mut entries = std::mem::take(&mut self.entries);
-        let mut outcomes = entries.iter_mut().map(|entry| match entry {
-            Entry::Statement(recorded) => {
-                recorded.request.cancel = cancel.clone();
-                self.repeat(recorded, transaction, time_left)
+        let mut needed: Vec<&Name> = access.tables().collect();
+        let (mut chosen, mut cost) = (vec![false; self.entries.len()], Duration::ZERO);
+        for (entry, is_chosen) in self.entries.iter().zip(&mut chosen).rev() {
+            let Entry::Statement(recorded) = entry else {
+                continue;
+            };
+            match &recorded.effect {
+                Effect::Nothing => continue,
+                Effect::Control => {}
+                Effect::Write(write) if !write.written.iter().any(|t| needed.contains(&t)) => continue,
+                Effect::Write(write) if write.is_complete() => needed.extend(write.tables()),
+                Effect::Write(_) => return None,
             }
-            Entry::Rows(rows, digest) => {
-                let (connection, facts) = transaction.parts();
-                Ok(rows.digest(connection, facts)? == *digest)
+            (*is_chosen, cost) = (true, cost + recorded.took);
+            if cost > CHEAP_REPLAY {
+                return None;
             }
-        });
-        let stopped = outcomes.find(|same| !matches!(same, Ok(true)));
-        self.entries = entries;
-        if stopped.is_none() {
-            self.cost = started.elapsed();
         }
-        stopped.unwrap_or(Ok(true))
+        chosen.contains(&false).then_some(chosen)
     }
 
-    fn repeat(
-        &mut self,
-        recorded: &mut Recorded,
-        transaction: &mut Transaction<'_>,
-        time_left: Duration,
-    ) -> Result<bool> {
-        let run = || transaction.run(&recorded.request, time_left);
-        let outcome = recorded.recording.play(run);
-        if digest_of(&outcome) != recorded.answer
-            || !transaction.is_writing()
-            || !transaction.is_open()
-        {
-            return outcome.map(|_| false);
-        }
-        if recorded.undoes {
-            self.note_undone(transaction)?;
-        }
-        let Some(digest) = recorded.rows else {
-            return Ok(true);
+    /// True when a read with this reach can see nothing of what the transaction has written.
+    pub(crate) fn is_invisible_to(&self, access: &Access) -> bool {
+        let is_seen = |entry: &Entry| match entry {
+            Entry::Statement(recorded) => match &recorded.effect {
+                Effect::Write(write) => access.tables().any(|t| write.written.contains(t)),
+                _ => false,
+            },
+            Entry::Rows(..) => false,
         };
-        let Some(rows) = self.touched(transaction)? else {
-            return Ok(false);
-        };
-        let (connection, facts) = transaction.parts();
-        Ok(rows.digest(connection, facts)? == digest)
+        access.is_complete() && !self.entries.iter().any(is_seen)
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::adapter::Interval;
 use crate::statement_gate::Inspected;
-use crate::threads::access::Access;
+use crate::threads::access::{Access, ReservingInsert};
 use crate::threads::read_queue::Class;
 
 /// After a run that was slow, readers do so many of the next ones. That may have been chance (the processor was taken
@@ -29,7 +29,9 @@ pub(crate) struct Known {
     /// How closely it is supervised. Found out when it first runs.
     pub(crate) interval: OnceLock<Interval>,
     /// The tables that it can reach, without and with foreign keys. Found out when a lock depends on it.
-    pub(super) access: [OnceLock<Arc<Access>>; 2],
+    pub(crate) access: [OnceLock<Arc<Access>>; 2],
+    /// Its form with reserved row ids, if it has one.
+    pub(super) insert: OnceLock<Option<ReservingInsert>>,
     /// The class of its last read on a reader thread.
     class: AtomicU8,
 }
@@ -45,6 +47,7 @@ impl Known {
             was_quick: AtomicBool::new(false),
             interval: OnceLock::new(),
             access: Default::default(),
+            insert: OnceLock::new(),
             class: AtomicU8::new(Class::Long as u8),
         }
     }

@@ -103,12 +103,12 @@ fn above_locked_rows(
         &statement.inspected,
         statement.sql(),
     )?;
-    let Some((table, sql)) = insert else {
+    let Some(insert) = insert else {
         return Ok(None);
     };
     let statement = Statement {
-        rewritten: Some(sql),
+        rewritten: Some(insert.sql.to_string()),
         ..statement.clone()
     };
-    Ok(Some((statement, table.next_id(connection, Some(locked))?)))
+    Ok(Some((statement, insert.table.next_id(connection, Some(locked))?)))
 }

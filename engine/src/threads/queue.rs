@@ -125,6 +125,21 @@ impl<T> Queue<T> {
         taken
     }
 
+    /// Takes the wanted entries wherever they stand, in their order, without waiting.
+    pub(crate) fn take_all(&self, mut wanted: impl FnMut(&T) -> bool) -> Vec<T> {
+        let mut state = self.lock();
+        let (mut taken, mut at) = (Vec::new(), 0);
+        while let Some((entry, _)) = state.entries.get(at) {
+            if !wanted(entry) {
+                at += 1;
+            } else if let Some((entry, bytes)) = state.entries.remove(at) {
+                state.bytes -= bytes;
+                taken.push(entry);
+            }
+        }
+        taken
+    }
+
     /// Refuses new entries from now on; those that wait are still taken.
     pub(crate) fn finish(&self) {
         self.lock().closed = true;

@@ -24,7 +24,8 @@ use crate::threads::facts::CurrentFacts;
 use crate::threads::jobs::WriterJob;
 use crate::threads::queue::{Queue, Refused};
 use crate::threads::read_queue::{self, ReadQueue, Waiting};
-use crate::threads::transaction_link::Start;
+use crate::threads::transaction_link::{OpenTransaction, Start};
+use crate::threads::step::Step;
 use crate::threads::transactions::Transactions;
 
 pub use tidegate_sql::STACK_BYTES;
@@ -271,6 +272,21 @@ impl Shared {
                 "write_queue",
                 "too many writes are waiting; try again in a moment",
             )),
+        }
+    }
+
+    /// Sends a step to a transaction, wherever that is. When it has ended, tells why.
+    pub(crate) fn send_step(&self, transaction: &OpenTransaction, step: Step) -> Result<()> {
+        if let Some(start) = transaction.send(step)? {
+            self.push_resume(start);
+        }
+        Ok(())
+    }
+
+    /// Keeps a suspended transaction until its next step.
+    pub(crate) fn park(&self, start: Box<Start>) {
+        if let Some(start) = start.leave_thread() {
+            self.push_resume(start);
         }
     }
 

@@ -7,6 +7,9 @@
 //! A statement that needs a lock which another transaction holds is undone, by suspending the transaction without it. It is
 //! answered with [`Error::Busy`], and its session waits for the lock and sends it again.
 //!
+//! Under READ COMMITTED a statement may be run after a **partial** replay, of only the writes that it can see. The
+//! transaction is then suspended again at once: it is never pinned or committed in that state.
+//!
 //! This file has what all kinds share; `serial` and `concurrent` say which locks each kind takes.
 
 mod concurrent;
@@ -23,10 +26,10 @@ use crate::locking::manager::{Holder, LOCK_BYTES};
 use crate::locking::table::{Claim, Mode, Resource, Yields};
 use crate::locking::{CONFLICT, Isolation, LOCK_TIMEOUT};
 use crate::statement_gate::Kind;
-use crate::threads::access::Pin;
-use crate::threads::cancel::Cancel;
-use crate::threads::jobs::Request;
-use crate::threads::journal::{Entry, Journal, Recorded, digest_of};
+use crate::threads::access::{Access, Pin};
+use crate::threads::step::Request;
+use crate::threads::journal::{Effect, Entry, Journal, Recorded, digest_of};
+use crate::threads::replay::Replay;
 use crate::threads::known::Known;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
@@ -46,12 +49,16 @@ pub(crate) struct Suspendable<'a> {
     holder: Holder,
     transaction: Transaction<'a>,
     journal: &'a mut Journal,
+    /// Some writes of the journal are not in the engine's transaction.
+    is_partial: bool,
 }
 
 /// Why a statement has no result.
 enum Stop {
     /// It must wait for this lock.
     Blocked(Claim),
+    /// It would pin a transaction that was replayed in part.
+    NeedsAll,
     Failed(Error),
 }
 
@@ -80,6 +87,7 @@ impl<'a> Suspendable<'a> {
             holder,
             transaction,
             journal,
+            is_partial: false,
         }
     }
 
@@ -109,7 +117,7 @@ impl<'a> Suspendable<'a> {
 
     /// Rolls back what is left of it, and gives back the write lock.
     pub(crate) fn end(&mut self) {
-        self.journal.is_suspended = false;
+        (self.journal.is_suspended, self.is_partial) = (false, false);
         self.transaction.roll_back();
         self.transaction.let_go();
     }
@@ -120,16 +128,20 @@ impl<'a> Suspendable<'a> {
 
     /// Runs a statement, which must not take longer than `time_left`. A suspended transaction must be on the writer.
     pub(crate) fn run(&mut self, mut request: Request, time_left: Duration) -> Result<Reply> {
-        let resumed = match self.journal.is_suspended {
-            true => self.resume(&request.cancel, time_left),
-            false => Ok(()),
-        };
-        let outcome = resumed.and_then(|()| match self.journal.isolation {
-            Isolation::Serial => self.run_serial(&mut request, time_left),
-            _ => self.run_concurrent(&mut request, time_left),
-        });
+        let chosen = self.entries_for(&request);
+        // A locking read changes these.
+        let asked = (chosen.is_some()).then(|| (request.sql.clone(), request.want_rows));
+        let mut outcome = self.resume_and_run(&mut request, chosen.as_deref(), time_left);
+        if self.is_partial && self.transaction.is_open() {
+            self.set_aside();
+        }
+        if let (Err(Stop::NeedsAll), Some(asked)) = (&outcome, asked) {
+            (request.sql, request.want_rows) = asked;
+            outcome = self.resume_and_run(&mut request, None, time_left);
+        }
         match outcome {
             Ok(reply) => Ok(reply),
+            Err(Stop::NeedsAll) => unreachable!("the whole journal was replayed"),
             Err(Stop::Failed(error)) if self.is_open() => Err(error),
             Err(Stop::Failed(error)) => Err(self.transaction.explain(error)),
             Err(Stop::Blocked(claim)) => {
@@ -155,6 +167,26 @@ impl<'a> Suspendable<'a> {
         suspends
     }
 
+    fn resume_and_run(
+        &mut self,
+        request: &mut Request,
+        chosen: Option<&[bool]>,
+        time_left: Duration,
+    ) -> Result<Reply, Stop> {
+        if self.journal.is_suspended {
+            self.resume(Replay {
+                cancel: &request.cancel,
+                time_left,
+                chosen,
+                from: None,
+            })?;
+        }
+        match self.journal.isolation {
+            Isolation::Serial => self.run_serial(request, time_left),
+            _ => self.run_concurrent(request, time_left),
+        }
+    }
+
     /// Rolls back in the engine. All that the journal does not hold is undone.
     fn set_aside(&mut self) {
         self.journal.opened_by_savepoint = self.transaction.is_opened_by_savepoint();
@@ -169,7 +201,7 @@ impl<'a> Suspendable<'a> {
         self.shared.locks.note_suspended(self.holder, has_written);
     }
 
-    fn resume(&mut self, cancel: &Arc<Cancel>, time_left: Duration) -> Result<(), Stop> {
+    fn resume(&mut self, replay: Replay<'_>) -> Result<(), Stop> {
         let locks = &self.shared.locks;
         self.journal.is_suspended = false;
         if locks.resume(self.holder)? {
@@ -186,11 +218,9 @@ impl<'a> Suspendable<'a> {
         }
         let begun = self
             .transaction
-            .resume(cancel, self.journal.opened_by_savepoint);
-        match begun.and_then(|()| {
-            self.journal
-                .replay(&mut self.transaction, cancel, time_left)
-        }) {
+            .resume(replay.cancel, self.journal.opened_by_savepoint);
+        self.is_partial = replay.chosen.is_some();
+        match begun.and_then(|()| self.journal.replay(&mut self.transaction, replay)) {
             Ok(true) => Ok(()),
             Ok(false) => Err(self.conflict().into()),
             Err(error) => Err(self.replay_failed(error).into()),
@@ -228,6 +258,7 @@ impl<'a> Suspendable<'a> {
     }
 
     fn pin(&mut self, reason: Pin) {
+        assert!(!self.is_partial, "pinned without all of its writes");
         if self.journal.pin.is_none() {
             self.journal.pin = Some(reason);
             (self.journal.entries, self.journal.locked) = (Vec::new(), 0);
@@ -288,19 +319,25 @@ impl<'a> Suspendable<'a> {
         }
     }
 
-    /// Adds a statement to the journal, and gives its outcome.
+    /// Adds a statement to the journal, and gives its outcome. A concurrent write brings its reach and the digest of
+    /// its rows.
     fn record(
         &mut self,
         request: &mut Request,
         kind: &Kind,
         ran: Ran,
-        rows: Option<u128>,
+        written: Option<(Arc<Access>, u128)>,
     ) -> Result<Reply> {
         // A COMMIT that was refused has changed nothing, and in a replay it might succeed.
         if ran.outcome.is_err() && matches!(kind, Kind::Commit | Kind::Release(_)) {
             return ran.outcome;
         }
         let undoes = matches!(kind, Kind::RollbackTo(_));
+        let (effect, rows) = match written {
+            Some((access, rows)) => (Effect::Write(access), Some(rows)),
+            None if *kind == Kind::Read => (Effect::Nothing, None),
+            None => (Effect::Control, None),
+        };
         self.journal.cost += ran.took;
         self.journal.has_written |= is_write(kind);
         self.journal
@@ -311,6 +348,8 @@ impl<'a> Suspendable<'a> {
                 answer: digest_of(&ran.outcome),
                 rows,
                 undoes,
+                effect,
+                took: ran.took,
             })));
         if undoes && self.journal.note_undone(&mut self.transaction).is_err() {
             self.end();

@@ -36,7 +36,8 @@ use crate::threads::cancel::Cancel;
 use crate::threads::commit::CommitFailure;
 use crate::threads::facts::Facts;
 use crate::threads::group;
-use crate::threads::jobs::{LendJob, Request, WriteLock, WriterJob};
+use crate::threads::jobs::{LendJob, WriteLock, WriterJob};
+use crate::threads::step::Request;
 use crate::threads::keys;
 use crate::threads::known::Known;
 use crate::threads::rebuilds::{Rebuild, Wish};
@@ -77,6 +78,8 @@ struct State {
     reading: Option<Reading>,
     writing: Option<Writing>,
     changed_schema: bool,
+    /// Its facts were compared with the schema under the write lock.
+    has_checked_facts: bool,
     rebuild: Rebuild,
 }
 
@@ -89,7 +92,7 @@ struct Reading {
 /// The write lock, and what is owed to the log.
 struct Writing {
     ledger: Ledger,
-    _hold: Option<WriteLockHold>,
+    hold: Option<WriteLockHold>,
     /// None on the writer, which needs no loan.
     _permit: Option<WriteLock>,
 }
@@ -173,6 +176,20 @@ impl<'a> Transaction<'a> {
         self.begin_now("BEGIN IMMEDIATE")?;
         self.state.opened_by_savepoint = opened_by_savepoint;
         self.note_writing(None, cancel)
+    }
+
+    /// Closes the part of one transaction in a shared commit, and gives the position at which the next one begins.
+    pub(crate) fn begin_next_member(&mut self, cancel: &Cancel) -> Result<Seq> {
+        while let Some(name) = self.state.savepoints.pop() {
+            let sql = format!("RELEASE {}", names::quote(&name));
+            self.connection.execute(&sql, &[])?;
+        }
+        let writing = self.state.writing.as_mut().ok_or(Error::Closed)?;
+        // Each member's changes are counted against its own log rows.
+        let sealed = writing.ledger.clone().seal(&mut self.connection)?;
+        writing.ledger.undone(&mut self.connection)?;
+        drop(std::mem::replace(&mut writing.hold, cancel.hold_write_lock()));
+        Ok(sealed.head)
     }
 
     /// Runs a statement, which must not take longer than `time_left`.
@@ -297,7 +314,7 @@ impl<'a> Transaction<'a> {
         if step.reserves_ids {
             let sql = rewritten.as_deref().unwrap_or(&inspected.sql);
             let insert = Table::of_insert(&mut self.connection, &self.facts, &inspected, sql)?;
-            rewritten = insert.map(|(_, sql)| sql).or(rewritten);
+            rewritten = insert.map(|insert| insert.sql.to_string()).or(rewritten);
         }
         Ok(Statement {
             inspected,
@@ -313,8 +330,11 @@ impl<'a> Transaction<'a> {
     pub(crate) fn facts(&mut self) -> Result<Arc<Facts>> {
         if !self.stands() {
             self.facts = self.shared.facts.get();
-        } else if !self.facts.are_of(&mut self.connection)? {
-            self.facts = Arc::new(Facts::read(&mut self.connection)?);
+        } else if self.state.changed_schema || !self.state.has_checked_facts {
+            if !self.facts.are_of(&mut self.connection)? {
+                self.facts = Arc::new(Facts::read(&mut self.connection)?);
+            }
+            self.state.has_checked_facts = self.is_writing();
         }
         Ok(self.facts.clone())
     }
@@ -377,7 +397,7 @@ impl<'a> Transaction<'a> {
         self.state.reading = None;
         self.state.writing = Some(Writing {
             ledger,
-            _hold: cancel.hold_write_lock(),
+            hold: cancel.hold_write_lock(),
             _permit: permit,
         });
         Ok(())

@@ -3,14 +3,13 @@
 //! A transaction is on a thread, on its way to one, or suspended. In the first two cases a step goes into its
 //! channel. A suspended one lies in the [`Link`], and its next step takes it along to the writer.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 
 use crate::activity::LocalTransaction;
 use crate::error::{Error, Result};
 use crate::locking::manager::Holder;
-use crate::threads::jobs::Step;
+use crate::threads::step::Step;
 use crate::threads::journal::Journal;
-use crate::threads::shared::Shared;
 
 /// A session's end of its transaction. Dropping it rolls back.
 pub(crate) struct OpenTransaction {
@@ -46,15 +45,16 @@ pub(crate) struct Inbox {
     pub(crate) foreign_keys: bool,
     pub(crate) link: Arc<Link>,
     pub(crate) steps: mpsc::Receiver<Step>,
-    shared: Weak<Shared>,
+    /// Releases its locks and strikes it off the register.
+    finish: Box<dyn Fn() + Send>,
 }
 
 /// Both ends of a new transaction.
 pub(crate) fn pair(
-    shared: &Arc<Shared>,
     holder: Holder,
     foreign_keys: bool,
     journal: Journal,
+    finish: impl Fn() + Send + 'static,
 ) -> (OpenTransaction, Box<Start>) {
     let (sender, steps) = mpsc::channel();
     let link = Arc::new(Link {
@@ -67,7 +67,7 @@ pub(crate) fn pair(
         foreign_keys,
         link: link.clone(),
         steps,
-        shared: Arc::downgrade(shared),
+        finish: Box::new(finish),
     };
     let start = Start {
         inbox,
@@ -85,16 +85,15 @@ impl OpenTransaction {
         }
     }
 
-    /// Sends a step. When the transaction has ended, tells why.
-    pub(crate) fn send(&self, shared: &Shared, step: Step) -> Result<()> {
+    /// Sends a step, or gives the suspended transaction with it, for the writer. When it has ended, tells why.
+    pub(crate) fn send(&self, step: Step) -> Result<Option<Box<Start>>> {
         let mut suspended = self.link.lock_suspended();
         let Some(mut start) = suspended.take() else {
-            return self.link.steps.send(step).map_err(|_| self.why_ended());
+            let sent = self.link.steps.send(step);
+            return sent.map(|()| None).map_err(|_| self.why_ended());
         };
-        drop(suspended);
         start.next = Some(step);
-        shared.push_resume(start);
-        Ok(())
+        Ok(Some(start))
     }
 
     /// Looks at its journal, if it is suspended.
@@ -171,18 +170,17 @@ impl Link {
 }
 
 impl Start {
-    /// The transaction is suspended: it lies in its link, or queues for the writer if its next step has come.
-    pub(crate) fn leave_thread(mut self: Box<Self>, shared: &Shared) {
+    /// The transaction is suspended: it lies in its link, or is given back for the writer if its next step has come.
+    pub(crate) fn leave_thread(mut self: Box<Self>) -> Option<Box<Self>> {
         let link = self.inbox.link.clone();
         let mut suspended = link.lock_suspended();
         let matters = |step: &Step| !matches!(step, Step::Wanted | Step::Evict);
         self.next = self.inbox.steps.try_iter().find(matters);
-        if self.next.is_none() {
-            *suspended = Some(self);
-        } else {
-            drop(suspended);
-            shared.push_resume(self);
+        if self.next.is_some() {
+            return Some(self);
         }
+        *suspended = Some(self);
+        None
     }
 
     /// Ends the transaction for this reason.
@@ -197,10 +195,7 @@ impl Start {
 impl Inbox {
     /// Releases the transaction's locks and strikes it off the register.
     pub(crate) fn finish(&self) {
-        if let Some(shared) = self.shared.upgrade() {
-            shared.locks.end(self.holder);
-            shared.transactions.forget(self.holder.id);
-        }
+        (self.finish)();
     }
 }
 

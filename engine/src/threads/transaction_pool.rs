@@ -38,7 +38,13 @@ pub(crate) fn open(
     let (holder, isolation) = (Holder { owner, id }, named.unwrap_or(Isolation::Serial));
     let mut journal = Journal::new(isolation, named.is_some(), shared.locks.charge());
     let has_memory = !journal.is_suspended || journal.charge.grow(OPEN_BYTES);
-    let (open, start) = transaction_link::pair(shared, holder, foreign_keys, journal);
+    let engine = Arc::downgrade(shared);
+    let (open, start) = transaction_link::pair(holder, foreign_keys, journal, move || {
+        if let Some(shared) = engine.upgrade() {
+            shared.locks.end(holder);
+            shared.transactions.forget(id);
+        }
+    });
     if !has_memory || !transactions.register(&start) {
         return Err(shared.overloaded(
             "transactions",
@@ -47,7 +53,7 @@ pub(crate) fn open(
     }
     shared.locks.begin(holder, isolation);
     if start.journal.is_suspended {
-        start.leave_thread(shared);
+        shared.park(start);
         return Ok(open);
     }
     // First the thread: without one a transaction would wait in the queue for ever.

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use crate::adapter::Connection;
 use crate::error::Error;
 use crate::stats::Family;
-use crate::threads::jobs::{RunStep, Step, StepReply};
+use crate::threads::step::{RunStep, Step, StepReply};
 use crate::threads::shared::Shared;
 use crate::threads::suspendable::Suspendable;
 use crate::threads::transaction::Transaction;
@@ -45,7 +45,7 @@ pub(crate) fn serve(
     }
     let connection = life.transaction.into_connection();
     if goes_on {
-        start.leave_thread(shared);
+        shared.park(start);
     }
     connection
 }
@@ -125,7 +125,8 @@ impl Life<'_> {
     }
 
     /// Runs a statement and answers it. False when the transaction has ended.
-    fn answer(&mut self, RunStep { request, respond }: RunStep) -> bool {
+    fn answer(&mut self, step: RunStep) -> bool {
+        let RunStep { request, respond, .. } = step;
         let (transactions, id) = (&self.shared.transactions, self.inbox.holder.id);
         transactions.set_running(id, Some(request.cancel.clone()));
         let mut outcome = self.transaction.run(request, self.time_left());

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::threads::cancel::{Cancel, Reason};
-use crate::threads::jobs::Step;
+use crate::threads::step::Step;
 use crate::threads::queue::{Popped, Queue};
 use crate::threads::transaction_link::{Link, Start};
 

@@ -97,7 +97,7 @@ fn prepare(connection: &mut Connection, statement: &Statement) -> Result<Mark> {
         prime(connection, &statement.values)?;
     }
     upserts::forget_note();
-    recording::rewind_ids();
+    recording::rewind();
     Mark::of(connection, statement)
 }
 

@@ -7,7 +7,8 @@
 //! - **writes** outside transactions are run in groups, see `group`;
 //! - an interactive transaction asks for the write lock with a **loan**: the writer hands it
 //!   over and waits until it comes back;
-//! - a transaction that was suspended is **resumed** on this thread, see `suspendable`;
+//! - a transaction that was suspended is **resumed** on this thread, see `suspendable`, and its COMMIT is
+//!   shared with others, see `commit_group`;
 //! - **tasks** are the node's own: trimming, the floor, slots, openings;
 //! - between two jobs the writer checkpoints the write-ahead log when it is due.
 //!
@@ -34,6 +35,7 @@ use crate::adapter::{Connection, at_disk};
 use crate::error::{Error, Result};
 use crate::statement_gate::Kind;
 use crate::threads::checkpoint::Checkpointer;
+use crate::threads::commit_group;
 use crate::threads::group::Groups;
 use crate::threads::jobs::{LendJob, Task, WriteJob, WriteLock, WriterJob};
 use crate::threads::queue::Popped;
@@ -216,7 +218,10 @@ impl Turn {
         let foreign_keys = start.inbox.foreign_keys;
         match self.groups.take_connection(foreign_keys) {
             Ok(connection) => {
-                let connection = transaction_thread::serve(&self.shared, connection, start);
+                let connection = match commit_group::may_join(&self.shared, &start) {
+                    true => commit_group::run(&self.shared, connection, *start),
+                    false => transaction_thread::serve(&self.shared, connection, start),
+                };
                 self.groups.put_back(foreign_keys, connection);
             }
             Err(error) => start.refuse(error),

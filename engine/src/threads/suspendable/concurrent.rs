@@ -13,8 +13,8 @@ use crate::locking::rewrite::SimpleSelect;
 use crate::locking::table::{Claim, Mode, Resource};
 use crate::locking::{Isolation, LockMode, OnLocked, locks_of_read};
 use crate::statement_gate::Kind;
-use crate::threads::access::{Access, Pin, Table};
-use crate::threads::jobs::Request;
+use crate::threads::access::{Access, Pin, ReservingInsert, Table};
+use crate::threads::step::Request;
 use crate::threads::journal::{Entry, is_repeatable};
 use crate::threads::known::Known;
 use crate::threads::rebuilds::Wish;
@@ -31,6 +31,30 @@ struct RowRead {
 }
 
 impl Suspendable<'_> {
+    /// The part of the journal that is enough for this statement. `None` for all of it, which is also replayed where
+    /// the transaction is alone and may keep the write lock afterwards.
+    pub(super) fn entries_for(&mut self, request: &Request) -> Option<Vec<bool>> {
+        let (journal, owner) = (&self.journal, self.holder.owner);
+        let is_contended = || self.shared.locks.with_table(|t| t.is_contended(owner));
+        if !journal.is_suspended
+            || journal.isolation != Isolation::ReadCommitted
+            || journal.entries.is_empty()
+            || !(self.shared.writes.len() > 0 || is_contended())
+        {
+            return None;
+        }
+        // Its errors are for the run to report.
+        let facts = self.transaction.facts().ok()?;
+        let known = facts.inspect(&request.sql, &self.shared.options.limits).ok()?;
+        let access = match &known.kind {
+            Kind::Write(_) => self.write_access(&known).ok()?.0,
+            Kind::Read => self.access(&known, &known.sql).ok()?,
+            Kind::Savepoint(_) | Kind::Release(_) | Kind::RollbackTo(_) => Arc::default(),
+            _ => return None,
+        };
+        self.journal.entries_for(&access)
+    }
+
     pub(super) fn run_concurrent(
         &mut self,
         request: &mut Request,
@@ -72,13 +96,11 @@ impl Suspendable<'_> {
         time_left: Duration,
     ) -> Result<Reply, Stop> {
         self.shared.schema_changed.check(request.schema_read_at)?;
-        let (connection, facts) = self.transaction.parts();
-        let insert = Table::of_insert(connection, facts, known, &known.sql)?;
-        let access = self.access(known, insert.as_ref().map_or(&known.sql, |(_, sql)| sql))?;
+        let (access, insert) = self.write_access(known)?;
         request.reserves_ids = insert.is_some();
         self.lock_and_pin(access.intent_claims(request.reserves_ids), access.pin)?;
         let mut first_id = None;
-        if let Some((table, _)) = &insert {
+        if let Some(ReservingInsert { table, .. }) = &insert {
             let locked = self
                 .shared
                 .locks
@@ -96,7 +118,7 @@ impl Suspendable<'_> {
             )),
         };
         match kept {
-            Ok(Some(rows)) => Ok(self.record(request, &known.kind, ran, Some(rows))?),
+            Ok(Some(rows)) => Ok(self.record(request, &known.kind, ran, Some((access, rows)))?),
             Ok(None) => Ok(ran.outcome?),
             // What it has done is in no journal, and must not stay.
             Err(stop) if self.transaction.is_open() => {
@@ -105,6 +127,13 @@ impl Suspendable<'_> {
             }
             Err(stop) => Err(stop),
         }
+    }
+
+    fn write_access(&mut self, known: &Known) -> Result<(Arc<Access>, Option<ReservingInsert>)> {
+        let (connection, facts) = self.transaction.parts();
+        let insert = Table::of_insert(connection, facts, known, &known.sql)?;
+        let sql = insert.as_ref().map_or(known.sql.as_str(), |insert| &insert.sql);
+        Ok((self.access(known, sql)?, insert))
     }
 
     /// Locks what a write has changed. Gives the digest of those rows if it belongs in the journal.
@@ -234,6 +263,9 @@ impl Suspendable<'_> {
 
     /// Takes locks. To be pinned it needs the turn as well: no serial transaction may be suspended behind it.
     fn lock_and_pin(&mut self, mut claims: Vec<Claim>, pin: Option<Pin>) -> Result<(), Stop> {
+        if pin.is_some() && self.is_partial {
+            return Err(Stop::NeedsAll);
+        }
         if pin.is_some() {
             claims.insert(0, TURN);
         }

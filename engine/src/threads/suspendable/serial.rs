@@ -12,7 +12,7 @@ use crate::error::{Error, Result};
 use crate::locking::table::{Claim, Yields};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::access::{Access, Pin};
-use crate::threads::jobs::Request;
+use crate::threads::step::Request;
 use crate::threads::journal::{Entry, digest_of, is_repeatable};
 use crate::threads::statement::Reply;
 
