@@ -179,9 +179,11 @@ impl Engine {
         Arc::strong_count(&self.shared().unanswered) > 1
     }
 
-    /// The same, or a transaction is open.
+    /// The same, or a transaction is open. One that is suspended and has been idle for a second does not count: it
+    /// may stay open for days.
     pub fn has_work_under_way(&self) -> bool {
-        self.owes_answers() || self.shared.transactions.len() > 0
+        let dormant = || self.shared.locks.dormant(Duration::from_secs(1));
+        self.owes_answers() || self.shared.transactions.len() > dormant()
     }
 
     /// For so long, or until [`Self::lift_fence`], no write and no transaction begins, and each is told why. Those under way go on.

@@ -35,11 +35,11 @@ use crate::threads::facts::Facts;
 use crate::threads::handing;
 use crate::threads::idempotency::{self, Once};
 use crate::threads::jobs::{ReadJob, WriteJob, WriterJob};
-use crate::threads::step::Step;
 use crate::threads::known::Known;
 use crate::threads::read_queue::{Class, Waiting};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, Statement};
+use crate::threads::step::Step;
 use crate::threads::transaction_link::OpenTransaction;
 use locks::SessionLocks;
 
@@ -260,8 +260,13 @@ impl Session {
     ) -> (Asked, Result<ResultSet>) {
         let out_of_scope = || (Asked::Transaction, Err(idempotency::out_of_scope()));
         let key = self.key.take();
-        if is_lock_command(sql) {
+        let is_command = is_lock_command(sql);
+        let table_locks = self.under_table_locks(is_command);
+        if is_command {
             return (Asked::Read, Box::pin(self.lock_command(sql, &params)).await);
+        }
+        if let Err(error) = self.check_table_locks(table_locks.as_ref()) {
+            return (Asked::Read, Err(error));
         }
         if let Some(why) = self.ended.clone() {
             return (Asked::Transaction, self.after_end(sql, why));

@@ -459,11 +459,14 @@ impl Session {
             Call::Script(_) | Call::Batch(_) => forwarder.limits.script_deadline,
             _ => forwarder.limits.answer_deadline,
         };
-        let deadline = deadline + self.locks.timeout.unwrap_or_default();
+        let deadline =
+            deadline + (self.locks.timeout.max(self.locks.table_timeout)).unwrap_or_default();
         let may_hold_locks = self.holds_locks()
             || matches!(&call, Call::Execute { sql, .. } if is_lock_command(sql));
         remote.extension_mut().lock_timeout_ms =
             self.locks.timeout.map(|limit| limit.as_millis() as u64);
+        remote.extension_mut().table_lock_timeout_ms =
+            (self.locks.table_timeout).map(|limit| limit.as_millis() as u64);
         remote.expect_schema(self.schema_read_at);
         remote.extension_mut().client = self.activity.as_ref().map(describe);
         let asking = remote.ask(state, call, deadline);

@@ -32,7 +32,7 @@ pub(super) fn write(out: &mut Out<'_>, stats: &TransactionStats) -> Result<(), s
     let events = stats.events.iter();
     out.counters(
         "transaction_events",
-        "Suspensions, resumptions, conflicts, deadlocks, lock waits and lock timeouts",
+        "Suspensions, resumptions, shared commits, conflicts, deadlocks, lock waits and lock timeouts",
         events.map(|(event, count)| (vec![("event", *event)], *count)),
     )?;
     let pinned = stats.pinned.iter();

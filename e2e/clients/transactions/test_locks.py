@@ -131,8 +131,9 @@ class Locks:
 
     def test_lock_tables_keeps_other_writers_out(self):
         self.a.script("LOCK TABLES item WRITE", "UPDATE item SET value = 11 WHERE id = 1")
-        self.b.run("SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1")
+        self.b.run("SET innodb_lock_wait_timeout = 1000, lock_wait_timeout = 1")
         self.fails(LOCK_WAIT_TIMEOUT, self.b, "UPDATE item SET value = 0")
+        self.fails(LOCK_WAIT_TIMEOUT, self.b, "LOCK TABLES item READ")
         waiting = self.c.start("UPDATE item SET value = value * 2 WHERE id = 1")
         self.a.script("UPDATE item SET value = value + 1 WHERE id = 1", "UNLOCK TABLES")
         waiting.result()

@@ -1,5 +1,7 @@
 //! Concurrent transactions and locks, as clients of a primary and of a replica meet them.
 
+use std::time::Duration;
+
 use anyhow::{Result, ensure};
 use tidegate_e2e::pair::READY_LIMIT;
 
@@ -124,12 +126,32 @@ async fn a_named_lock_has_one_holder_whose_connection_ends_with_the_primary() ->
 }
 
 #[tokio::test]
+async fn a_named_lock_is_taken_once_although_the_schema_changes_during_the_wait() -> Result<()> {
+    let server = Server::start(&[]).await?;
+    let (mut a, mut b) = sessions(&server).await?;
+    a.gives("SELECT GET_LOCK('k', 0)", "1").await?;
+    let releasing = async {
+        let waiters =
+            "SELECT count(*) FROM information_schema.processlist WHERE state LIKE '%lock%'";
+        while a.gives(waiters, "1").await.is_err() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        a.run_all("CREATE TABLE u (a INT); DO RELEASE_LOCK('k')")
+            .await
+    };
+    tokio::try_join!(b.gives("SELECT GET_LOCK('k', 60)", "1"), releasing)?;
+    b.gives("SELECT RELEASE_ALL_LOCKS()", "1").await
+}
+
+#[tokio::test]
 async fn a_write_under_lock_tables_is_durable_when_it_is_answered() -> Result<()> {
-    let mut server = Server::start(&[]).await?;
+    let mut server = Server::start(&["--transaction-permit-idle", "50s"]).await?;
     let (mut a, mut b) = sessions(&server).await?;
     a.run_all("SET tidegate_transactions = DEFAULT; LOCK TABLES t WRITE; UPDATE t SET v = 1")
         .await?;
     b.fails("LOCK TABLES t READ NOWAIT", 1205).await?;
+    b.run("SET lock_wait_timeout = 0").await?;
+    b.fails("DELETE FROM t", 1205).await?;
     server.node.kill()?;
     server.node.spawn()?;
     server.node.wait_ready(READY_LIMIT).await?;

@@ -1,7 +1,7 @@
 //! The locks of one engine: the lock table behind a mutex, the sessions that wait, and the limits.
 //!
 //! A suspended transaction has no thread that could time it out. Those who wait for its locks do that, so a
-//! transaction that nobody waits for is never rolled back for being idle.
+//! transaction that nobody waits for is never rolled back for being idle. The same holds for a session's table locks.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -61,6 +61,8 @@ pub(crate) struct Charge {
 struct State {
     table: LockTable,
     transactions: HashMap<Owner, Open>,
+    /// The sessions that have locked tables.
+    table_sessions: HashMap<Owner, TableSession>,
     waiters: HashMap<Owner, Waiter>,
     waiting_bytes: usize,
     /// Of the sessions that may hold locks.
@@ -83,6 +85,14 @@ struct Open {
     is_unlocked: bool,
     /// Why it was rolled back while it was suspended.
     ended: Option<Error>,
+}
+
+struct TableSession {
+    idle_max: Duration,
+    /// Since its last statement was answered.
+    idle_since: Option<Instant>,
+    /// It was idle for too long while another session waited, and its table locks were released.
+    is_expired: bool,
 }
 
 struct Waiter {
@@ -251,10 +261,45 @@ impl Locks {
         });
     }
 
+    /// A session is about to lock tables, which it may keep others waiting for while it is idle for `idle_max`.
+    pub(crate) fn begin_table_locks(&self, owner: Owner, idle_max: Duration) {
+        let session = TableSession {
+            idle_max,
+            idle_since: None,
+            is_expired: false,
+        };
+        self.lock().table_sessions.insert(owner, session);
+    }
+
+    /// Releases a session's table locks.
+    pub(crate) fn end_table_locks(&self, owner: Owner) {
+        self.with_state(|state| {
+            state.table_sessions.remove(&owner);
+            state.release_tables(owner);
+        });
+    }
+
+    /// Notes whether a session with table locks is idle. Tells the limit that it has lost them to, if it has.
+    pub(crate) fn note_table_session(&self, owner: Owner, is_idle: bool) -> Option<Duration> {
+        let mut state = self.lock();
+        let session = state.table_sessions.get_mut(&owner)?;
+        session.idle_since = is_idle.then(Instant::now);
+        session.is_expired.then_some(session.idle_max)
+    }
+
+    /// Suspended transactions whose clients have been silent for so long.
+    pub(crate) fn dormant(&self, idle: Duration) -> usize {
+        let is_dormant = |open: &&Open| {
+            open.is_suspended && open.idle_since.is_some_and(|since| since.elapsed() >= idle)
+        };
+        self.lock().transactions.values().filter(is_dormant).count()
+    }
+
     /// A session is gone.
     pub(crate) fn forget(&self, owner: Owner) {
         let activity = self.with_state(|state| {
             state.table.release(owner, Scope::Session);
+            state.table_sessions.remove(&owner);
             state.activities.remove(&owner)
         });
         // Not under the mutex, which is taken while an activity is locked.
@@ -297,17 +342,25 @@ impl Locks {
         })
     }
 
-    /// Rolls back the suspended transactions that a session waits for and that are beyond their limits.
+    /// Rolls back the suspended transactions that a session waits for and that are beyond their limits, and
+    /// releases the tables of sessions that are.
     pub(crate) fn expire_holders(&self, waiter: Owner, options: &Options) -> Vec<Expired> {
         self.with_state(|state| {
             let Some(claim) = state.table.wanted_by(waiter) else {
                 return Vec::new();
             };
+            let is_named = matches!(claim.resource, Resource::Named(_));
             let holders = state.table.holders(waiter, claim).into_iter();
-            let holders = holders.filter(|(_, scope)| *scope == Scope::Transaction);
-            let expire = |(holder, _)| {
-                state.log_serial_wait(waiter, holder);
-                state.expire(holder, options)
+            let expire = |(holder, scope)| match scope {
+                Scope::Transaction => {
+                    state.log_serial_wait(waiter, holder);
+                    state.expire(holder, options)
+                }
+                Scope::Session if !is_named => {
+                    state.expire_tables(holder);
+                    None
+                }
+                _ => None,
             };
             holders.filter_map(expire).collect()
         })
@@ -441,6 +494,22 @@ impl State {
         self.stop_waiting(owner);
         self.table.release(owner, Scope::Transaction);
         (!survives).then_some(Expired { id, word, message })
+    }
+
+    fn expire_tables(&mut self, owner: Owner) {
+        let Some(session) = self.table_sessions.get_mut(&owner) else {
+            return;
+        };
+        if (session.idle_since).is_some_and(|since| since.elapsed() >= session.idle_max) {
+            session.is_expired = true;
+            self.release_tables(owner);
+            self.count("table_lock_expired");
+        }
+    }
+
+    fn release_tables(&mut self, owner: Owner) {
+        let is_of_tables = |resource: &Resource| !matches!(resource, Resource::Named(_));
+        (self.table).release_where(owner, Scope::Session, is_of_tables);
     }
 
     fn log_serial_wait(&mut self, waiter: Owner, holder: Owner) {

@@ -39,6 +39,7 @@ const NAME_COST: usize = LOCK_BYTES + NAME_BYTES_MAX;
 pub(super) struct SessionLocks {
     pub(super) owner: Owner,
     timeout: Option<Duration>,
+    table_timeout: Option<Duration>,
     /// Its named locks, and how often it has taken each.
     names: HashMap<Name, i64>,
     has_tables: bool,
@@ -54,6 +55,14 @@ pub(super) struct Waits {
     first: Option<Instant>,
 }
 
+/// A statement of a session with table locks. The session is idle from when this is dropped.
+pub(super) struct UnderTableLocks {
+    shared: Arc<Shared>,
+    owner: Owner,
+    /// The idle limit that it has lost them to.
+    expired_after: Option<Duration>,
+}
+
 /// How a wait ended.
 enum Waited {
     Retry,
@@ -66,6 +75,7 @@ impl SessionLocks {
         Self {
             owner: new_owner(),
             timeout: None,
+            table_timeout: None,
             names: HashMap::new(),
             has_tables: false,
             charge: None,
@@ -77,6 +87,12 @@ impl SessionLocks {
 impl Drop for Waits {
     fn drop(&mut self) {
         self.shared.locks.end_statement(self.owner);
+    }
+}
+
+impl Drop for UnderTableLocks {
+    fn drop(&mut self) {
+        self.shared.locks.note_table_session(self.owner, true);
     }
 }
 
@@ -100,9 +116,46 @@ impl Session {
         self.locks.timeout = limit;
     }
 
+    /// The same for waits for a whole table. Without a limit, [`Self::set_lock_timeout`] applies to these too.
+    pub fn set_table_lock_timeout(&mut self, limit: Option<Duration>) {
+        self.locks.table_timeout = limit;
+    }
+
     /// True while it holds a named lock or has locked tables.
     pub fn holds_session_locks(&self) -> bool {
         self.locks.has_tables || !self.locks.names.is_empty()
+    }
+
+    /// Before a statement that may take table locks, or runs under them.
+    pub(super) fn under_table_locks(&self, is_command: bool) -> Option<UnderTableLocks> {
+        (is_command || self.locks.has_tables).then(|| UnderTableLocks {
+            shared: self.shared().clone(),
+            owner: self.locks.owner,
+            expired_after: (self.shared().locks).note_table_session(self.locks.owner, false),
+        })
+    }
+
+    /// A session that has lost its table locks must not go on as if it held them. Its transaction is rolled back, and
+    /// other statements are refused until it unlocks.
+    pub(super) fn check_table_locks(&mut self, locks: Option<&UnderTableLocks>) -> Result<()> {
+        let Some(limit) = locks.and_then(|locks| locks.expired_after) else {
+            return Ok(());
+        };
+        let why = format!(
+            "this session's table locks were released because it was idle for {limit:?} while another session \
+             waited for them"
+        );
+        if self.transaction.take().is_some() {
+            self.ended = Some(Error::TransactionTimeout(why));
+        } else if self.ended.is_none() {
+            return Err(Error::Sql {
+                code: LOCK_TIMEOUT,
+                message: format!(
+                    "{why}; the statement was not executed. Run UNLOCK TABLES or LOCK TABLES"
+                ),
+            });
+        }
+        Ok(())
     }
 
     /// Before it takes locks: errors of others name it as their holder.
@@ -143,7 +196,9 @@ impl Session {
         bytes: usize,
     ) -> Result<()> {
         let shared = waits.shared.clone();
-        let limit = self.locks.timeout.unwrap_or(shared.options.permit_wait_max);
+        let is_table = matches!(claim.resource, Resource::Table(_));
+        let timeout = (self.locks.table_timeout.filter(|_| is_table)).or(self.locks.timeout);
+        let limit = timeout.unwrap_or(shared.options.permit_wait_max);
         let waited = self.wait(waits, claim.clone(), bytes, limit).await?;
         let lock = || shared.locks.describe(waits.owner, &claim);
         match waited {
@@ -155,9 +210,7 @@ impl Session {
                     None => Error::Sql { code, message },
                 })
             }
-            Waited::TimedOut if self.locks.timeout.is_none() => {
-                Err(waited_too_long(&shared, Some(lock())))
-            }
+            Waited::TimedOut if timeout.is_none() => Err(waited_too_long(&shared, Some(lock()))),
             Waited::TimedOut => {
                 shared.locks.count("lock_timeout");
                 Err(Error::Sql {
@@ -335,6 +388,11 @@ impl Session {
         }
         claims.sort_by(|a, b| a.resource.cmp(&b.resource));
         self.locks.has_tables = true;
+        let idle_max = match serial {
+            true => shared.options.transaction_permit_idle_max,
+            false => shared.options.transaction_idle_max,
+        };
+        shared.locks.begin_table_locks(waits.owner, idle_max);
         loop {
             let (respond, answer) = oneshot::channel();
             let (of_task, claims, owner) = (shared.clone(), claims.clone(), waits.owner);
@@ -343,7 +401,7 @@ impl Session {
                 if let Err(Ok(Ok(()))) =
                     respond.send(turn.map(|_| acquire(&of_task, owner, &claims)))
                 {
-                    release(&of_task, owner, is_of_tables);
+                    of_task.locks.end_table_locks(owner);
                 }
             };
             let mut taken = shared
@@ -357,30 +415,23 @@ impl Session {
                 Ok(Err(claim)) => self.wait_for(&mut waits, claim, 0).await,
                 Err(error) => Err(error),
             };
-            waited.inspect_err(|_| self.locks.has_tables = false)?;
+            waited.inspect_err(|_| self.unlock_tables())?;
         }
     }
 
     fn unlock_tables(&mut self) {
         self.locks.has_tables = false;
-        self.release(is_of_tables);
+        self.shared().locks.end_table_locks(self.locks.owner);
     }
 
     fn release(&self, is_meant: impl Fn(&Resource) -> bool) {
-        release(self.shared(), self.locks.owner, is_meant);
+        let (locks, owner) = (&self.shared().locks, self.locks.owner);
+        locks.with_table(|table| table.release_where(owner, Scope::Session, is_meant));
     }
 }
 
 fn acquire(shared: &Shared, owner: Owner, claims: &[Claim]) -> Result<(), Claim> {
     (shared.locks).with_table(|table| table.acquire(owner, claims, Scope::Session, Yields::ToAll))
-}
-
-fn release(shared: &Shared, owner: Owner, is_meant: impl Fn(&Resource) -> bool) {
-    (shared.locks).with_table(|table| table.release_where(owner, Scope::Session, is_meant));
-}
-
-fn is_of_tables(resource: &Resource) -> bool {
-    !matches!(resource, Resource::Named(_))
 }
 
 fn name_of(name: &str) -> Result<Name> {

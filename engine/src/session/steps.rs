@@ -10,8 +10,8 @@ use crate::locking::{Isolation, LOCK_NOWAIT, OnLocked, locks_of_read};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
-use crate::threads::step::{Request, RunStep, Step, StepReply};
 use crate::threads::shared::Role;
+use crate::threads::step::{Request, RunStep, Step, StepReply};
 use crate::threads::suspendable::TURN;
 use crate::threads::transaction_pool;
 
@@ -138,7 +138,8 @@ impl Session {
         };
         let step = RunStep {
             request,
-            may_join: sql.len() <= COMMIT_BYTES_MAX && matches!(self.classify(sql), Ok(Kind::Commit)),
+            may_join: sql.len() <= COMMIT_BYTES_MAX
+                && matches!(self.classify(sql), Ok(Kind::Commit)),
             respond,
         };
         if let Err(error) = self.shared().send_step(transaction, Step::Run(step)) {
@@ -162,14 +163,19 @@ impl Session {
         let (isolation, has_written) =
             transaction.when_suspended(|j| (j.isolation, j.has_written))?;
         let shared = self.shared();
-        let known = shared.facts.get().inspect(sql, &shared.options.limits).ok()?;
+        let known = shared
+            .facts
+            .get()
+            .inspect(sql, &shared.options.limits)
+            .ok()?;
         match known.kind {
             Kind::Rollback => Some(Shortcut::Rollback),
             Kind::Commit if !has_written => Some(Shortcut::Commit),
             Kind::Read if isolation == Isolation::ReadCommitted && locks_of_read(sql).is_none() => {
                 // The writer has looked its tables up if it has run it in such a transaction before.
                 let access = known.access[usize::from(self.foreign_keys)].get();
-                let is_apart = || transaction.when_suspended(|j| Some(j.is_invisible_to(access?)))?;
+                let is_apart =
+                    || transaction.when_suspended(|j| Some(j.is_invisible_to(access?)))?;
                 (!has_written || is_apart()?).then_some(Shortcut::Read)
             }
             _ => None,

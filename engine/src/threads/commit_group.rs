@@ -65,7 +65,11 @@ impl Group<'_> {
         let time_left = self.shared.options.transaction_time_max;
         let mut at = 0;
         while let Some(member) = self.members.get_mut(at) {
-            let cancel = commit_of(member).ok_or(Error::Closed)?.request.cancel.clone();
+            let cancel = commit_of(member)
+                .ok_or(Error::Closed)?
+                .request
+                .cancel
+                .clone();
             self.shared.locks.resume(member.inbox.holder)?;
             let from = match at {
                 0 => transaction.resume(&cancel, false).map(|()| None)?,

@@ -15,8 +15,8 @@ use crate::locking::Isolation;
 use crate::locking::manager::Charge;
 use crate::locking::table::Name;
 use crate::threads::access::{Access, Pin};
-use crate::threads::step::Request;
 use crate::threads::statement::Reply;
+use crate::threads::step::Request;
 use crate::threads::touched::{self, Touched};
 use crate::value::ValueRef;
 
@@ -127,7 +127,9 @@ impl Journal {
             match &recorded.effect {
                 Effect::Nothing => continue,
                 Effect::Control => {}
-                Effect::Write(write) if !write.written.iter().any(|t| needed.contains(&t)) => continue,
+                Effect::Write(write) if !write.written.iter().any(|t| needed.contains(&t)) => {
+                    continue;
+                }
                 Effect::Write(write) if write.is_complete() => needed.extend(write.tables()),
                 Effect::Write(_) => return None,
             }

@@ -110,5 +110,8 @@ fn above_locked_rows(
         rewritten: Some(insert.sql.to_string()),
         ..statement.clone()
     };
-    Ok(Some((statement, insert.table.next_id(connection, Some(locked))?)))
+    Ok(Some((
+        statement,
+        insert.table.next_id(connection, Some(locked))?,
+    )))
 }

@@ -48,7 +48,10 @@ impl Journal {
         self.mark = replay.from;
         let mut entries = std::mem::take(&mut self.entries);
         let is_chosen = |at: &usize| replay.chosen.is_none_or(|chosen| chosen[*at]);
-        let chosen = entries.iter_mut().enumerate().filter(|(at, _)| is_chosen(at));
+        let chosen = entries
+            .iter_mut()
+            .enumerate()
+            .filter(|(at, _)| is_chosen(at));
         let mut outcomes = chosen.map(|(_, entry)| match entry {
             Entry::Statement(recorded) => {
                 recorded.request.cancel = replay.cancel.clone();
@@ -96,4 +99,3 @@ impl Journal {
         Ok(rows.digest(connection, facts)? == digest)
     }
 }
-

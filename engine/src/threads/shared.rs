@@ -24,8 +24,8 @@ use crate::threads::facts::CurrentFacts;
 use crate::threads::jobs::WriterJob;
 use crate::threads::queue::{Queue, Refused};
 use crate::threads::read_queue::{self, ReadQueue, Waiting};
-use crate::threads::transaction_link::{OpenTransaction, Start};
 use crate::threads::step::Step;
+use crate::threads::transaction_link::{OpenTransaction, Start};
 use crate::threads::transactions::Transactions;
 
 pub use tidegate_sql::STACK_BYTES;

@@ -27,12 +27,12 @@ use crate::locking::table::{Claim, Mode, Resource, Yields};
 use crate::locking::{CONFLICT, Isolation, LOCK_TIMEOUT};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin};
-use crate::threads::step::Request;
 use crate::threads::journal::{Effect, Entry, Journal, Recorded, digest_of};
-use crate::threads::replay::Replay;
 use crate::threads::known::Known;
+use crate::threads::replay::Replay;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
+use crate::threads::step::Request;
 use crate::threads::transaction::Transaction;
 
 /// A transaction whose replay would take longer is pinned.

@@ -37,12 +37,12 @@ use crate::threads::commit::CommitFailure;
 use crate::threads::facts::Facts;
 use crate::threads::group;
 use crate::threads::jobs::{LendJob, WriteLock, WriterJob};
-use crate::threads::step::Request;
 use crate::threads::keys;
 use crate::threads::known::Known;
 use crate::threads::rebuilds::{Rebuild, Wish};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
+use crate::threads::step::Request;
 use crate::threads::write;
 
 /// While it waits for the write lock, a transaction looks this often whether its client is there.
@@ -188,7 +188,10 @@ impl<'a> Transaction<'a> {
         // Each member's changes are counted against its own log rows.
         let sealed = writing.ledger.clone().seal(&mut self.connection)?;
         writing.ledger.undone(&mut self.connection)?;
-        drop(std::mem::replace(&mut writing.hold, cancel.hold_write_lock()));
+        drop(std::mem::replace(
+            &mut writing.hold,
+            cancel.hold_write_lock(),
+        ));
         Ok(sealed.head)
     }
 

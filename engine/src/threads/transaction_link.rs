@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use crate::activity::LocalTransaction;
 use crate::error::{Error, Result};
 use crate::locking::manager::Holder;
-use crate::threads::step::Step;
 use crate::threads::journal::Journal;
+use crate::threads::step::Step;
 
 /// A session's end of its transaction. Dropping it rolls back.
 pub(crate) struct OpenTransaction {

@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 use crate::adapter::Connection;
 use crate::error::Error;
 use crate::stats::Family;
-use crate::threads::step::{RunStep, Step, StepReply};
 use crate::threads::shared::Shared;
+use crate::threads::step::{RunStep, Step, StepReply};
 use crate::threads::suspendable::Suspendable;
 use crate::threads::transaction::Transaction;
 use crate::threads::transaction_link::{Inbox, Start};
@@ -126,7 +126,9 @@ impl Life<'_> {
 
     /// Runs a statement and answers it. False when the transaction has ended.
     fn answer(&mut self, step: RunStep) -> bool {
-        let RunStep { request, respond, .. } = step;
+        let RunStep {
+            request, respond, ..
+        } = step;
         let (transactions, id) = (&self.shared.transactions, self.inbox.holder.id);
         transactions.set_running(id, Some(request.cancel.clone()));
         let mut outcome = self.transaction.run(request, self.time_left());

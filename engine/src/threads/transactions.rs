@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::threads::cancel::{Cancel, Reason};
-use crate::threads::step::Step;
 use crate::threads::queue::{Popped, Queue};
+use crate::threads::step::Step;
 use crate::threads::transaction_link::{Link, Start};
 
 /// Concurrent transactions that may be open at once. They have neither a thread nor a connection of their own.

@@ -109,6 +109,11 @@ impl Choices {
                 Role::Write,
                 format!("UPDATE OR FAIL u SET n = n - 1 WHERE id BETWEEN {k} AND {k} + 1"),
             ),
+            // The check of its keys may run it twice.
+            7 if job <= 3 => generating(
+                format!("REPLACE INTO u VALUES ({k}, 'n{job}', abs(random() % 5)) RETURNING n"),
+                format!("REPLACE INTO u VALUES ({k}, 'n{job}', ?1) RETURNING n"),
+            ),
             7 => plain(Role::Write, format!("DELETE FROM u WHERE name = 'n{k}'")),
             8 => plain(
                 Role::Write,

@@ -12,10 +12,10 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use crate::support::{Node, code, eventually, integer, ok, promptly, run};
 
-const LONG: Duration = Duration::from_secs(600);
+pub(crate) const LONG: Duration = Duration::from_secs(600);
 
 /// With tables `t` and `other`, and no time limit that could stand in for a lock.
-async fn node_with(change: impl FnOnce(&mut Options)) -> Node {
+pub(crate) async fn node_with(change: impl FnOnce(&mut Options)) -> Node {
     let node = Node::start_with(|options| {
         options.transaction_permit_idle_max = LONG;
         options.transaction_idle_max = LONG;
@@ -28,18 +28,18 @@ async fn node_with(change: impl FnOnce(&mut Options)) -> Node {
     node
 }
 
-async fn node() -> Node {
+pub(crate) async fn node() -> Node {
     node_with(|_| {}).await
 }
 
-async fn begun(node: &Node, isolation: Isolation, sql: &str) -> Session {
+pub(crate) async fn begun(node: &Node, isolation: Isolation, sql: &str) -> Session {
     let mut session = node.session();
     ok(&mut session, isolation.begin_sql()).await;
     promptly(sql, ok(&mut session, sql)).await;
     session
 }
 
-async fn concurrent(node: &Node, sql: &str) -> Session {
+pub(crate) async fn concurrent(node: &Node, sql: &str) -> Session {
     begun(node, Isolation::ReadCommitted, sql).await
 }
 
@@ -61,7 +61,7 @@ async fn waiting(
     task
 }
 
-async fn passes(node: &Node, sql: &str) -> ResultSet {
+pub(crate) async fn passes(node: &Node, sql: &str) -> ResultSet {
     promptly(sql, ok(&mut node.session(), sql)).await
 }
 
@@ -450,6 +450,42 @@ async fn a_table_lock_waits_for_transactions_and_its_writes_commit_one_by_one() 
         .await
         .unwrap();
     passes(&node, "DELETE FROM t").await;
+}
+
+#[tokio::test]
+async fn an_idle_session_loses_its_table_locks_to_a_waiter_and_cannot_go_on_without_them() {
+    for serial in [true, false] {
+        let node = node_with(|options| match serial {
+            true => options.transaction_permit_idle_max = Duration::from_millis(1),
+            false => options.transaction_idle_max = Duration::from_millis(1),
+        })
+        .await;
+        let mut locker = node.session();
+        let tables = vec![("t".into(), LockMode::Exclusive)];
+        let lock = LockCommand::LockTables { tables, serial };
+        command(&mut locker, lock).await.unwrap();
+        command(&mut locker, get("kept", LONG)).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(5)).await;
+        ok(&mut locker, "UPDATE t SET n = 1").await;
+        passes(&node, "UPDATE t SET n = n + 1").await;
+        for sql in ["UPDATE t SET n = 0", "SELECT 1", "BEGIN"] {
+            assert_eq!(code(&run(&mut locker, sql).await), LOCK_TIMEOUT);
+        }
+        let taken = command(&mut node.session(), get("kept", Duration::from_millis(60))).await;
+        assert_eq!(taken.unwrap(), Some(0));
+        let unlocked = command(&mut locker, LockCommand::UnlockTables).await;
+        assert_eq!(unlocked.unwrap(), None);
+        assert_eq!(integer(&mut locker, "SELECT sum(n) FROM t").await, 6);
+    }
+}
+
+#[tokio::test]
+async fn a_transaction_that_has_long_been_suspended_does_not_hold_up_a_handover() {
+    let node = node().await;
+    let _idle = concurrent(&node, "UPDATE t SET n = 1").await;
+    passes(&node, "INSERT INTO other VALUES (1)").await;
+    eventually("no work", || !node.engine.has_work_under_way()).await;
+    assert_eq!(node.engine.stats().open_transactions, 1);
 }
 
 #[tokio::test]

@@ -12,6 +12,7 @@ mod lease;
 mod limits;
 mod locks;
 mod rebuilds;
+mod replays;
 mod roles;
 mod sessions;
 mod short_reads;

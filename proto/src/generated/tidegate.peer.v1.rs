@@ -943,6 +943,9 @@ pub struct SessionRequestExtension {
     /// How long the call may wait for locks. Without it the primary's own limit applies.
     #[prost(uint64, optional, tag = "50")]
     pub lock_timeout_ms: ::core::option::Option<u64>,
+    /// The same for locks on whole tables. Without it `lock_timeout_ms` applies.
+    #[prost(uint64, optional, tag = "51")]
+    pub table_lock_timeout_ms: ::core::option::Option<u64>,
 }
 /// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
 /// to a replica whose request asked for it: other callers expect a small reply in one piece.

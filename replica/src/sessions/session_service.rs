@@ -68,6 +68,8 @@ impl IncomingSession {
         while let Some((request, extension)) = self.receive(&mut joiner).await {
             session.expect_schema(extension.schema_read_at);
             session.set_lock_timeout(extension.lock_timeout_ms.map(Duration::from_millis));
+            session
+                .set_table_lock_timeout(extension.table_lock_timeout_ms.map(Duration::from_millis));
             served.serve(&mut session, extension.client, request.rights);
             let mut reply = pb::SessionReplyExtension::default();
             if let Some(kill) = &extension.kill {

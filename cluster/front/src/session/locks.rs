@@ -27,6 +27,7 @@ pub(super) struct Locks {
     /// They were taken through another node.
     are_forwarded: bool,
     pub(super) timeout: Option<Duration>,
+    pub(super) table_timeout: Option<Duration>,
 }
 
 impl Session {
@@ -35,6 +36,14 @@ impl Session {
         self.locks.timeout = limit.map(|limit| limit.min(WAIT_MAX));
         if let Ok(local) = self.local.open() {
             local.set_lock_timeout(self.locks.timeout);
+        }
+    }
+
+    /// The same for waits for a whole table. `None` leaves them to [`Self::set_lock_timeout`].
+    pub fn set_table_lock_timeout(&mut self, limit: Option<Duration>) {
+        self.locks.table_timeout = limit.map(|limit| limit.min(WAIT_MAX));
+        if let Ok(local) = self.local.open() {
+            local.set_table_lock_timeout(self.locks.table_timeout);
         }
     }
 

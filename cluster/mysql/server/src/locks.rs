@@ -122,7 +122,10 @@ impl Session {
             tables: stored.collect(),
             serial: !is_concurrent,
         };
-        let limit = wait_s.map(Duration::from_secs).or(self.lock_timeout());
+        let limit = wait_s
+            .map(Duration::from_secs)
+            .or(self.variables.usual().table_lock_wait);
+        let limit = limit.or(self.lock_timeout());
         match self.lock_command(command, limit).await? {
             Ok(_) => Ok(()),
             Err(error) if is_unknown(&error) => self.lock_by_transaction(writes).await,
@@ -209,6 +212,7 @@ impl Session {
         loop {
             let rows = self.rows()?;
             rows.set_lock_timeout(limit);
+            rows.set_table_lock_timeout(None);
             let answer = rows.lock(command.clone()).await;
             self.nobody_could = answer.as_ref().is_err_and(ends_with_takeover);
             if !self.may_try_again(&mut patience).await {

@@ -277,7 +277,7 @@ impl Session {
         let is_compound = inside.len() > 1 && inside.iter().any(|step| writes(step));
         if anew.is_none()
             && (is_compound || (inside.iter().any(|step| is_locking(step)) && !self.is_read_only()))
-            && !inside.iter().any(|step| step.is_ddl)
+            && !(inside.iter()).any(|step| step.is_ddl || step.calls_lock_function())
             && !self.is_in_transaction()
             && self.is_concurrent()
             && Box::pin(self.framed_concurrently(parts, outcome)).await?
@@ -470,6 +470,8 @@ impl Session {
             }
             Ok(result) if step.calls_lock_function() => {
                 let row = result.rows.concat();
+                // From here on the statement must not be planned and run again: it would take its lock twice.
+                outcome.read_at = None;
                 outcome
                     .kept
                     .push(Box::pin(self.call_lock_function(&row)).await?);

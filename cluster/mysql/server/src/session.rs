@@ -411,8 +411,10 @@ impl Session {
         let params = Params::positional(values);
         // A refused COMMIT has ended its transaction, and would find none the next time.
         self.nobody_could = !self.has_engine_transaction();
-        let lock_timeout = self.lock_timeout();
-        self.rows()?.set_lock_timeout(lock_timeout);
+        let (of_rows, of_tables) = (self.lock_timeout(), self.variables.usual().table_lock_wait);
+        let rows = self.rows()?;
+        rows.set_lock_timeout(of_rows);
+        rows.set_table_lock_timeout(of_tables);
         let read_at = self.schema_read_at;
         let outcome = self
             .rows()?

@@ -74,7 +74,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("innodb_version", "8.0.36", Rule::Fact),
     ("interactive_timeout", "28800", Rule::Number),
     ("license", "Apache-2.0", Rule::Fact),
-    ("lock_wait_timeout", "31536000", Rule::Number),
+    ("lock_wait_timeout", TABLE_LOCK_WAIT_DEFAULT, Rule::Number),
     ("log_bin", "0", Rule::Fact),
     ("log_bin_trust_function_creators", "0", Rule::Fact),
     ("long_query_time", "10.000000", Rule::Free),
@@ -129,6 +129,9 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("wait_timeout", "28800", Rule::Number),
 ];
 
+/// MySQL's default for `lock_wait_timeout`, a year. It stands for no limit of its own.
+const TABLE_LOCK_WAIT_DEFAULT: &str = "31536000";
+
 /// The variables of one session.
 #[derive(Debug, Clone)]
 pub struct Variables {
@@ -156,6 +159,8 @@ pub struct Usual {
     pub is_concurrent: bool,
     /// `innodb_lock_wait_timeout`.
     pub lock_wait: Duration,
+    /// `lock_wait_timeout`, unless it has its default.
+    pub table_lock_wait: Option<Duration>,
     /// `max_execution_time`.
     pub select_time_max: Option<Duration>,
     /// MariaDB's `max_statement_time`.
@@ -278,6 +283,9 @@ impl Variables {
             lock_wait: Duration::from_secs(
                 text("innodb_lock_wait_timeout").parse().unwrap_or_default(),
             ),
+            table_lock_wait: Some(text("lock_wait_timeout"))
+                .filter(|seconds| *seconds != TABLE_LOCK_WAIT_DEFAULT)
+                .and_then(|seconds| seconds.parse().ok().map(Duration::from_secs)),
             select_time_max: select_time.ok().filter(|time| !time.is_zero()),
             statement_time_max: statement_time.filter(|time| !time.is_zero()),
             autocommit: self.is_on("autocommit"),

@@ -14,11 +14,11 @@ use crate::locking::table::{Claim, Mode, Resource};
 use crate::locking::{Isolation, LockMode, OnLocked, locks_of_read};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, ReservingInsert, Table};
-use crate::threads::step::Request;
 use crate::threads::journal::{Entry, is_repeatable};
 use crate::threads::known::Known;
 use crate::threads::rebuilds::Wish;
 use crate::threads::statement::Reply;
+use crate::threads::step::Request;
 use crate::threads::touched::{ROWS_MAX, Touched};
 
 /// A locking read that tells the id of each row in its last column.
@@ -45,7 +45,9 @@ impl Suspendable<'_> {
         }
         // Its errors are for the run to report.
         let facts = self.transaction.facts().ok()?;
-        let known = facts.inspect(&request.sql, &self.shared.options.limits).ok()?;
+        let known = facts
+            .inspect(&request.sql, &self.shared.options.limits)
+            .ok()?;
         let access = match &known.kind {
             Kind::Write(_) => self.write_access(&known).ok()?.0,
             Kind::Read => self.access(&known, &known.sql).ok()?,
@@ -132,7 +134,9 @@ impl Suspendable<'_> {
     fn write_access(&mut self, known: &Known) -> Result<(Arc<Access>, Option<ReservingInsert>)> {
         let (connection, facts) = self.transaction.parts();
         let insert = Table::of_insert(connection, facts, known, &known.sql)?;
-        let sql = insert.as_ref().map_or(known.sql.as_str(), |insert| &insert.sql);
+        let sql = insert
+            .as_ref()
+            .map_or(known.sql.as_str(), |insert| &insert.sql);
         Ok((self.access(known, sql)?, insert))
     }
 

@@ -12,9 +12,9 @@ use crate::error::{Error, Result};
 use crate::locking::table::{Claim, Yields};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::access::{Access, Pin};
-use crate::threads::step::Request;
 use crate::threads::journal::{Entry, digest_of, is_repeatable};
 use crate::threads::statement::Reply;
+use crate::threads::step::Request;
 
 impl Suspendable<'_> {
     pub(super) fn run_serial(
