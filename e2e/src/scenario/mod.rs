@@ -128,6 +128,11 @@ impl Scene {
             }
             let mut node = NodeOptions::on(lab.machine(&name)?, &data_dir);
             node.extra = setup.arguments.iter().map(|&a| a.to_owned()).collect();
+            if setup.pods {
+                // Pods also run the releases, which refuse an unknown flag but accept an unknown variable.
+                node.env
+                    .push(("TIDEGATE_TRANSACTIONS".into(), "concurrent".into()));
+            }
             node.role = match (setup.pods, number) {
                 (true, _) => "ordinal",
                 (_, 0) => "primary",

@@ -311,15 +311,16 @@ pub const KEYS: &[Key] = &[
         "transaction-idle",
         Kind::Duration,
         "\"30s\"",
-        "Maximum idle time of an interactive transaction; then it is rolled back (`TIDEGATE_TXN_TIMEOUT`).",
+        "Maximum idle time of a transaction that holds a snapshot, and of a concurrent one that others wait for; then \
+         it is rolled back (`TIDEGATE_TXN_TIMEOUT`). Also limits a concurrent session's `LOCK TABLES`.",
     ),
     node(
         "sql.transaction_permit_idle",
         "transaction-permit-idle",
         Kind::Duration,
         "\"5s\"",
-        "Maximum idle time of an interactive transaction that holds the write lock, and so blocks all other \
-         writes; then it is rolled back.",
+        "Maximum idle time of a transaction that keeps the write lock, and of a serial one that others wait for; then \
+         it is rolled back. Also limits a serial session's `LOCK TABLES`.",
     ),
     node(
         "sql.transaction_total",
@@ -335,7 +336,8 @@ pub const KEYS: &[Key] = &[
         Kind::AutoCount,
         "\"auto\"",
         "Maximum number of open interactive transactions, each with its own thread and connection; another fails \
-         with `TIDEGATE_OVERLOADED`. Auto: 16 per CPU, between 16 and 256, and at most one per 8 MiB of memory.",
+         with `TIDEGATE_OVERLOADED`. Concurrent ones do not count. Auto: 16 per CPU, between 16 and 256, and at most \
+         one per 8 MiB of memory.",
     ),
     node(
         "sql.readers",
