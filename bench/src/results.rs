@@ -20,6 +20,9 @@ pub(crate) const LANES: [LaneKind; 4] = [
     LaneKind::Pair,
 ];
 
+/// Begins the last section of `RESULTS.md`, which comes from `bench/transactions.py` and is kept.
+const TRANSACTIONS: &str = "\n## Interactive transactions\n";
+
 /// Writes `RESULTS.md`, `results.json` and the charts into a directory.
 pub fn write(results: &Results, directory: &Path) -> Result<()> {
     std::fs::create_dir_all(directory.join("plots"))?;
@@ -27,7 +30,10 @@ pub fn write(results: &Results, directory: &Path) -> Result<()> {
         directory.join("results.json"),
         serde_json::to_string_pretty(results)? + "\n",
     )?;
-    std::fs::write(directory.join("RESULTS.md"), markdown(results)?)?;
+    let page = directory.join("RESULTS.md");
+    let earlier = std::fs::read_to_string(&page).unwrap_or_default();
+    let kept = earlier.find(TRANSACTIONS).map_or("", |at| &earlier[at..]);
+    std::fs::write(page, markdown(results)? + kept)?;
     for (name, chart) in charts(results) {
         std::fs::write(directory.join("plots").join(name), chart.svg())?;
     }
