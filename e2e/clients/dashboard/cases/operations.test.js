@@ -79,7 +79,8 @@ test("the holder of the write lock is named and killed, and the statement behind
     return (await (await fetch(`${n1.url}/v2/pipeline`, { method: "POST", body })).json()).results[0];
   };
   const page = await open(t, browser, `${n2.url}/ui/#activity`);
-  await post("BEGIN IMMEDIATE", "UPDATE products SET name = '<b>held</b>'");
+  // After a schema statement a transaction cannot be suspended, and keeps the write lock.
+  await post("BEGIN IMMEDIATE", "CREATE TABLE pinned (a)", "UPDATE products SET name = '<b>held</b>'");
   // It gives up after a while, and is then sent again.
   const waiter = until("the insert", async () => (await post("INSERT INTO products VALUES ('rope')"))?.type === "ok");
   const holder = page.getByRole("row").filter({ hasText: "holds the write lock" });
