@@ -19,7 +19,7 @@ ROOT = Path(__file__).resolve().parent.parent
 # Lines under src/, unit tests included. Split a crate that outgrows it: the time from edit to test grows with it.
 CLUSTER_LINES_MAX = 15_000
 # Files that all import each other can only be read together. Move what they share into a file of its own.
-CYCLE_FILES_MAX = 23
+CYCLE_FILES_MAX = 12
 # Packages whose library has another name.
 LIBRARIES = {"md-5": "md5", "rustls-webpki": "webpki"}
 

@@ -13,6 +13,12 @@ pub(crate) type Owner = u64;
 /// The name of a table in lower case, or of a named lock.
 pub(crate) type Name = Arc<str>;
 
+/// The turn of serial and pinned transactions.
+pub(crate) const TURN: Claim = Claim {
+    resource: Resource::Turn,
+    mode: Mode::Exclusive,
+};
+
 /// What can be locked.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Resource {

@@ -15,14 +15,13 @@ use crate::adapter::Connection;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::locking::manager::{Charge, LOCK_BYTES, new_owner};
-use crate::locking::table::{Claim, Mode, Name, Owner, Resource, Scope, Wake, Yields};
+use crate::locking::table::{Claim, Mode, Name, Owner, Resource, Scope, TURN, Wake, Yields};
 use crate::locking::{DEADLOCK, LOCK_TIMEOUT, LockCommand, LockMode};
 use crate::result::{Params, ResultSet};
 use crate::rights::Rights;
 use crate::stats::Family;
 use crate::threads::jobs::WriterJob;
 use crate::threads::shared::Shared;
-use crate::threads::suspendable::TURN;
 use crate::threads::writer::waited_too_long;
 use crate::value::Value;
 

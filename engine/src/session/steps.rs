@@ -6,13 +6,13 @@ use tokio::sync::oneshot;
 
 use super::Session;
 use crate::error::{Error, Result};
+use crate::locking::table::TURN;
 use crate::locking::{Isolation, LOCK_NOWAIT, OnLocked, locks_of_read};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
 use crate::threads::shared::Role;
 use crate::threads::step::{Request, RunStep, Step, StepReply};
-use crate::threads::suspendable::TURN;
 use crate::threads::transaction_pool;
 
 /// No longer text is inspected to see whether it is a COMMIT that may join a group.

@@ -3,11 +3,11 @@
 use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use crate::adapter::Interval;
 use crate::statement_gate::Inspected;
 use crate::threads::access::{Access, ReservingInsert};
-use crate::threads::read_queue::Class;
 
 /// After a run that was slow, readers do so many of the next ones. That may have been chance (the processor was taken
 /// away), so it is few at first, and more each time that the next try is slow as well.
@@ -34,6 +34,26 @@ pub(crate) struct Known {
     pub(super) insert: OnceLock<Option<ReservingInsert>>,
     /// The class of its last read on a reader thread.
     class: AtomicU8,
+}
+
+/// How long a read takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Class {
+    Short,
+    Medium,
+    Long,
+}
+
+impl Class {
+    /// The class of a read that has used so much. CPU time decides, because a busy machine makes no
+    /// read long; elapsed time is for one that waits for a slow disk.
+    pub(crate) fn of(cpu: Duration, elapsed: Duration) -> Self {
+        match (cpu.as_millis(), elapsed.as_millis()) {
+            (..10, ..1_000) => Self::Short,
+            (..250, ..10_000) => Self::Medium,
+            _ => Self::Long,
+        }
+    }
 }
 
 impl Known {

@@ -7,14 +7,13 @@ use crate::adapter::Connection;
 use crate::adapter::recording::Recording;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
-use crate::locking::table::{Claim, Mode, Name, Yields};
+use crate::locking::table::{Claim, Mode, Name, TURN, Yields};
 use crate::log::logged::{self, Ledger};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, Table};
 use crate::threads::jobs::WriteJob;
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, RunLimits, Statement};
-use crate::threads::suspendable::TURN;
 use crate::threads::touched::Touched;
 use crate::threads::{keys, write};
 

@@ -19,30 +19,9 @@ use std::time::{Duration, Instant};
 use crate::memory::Reservation;
 use crate::options::Options;
 use crate::threads::jobs::ReadJob;
+use crate::threads::known::Class;
 use crate::threads::queue::Refused;
-
-/// How often an idle thread looks whether memory was released, while a read waits for that.
-pub(crate) const MEMORY_POLL: Duration = Duration::from_millis(5);
-
-/// How long a read takes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Class {
-    Short,
-    Medium,
-    Long,
-}
-
-impl Class {
-    /// The class of a read that has used so much. CPU time decides, because a busy machine makes no
-    /// read long; elapsed time is for one that waits for a slow disk.
-    pub(crate) fn of(cpu: Duration, elapsed: Duration) -> Self {
-        match (cpu.as_millis(), elapsed.as_millis()) {
-            (..10, ..1_000) => Self::Short,
-            (..250, ..10_000) => Self::Medium,
-            _ => Self::Long,
-        }
-    }
-}
+use crate::threads::statement::MEMORY_POLL;
 
 /// A read in the queue.
 pub(crate) struct Waiting {

@@ -24,7 +24,8 @@ use crate::result::ResultSet;
 use crate::supervision;
 use crate::threads::inline_reads;
 use crate::threads::jobs::ReadJob;
-use crate::threads::read_queue::{self, Class, Next, Waiting};
+use crate::threads::known::Class;
+use crate::threads::read_queue::{self, Next, Waiting};
 use crate::threads::shared::{STACK_BYTES, Shared};
 use crate::threads::statement::{self, NO_RESULT_MEMORY, RunLimits, Statement};
 

@@ -16,9 +16,10 @@ use crate::statement_gate::{Kind, SessionValues};
 use crate::supervision::{stop_at, supervise};
 use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::known::Known;
-use crate::threads::read_queue::MEMORY_POLL;
 use crate::threads::rows::Rows;
 
+/// How often an idle thread looks whether memory was released, while a read waits for that.
+pub(crate) const MEMORY_POLL: Duration = Duration::from_millis(5);
 /// A read in a transaction waits this long for memory: its locks may hold up others.
 const MEMORY_WAIT_MAX: Duration = Duration::from_secs(2);
 

@@ -23,7 +23,7 @@ use crate::adapter::{Connection, Description};
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::manager::{Holder, LOCK_BYTES};
-use crate::locking::table::{Claim, Mode, Resource, Yields};
+use crate::locking::table::{Claim, TURN, Yields};
 use crate::locking::{CONFLICT, Isolation, LOCK_TIMEOUT};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin};
@@ -37,11 +37,6 @@ use crate::threads::transaction::Transaction;
 
 /// A transaction whose replay would take longer is pinned.
 const REPLAY_TIME_MAX: Duration = Duration::from_secs(5);
-/// The turn of serial and pinned transactions.
-pub(crate) const TURN: Claim = Claim {
-    resource: Resource::Turn,
-    mode: Mode::Exclusive,
-};
 
 /// See the module's head.
 pub(crate) struct Suspendable<'a> {

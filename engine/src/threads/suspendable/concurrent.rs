@@ -6,11 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Ran, Stop, Suspendable, TURN, is_write};
+use super::{Ran, Stop, Suspendable, is_write};
 use crate::adapter::recording::Recording;
 use crate::error::{Error, Result};
 use crate::locking::rewrite::SimpleSelect;
-use crate::locking::table::{Claim, Mode, Resource};
+use crate::locking::table::{Claim, Mode, Resource, TURN};
 use crate::locking::{Isolation, LockMode, OnLocked, locks_of_read};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, ReservingInsert, Table};

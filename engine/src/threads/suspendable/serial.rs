@@ -6,10 +6,10 @@
 
 use std::time::Duration;
 
-use super::{Stop, Suspendable, TURN, is_write};
+use super::{Stop, Suspendable, is_write};
 use crate::adapter::recording::Recording;
 use crate::error::{Error, Result};
-use crate::locking::table::{Claim, Yields};
+use crate::locking::table::{Claim, TURN, Yields};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::access::{Access, Pin};
 use crate::threads::journal::{Entry, digest_of, is_repeatable};
