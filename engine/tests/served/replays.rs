@@ -118,6 +118,8 @@ async fn a_read_sees_its_own_writes_and_needs_no_replay_for_other_tables() {
     let _another = concurrent(&node, "INSERT INTO other VALUES (100)").await;
     let unwritten = "SELECT count(*) FROM t";
     assert_eq!(integer(&mut session, unwritten).await, 3);
+    // Behind this write the writer has let go of the transaction.
+    passes(&node, "DELETE FROM t WHERE id = 9").await;
     let resumed = count(&node, "resume");
     assert_eq!(integer(&mut session, unwritten).await, 3);
     assert_eq!(count(&node, "resume"), resumed);
