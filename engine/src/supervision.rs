@@ -64,6 +64,8 @@ struct Run {
     chain_bytes: Option<usize>,
     /// Of the largest row that it has read, or of its largest parameter, if that [`is_large`].
     large_bytes: usize,
+    /// The size of its page cache, if that can hold a large row.
+    cache_bytes: usize,
 }
 
 /// What its use is measured from.
@@ -134,6 +136,19 @@ pub(crate) fn note_page(overflow_bytes: usize, chain_goes_on: bool) -> bool {
 /// The statement has a parameter that [`is_large`].
 pub(crate) fn note_parameter(bytes: usize) {
     with_run(|run| run.note_large(bytes));
+}
+
+/// The statement reads through a page cache of this size. A large row that is found there is not read from a file, and
+/// so not recognized. Gives the number of instructions whose copies of such a row fit into the memory above [`high`].
+pub(crate) fn note_cache(bytes: usize) -> usize {
+    let Some(limit) = memory::limit().filter(|_| is_large(bytes)) else {
+        return usize::MAX;
+    };
+    with_run(|run| {
+        run.cache_bytes = bytes;
+        run.start.get_or_insert_with(Start::now);
+    });
+    ((limit - high(limit)) / bytes).max(1)
 }
 
 /// True for a value whose copies between two usual checks would not fit into the memory above [`high`].
@@ -212,6 +227,9 @@ impl Run {
             let taken = touched.min(resident - start.resident);
             let own = taken.saturating_sub(self.result_bytes);
             let grown = own.saturating_sub(std::mem::replace(&mut self.own_bytes, own));
+            if is_large(grown) {
+                self.large_bytes = self.large_bytes.max(grown.min(self.cache_bytes));
+            }
             // What it may take before it is asked again.
             let next = (self.growth * own).max(match self.large_bytes {
                 0 => 2 * grown,

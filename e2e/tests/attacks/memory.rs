@@ -31,7 +31,7 @@ impl Server {
             "--memory {MEMORY_MIB}MiB --readers 2 --statement-timeout 600s --mysql-addr 127.0.0.1:{}",
             ports.1
         );
-        options.extra = more.split(' ').map(str::to_owned).collect();
+        options.extra.extend(more.split(' ').map(str::to_owned));
         let mut node = Node::start(options)?;
         node.wait_ready(READY_LIMIT).await?;
         Ok(Self { node, ports })
@@ -290,6 +290,29 @@ async fn a_statement_that_copies_large_rows_or_parameters_is_stopped_within_the_
     let fits = "SELECT length(max(a, b, a)) FROM wide WHERE id = 2";
     ensure!(client.execute(fits, &[]).await.rows()?[0][0]["value"] == "20000000");
     server.check_memory(fits)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_statement_that_copies_a_row_from_a_large_cache_is_stopped_within_the_memory_limit()
+-> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let mut options = NodeOptions::primary("n1", &dir.path().join("n1"))?;
+    options.extra = vec!["--cache".into(), "32MiB".into()];
+    let server = Server::start(options).await?;
+    let client = server.node.client().with_patience(READY_LIMIT);
+    for sql in [
+        "CREATE TABLE wide (a, b)",
+        "INSERT INTO wide VALUES (zeroblob(12000000), 0)",
+    ] {
+        client.execute(sql, &[]).await.rows().context(sql)?;
+    }
+    // The writer has the row in its cache.
+    let sql = format!("UPDATE wide SET b = length(max({}))", ["a"; 64].join(", "));
+    let outcome = client.execute(&sql, &[]).await;
+    server.check_memory(&sql)?;
+    ensure!(matches!(&outcome, Outcome::Failed(code, _) if code == "TIDEGATE_TOO_LARGE"));
+    client.execute("UPDATE wide SET b = 1", &[]).await.rows()?;
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]

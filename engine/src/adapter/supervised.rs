@@ -77,7 +77,9 @@ impl Connection {
         }
         SUPERVISED.set(Arc::downgrade(&self.inner));
         supervision::watch_rows();
-        ask_every(&self.inner, interval.instructions());
+        let cache_bytes = usize::try_from(self.cache_bytes()).unwrap_or(usize::MAX);
+        let safe = supervision::note_cache(cache_bytes);
+        ask_every(&self.inner, interval.instructions().min(safe));
     }
 
     /// Has a statement with a large parameter asked before each instruction. Call it after [`Self::supervise`].
