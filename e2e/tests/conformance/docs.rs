@@ -45,6 +45,8 @@ statement (EXPLAIN shows how) or rejects it.
 - Foreign keys are enforced unless the session or the configuration disables them. As in SQLite, NO ACTION
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
   it orphans a row under a deferred key, and treats RESTRICT as NO ACTION.
+- Give a child column a type. If it has none and holds a number as text, such as `'1'`, the engine can miss that row
+  when its numeric parent is deleted or changed, and leave an orphan.
 - The check of deferred keys at COMMIT has its own timeout: `sql.statement_timeout`, or `sql.write_timeout`
   outside a transaction. On timeout, the transaction is rolled back with `SQLITE_INTERRUPT`.
   If the transaction also creates, alters or drops a table of such a key, the check can read the whole child table.

@@ -146,7 +146,7 @@ const MYSQL: &str = "\
     mysql_add mysql_addtime mysql_as_number mysql_ascii mysql_char mysql_concat_ws mysql_conv \
     mysql_convert_tz mysql_crc32 mysql_date mysql_date_format mysql_datediff mysql_day \
     mysql_dayname mysql_dayofweek mysql_dayofyear mysql_decimal mysql_decimal_number \
-    mysql_decimal_sum mysql_diff mysql_divisor mysql_elt mysql_exact \
+    mysql_decimal_sum mysql_diff mysql_divisor mysql_elt mysql_exact mysql_expect \
     mysql_extreme mysql_field mysql_find_in_set mysql_fit mysql_fixed mysql_format \
     mysql_from_base64 mysql_from_days mysql_from_unix mysql_hex mysql_hour mysql_index \
     mysql_inet_aton mysql_inet_ntoa mysql_insert mysql_joined mysql_json mysql_json_append \

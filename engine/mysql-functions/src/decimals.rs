@@ -90,6 +90,22 @@ impl Decimal {
         Self { units, scale }
     }
 
+    fn is_negative(&self) -> bool {
+        self.units.sign() == Sign::Minus
+    }
+
+    fn is_below(&self, other: &Self) -> bool {
+        &self.units * power(other.scale) < &other.units * power(self.scale)
+    }
+
+    /// MySQL drops the scale of a zero that is a difference, or that would be negative.
+    fn bare_if_zero(self, drops_scale: bool) -> Self {
+        match drops_scale && self.units.sign() == Sign::NoSign {
+            true => Self::default(),
+            false => self,
+        }
+    }
+
     fn divided(self, divisor: &Self) -> Self {
         let words = |digits: u32| digits.next_multiple_of(WORD_DIGITS);
         let least = words(self.scale + divisor.scale + QUOTIENT_DIGITS);
@@ -123,7 +139,7 @@ impl Decimal {
         if scale > 0 {
             digits.insert(digits.len() - scale, '.');
         }
-        if self.units.sign() == Sign::Minus {
+        if self.is_negative() {
             digits.insert(0, '-');
         }
         digits
@@ -138,14 +154,26 @@ fn compute(args: &[Value]) -> Outcome {
     let scale = |value: &Value| u32::try_from(value.as_integer()?).ok();
     let a = Decimal::of(&args[0], scale(&args[1]).unwrap_or(0))?;
     let b = Decimal::of(&args[3], scale(&args[4]).unwrap_or(0))?;
+    let signs_differ = a.is_negative() != b.is_negative();
     let result = match &*text(&args[2]).unwrap_or_default() {
-        "+" => a.aligned(b, |a, b| a + b),
-        "-" => a.aligned(b, |a, b| a - b),
+        "same" => a,
+        "abs" if !a.is_negative() => a,
+        "abs" | "negate" => Decimal {
+            units: -a.units,
+            scale: a.scale,
+        },
+        "greatest" if a.is_below(&b) => b,
+        "least" if b.is_below(&a) => b,
+        "greatest" | "least" => a,
+        "+" => a.aligned(b, |a, b| a + b).bare_if_zero(signs_differ),
+        "-" => a.aligned(b, |a, b| a - b).bare_if_zero(!signs_differ),
         "*" => Decimal {
             units: a.units * b.units,
             scale: a.scale + b.scale,
-        },
+        }
+        .bare_if_zero(signs_differ),
         "/" | "%" if b.units.sign() == Sign::NoSign => return Ok(Value::Null),
+        "/" | "%" if a.units.sign() == Sign::NoSign => Decimal::default(),
         "/" => a.divided(&b),
         "%" => a.aligned(b, |a, b| a % b),
         how @ ("round" | "truncate") => {

@@ -5,7 +5,7 @@
 
 use super::convert::{bytes, print_double, text};
 use super::dates::{Moment, print_span};
-pub use super::fit_numbers::Bounds;
+pub use super::fit_numbers::{Bounds, YEAR};
 use super::json::Json;
 use super::{Function, error_text, function, read_date};
 use crate::value::Value;
@@ -110,6 +110,7 @@ impl Fit {
         };
         self.check_encoding(&value)?;
         match &self.room {
+            limit if *limit == YEAR => self.year(&value),
             ColumnLimit::Integer(least, most) => self.integer(&value, *least, *most),
             ColumnLimit::Bits(most) => self.bits(&value, *most),
             ColumnLimit::Decimal(size, scale, signed) => {

@@ -8,6 +8,9 @@ use super::exact::{DOUBLE_DIGITS, Exact, WHOLE_DOUBLE_MAX};
 use super::fit::{ColumnLimit, Fit, Misfit};
 use crate::value::Value;
 
+/// The limit of a YEAR. No other type has this range, and earlier versions read it as any other.
+pub const YEAR: ColumnLimit = ColumnLimit::Integer(0, 2155);
+
 /// What `DOUBLE(8,2) UNSIGNED` or such a FLOAT asks beside its type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
@@ -31,6 +34,32 @@ impl Bounds {
 }
 
 impl Fit {
+    /// The rule of a YEAR without strict mode.
+    pub fn of_year() -> Self {
+        Self {
+            room: YEAR,
+            strict: false,
+            no_zero_date: false,
+            no_zero_in_date: false,
+            zero_generates: false,
+            for_null: None,
+            column: String::new(),
+        }
+    }
+
+    /// 1 to 69 are years after 2000, and 70 to 99 before it. So is a zero that is text, unless it has four digits.
+    pub(super) fn year(&self, value: &Value) -> Result<Value, Misfit> {
+        let number = self.integer(value, -1, 9999)?.as_integer().unwrap_or(0);
+        let is_2000 = |text: &str| text.len() != 4 && text.trim_start().starts_with('0');
+        Ok(Value::Integer(match number {
+            0 if matches!(value, Value::Text(text) if is_2000(text)) => 2000,
+            1..70 => number + 2000,
+            70..100 => number + 1900,
+            0 | 1901..=2155 => number,
+            _ => return self.out_of_range(Value::Integer(0)),
+        }))
+    }
+
     /// [`Self::print`] for a FLOAT or a DOUBLE with bounds. Earlier versions pass over them.
     pub fn print_within(&self, bounds: Bounds) -> String {
         let printed = self.print();
@@ -68,6 +97,7 @@ impl Fit {
     /// exact, and halves go to the even integer.
     pub fn apply_to_double(&self, value: Value) -> Result<Value, Misfit> {
         match (&self.room, value) {
+            (limit, Value::Real(real)) if *limit == YEAR => self.year(&Value::Real(real.trunc())),
             (ColumnLimit::Integer(least, most), Value::Real(real)) => {
                 self.whole(real.round_ties_even() as i128, *least, *most)
             }

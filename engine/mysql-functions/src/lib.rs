@@ -17,6 +17,7 @@ mod definition;
 mod digests;
 pub mod error_text;
 pub mod exact;
+pub mod expect;
 pub mod fit;
 mod fit_numbers;
 mod format;
@@ -51,6 +52,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         digests::FUNCTIONS,
         json_functions::FUNCTIONS,
         fit::FUNCTIONS,
+        expect::FUNCTIONS,
         upserts::FUNCTIONS,
     ]
     .into_iter()

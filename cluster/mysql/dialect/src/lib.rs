@@ -32,7 +32,7 @@ pub use tidegate_mysql_schema::types::{
     Parameter, Place, Plan, Step, Temporary, flags, wire,
 };
 pub use tidegate_mysql_schema::{introducer, quoting};
-pub use translate::{create_steps, drop_steps};
+pub use translate::{Variant, create_steps, drop_steps};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;
 /// they stand among the client's own parameters in the order of the text.
@@ -42,24 +42,29 @@ pub fn plan(shape: &str, context: &Context<'_>) -> Plan {
 
 /// The same for parameters that are not all plain; `contents` are in their order.
 pub fn plan_for_values(shape: &str, context: &Context<'_>, contents: &[Content]) -> Plan {
-    try_plan(shape, context, contents, false).unwrap_or_else(Plan::Refuse)
+    plan_variant(shape, context, contents, Variant::Usual)
 }
 
-/// The same for a primary of an earlier release, which can compute DECIMAL values only in floating point.
-pub fn plan_without_decimals(shape: &str, context: &Context<'_>, contents: &[Content]) -> Plan {
-    try_plan(shape, context, contents, true).unwrap_or_else(Plan::Refuse)
+/// The same, or the plan that [`Variant::after`] asks for when that one has failed.
+pub fn plan_variant(
+    shape: &str,
+    context: &Context<'_>,
+    contents: &[Content],
+    variant: Variant,
+) -> Plan {
+    try_plan(shape, context, contents, variant).unwrap_or_else(Plan::Refuse)
 }
 
 fn try_plan(
     shape: &str,
     context: &Context<'_>,
     contents: &[Content],
-    lacks_decimals: bool,
+    variant: Variant,
 ) -> Result<Plan, MysqlError> {
     let tokens = tokens(shape)?;
     let depth = limits::depth(&tokens)?;
     limits::with_stack(depth, || {
-        plan_tokens(shape, tokens, context, contents, lacks_decimals)
+        plan_tokens(shape, tokens, context, contents, variant)
     })
 }
 
@@ -68,7 +73,7 @@ fn plan_tokens(
     tokens: Vec<TokenWithSpan>,
     context: &Context<'_>,
     contents: &[Content],
-    lacks_decimals: bool,
+    variant: Variant,
 ) -> Result<Plan, MysqlError> {
     let words: Vec<Token> = tokens.iter().map(|token| token.token.clone()).collect();
     if let Some(plan) = upkeep::plan(&words, context) {
@@ -87,7 +92,7 @@ fn plan_tokens(
     drop(words);
     let titles = titles::of(shape, &tokens);
     let statement = parse(tokens, context.modes)?;
-    translate::translate(&statement, context, titles, contents, lacks_decimals)
+    translate::translate(&statement, context, titles, contents, variant)
 }
 
 /// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.

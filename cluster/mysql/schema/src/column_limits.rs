@@ -1,6 +1,6 @@
 //! Derives from a column's definition the rule that checks and converts its values.
 
-use tidegate_mysql_functions::fit::{Bounds, ColumnLimit, Fit, Misfit};
+use tidegate_mysql_functions::fit::{Bounds, ColumnLimit, Fit, Misfit, YEAR};
 use tidegate_sql::Value;
 
 use super::column_type::{Class, ColumnType};
@@ -31,6 +31,7 @@ fn room(kind: &ColumnType) -> ColumnLimit {
         "set" => return ColumnLimit::Set(kind.members.clone()),
         "char" | "varchar" => return ColumnLimit::Letters(most),
         "binary" => return ColumnLimit::Bytes(most, true),
+        "year" => return YEAR,
         "float" => return ColumnLimit::Single,
         _ => {}
     }
@@ -61,6 +62,7 @@ pub fn fit_constant(
     value: Value,
 ) -> Result<Value, MysqlError> {
     let fitted = match (class, &fit.room) {
+        (Class::Decimal, limit) if *limit == YEAR => fit.apply(value),
         (Class::Decimal, ColumnLimit::Integer(..) | ColumnLimit::Decimal(..)) => {
             fit.apply(Value::from(digits))
         }

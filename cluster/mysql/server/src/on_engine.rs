@@ -402,7 +402,7 @@ async fn a_table_is_altered_and_keeps_its_rows() {
 }
 
 #[tokio::test]
-async fn binary_orders_and_subqueries_of_datetimes_and_texts_use_their_index() {
+async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index() {
     let mut server = Server::start();
     let table = "CREATE TABLE t (id int PRIMARY KEY, b varbinary(9), m datetime(3), k varchar(9), \
                  KEY (b), KEY (m), KEY (k))";
@@ -421,5 +421,20 @@ async fn binary_orders_and_subqueries_of_datetimes_and_texts_use_their_index() {
         let explained = format!("{:?}", explained.await.unwrap().rows);
         let is_sought = explained.contains("SEARCH t ") && !explained.contains("SCAN t");
         assert!(is_sought, "{sql}: {explained}");
+    }
+    for sql in [
+        "SELECT k, COUNT(*) FROM t GROUP BY k",
+        "SELECT m, COUNT(*) FROM t GROUP BY m",
+        "SELECT id FROM t ORDER BY k LIMIT 5",
+        "SELECT MAX(k) FROM t",
+    ] {
+        let Plan::Run(steps) = plan(sql, &context(&server.definitions)) else {
+            panic!("{sql}");
+        };
+        let explain = format!("EXPLAIN QUERY PLAN {}", steps[0].sql);
+        let explained = server.session.execute(&explain, Params::default(), true);
+        let explained = format!("{:?}", explained.await.unwrap().rows);
+        let is_in_order = explained.contains("INDEX") && !explained.contains("SORTER");
+        assert!(is_in_order, "{sql}: {explained}");
     }
 }

@@ -10,8 +10,7 @@ use std::time::Duration;
 
 use tidegate_engine::Value;
 use tidegate_mysql_dialect::{
-    Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, plan_for_values,
-    plan_without_decimals,
+    Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, Variant, plan_variant,
 };
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
@@ -68,14 +67,19 @@ impl Session {
         shape: &str,
         given: &[Value],
     ) -> Result<Answer, MysqlError> {
-        self.lacks_decimals = false;
-        match self.planned_now(shape, given).await {
-            // During a rolling upgrade. Nothing was run.
-            Err(refusal) if refusal.number == 1305 && refusal.message.contains("mysql_decimal") => {
-                self.lacks_decimals = true;
+        self.variant = Variant::Usual;
+        let answer = self.planned_now(shape, given).await;
+        let next = answer
+            .as_ref()
+            .err()
+            .and_then(|error| self.variant.after(error));
+        // The statement has changed nothing, unless its transaction has ended with it.
+        match next.filter(|_| self.lost.is_none()) {
+            Some(variant) => {
+                self.variant = variant;
                 Box::pin(self.planned_now(shape, given)).await
             }
-            answer => answer,
+            None => answer,
         }
     }
 
@@ -253,7 +257,7 @@ impl Session {
             },
             found_rows: self.counts_found(),
             foreign_key_checks: self.variables.usual().foreign_key_checks,
-            lacks_decimals: self.lacks_decimals,
+            variant: self.variant,
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(Content::of).collect(),
             temporary: self.temporary_names(),
@@ -285,11 +289,7 @@ fn make(
     variables: &[(String, String)],
     definitions: &Arc<Definitions>,
 ) -> Arc<Plan> {
-    let plan = match key.lacks_decimals {
-        true => plan_without_decimals,
-        false => plan_for_values,
-    };
-    let mut made = plan(
+    let mut made = plan_variant(
         &key.shape,
         &Context {
             database: &server.config.database,
@@ -301,6 +301,7 @@ fn make(
             definitions: &definitions.with_temporary(&key.temporary),
         },
         &key.contents,
+        key.variant,
     );
     mark_locking_reads(&key.shape, &mut made);
     let made = Arc::new(made);

@@ -15,7 +15,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::counts::COUNTS;
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
-use tidegate_mysql_dialect::{Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step};
+use tidegate_mysql_dialect::{
+    Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step, Variant,
+};
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
 const PLANS_MAX: usize = 2_048;
@@ -38,8 +40,8 @@ pub struct Key {
     pub found_rows: bool,
     /// Foreign keys are checked.
     pub foreign_key_checks: bool,
-    /// It is for a primary of an earlier release.
-    pub lacks_decimals: bool,
+    /// Which of its plans.
+    pub variant: Variant,
     /// Which parameters are numbers.
     pub numbers: Vec<bool>,
     /// What the others hold.
@@ -230,7 +232,7 @@ mod tests {
             modes: Modes::DEFAULT,
             found_rows: false,
             foreign_key_checks: true,
-            lacks_decimals: false,
+            variant: Variant::Usual,
             numbers: Vec::new(),
             contents: Vec::new(),
             temporary: Vec::new(),

@@ -26,7 +26,7 @@ use super::user_variables::{UserVariables, is_user_variable};
 use tidegate_access::auth::Who;
 use tidegate_front::authentication::note_refused;
 use tidegate_front::session::{Session as RowSession, ends_with_takeover};
-use tidegate_mysql_dialect::{Moment, MysqlError};
+use tidegate_mysql_dialect::{Moment, MysqlError, Variant};
 use tidegate_mysql_wire::literals::{Rules, Slot, Statement};
 use tidegate_mysql_wire::login::{VERSION, can};
 use tidegate_mysql_wire::reply::{Answer, status};
@@ -85,8 +85,8 @@ pub struct Session {
     pub(super) found_rows: i64,
     /// The last error means that nothing was run, because nobody could run it.
     pub(super) nobody_could: bool,
-    /// This statement has found that the primary cannot compute exact decimals.
-    pub(super) lacks_decimals: bool,
+    /// Which plan of the running statement is tried.
+    pub(super) variant: Variant,
     /// The client has named ONLY_FULL_GROUP_BY in a SET. As a part of the default it is not enforced: applications
     /// that were written for MariaDB or for earlier releases do not expect it.
     pub(super) enforces_grouping: bool,
@@ -131,7 +131,7 @@ impl Session {
             row_count: -1,
             found_rows: 0,
             nobody_could: false,
-            lacks_decimals: false,
+            variant: Variant::Usual,
             enforces_grouping: false,
         }
     }

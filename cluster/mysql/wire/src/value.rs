@@ -154,6 +154,10 @@ fn number(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
         (Value::Integer(number), wire::DECIMAL) if decimals > 0 && is_fixed => {
             write!(out, "{number}.{:0decimals$}", 0)
         }
+        (Value::Integer(number), wire::YEAR) if kind.length == 2 => {
+            write!(out, "{:02}", number % 100)
+        }
+        (Value::Integer(0), wire::YEAR) => write!(out, "0000"),
         (Value::Integer(number), _) if kind.flags & flags::ZEROFILL != 0 => {
             let width = kind.length as usize;
             write!(out, "{number:0width$}")

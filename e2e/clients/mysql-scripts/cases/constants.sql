@@ -56,3 +56,13 @@ INSERT INTO t (id, s, b) VALUES (6, '%{C3BC}', '%{FC}')
 => 1 affected
 SELECT s, b FROM t WHERE id = 6
 => 'ü' | x'FC'
+-- Bits are bytes in a string column, and a hexadecimal number is never cut to 63 bits.
+CREATE TABLE bits (s VARCHAR(9), b VARBINARY(9), i INT, t BIT(8), u BIGINT UNSIGNED)
+=> ok
+INSERT INTO bits VALUES (b'1000001', 0b1111111100000001, b'101', b'11', 0x7FFFFFFFFFFFFFFF)
+=> 1 affected
+SELECT s, b, i, t = b'11', u, b'1000001', b'11' + 1 FROM bits
+=> 'A' | x'FF01' | '5' | '1' | '9223372036854775807' | 'A' | '4'
+INSERT INTO bits (u) VALUES (0xFFFFFFFFFFFFFFFF)
+=> 1 affected
+=! error 1264

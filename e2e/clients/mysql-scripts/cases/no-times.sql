@@ -62,3 +62,16 @@ UPDATE t SET n = 3 WHERE at > 'x'
 => 1 affected
 DELETE FROM t WHERE at > 'x'
 => 1 affected
+-- An empty text is the zero date, also in a strict DELETE.
+SET sql_mode = DEFAULT
+=> ok
+CREATE TABLE dated (id INT PRIMARY KEY, at DATETIME)
+=> ok
+INSERT INTO dated VALUES (1, '2024-06-01 12:00:00'), (2, NULL), (3, '1970-01-01 00:00:00')
+=> 3 affected
+DELETE FROM dated WHERE at < ''
+=> 0 affected
+DELETE FROM dated WHERE at > ''
+=> 2 affected
+SELECT id FROM dated
+=> '2'

@@ -81,6 +81,9 @@ impl Translator<'_> {
                 let function = if name == "max" { name } else { "min" };
                 let sql = match arg.class {
                     Class::Bytes => format!("mysql_text({})", of(function, arg.blob())),
+                    _ if name != "any_value" && arg.needs_folding() => {
+                        self.extreme_text(&arg, |text| of(function, text))
+                    }
                     _ => of(function, arg.collated()),
                 };
                 let (class, kind, binary) = merged(&[&arg]);

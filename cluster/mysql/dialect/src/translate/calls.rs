@@ -7,7 +7,7 @@ use sqlparser::ast::{
 
 use super::Translator;
 use super::call_table::CALLS;
-use super::decimals::{one_of, shortened};
+use super::decimals::shortened;
 use super::strings::{char_length, concatenated, replaced, string_arguments};
 use super::typed::{Shape, Typed, merged};
 use super::value_calls::{counting_case, field};
@@ -148,10 +148,12 @@ impl Translator<'_> {
             ("concat", [_, ..]) => concatenated(args),
             ("replace", [text, old, new]) => replaced([text, old, new]),
             ("char_length" | "character_length", [a]) => char_length(a),
-            ("timestamp", [a]) if a.class == Class::Moment => of_several(&[a], |_| a.operand()),
+            ("timestamp", [a]) if a.class == Class::Moment => {
+                self.of_several(&[a], |_| a.operand())
+            }
             ("char", [_, ..]) => self.char_call(args),
             ("replace" | "char_length" | "character_length", _) => return Err(wrong_count(name)),
-            ("if", [test, yes, no]) => of_several(&[yes, no], |both| {
+            ("if", [test, yes, no]) => self.of_several(&[yes, no], |both| {
                 format!(
                     "CASE WHEN {} THEN {} ELSE {} END",
                     truth(test),
@@ -159,21 +161,27 @@ impl Translator<'_> {
                     both[1]
                 )
             }),
-            ("coalesce", [only]) => of_several(&[only], |all| all.concat()),
+            ("coalesce", [only]) => self.of_several(&[only], |all| all.concat()),
             ("ifnull", [_, _]) | ("coalesce", [_, ..]) => {
                 let parts: Vec<&Typed> = args.iter().collect();
-                of_several(&parts, |all| format!("coalesce({})", all.join(", ")))
+                self.of_several(&parts, |all| format!("coalesce({})", all.join(", ")))
             }
             ("nullif", [a, b]) => {
                 let sql = self.null_if(a, b)?;
-                of_several(&[a], |_| sql)
+                self.of_several(&[a], |value| match a.digits() {
+                    Some(_) => format!("CASE WHEN {sql} IS NOT NULL THEN {} END", value[0]),
+                    None => sql,
+                })
             }
             ("ceil" | "ceiling", [a]) => whole("ceil", a),
             ("floor", [a]) => whole("floor", a),
             ("isnull", [a]) => Typed::new(format!("({} IS NULL)", a.operand()), Integer),
             ("greatest" | "least", [_, _, ..]) => self.extreme(name, args),
             ("abs", [a]) => {
-                let made = of_several(&[a], |_| format!("abs({})", a.number()));
+                if let Some(exact) = Self::signed_exactly("abs", a) {
+                    return Ok(exact);
+                }
+                let made = self.of_several(&[a], |_| format!("abs({})", a.number()));
                 if a.class.is_number() {
                     made
                 } else {
@@ -195,6 +203,17 @@ impl Translator<'_> {
             _ => self.by_table(name, args)?,
         };
         Ok(made.over(args))
+    }
+
+    /// A call whose value is one of these parts; `write` gets them as the type that they make together.
+    fn of_several(&self, parts: &[&Typed], write: impl FnOnce(Vec<String>) -> String) -> Typed {
+        let (class, kind, binary) = merged(parts);
+        let sql = self.one_of(parts, (class, &kind), write);
+        Typed {
+            kind,
+            binary,
+            ..Typed::new(sql, class)
+        }
     }
 
     fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
@@ -260,17 +279,6 @@ impl Translator<'_> {
         };
         let sql = self.bind(parameter);
         Some(Typed::new(sql, class).shaped(Shape::Constant))
-    }
-}
-
-/// A call whose value is one of these parts; `write` gets them as the type that they make together.
-fn of_several(parts: &[&Typed], write: impl FnOnce(Vec<String>) -> String) -> Typed {
-    let (class, kind, binary) = merged(parts);
-    let sql = one_of(parts, class, &kind, write);
-    Typed {
-        kind,
-        binary,
-        ..Typed::new(sql, class)
     }
 }
 

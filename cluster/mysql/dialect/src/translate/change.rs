@@ -110,12 +110,19 @@ impl Translator<'_> {
             names::quote(&table.name)
         );
         let count = self.row_count(limit)?;
-        if let Some(first) = self.first_of_each_form(&sql, condition.as_ref(), &terms, &count) {
-            sql.push_str(&format!(" WHERE {quoted}.{id} IN ({first})"));
-        } else if let Some(condition) = condition {
-            sql.push_str(&format!(" WHERE {}", condition.sql));
+        let condition = match self.first_of_each_form(&sql, condition.as_ref(), &terms, &count) {
+            Some(first) => Some(format!("{quoted}.{id} IN ({first})")),
+            None => condition.map(|condition| condition.within(Bond::And)),
+        };
+        let (order, expected) = self.order_clause(&terms);
+        let conditions = Vec::from_iter(
+            condition
+                .into_iter()
+                .chain(expected.into_iter().map(|c| c.sql)),
+        );
+        if !conditions.is_empty() {
+            sql.push_str(&format!(" WHERE {}", conditions.join(" AND ")));
         }
-        let order = self.order_clause(&terms, true);
         Ok(format!("{quoted}.{id} IN ({sql}{order} LIMIT {count})"))
     }
 

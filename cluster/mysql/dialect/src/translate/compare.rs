@@ -4,15 +4,16 @@
 //! a parameter it is converted before it is bound, and the column stays bare, so that its index serves.
 
 use sqlparser::ast::Expr;
+use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
-use super::Translator;
 use super::budget::too_complex;
 use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
 use super::sets::{column_at, with_further_columns};
 use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed, is_random};
+use super::{Translator, Variant};
 
 /// The longest operand of BETWEEN that holds another one. The engine's work doubles with each such level.
 const NESTED_BETWEEN_BYTES_MAX: usize = 32 << 10;
@@ -83,6 +84,9 @@ impl Translator<'_> {
     /// Both sides as one kind of value, with the collation that holds between them.
     fn harmonized(&mut self, left: &Typed, right: &Typed) -> Result<(String, String), MysqlError> {
         self.spend(left.size() + right.size())?;
+        if (left.is_year() && right.is_day()) || (left.is_day() && right.is_year()) {
+            return Err(MysqlError::unsupported("comparing a YEAR with a date"));
+        }
         if are_moments(left, right) {
             return Ok((
                 self.moment_beside(left, right),
@@ -92,15 +96,16 @@ impl Translator<'_> {
         if !left.is_string() || !right.is_string() {
             return Ok((self.beside(left, right)?, self.beside(right, left)?));
         }
-        // An index is given up only for a NUL that is known to be there.
-        let is_exact = may_differ_behind_nul(left, right)
-            && ([left, right]
-                .iter()
-                .any(|side| side.content == Some(Content::WithNul))
-                || !(self.is_indexed(left) || self.is_indexed(right)));
-        Ok(match is_exact {
-            true => (left.folded(), right.folded()),
-            false => collated(left, right),
+        if !may_differ_behind_nul(left, right) {
+            return Ok(collated(left, right));
+        }
+        // An index is given up only for a NUL that is known to be there. NOCASE is right if one side has none.
+        let has_nul = self.variant == Variant::Exact
+            || [left.content, right.content].contains(&Some(Content::WithNul));
+        Ok(match (self.is_indexed(left), self.is_indexed(right)) {
+            (true, _) if !has_nul => collated(left, &self.without_nul(right)),
+            (_, true) if !has_nul => collated(&self.without_nul(left), right),
+            _ => (left.folded(), right.folded()),
         })
     }
 
@@ -196,10 +201,28 @@ impl Translator<'_> {
         ))
     }
 
+    /// A constant beside a YEAR: one or two digits are the year that would be stored for them.
+    fn with_century(&mut self, constant: &Typed) -> String {
+        let (number, rule) = (constant.number(), self.bind_text(&Fit::of_year().print()));
+        format!(
+            "(CASE WHEN {number} >= 0 AND {number} < 99.5 THEN mysql_fit({}, {rule}) ELSE {number} END)",
+            constant.sql
+        )
+    }
+
     /// One side, as the other one asks for it.
     fn beside(&mut self, side: &Typed, other: &Typed) -> Result<String, MysqlError> {
         use Class as C;
         Ok(match (side.class, other.class) {
+            // Names are in quotes, so this side is a constant.
+            (class, _)
+                if other.is_year()
+                    && (class.is_number() || side.is_string())
+                    && side.is_repeatable()
+                    && !side.sql.contains('"') =>
+            {
+                self.with_century(side)
+            }
             (C::Text | C::Bytes, class) if class.is_number() => match side.shape {
                 Shape::Given(given) if !side.is_hex => self.bind(Parameter::Number(given)),
                 _ => side.number(),

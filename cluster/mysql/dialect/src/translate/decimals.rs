@@ -2,6 +2,8 @@
 //!
 //! `mysql_decimal` computes with all digits and gives a text. An expression is that text inside of
 //! `mysql_decimal_number(…)`, which the next operation or the column that stores it takes off again.
+//! The text has the scale of the value, which is not always that of its type: MySQL stores `1.50` into a text column
+//! for `COALESCE(1.50, 1.500)`, and prints `1.500`.
 //! Values that are written are always computed so. Conditions and queries use the engine's faster arithmetic where
 //! rounding to the scale corrects it.
 
@@ -9,14 +11,16 @@ use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::ColumnKind;
 
-use super::Translator;
 use super::typed::{Bond, Shape, Typed, as_merged, number_value};
+use super::{Translator, Variant};
 
 const AS_NUMBER: &str = "mysql_decimal_number(";
 /// With more digits behind the point, ordinary amounts leave the 15 digits of a double.
 const NARROW_SCALE_MAX: u8 = 6;
 /// A longer constant may have digits that a double does not keep.
 const SHORT_CONSTANT_BYTES_MAX: usize = 16;
+/// Each argument of an exact GREATEST nests the call once more.
+const CHOICES_MAX: usize = 16;
 
 impl Typed {
     /// A DECIMAL from an expression that gives its digits.
@@ -37,6 +41,27 @@ impl Typed {
             Some(digits) => digits.to_owned(),
             None if self.is_long_constant() => format!("'{}'", self.sql),
             None => self.number(),
+        }
+    }
+
+    /// This column of a subquery, read as `source`. `has_digits` is what `query_with_digits` said.
+    pub fn read_from(&self, source: String, has_digits: bool) -> String {
+        match has_digits && self.digits().is_some() {
+            true => format!("{AS_NUMBER}{source})"),
+            false => source,
+        }
+    }
+
+    /// The scale that an operation has to give it: digits have their own.
+    fn least_scale(&self) -> u8 {
+        self.digits().map_or(self.scale(), |_| 0)
+    }
+
+    /// As a text with its own scale.
+    fn as_digits(&self) -> String {
+        match self.digits() {
+            Some(digits) => digits.to_owned(),
+            None => unary("same", self),
         }
     }
 
@@ -71,6 +96,53 @@ impl Translator<'_> {
             || self.scopes.iter().all(|scope| scope.sources.is_empty())
     }
 
+    /// True where each DECIMAL keeps its own scale through a choice or a subquery, for the column that stores it.
+    pub(super) fn keeps_scales(&self) -> bool {
+        self.is_write && self.computes_stored_value() && self.variant != Variant::EarlierPrimary
+    }
+
+    /// True if a choice among these parts, which make this class together, has to keep their digits.
+    fn chooses_digits(&self, parts: &[&Typed], class: Class) -> bool {
+        let numbers = || parts.iter().filter(|part| part.class != Class::Null);
+        let scales = || numbers().map(|part| part.scale());
+        class == Class::Decimal
+            && (numbers().any(|part| part.digits().is_some())
+                || (self.keeps_scales() && scales().min() != scales().max()))
+    }
+
+    /// A choice among `parts`, as by CASE, that keeps their digits. `write` gets them as the type that they make
+    /// together.
+    pub(super) fn one_of(
+        &self,
+        parts: &[&Typed],
+        (class, kind): (Class, &ColumnKind),
+        write: impl FnOnce(Vec<String>) -> String,
+    ) -> String {
+        if !self.chooses_digits(parts, class) {
+            return write(Vec::from_iter(
+                parts.iter().map(|part| as_merged(part, class, kind)),
+            ));
+        }
+        let sql = write(parts.iter().map(|part| part.as_digits()).collect());
+        format!("{AS_NUMBER}{sql})")
+    }
+
+    /// GREATEST or LEAST, if it has digits to keep.
+    pub(super) fn extreme_exactly(
+        &self,
+        name: &str,
+        args: &[Typed],
+        class: Class,
+    ) -> Option<String> {
+        let parts = Vec::from_iter(args);
+        if parts.len() > CHOICES_MAX || !self.chooses_digits(&parts, class) {
+            return None;
+        }
+        let all = parts.iter().map(|part| part.as_digits());
+        let found = all.reduce(|a, b| operation(&a, 0, name, &b, 0))?;
+        Some(format!("{AS_NUMBER}{found})"))
+    }
+
     /// `a op b` of two exact numbers, unless floating point will do.
     pub(super) fn exactly(&self, a: &Typed, op: &Op, b: &Typed, class: Class) -> Option<Typed> {
         let (sign, scale) = match op {
@@ -93,14 +165,20 @@ impl Translator<'_> {
             Class::Integer => *op == Op::Divide && self.computes_stored_value(),
             _ => false,
         };
-        if !is_needed || self.lacks_decimals {
+        if !is_needed || self.variant == Variant::EarlierPrimary {
             return None;
         }
         let right = match divides && self.refuses_zero {
             true => format!("mysql_divisor({})", b.with_all_digits()),
             false => b.with_all_digits(),
         };
-        let digits = operation(&a.with_all_digits(), a.scale(), sign, &right, b.scale());
+        let digits = operation(
+            &a.with_all_digits(),
+            a.least_scale(),
+            sign,
+            &right,
+            b.least_scale(),
+        );
         let made = match op {
             Op::MyIntegerDivide => {
                 let whole = operation(&digits, 0, "truncate", "0", 0);
@@ -133,10 +211,10 @@ impl Translator<'_> {
         }
     }
 
-    /// `-inner`, if it has digits to keep.
-    pub(super) fn negated_exactly(inner: &Typed) -> Option<Typed> {
-        let digits = operation("0", 0, "-", inner.digits()?, inner.scale());
-        Some(Typed::of_digits(&digits, inner.scale()).over([inner]))
+    /// `negate` or `abs` of a value, if it has digits to keep.
+    pub(super) fn signed_exactly(how: &str, inner: &Typed) -> Option<Typed> {
+        inner.digits()?;
+        Some(Typed::of_digits(&unary(how, inner), inner.scale()).over([inner]))
     }
 
     /// SUM or AVG that is stored, unless floating point will do. `of` writes an aggregate of the same rows.
@@ -146,22 +224,26 @@ impl Translator<'_> {
         arg: &Typed,
         of: impl Fn(&str, String) -> String,
     ) -> Option<Typed> {
-        if !self.is_write || self.lacks_decimals {
+        if !self.is_write || self.variant == Variant::EarlierPrimary {
             return None;
         }
         let scale = arg.scale();
         let has_quotient = arg.digits().is_some_and(|digits| digits.contains("'/'"));
-        let sum = if arg.is_wide() || has_quotient {
-            let term = operation(&arg.with_all_digits(), scale, "+", "0", 0);
-            format!("mysql_decimal_sum({})", of("group_concat", term))
+        let is_mean_of_digits = name == "avg" && arg.digits().is_some();
+        let (sum, least_scale) = if arg.is_wide() || has_quotient || is_mean_of_digits {
+            let terms = of("group_concat", arg.as_digits());
+            (format!("mysql_decimal_sum({terms})"), 0)
         } else if name == "avg" {
-            format!("mysql_exact({}, {scale})", of("sum", arg.number()))
+            (
+                format!("mysql_exact({}, {scale})", of("sum", arg.number())),
+                scale,
+            )
         } else {
             return None;
         };
         Some(match name {
             "avg" => {
-                let mean = operation(&sum, scale, "/", &of("count", arg.number()), 0);
+                let mean = operation(&sum, least_scale, "/", &of("count", arg.number()), 0);
                 Typed::of_digits(&mean, (scale + 4).min(30))
             }
             _ => Typed::of_digits(&sum, scale),
@@ -174,20 +256,8 @@ pub(super) fn shortened(name: &str, inner: &Typed, places: &str) -> Option<Strin
     Some(operation(inner.digits()?, inner.scale(), name, places, 0))
 }
 
-/// A choice among `parts`, as by CASE, that keeps their digits. `write` gets them as the type that they make together.
-pub(super) fn one_of(
-    parts: &[&Typed],
-    class: Class,
-    kind: &ColumnKind,
-    write: impl FnOnce(Vec<String>) -> String,
-) -> String {
-    if class != Class::Decimal || parts.iter().all(|part| part.digits().is_none()) {
-        return write(Vec::from_iter(
-            parts.iter().map(|part| as_merged(part, class, kind)),
-        ));
-    }
-    let sql = write(parts.iter().map(|part| part.with_all_digits()).collect());
-    format!("{AS_NUMBER}{sql})")
+fn unary(how: &str, value: &Typed) -> String {
+    operation(&value.with_all_digits(), value.least_scale(), how, "0", 0)
 }
 
 fn operation(a: &str, scale_a: u8, sign: &str, b: &str, scale_b: u8) -> String {

@@ -2,13 +2,13 @@
 
 use sqlparser::ast::{Expr, Ident, InTarget, Value as Literal};
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags};
+use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags, wire};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
 use super::Translator;
 use super::budget::{EXPRESSION, NESTING_MAX, too_complex};
-use super::decimals::one_of;
+use super::select::not_one_column;
 use super::typed::{Bond, Shape, Typed, merged};
 
 impl Translator<'_> {
@@ -242,7 +242,10 @@ impl Translator<'_> {
             Literal::SingleQuotedByteStringLiteral(bits) => {
                 let number = i64::from_str_radix(bits, 2);
                 let number = number.map_err(|_| MysqlError::unsupported("this constant"))?;
-                Typed::new(number.to_string(), Class::Integer).shaped(Shape::Constant)
+                let mut typed = Typed::new(number.to_string(), Class::Integer);
+                typed.kind.wire = wire::BIT;
+                typed.kind.length = bits.len().min(64) as u32;
+                typed.shaped(Shape::Constant)
             }
             _ => return Err(MysqlError::unsupported("this constant")),
         })
@@ -335,7 +338,7 @@ impl Translator<'_> {
             }
             sql + " END"
         };
-        let sql = one_of(&parts, class, &kind, write);
+        let sql = self.one_of(&parts, (class, &kind), write);
         let made = Typed::new(sql, class)
             .over(&operand)
             .over(&tests)
@@ -348,11 +351,14 @@ impl Translator<'_> {
     }
 
     fn scalar_subquery(&mut self, query: &sqlparser::ast::Query) -> Result<Typed, MysqlError> {
-        let (sql, field) = self.subquery_of_one(query)?;
+        let (sql, outputs, has_digits) = self.query_with_digits(query)?;
+        let [(_, value)] = outputs.as_slice() else {
+            return Err(not_one_column());
+        };
         Ok(Typed {
-            kind: field.kind,
-            binary: field.binary,
-            ..Typed::new(format!("({sql})"), field.class)
+            kind: value.kind,
+            binary: value.binary,
+            ..Typed::new(value.read_from(format!("({sql})"), has_digits), value.class)
         })
     }
 

@@ -31,6 +31,7 @@ impl Translator<'_> {
             return Err(MysqlError::unsupported("this form of INSERT"));
         }
         let table = self.table(name)?.clone();
+        self.watch_keys(&table);
         let columns = self.insert_columns(&table, insert)?;
         let (rows, ids) = match insert.source.as_deref() {
             None => {
@@ -283,7 +284,7 @@ impl Translator<'_> {
             forgives_null: !strict,
         };
         let more = self.left_out(table, columns, strict)?;
-        let (sql, outputs) = self.query(source, true)?;
+        let (sql, outputs, has_digits) = self.query_with_digits(source)?;
         if outputs.len() != columns.len() {
             let message = "Column count doesn't match value count at row 1";
             return Err(MysqlError::new(1136, "21S01", message));
@@ -294,7 +295,7 @@ impl Translator<'_> {
         for ((column, (_, output)), name) in columns.iter().zip(outputs).zip(renamed) {
             let (is_null, kind) = (output.class == Class::Null, output.kind);
             let typed = Typed {
-                sql: name,
+                sql: output.read_from(name, has_digits),
                 shape: Shape::Made,
                 bond: Bond::Whole,
                 ..self.with_members(output)

@@ -54,7 +54,7 @@ impl Translator<'_> {
     }
 
     /// The unique keys that may take different texts of this statement for equal: NOCASE stops at a NUL.
-    pub(super) fn keys_given_nul<'t>(&self, table: &'t Table) -> Vec<&'t Key> {
+    fn keys_given_nul<'t>(&self, table: &'t Table) -> Vec<&'t Key> {
         let is_at_risk = |key: &&Key| {
             matches!(key.kind, KeyKind::Primary | KeyKind::Unique)
                 && parts_of(table, key).any(|column| {
@@ -177,7 +177,7 @@ impl Translator<'_> {
 }
 
 /// The refusal of a write that would lose a row to such a key.
-pub(super) fn differs_behind_nul() -> MysqlError {
+fn differs_behind_nul() -> MysqlError {
     MysqlError::unsupported(
         "texts that differ only behind a NUL in a case-insensitive unique key (give the column a _bin collation)",
     )

@@ -16,6 +16,7 @@ mod compare;
 mod create;
 mod decimals;
 mod delete;
+mod expectations;
 mod expression;
 mod from;
 mod grouping;
@@ -61,6 +62,8 @@ use tidegate_sql::value::Value;
 
 pub use alter::alter_table;
 pub use create::{create_steps, drop_steps};
+pub use expectations::Variant;
+use expectations::WrittenKeys;
 pub use listed::filtered;
 use moments::TimeChecks;
 pub use options::alter_database;
@@ -91,14 +94,20 @@ pub struct Translator<'a> {
     time_checks: TimeChecks,
     /// UPDATE IGNORE.
     is_update_ignore: bool,
-    /// The node that runs it has no functions for exact decimals.
-    lacks_decimals: bool,
+    /// Which of its plans this is.
+    variant: Variant,
     /// A parameter holds a NUL.
     binds_nul: bool,
     /// The columns that may be given text with a NUL.
     given_nul: Vec<String>,
     /// Inside of a recursive WITH table, whose UNION the engine has to see as it is.
     is_recursive: bool,
+    /// Inside of such a UNION, unless it is UNION ALL.
+    is_recursive_set: bool,
+    /// The next SELECT gives the digits of its DECIMAL values, not the numbers.
+    selects_digits: bool,
+    /// Of the table that is written.
+    written_keys: WrittenKeys,
     /// By the column's name, strictness and whether NULL becomes zero.
     fits: HashMap<(String, bool, bool), (ColumnDefinition, Arc<Fit>)>,
     /// What the statement's parameters hold; a missing one is plain.
@@ -117,13 +126,14 @@ pub fn translate(
     context: &Context<'_>,
     titles: Vec<String>,
     contents: &[Content],
-    lacks_decimals: bool,
+    variant: Variant,
 ) -> Result<Plan, MysqlError> {
     let mut translator = Translator::new(context, titles);
     translator.contents = contents;
     translator.binds_nul = contents.contains(&Content::WithNul);
-    translator.lacks_decimals = lacks_decimals;
-    translator.statement(statement)
+    translator.variant = variant;
+    let plan = translator.statement(statement)?;
+    Ok(translator.with_key_checks(plan))
 }
 
 impl<'a> Translator<'a> {
@@ -141,10 +151,13 @@ impl<'a> Translator<'a> {
             is_write: false,
             time_checks: TimeChecks::None,
             is_update_ignore: false,
-            lacks_decimals: false,
+            variant: Variant::Usual,
             binds_nul: false,
             given_nul: Vec::new(),
             is_recursive: false,
+            is_recursive_set: false,
+            selects_digits: false,
+            written_keys: WrittenKeys::default(),
             fits: HashMap::new(),
             contents: &[],
             lock_calls: Vec::new(),

@@ -179,7 +179,7 @@ impl Translator<'_> {
             }
             UnaryOperator::Minus => {
                 let inner = self.expression(inner)?;
-                if let Some(exact) = Self::negated_exactly(&inner) {
+                if let Some(exact) = Self::signed_exactly("negate", &inner) {
                     return Ok(exact);
                 }
                 let class = if inner.class.is_number() || inner.is_hex {

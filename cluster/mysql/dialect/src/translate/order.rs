@@ -45,21 +45,19 @@ impl Translator<'_> {
         Ok(parts)
     }
 
-    /// ` ORDER BY …`, or nothing. With a LIMIT the order of an index is kept, which saves reading all rows.
-    pub(super) fn order_clause(&self, order: &[Sorted], is_limited: bool) -> String {
-        order_text(order, |at, typed| {
-            let keeps_index = self.is_indexed(typed)
-                && match typed.class {
-                    Class::Text => is_limited,
-                    // Equal instants are neighbours in both forms.
-                    Class::Moment => is_limited || at + 1 == order.len(),
-                    _ => false,
-                };
-            match keeps_index && typed.members.is_none() {
-                true => term(typed),
-                false => Self::sort_key(typed),
+    /// ` ORDER BY …` or nothing, and the conditions that it needs in WHERE.
+    pub(super) fn order_clause(&self, order: &[Sorted]) -> (String, Vec<Typed>) {
+        let mut expected = Vec::new();
+        let text = order_text(order, |at, typed| match typed.class {
+            // Equal instants are neighbours in both forms.
+            Class::Moment if at + 1 == order.len() && self.is_indexed(typed) => term(typed),
+            Class::Text | Class::Moment if self.trusts_index(typed) => {
+                expected.extend(self.expectation(typed));
+                term(typed)
             }
-        })
+            _ => Self::sort_key(typed),
+        });
+        (text, expected)
     }
 
     /// What a value is sorted by.
@@ -88,14 +86,16 @@ impl Translator<'_> {
         if !values.chain(condition).all(Typed::is_repeatable) {
             return None;
         }
+        let mut conditions = Vec::from_iter(condition.cloned());
         let order = order_text(order, |_, typed| match typed.class {
             _ if typed.sql == column.sql => column.sql.clone(),
-            Class::Text | Class::Moment if self.is_indexed(typed) && typed.members.is_none() => {
+            Class::Text | Class::Moment if self.trusts_index(typed) => {
+                conditions.extend(self.expectation(typed));
                 term(typed)
             }
             _ => Self::sort_key(typed),
         });
-        let condition = condition.map_or(String::new(), |c| c.within(Bond::And) + " AND ");
+        let condition = String::from_iter(conditions.iter().map(|c| c.within(Bond::And) + " AND "));
         let forms = ["IS NULL", "< x''", ">= x''"].map(|form| {
             let column = &column.sql;
             format!("SELECT * FROM ({rows} WHERE {condition}{column} {form}{order} LIMIT {count})")
@@ -103,11 +103,19 @@ impl Translator<'_> {
         Some(forms.join(" UNION ALL "))
     }
 
-    /// What rows with a value are grouped by.
-    pub(super) fn group_key(&self, typed: &Typed) -> String {
+    /// What rows with a value are grouped by. What that needs in WHERE is added to `conditions`.
+    pub(super) fn group_key(&self, typed: &Typed, conditions: &mut Vec<Typed>) -> String {
+        let is_at_risk = self.is_folded(typed) || may_lack_fraction(typed);
+        if is_at_risk
+            && self.trusts_index(typed)
+            && let Some(expected) = self.expectation(typed)
+        {
+            conditions.push(expected);
+            return term(typed);
+        }
         match self.is_folded(typed) {
             // The engine finds a column of the select list by its term.
-            true if typed.origin.is_some() => format!("{}, {}", term(typed), typed.folded()),
+            true if typed.origin.is_some() => format!("{}, {}", typed.folded(), term(typed)),
             true => typed.folded(),
             false if may_lack_fraction(typed) => typed.identity(),
             false => term(typed),
@@ -174,7 +182,7 @@ impl Translator<'_> {
     }
 }
 
-fn order_text(order: &[Sorted], key: impl Fn(usize, &Typed) -> String) -> String {
+fn order_text(order: &[Sorted], mut key: impl FnMut(usize, &Typed) -> String) -> String {
     let terms = order.iter().enumerate();
     let terms = terms.map(|(at, (typed, down))| key(at, typed) + if *down { " DESC" } else { "" });
     match order.is_empty() {

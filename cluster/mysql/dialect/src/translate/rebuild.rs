@@ -130,7 +130,13 @@ impl Translator<'_> {
             must_be_empty: true,
             ..ddl(format!("PRAGMA foreign_key_check({})", names::quote(name)))
         });
-        checks.collect()
+        let keys = new.foreign_keys.iter();
+        let exact = keys.filter_map(|key| self.false_references(new, key));
+        let exact = exact.map(|sql| Step {
+            must_be_empty: true,
+            ..ddl(sql)
+        });
+        checks.chain(exact).collect()
     }
 
     /// An error where the new table would lack something that the client did not ask to be rid of.

@@ -10,13 +10,13 @@ use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
 use tidegate_sql::names;
 
 use super::super::titles;
-use super::Translator;
 use super::budget::STRUCTURE;
 use super::moments::may_lack_fraction;
 use super::order::{Sorted, output_at};
 use super::scope::{Field, Scope, row_id};
 use super::sets::{column_at, named_again};
 use super::typed::{Bond, Output, Shape, Typed};
+use super::{Translator, Variant};
 
 /// The ORDER BY and the LIMIT of a SELECT.
 type Tail<'q> = (Option<&'q OrderBy>, Option<&'q LimitClause>);
@@ -32,6 +32,10 @@ impl Translator<'_> {
             _ => false,
         };
         let mut steps = self.lock_steps(query)?;
+        if !steps.is_empty() && self.variant == Variant::Usual {
+            // A second run would take the locks again.
+            self.variant = Variant::Exact;
+        }
         let (sql, mut outputs) = self.query(query, false)?;
         for (at, title) in titles::placed(titles, outputs.len()) {
             outputs[at].0 = title;
@@ -67,11 +71,20 @@ impl Translator<'_> {
         let (sql, fields) = self.subquery(query)?;
         match <[Field; 1]>::try_from(fields) {
             Ok([field]) => Ok((sql, field)),
-            Err(_) => {
-                let message = "Operand should contain 1 column(s)";
-                Err(MysqlError::new(1241, "21000", message))
-            }
+            Err(_) => Err(not_one_column()),
         }
+    }
+
+    /// A subquery whose values may be stored, and whether it gives [`Typed::digits`] of those that have them.
+    pub(super) fn query_with_digits(
+        &mut self,
+        query: &Query,
+    ) -> Result<(String, Vec<Output>, bool), MysqlError> {
+        let is_plain = matches!(&*query.body, SetExpr::Select(select) if select.distinct.is_none());
+        let selects_digits = is_plain && self.keeps_scales();
+        self.selects_digits = selects_digits;
+        let (sql, outputs) = self.in_clause("field list", |this| this.query(query, true))?;
+        Ok((sql, outputs, selects_digits))
     }
 
     /// `is_read` is true when another query compares its columns.
@@ -90,6 +103,7 @@ impl Translator<'_> {
         }
         // The server reads the locking clauses.
         let seen = self.with.len();
+        let selects_digits = std::mem::take(&mut self.selects_digits);
         let with = query
             .with
             .as_ref()
@@ -98,6 +112,7 @@ impl Translator<'_> {
         let order = query.order_by.as_ref();
         let (mut sql, outputs) = match query.body.as_ref() {
             SetExpr::Select(select) => {
+                self.selects_digits = selects_digits;
                 self.select(select, (order, query.limit_clause.as_ref()), is_read)?
             }
             other => {
@@ -182,6 +197,7 @@ impl Translator<'_> {
         (order, limit): Tail<'_>,
         is_read: bool,
     ) -> Result<(String, Vec<Output>), MysqlError> {
+        let selects_digits = std::mem::take(&mut self.selects_digits);
         let from = self.from(&select.from)?;
         let mut conditions: Vec<Typed> = self
             .filter("where clause", select.selection.as_ref())?
@@ -190,7 +206,7 @@ impl Translator<'_> {
         let outputs = self.projection(&select.projection)?;
         self.scope().aliases.clone_from(&outputs);
         self.scope().uses_aliases = true;
-        let group = self.group_by(&select.group_by, &outputs)?;
+        let group = self.group_by(&select.group_by, &outputs, &mut conditions)?;
         let having = self.filter("having clause", select.having.as_ref())?;
         let aggregates = outputs.iter().any(|(_, typed)| typed.aggregate);
         let mut having = having;
@@ -215,10 +231,11 @@ impl Translator<'_> {
         {
             conditions = vec![first];
         }
-        let order = self.order_clause(&order, limit.is_some());
+        let (order, expected) = self.order_clause(&order);
+        conditions.extend(expected);
         let values = outputs.iter().map(|(_, typed)| typed.sql.as_str());
         conditions.extend(self.for_each_outer_row(values.chain([order.as_str()])));
-        let (mut sql, is_wrapped) = self.select_list(select, &outputs, is_read)?;
+        let (mut sql, is_wrapped) = self.select_list(select, &outputs, is_read, selects_digits)?;
         if !from.is_empty() {
             sql.push_str(&format!(" FROM {from}"));
         }
@@ -279,6 +296,7 @@ impl Translator<'_> {
         select: &Select,
         outputs: &[Output],
         is_read: bool,
+        selects_digits: bool,
     ) -> Result<(String, bool), MysqlError> {
         let is_distinct = match &select.distinct {
             None | Some(Distinct::All) => false,
@@ -296,6 +314,10 @@ impl Translator<'_> {
         let is_wrapped = !further.is_empty();
         let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
             let sql = match typed.class {
+                Class::Decimal if selects_digits => typed.digits().unwrap_or(&typed.sql).to_owned(),
+                _ if self.is_recursive_set && typed.needs_folding() => {
+                    self.without_nul(typed).collated()
+                }
                 // Quotients that look alike are alike.
                 Class::Decimal if is_distinct && typed.shape == Shape::Made => {
                     typed.clone().exact().sql
@@ -375,7 +397,12 @@ impl Translator<'_> {
         }
     }
 
-    fn group_by(&mut self, group: &GroupByExpr, outputs: &[Output]) -> Result<String, MysqlError> {
+    fn group_by(
+        &mut self,
+        group: &GroupByExpr,
+        outputs: &[Output],
+        conditions: &mut Vec<Typed>,
+    ) -> Result<String, MysqlError> {
         let GroupByExpr::Expressions(terms, modifiers) = group else {
             return Err(MysqlError::unsupported("GROUP BY ALL"));
         };
@@ -395,9 +422,14 @@ impl Translator<'_> {
         if parts.is_empty() {
             return Ok(String::new());
         }
-        let parts = Vec::from_iter(parts.iter().map(|typed| self.group_key(typed)));
+        let parts = Vec::from_iter(parts.iter().map(|typed| self.group_key(typed, conditions)));
         Ok(format!(" GROUP BY {}", parts.join(", ")))
     }
+}
+
+/// 1241
+pub(super) fn not_one_column() -> MysqlError {
+    MysqlError::new(1241, "21000", "Operand should contain 1 column(s)")
 }
 
 fn check_plain(select: &Select) -> Result<(), MysqlError> {

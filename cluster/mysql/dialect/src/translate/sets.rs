@@ -13,6 +13,13 @@ use super::typed::{Output, Typed, as_merged, merged};
 
 impl Translator<'_> {
     pub(super) fn set(&mut self, body: &SetExpr) -> Result<(String, Vec<Output>), MysqlError> {
+        let outside = self.is_recursive_set;
+        let done = self.set_of_parts(body);
+        self.is_recursive_set = outside;
+        done
+    }
+
+    fn set_of_parts(&mut self, body: &SetExpr) -> Result<(String, Vec<Output>), MysqlError> {
         // The tree leans to the left, and may do so hundreds of times.
         let mut others = Vec::new();
         let mut first = body;
@@ -26,6 +33,8 @@ impl Translator<'_> {
             others.push((word_of(op, set_quantifier)?, right));
             first = left;
         }
+        self.is_recursive_set |=
+            self.is_recursive && others.iter().any(|(word, _)| *word != "UNION ALL");
         let (mut sql, mut outputs) = match first {
             SetExpr::Select(select) => self.select(select, (None, None), true)?,
             SetExpr::Query(query) => {

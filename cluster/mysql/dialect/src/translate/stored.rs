@@ -1,5 +1,6 @@
 //! What a column stores for a value, or for none: the same in INSERT, UPDATE and ALTER TABLE.
 
+use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue};
@@ -52,8 +53,19 @@ impl Translator<'_> {
         })
     }
 
-    /// A value as the column takes it: converted now, when it is bound, or by a function.
+    /// A value as the column and its keys take it.
     pub(super) fn fitted(
+        &mut self,
+        column: &ColumnDefinition,
+        typed: &Typed,
+        manner: Manner,
+    ) -> Result<String, MysqlError> {
+        let sql = self.fitted_to_type(column, typed, manner)?;
+        Ok(self.for_keys(column, typed, sql))
+    }
+
+    /// A value converted now, when it is bound, or by a function.
+    fn fitted_to_type(
         &mut self,
         column: &ColumnDefinition,
         typed: &Typed,
@@ -79,10 +91,15 @@ impl Translator<'_> {
             }
             _ if typed.sql == "NULL" => typed.sql.clone(),
             Shape::Constant | Shape::Truth(_) if number_value(&typed.sql).is_some() => {
-                // A text keeps the digits that a DECIMAL prints.
-                let value = match takes_text(column) && typed.class == Class::Decimal {
-                    true => Some(Value::from(typed.sql.as_str())),
-                    false => number_value(&typed.sql),
+                // A text keeps the digits that a DECIMAL prints, and the bytes of `b'…'`.
+                let value = match number_value(&typed.sql) {
+                    value if !takes_text(column) => value,
+                    Some(Value::Integer(bits)) if typed.kind.wire == wire::BIT => {
+                        let length = typed.kind.length.div_ceil(8) as usize;
+                        Some(from_bytes(bits.to_be_bytes()[8 - length..].to_vec()))
+                    }
+                    _ if typed.class == Class::Decimal => Some(Value::from(typed.sql.as_str())),
+                    value => value,
                 };
                 let value = value.unwrap_or(Value::Null);
                 let value = column_limits::fit_constant(&fit, typed.class, &typed.sql, value)?;
@@ -111,14 +128,10 @@ impl Translator<'_> {
     fn converted_for(&mut self, column: &ColumnDefinition, typed: &Typed) -> String {
         let class = column.kind.class();
         let is_hex = is_hex_number(column, typed);
-        let reads_digits = class.is_number() && column.kind.word != "bit";
+        let reads_digits = class.is_number() && !matches!(column.kind.word, "bit" | "year");
         match typed.digits() {
-            Some(digits) if reads_digits => return digits.to_owned(),
             // A quotient is stored with the digits that it was computed with.
-            Some(digits) if takes_text(column) => {
-                let scale = typed.kind.decimals;
-                return format!("mysql_decimal({digits}, {scale}, '+', 0, 0)");
-            }
+            Some(digits) if reads_digits || takes_text(column) => return digits.to_owned(),
             _ => {}
         }
         let is_unsigned = typed.origin.is_none() && typed.kind.flags & flags::UNSIGNED != 0;
@@ -142,7 +155,9 @@ impl Translator<'_> {
             Class::Date | Class::Moment if column.kind.word == "year" => {
                 format!("mysql_year({})", typed.sql)
             }
-            from if class.is_number() && (from.is_time() || typed.members.is_some() || is_hex) => {
+            // As digits, because the number may be beyond 2^63.
+            _ if is_hex => format!("mysql_conv(mysql_hex({}), 16, 10)", typed.sql),
+            from if class.is_number() && (from.is_time() || typed.members.is_some()) => {
                 typed.number()
             }
             Class::Date if class == Class::Time => typed.clock(),

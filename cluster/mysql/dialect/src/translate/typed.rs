@@ -137,6 +137,11 @@ impl Typed {
         matches!(self.class, Class::Date | Class::Moment)
     }
 
+    /// True for a column of the type YEAR.
+    pub fn is_year(&self) -> bool {
+        self.kind.wire == wire::YEAR && self.origin.is_some()
+    }
+
     /// True for a column of a subquery in FROM, or of a WITH table.
     pub fn is_derived(&self) -> bool {
         self.origin
@@ -202,6 +207,13 @@ impl Typed {
                 format!("mysql_fixed({}, {})", self.sql, self.kind.decimals)
             }
             Class::Double => format!("mysql_text({})", self.sql),
+            Class::Integer
+                if self.is_year()
+                    || (self.origin.is_some() && self.kind.flags & flags::ZEROFILL != 0) =>
+            {
+                let (value, width) = (&self.sql, self.kind.length);
+                format!("(CASE WHEN {value} IS NOT NULL THEN printf('%0{width}d', {value}) END)")
+            }
             _ => self.operand(),
         }
     }

@@ -18,7 +18,6 @@ use tidegate_sql::names;
 use super::Translator;
 use super::create::columns_of;
 use super::insert::{is_default, target};
-use super::insert_checks::differs_behind_nul;
 use super::scope::row_id;
 use super::stored::Manner;
 use super::typed::Shape;
@@ -122,6 +121,7 @@ impl Translator<'_> {
             forgives_null: !strict,
         };
         self.draw_by_row(format!("{}.{}", names::quote(alias), row_id(table)));
+        self.watch_keys(table);
         let mut sets: Vec<Set> = Vec::with_capacity(assignments.len());
         for assignment in assignments {
             let name = target(assignment)?;
@@ -134,9 +134,6 @@ impl Translator<'_> {
                 Some(self.default_of(column, manner.strict)?)
             } else {
                 let typed = self.expression(&assignment.value)?;
-                if self.is_update_ignore {
-                    self.note_nul(column, &typed, false);
-                }
                 match typed.shape == Shape::Column && typed.sql == current(alias, column) {
                     true => None,
                     false => Some(self.fitted(column, &typed, manner)?),
@@ -150,9 +147,6 @@ impl Translator<'_> {
                 column: column.clone(),
                 value,
             });
-        }
-        if self.is_update_ignore && self.binds_nul && !self.keys_given_nul(table).is_empty() {
-            return Err(differs_behind_nul());
         }
         Ok(sets)
     }

@@ -36,7 +36,9 @@ impl Translator<'_> {
                 let way = u8::from(name == "greatest");
                 return strings.result(format!("mysql_extreme({way}, {})", list(&Typed::text)));
             }
-            _ if class.is_number() => of(&Typed::number),
+            _ if class.is_number() => self
+                .extreme_exactly(name, args, class)
+                .unwrap_or_else(|| of(&Typed::number)),
             _ => of(&Typed::operand),
         };
         Typed {

@@ -1,0 +1,64 @@
+-- YEAR gives one or two digits their century, where they are stored and where they are compared.
+CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, y YEAR, d YEAR DEFAULT 24, KEY (y))
+=> ok
+INSERT INTO t (y) VALUES (0), ('0'), ('00'), ('0000'), (1), (69), (70), (99), ('24'), (1901), (2155), (24.5), (0.4),
+  (69.5e0), (20 + 4), ('2024'), (NULL)
+=> 17 affected, id 1
+SELECT y, y + 0, CONCAT(y), d FROM t ORDER BY id
+=> '0000' | '0' | '0000' | '2024'
+=> '2000' | '2000' | '2000' | '2024'
+=> '2000' | '2000' | '2000' | '2024'
+=> '0000' | '0' | '0000' | '2024'
+=> '2001' | '2001' | '2001' | '2024'
+=> '2069' | '2069' | '2069' | '2024'
+=> '1970' | '1970' | '1970' | '2024'
+=> '1999' | '1999' | '1999' | '2024'
+=> '2024' | '2024' | '2024' | '2024'
+=> '1901' | '1901' | '1901' | '2024'
+=> '2155' | '2155' | '2155' | '2024'
+=> '2025' | '2025' | '2025' | '2024'
+=> '0000' | '0' | '0000' | '2024'
+=> '2069' | '2069' | '2069' | '2024'
+=> '2024' | '2024' | '2024' | '2024'
+=> '2024' | '2024' | '2024' | '2024'
+=> NULL | NULL | NULL | '2024'
+INSERT INTO t (y) VALUES (100)
+=> error 1264
+INSERT INTO t (y) VALUES (1900)
+=> error 1264
+INSERT INTO t (y) VALUES (2156)
+=> error 1264
+INSERT INTO t (y) VALUES (-1)
+=> error 1264
+SELECT SUM(y = 24), SUM(y = '24'), SUM(y = 2024), SUM(y = 0), SUM(y = '0'), SUM(y = '0000'), SUM(y = 20 + 4) FROM t
+=> '3' | '3' | '3' | '3' | '2' | '3' | '3'
+SELECT SUM(y > 69), SUM(y > 100), SUM(y < 1000), SUM(y IN (24, 70)), SUM(y BETWEEN 20 AND 30), SUM(24 = y) FROM t
+=> '1' | '13' | '3' | '4' | '4' | '3'
+SELECT SUM(y = id), SUM(y + 0 = 24) FROM t
+=> '0' | '0'
+SELECT COUNT(*) FROM (SELECT y FROM t) x WHERE y = 24
+=> '3'
+SELECT COUNT(*) FROM t WHERE y = DATE '2024-06-01'
+=> '3'
+=! error 1235
+UPDATE t SET y = id WHERE id = 11
+=> 1 affected
+SET sql_mode = ''
+=> ok
+INSERT INTO t (y) VALUES (100), (2156), ('x'), ('24x')
+=> 4 affected, id 18
+SELECT y FROM t WHERE id = 11 OR id > 17 ORDER BY id
+=> '2011'
+=> '0000'
+=> '0000'
+=> '0000'
+=> '2024'
+CREATE TABLE n (y INT, s YEAR(2), z INT(5) ZEROFILL)
+=> ok
+INSERT INTO n VALUES (24, 24, 7), (85, 2005, NULL)
+=> 2 affected
+ALTER TABLE n MODIFY y YEAR
+=> ok
+SELECT y, s, CONCAT(z) FROM n ORDER BY y
+=> '1985' | '05' | NULL
+=> '2024' | '24' | '00007'
