@@ -7,6 +7,7 @@
 
 pub mod bare;
 pub mod bars;
+pub mod changes;
 pub mod charts;
 pub mod doors;
 pub mod growth;

@@ -11,7 +11,7 @@ use crate::lag::{Lag, Percentiles};
 use crate::lane::LaneKind;
 use crate::shape::Shape;
 use crate::suite::{CLIENTS, Results, Sample, WARMUP_SECONDS};
-use crate::{growth, large};
+use crate::{changes, growth, large};
 
 pub(crate) const LANES: [LaneKind; 4] = [
     LaneKind::Sqlite,
@@ -76,6 +76,9 @@ fn markdown(results: &Results) -> Result<String> {
     lag_table(&mut out, results)?;
     large::table(&mut out, &results.large)?;
     growth::table(&mut out, &results.growth)?;
+    if let Some(measured) = &results.changes {
+        changes::section(&mut out, measured)?;
+    }
     if !results.failures.is_empty() {
         out.push_str("\n## Parts that failed\n\n");
         for failure in &results.failures {

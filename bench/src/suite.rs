@@ -8,6 +8,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::bare::{self, Bare};
+use crate::changes::{self, Changes};
 use crate::growth::{self, Point};
 use crate::http::Connection;
 use crate::lag::{self, Lag};
@@ -87,6 +88,8 @@ pub enum Part {
     Large,
     /// Clusters of other sizes.
     Growth,
+    /// The change feed.
+    Changes,
 }
 
 /// Everything measured.
@@ -126,6 +129,8 @@ pub struct Results {
     /// The same load on clusters of other sizes.
     #[serde(default)]
     pub growth: Vec<Point>,
+    /// The change feed.
+    pub changes: Option<Changes>,
     /// Parts that failed, and why.
     pub failures: Vec<String>,
 }
@@ -214,6 +219,7 @@ pub async fn run_part(part: Part, options: &Options, results: &mut Results) -> R
         }
         Part::Archive => costs.archive = cost(Cost::Archive).await?,
         Part::Bare => results.bare = Some(bare::run(dir).await?),
+        Part::Changes => results.changes = Some(changes::run(dir).await?),
         Part::Idle => results.idle = Some(idle(options).await?),
         Part::Pass => results.pass = Some(pass(options).await?),
         Part::Large => {

@@ -8,6 +8,7 @@
 //! the health listener goes last. A second signal exits at once; the database is safe then too, it
 //! only has to recover at the next start.
 
+mod feed;
 mod mysql;
 mod stopping;
 
@@ -91,6 +92,7 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     let mysql = mysql::Sockets::bind(&config.mysql)?;
     let node = Node::new(config, &extra, sizes)?;
     node.serve_health(health);
+    node.retain_for_feed(extra.changes_retention);
     let (charges, charged) = mpsc::channel(CHARGES_MAX);
     let control = node.control(charges).await?;
     let (mut keeper, role) = node.role_keeper(charged, control.as_ref());
@@ -131,6 +133,7 @@ const DIAL_WAIT_MAX: Duration = Duration::from_millis(200);
 struct Node {
     config: Config,
     transactions: Transactions,
+    subscribers_max: usize,
     sizes: Sizes,
     status: StatusSender,
     id: NodeId,
@@ -195,6 +198,7 @@ impl Node {
         let dashboard = || Arc::new(Dashboard::new(&config, status.subscribe(), settings));
         Ok(Self {
             transactions: extra.transactions,
+            subscribers_max: extra.subscribers_max,
             dashboard: extra.dashboard.then(dashboard),
             config,
             sizes,
@@ -471,6 +475,7 @@ impl Node {
         });
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
         let others = probes.merge(admin::router(admin));
+        let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));
         let auth = self.guards.desk.map(Authentication::new);
         let with =

@@ -1,6 +1,7 @@
 //! `/metrics`: OpenMetrics text, made at each scrape from the status value and the engine's
 //! counters. Names and units are fixed; labels are bounded words and names of nodes.
 
+mod changes;
 mod locks;
 mod out;
 mod replication;
@@ -114,6 +115,7 @@ impl Collector for Scrape {
         let mut out = Out(encoder);
         self.node(&mut out)?;
         replication::write(&mut out, &self.status)?;
+        changes::write(&mut out)?;
         if let Some(stats) = &self.locks {
             locks::write(&mut out, stats)?;
         }

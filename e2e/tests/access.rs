@@ -106,6 +106,7 @@ fn routes() -> Result<BTreeMap<String, bool>> {
     for (file, from) in [
         ("cluster/front/src/lib.rs", "let clients = Router::new()"),
         ("cluster/src/admin.rs", "pub fn router"),
+        ("cluster/feed/src/route.rs", "pub fn router"),
         ("cluster/src/activity.rs", "fn router"),
         ("cluster/src/health/mod.rs", "pub fn shared_routes"),
         ("cluster/src/dashboard.rs", "pub(crate) fn router"),
@@ -133,6 +134,8 @@ async fn every_path_asks_for_what_the_page_says() -> Result<()> {
         let is_get = routes.get(path);
         let path = path.replace("{call}", "Hello").replace("{node}", "n1");
         let path = path.replace("{*file}", "main.js");
+        // A valid request would be answered for ever.
+        let path = path.replace("/changes", "/changes?rows=maybe");
         let ask = async |client: Client| match is_get {
             Some(true) => Ok::<_, anyhow::Error>(client.get(&path).await?.0),
             // An empty order is refused for its own reasons, if at all.

@@ -167,6 +167,11 @@ impl Engine {
         self.shared.acks.held()
     }
 
+    /// Waits until [`Self::held`] reaches a position, for as long as a commit would. False when it has not.
+    pub async fn wait_held(&self, position: Seq) -> bool {
+        self.shared.acks.wait(position).await.is_ok()
+    }
+
     /// For how long a COMMIT or a checkpoint has been running: a disk that hangs says nothing else.
     pub fn committing_for(&self) -> Option<Duration> {
         let since = self.shared.committing.lock();

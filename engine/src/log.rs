@@ -26,6 +26,7 @@ use crate::names;
 pub mod logged;
 pub mod meta;
 pub mod openings;
+mod pages;
 pub mod slots;
 pub(crate) mod tail;
 pub mod trim;

@@ -12,8 +12,8 @@ use std::time::Duration;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::rt::TokioIo;
-use tidegate_proto::peer::v1::DescribeReply;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
+use tidegate_proto::peer::v1::{DescribeReply, DescribeRequest};
 use tidegate_proto::{MESSAGE_BYTES_MAX, PROTOCOL_METADATA, PROTOCOL_VERSION};
 use tokio::net::TcpStream;
 use tonic::codegen::http::Uri;
@@ -30,6 +30,8 @@ use crate::wire::{Asking, Description};
 
 /// Metadata of an answer to Describe: see [`base_backup`].
 pub(crate) const BASE_BACKUP_METADATA: &str = "tidegate-base-backup";
+/// Metadata of a Describe request: see [`note_feed_used`].
+pub(crate) const FEED_METADATA: &str = "tidegate-feed";
 
 /// Bytes that one stream may have under way before the receiver must take some.
 const STREAM_WINDOW: u32 = 4 << 20;
@@ -149,9 +151,24 @@ pub async fn base_backup(url: &str, asking: &str, settings: &Settings) -> Result
     Ok(name.and_then(|name| name.to_str().ok()).map(str::to_owned))
 }
 
+/// Tells a node that this one's change feed has subscribers, which may resume there. Earlier releases ignore it.
+pub async fn note_feed_used(url: &str, asking: &str, settings: &Settings) -> Result<()> {
+    let mut request = request(Asking::named(asking).encode());
+    let used = tonic::metadata::MetadataValue::from_static("used");
+    request.metadata_mut().insert(FEED_METADATA, used);
+    send(url, request, settings).await.map(drop)
+}
+
 async fn reply(url: &str, asking: &Asking, settings: &Settings) -> Result<Response<DescribeReply>> {
+    send(url, request(asking.encode()), settings).await
+}
+
+async fn send(
+    url: &str,
+    request: Request<DescribeRequest>,
+    settings: &Settings,
+) -> Result<Response<DescribeReply>> {
     let mut client = dial(url, settings).await?;
-    let request = request(asking.encode());
     let reply = tokio::time::timeout(settings.dial_deadline, client.describe(request)).await;
     Ok(reply.map_err(|_| Error::network(format!("{url} did not answer in time")))??)
 }

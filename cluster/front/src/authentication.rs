@@ -43,7 +43,7 @@ pub struct Authentication {
     authenticator: &'static Authenticator,
 }
 
-/// Who is at the other end of a WebSocket, as far as it has authenticated.
+/// Who is at the other end of a WebSocket or of a change stream, as far as it has authenticated.
 pub struct Caller {
     asked: Asked,
     credential: Option<String>,
@@ -97,7 +97,7 @@ impl Caller {
             Asked::Local => Ok(Who::local()),
             Asked::By(auth) => {
                 let known = auth.authenticator.identify(self.credential.as_deref());
-                known.map_err(|why| auth.deny(self.address, "a WebSocket", &why))
+                known.map_err(|why| auth.deny(self.address, "an open connection", &why))
             }
         }
     }
@@ -126,7 +126,8 @@ pub async fn ask(
     if let Some(who) = who {
         request.extensions_mut().insert(who);
     }
-    if asked == Need::Hello {
+    // These connections check their token again while they are open.
+    if asked == Need::Hello || request.uri().path() == "/v1/changes" {
         request.extensions_mut().insert(auth);
     }
     let response = next.run(request).await;

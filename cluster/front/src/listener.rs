@@ -44,6 +44,8 @@ const HEADER_FIELDS_MAX: usize = 100;
 /// At shutdown a connection that has not carried a request yet has this long to send one. Pools
 /// and balancers open such connections in advance, and would else hold up every stop.
 const FIRST_REQUEST_MAX: Duration = Duration::from_millis(250);
+/// At shutdown a client has this long to read the rest of an [`Endless`] response.
+const ENDLESS_MAX: Duration = Duration::from_secs(2);
 /// Connections beyond the share of their address that are told so at once, and for how long each may listen. Others
 /// are closed without a word: they must cost less than those that are served.
 const TOLD_AT_ONCE: usize = 64;
@@ -58,6 +60,10 @@ static SPOKE_TLS_IN_VAIN: AtomicU64 = AtomicU64::new(0);
 pub fn spoke_tls_in_vain() -> u64 {
     SPOKE_TLS_IN_VAIN.load(Ordering::Relaxed)
 }
+
+/// Marks a response that a stop ends at any point. A client that is not reading it does not hold up the stop.
+#[derive(Debug, Clone, Copy)]
+pub struct Endless;
 
 /// Limits of one listener.
 #[derive(Debug, Clone, Copy)]
@@ -355,12 +361,19 @@ where
     let stopping = place.tasks.stopping().child_token();
     let was_used = Arc::new(AtomicBool::new(false));
     let used = was_used.clone();
+    let is_endless = Arc::new(AtomicBool::new(false));
+    let endless = is_endless.clone();
     let service = service_fn(move |request| {
         used.store(true, Ordering::Relaxed);
         let (request, unread) = Unread::lend(request);
         let answer = routes.answer(request, &place);
+        let endless = endless.clone();
+        endless.store(false, Ordering::Relaxed);
         async move {
             let Ok(reply) = answer.await;
+            if reply.extensions().get::<Endless>().is_some() {
+                endless.store(true, Ordering::Relaxed);
+            }
             Ok::<_, Infallible>(unread.settle(reply).await)
         }
     });
@@ -389,7 +402,12 @@ where
         Some(ended) => ended,
         None => {
             connection.as_mut().graceful_shutdown();
-            connection.await
+            match is_endless.load(Ordering::Relaxed) {
+                true => tokio::time::timeout(ENDLESS_MAX, connection)
+                    .await
+                    .unwrap_or(Ok(())),
+                false => connection.await,
+            }
         }
     };
     if let Err(error) = ended {

@@ -80,20 +80,21 @@ impl Access {
     }
 
     fn token(&self) -> Result<Option<String>, Failure> {
-        let Some(path) = &self.token_file else {
-            return Ok(None);
-        };
-        let wrong =
-            |why: &dyn std::fmt::Display| Failure::usage(format!("{}: {why}", path.display()));
-        let text = std::fs::read_to_string(path).map_err(|error| wrong(&error))?;
-        match text.trim() {
-            token if !token.is_empty() && token.bytes().all(|b| b.is_ascii_graphic()) => {
-                Ok(Some(token.to_owned()))
-            }
-            _ => Err(wrong(
-                &"contains no token; `tidegate token create` prints one",
-            )),
+        self.token_file.as_deref().map(read_token).transpose()
+    }
+}
+
+/// The token in a file.
+pub fn read_token(path: &Path) -> Result<String, Failure> {
+    let wrong = |why: &dyn std::fmt::Display| Failure::usage(format!("{}: {why}", path.display()));
+    let text = std::fs::read_to_string(path).map_err(|error| wrong(&error))?;
+    match text.trim() {
+        token if !token.is_empty() && token.bytes().all(|b| b.is_ascii_graphic()) => {
+            Ok(token.to_owned())
         }
+        _ => Err(wrong(
+            &"contains no token; `tidegate token create` prints one",
+        )),
     }
 }
 
@@ -186,18 +187,30 @@ impl Node {
 
     /// An answer that may be large; a refusal is an error.
     pub async fn stream(&self, path: &str) -> Result<Chunks, Failure> {
-        let (status, body) = match self.http.stream(path).await {
-            Ok(answer) => answer,
-            Err(failed) => return Err(self.failure(failed)),
-        };
-        if status == 200 {
-            return Ok(Chunks(body));
+        self.try_stream(path).await.map_err(|(_, failure)| failure)
+    }
+
+    /// The same; a failure comes with the HTTP status, if the node answered.
+    pub async fn try_stream(&self, path: &str) -> Result<Chunks, (Option<u16>, Failure)> {
+        match self.http.stream(path).await {
+            Ok((200, body)) => Ok(Chunks(body)),
+            Ok((status, body)) => Err((Some(status), self.refusal(status, body).await)),
+            Err(failed) => Err((None, self.failure(failed))),
         }
-        let text = body.collect().await.map_err(Failure::failed)?.to_bytes();
-        let (_, text) = self.told(Ok((status, String::from_utf8_lossy(&text).into_owned())))?;
+    }
+
+    async fn refusal(&self, status: u16, body: Incoming) -> Failure {
+        let text = match body.collect().await {
+            Ok(body) => String::from_utf8_lossy(&body.to_bytes()).into_owned(),
+            Err(error) => return Failure::failed(error),
+        };
+        let text = match self.told(Ok((status, text))) {
+            Ok((_, text)) => text,
+            Err(failure) => return failure,
+        };
         let told: Value = serde_json::from_str(&text).unwrap_or_default();
         let why = told["message"].as_str().unwrap_or(&text);
-        Err(Failure::failed(format!("{}: {why}", self.base)))
+        Failure::failed(format!("{}: {why}", self.base))
     }
 
     /// JSON of a path.

@@ -141,6 +141,12 @@ impl Http {
         })
     }
 
+    /// The same, for a server that expects the credentials with the first request, also over plain HTTP.
+    pub fn without_challenge(self) -> Self {
+        self.is_wanted.store(true, Ordering::Relaxed);
+        self
+    }
+
     fn new(to: To, host: HeaderValue) -> Self {
         let is_near = |uri: &Uri| matches!(uri.host(), Some("localhost" | "127.0.0.1" | "[::1]"));
         let is_private = !matches!(&to, To::Plain(uri) if !is_near(uri));
@@ -272,6 +278,14 @@ fn basic(user: &str) -> HeaderValue {
 }
 
 impl Certificates {
+    /// No client certificate, and this CA or else the system's.
+    pub fn trusting(ca: Option<PathBuf>) -> Self {
+        Self {
+            ca,
+            ..Self::default()
+        }
+    }
+
     /// With these a node is spoken with.
     fn config(&self) -> Result<ClientConfig, String> {
         let trusted = match &self.ca {

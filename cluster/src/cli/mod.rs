@@ -6,6 +6,7 @@
 mod allocator;
 mod backup;
 mod certs;
+mod changes;
 mod check;
 mod config;
 mod converge;
@@ -58,6 +59,8 @@ enum Command {
     Dev(dev::DevArgs),
     /// Opens an interactive SQL shell, or runs statements
     Sql(sql::SqlArgs),
+    /// Follows the change feed: prints changed rows as JSON lines, or posts them to a webhook
+    Changes(Box<changes::ChangesArgs>),
     /// Shows the role, state, replication lag and version of each node
     Status(status::StatusArgs),
     /// Shows a node's running statements, open transactions and costliest statements, live
@@ -142,6 +145,7 @@ pub fn main() -> ExitCode {
         Command::Completions(args) => pages::completions(&args),
         Command::Man(args) => pages::man(&args),
         Command::Sql(args) => block_on(sql::run(args, cli.output)),
+        Command::Changes(args) => block_on(changes::run(*args)),
         Command::Status(args) => block_on(status::run(args, cli.output)),
         Command::Top(args) => block_on(top::run(args, cli.output)),
         Command::Kill(args) => block_on(kill::run(args, cli.output)),

@@ -23,6 +23,7 @@ const FILES: &[(&str, &str)] = &[
     ("lib/format.js", include_str!("../../ui/lib/format.js")),
     ("lib/widgets.js", include_str!("../../ui/lib/widgets.js")),
     ("main.js", include_str!("../../ui/main.js")),
+    ("model/changes.js", include_str!("../../ui/model/changes.js")),
     ("model/connection.js", include_str!("../../ui/model/connection.js")),
     ("model/members.js", include_str!("../../ui/model/members.js")),
     ("model/monitor.js", include_str!("../../ui/model/monitor.js")),

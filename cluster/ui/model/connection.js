@@ -100,8 +100,7 @@ export class Connection {
    * @returns {Promise<any>}
    */
   async post(path, body, signal = this.#requests.signal) {
-    const headers = this.#token === null ? undefined : { authorization: `Bearer ${this.#token}` };
-    const request = { method: "POST", headers, body: JSON.stringify(body), signal };
+    const request = { method: "POST", headers: this.#headers, body: JSON.stringify(body), signal };
     const node = this.session?.node ?? "The node";
     let response, text;
     try {
@@ -117,6 +116,20 @@ export class Connection {
       answer?.message ?? `The node answered HTTP ${response.status}.`,
       answer?.code,
     );
+  }
+
+  /**
+   * Gets an answer that is read as it arrives.
+   * @param {string} path
+   * @param {AbortSignal} signal
+   */
+  stream(path, signal) {
+    const either = AbortSignal.any([signal, this.#requests.signal]);
+    return fetch(this.#base + path, { headers: this.#headers, signal: either, redirect: "error" });
+  }
+
+  get #headers() {
+    return this.#token === null ? undefined : { authorization: `Bearer ${this.#token}` };
   }
 
   /**

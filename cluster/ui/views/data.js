@@ -39,6 +39,7 @@ export class DataView {
   /** @param {URLSearchParams} place */
   open(place) {
     this.#wanted = place.get("table");
+    this.#browser?.watch?.close();
     this.#browser = null;
     this.#choose();
     void this.#list();
@@ -46,6 +47,7 @@ export class DataView {
 
   poll() {
     if (this.#error) void this.#list();
+    this.#browser?.watch?.poll();
   }
 
   async #list() {

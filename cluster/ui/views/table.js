@@ -4,6 +4,7 @@ import { announce } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import { count, messageOf, plural } from "../lib/format.js";
 import { badge, button, callout, card, empty, icon, segments, table } from "../lib/widgets.js";
+import { TableWatch } from "../model/changes.js";
 import { definitions, describe, namesOf, readPage } from "../sql/catalog.js";
 import { download } from "../sql/csv.js";
 import { plain, run } from "../sql/hrana.js";
@@ -23,6 +24,8 @@ export class TableBrowser {
   #error = "";
   #total = "";
   #requests = 0;
+  /** The page that was asked for last. @type {Position} */
+  #position = {};
 
   /**
    * @param {App} app
@@ -33,6 +36,9 @@ export class TableBrowser {
     this.app = app;
     this.send = send;
     this.entry = entry;
+    // Reading a view again can take any time, so only tables update by themselves.
+    this.watch = entry.isView ? null : new TableWatch(app.connection, entry.name, () => this.#read());
+    this.watch?.poll();
     void this.#go({});
   }
 
@@ -58,8 +64,13 @@ export class TableBrowser {
   }
 
   /** @param {Position} position */
-  async #go(position) {
-    const request = ++this.#requests;
+  #go(position) {
+    this.#position = position;
+    return this.#read();
+  }
+
+  async #read() {
+    const [request, position] = [++this.#requests, this.#position];
     try {
       const described = await describe(this.send, this.entry);
       const [page, texts] = await Promise.all([
@@ -70,12 +81,13 @@ export class TableBrowser {
       const columns = namesOf(described);
       const rows = h(
         "div",
-        { key: request },
+        // Rows that are read again keep their elements, and with them the focus and the scroll position.
+        { key: JSON.stringify(position) },
         page.rows.length ? grid("Rows", columns, page.rows, page.ids) : empty("No rows."),
       );
       [this.#shown, this.#error] = [{ table: described, position, page, rows, schema: schema(described, texts) }, ""];
     } catch (error) {
-      this.#error = messageOf(error);
+      if (request === this.#requests) this.#error = messageOf(error);
     }
     this.app.redraw();
   }

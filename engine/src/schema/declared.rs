@@ -61,6 +61,18 @@ impl Names {
     }
 }
 
+/// The declared name of one table, if it differs from the folded one.
+pub(crate) fn table_name(source: &mut impl Reads, folded: &str) -> Result<Option<String>> {
+    let sql = format!("SELECT declared FROM {NAMES_TABLE} WHERE kind = ? AND name = ?");
+    let mut found = None;
+    let key = [Kind::Table.as_str().into(), folded.into()];
+    let read = source.read(&sql, &key, |row| {
+        found = Some(row.text(0)?.to_owned());
+        Ok(())
+    });
+    unless_absent(read).map(|()| found)
+}
+
 /// Notes what a schema statement that has just run declares. Runs in its transaction.
 pub(crate) fn note(connection: &mut Connection, statement: &Stmt) -> Result<()> {
     use Kind::{Index, Table};

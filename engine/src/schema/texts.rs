@@ -253,7 +253,7 @@ pub(crate) fn objects(source: &mut impl Reads, table: Option<&str>) -> Result<Ve
 }
 
 /// The engine's text of an object. It looks from the end, where a new one is.
-fn stored(source: &mut impl Reads, kind: &str, name: &str) -> Result<Option<String>> {
+pub(crate) fn stored(source: &mut impl Reads, kind: &str, name: &str) -> Result<Option<String>> {
     let sql = "SELECT sql FROM sqlite_schema WHERE name = ? COLLATE NOCASE AND type = ? \
                ORDER BY rowid DESC LIMIT 1";
     let mut found = None;

@@ -97,6 +97,10 @@ pub struct Followers {
     pub(crate) claimed: Mutex<Seq>,
     /// What an archive has of this node's log: see `retention`.
     pub(crate) archived: Mutex<Seq>,
+    /// The log is kept from here on for the change feed.
+    pub(crate) kept_for_feed: Mutex<Seq>,
+    /// Counts the signs that the feed is in use, here or on a peer.
+    pub(crate) feed_uses: watch::Sender<u64>,
     /// The newest base backup of that archive, as peers are told it.
     base_backup: watch::Sender<Option<String>>,
     /// Members whose acknowledgements count; `None` for everybody's. See `acknowledging`.
@@ -137,6 +141,8 @@ impl Followers {
             streams: Mutex::new(BTreeMap::new()),
             claimed: Mutex::new(Seq::ZERO),
             archived: Mutex::new(Seq::new(u64::MAX)),
+            kept_for_feed: Mutex::new(Seq::new(u64::MAX)),
+            feed_uses: watch::Sender::new(0),
             base_backup: watch::Sender::new(None),
             counted: Mutex::new(None),
         }

@@ -253,6 +253,9 @@ impl Replication for PeerService {
         if !speaker.is_empty() {
             caller.check(speaker)?;
         }
+        if request.metadata().contains_key(dial::FEED_METADATA) {
+            self.peer.followers.note_feed_used();
+        }
         let caller = caller.address.map(|address| address.ip());
         let asking = Asking::decode(request.into_inner(), caller);
         let peer = self.peer.clone();

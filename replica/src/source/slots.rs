@@ -42,7 +42,7 @@ impl Followers {
         *claimed = log.floor.max(*claimed);
         let log = Log {
             claimed: *claimed,
-            archived: self.archived.lock().map_or(log.archived, |at| *at),
+            archived: self.kept_beside_slots(log, limits),
             ..log
         };
         let decision = retention::decide(log, &self.slot_views(), limits, now);
@@ -59,6 +59,34 @@ impl Followers {
     /// Keeps everything after `archived` for an archive, from now on.
     pub fn keep_for_archive(&self, archived: Seq) {
         *self.archived.lock().unwrap_or_else(PoisonError::into_inner) = archived;
+    }
+
+    /// Keeps everything after `position` for the change feed, as far as [`Limits::keep_rows`] allows.
+    pub fn keep_for_feed(&self, position: Seq) {
+        let kept = self.kept_for_feed.lock();
+        *kept.unwrap_or_else(PoisonError::into_inner) = position;
+    }
+
+    /// The change feed has a subscriber, here or on a peer.
+    pub fn note_feed_used(&self) {
+        self.feed_uses.send_modify(|uses| *uses += 1);
+    }
+
+    /// How often [`Self::note_feed_used`] was called.
+    pub fn feed_uses(&self) -> tokio::sync::watch::Receiver<u64> {
+        self.feed_uses.subscribe()
+    }
+
+    /// What the archive and the change feed need together. Past the limit an archive needs a new base backup, and so
+    /// nothing of the log, whereas subscribers can use what there is.
+    fn kept_beside_slots(&self, log: Log, limits: &Limits) -> Seq {
+        let oldest = Seq::new(log.head.get().saturating_sub(limits.keep_rows));
+        let archive = self.archived.lock().map_or(log.archived, |at| *at);
+        let feed = self.kept_for_feed.lock().map_or(log.head, |at| *at);
+        match archive >= oldest {
+            true => archive.min(feed.max(oldest)),
+            false => feed.max(oldest),
+        }
     }
 
     /// Lets a node in at `applied`: the log is held for it from there on.

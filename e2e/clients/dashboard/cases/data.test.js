@@ -117,6 +117,21 @@ test("views, hidden rowids and long values are read by page", async (t) => {
   await sees(page, "There is no table gone.");
 });
 
+test("a table that is shown follows its rows and its schema", async (t) => {
+  await n1.sql(`CREATE TABLE "live, ""1""" (body); INSERT INTO "live, ""1""" VALUES ('ebb')`);
+  const page = await open(t, browser, `${cluster.nodes[1].url}/ui/#data?table=${encodeURIComponent('live, "1"')}`);
+  await sees(page, /body 1 ebb/);
+  for (const [sql, shown] of [
+    ["UPDATE % SET body = 'flood'", /body 1 flood/],
+    ["ALTER TABLE % ADD COLUMN height DEFAULT 4", /body height 1 flood 4/],
+    ["DELETE FROM %", "No rows."],
+    ["DROP TABLE %", "There is no table"],
+  ]) {
+    await n1.sql(sql.replace("%", '"live, ""1"""'));
+    await sees(page, shown);
+  }
+});
+
 test("a CSV download starts no formula, and equals the shell's", async (t) => {
   const sql = `SELECT '=1+1' AS "@head", -5 AS n, '-5' AS t, ' +x' AS s, 'a;=b' || char(10) || '"@c' AS inner_cell, NULL AS z`;
   const page = await open(t, browser, `${n1.url}/ui/#data`);

@@ -16,6 +16,10 @@ pub struct Extra {
     pub slow_statement: Duration,
     /// What sessions begin with.
     pub transactions: Transactions,
+    /// For how long the change log is retained for the change feed.
+    pub changes_retention: Duration,
+    /// Open streams of the change feed at most.
+    pub subscribers_max: usize,
 }
 
 /// How transactions that may write relate to each other.
@@ -61,6 +65,8 @@ impl Extra {
     pub(super) fn read(read: &mut Reader<'_>) -> Self {
         Self {
             dashboard: read.flag("http.dashboard"),
+            changes_retention: read.duration("changes.retention"),
+            subscribers_max: read.size("changes.subscribers_max"),
             slow_statement: read.duration("log.slow_statement"),
             transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
         }

@@ -499,6 +499,22 @@ pub const KEYS: &[Key] = &[
         "Name under which MySQL clients see the database.",
     ),
     node(
+        "changes.retention",
+        "changes-retention",
+        Kind::Duration,
+        "\"10m\"",
+        "Time for which the change log is retained while the change feed is in use, within `cluster.log_keep_rows`. \
+         A consumer that is away for longer gets `reset`.",
+    ),
+    node(
+        "changes.subscribers_max",
+        "changes-subscribers-max",
+        Kind::Count,
+        "2000",
+        "Maximum number of open streams of the change feed; another fails with `TIDEGATE_OVERLOADED`. Keep it below \
+         `http.connections_max`.",
+    ),
+    node(
         "mysql.connections_max",
         "mysql-connections-max",
         Kind::Count,

@@ -1,0 +1,288 @@
+//! The shared reader: one cursor for all subscribers that are caught up.
+//!
+//! A subscriber reads for itself until it has reached the head, and then asks to join. The hub takes the subscriber's
+//! last step in the same view as its own, so both stand at one position, and no event is lost or repeated. A member
+//! whose outbox is full leaves with a copy of the hub's cursor: the hub waits for no subscriber.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tidegate_engine::{ReadView, Result};
+use tidegate_front::error::WireError;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::{sleep, sleep_until};
+
+use crate::cursor::{Cursor, Step};
+use crate::filter::Filter;
+use crate::health::{self, Ending};
+use crate::held::Held;
+use crate::parts::Parts;
+use crate::reader::Reader;
+use crate::subscriber::{Reached, Subscriber};
+
+/// Commits are gathered between two steps, which bounds the share of a processor that the feed takes from writers:
+/// for this long, and longer for each member and for each one that the last step was sent to.
+const GATHER: Duration = Duration::from_millis(2);
+const GATHER_PER_MEMBER: Duration = Duration::from_micros(10);
+const GATHER_PER_RECEIVER: Duration = Duration::from_micros(250);
+const GATHER_MAX: Duration = Duration::from_millis(500);
+/// A step is taken this often although nothing was committed.
+const IDLE_STEP: Duration = Duration::from_secs(1);
+/// One view serves joining subscribers for about this long, and at most so many.
+const JOINING_MAX: Duration = Duration::from_millis(10);
+const JOINERS_MAX: usize = 256;
+
+/// The feed of one open database. Its task ends when this is dropped.
+pub(crate) struct Hub {
+    pub(crate) reader: Arc<Reader>,
+    held: Arc<Held>,
+    /// At most one for each subscriber.
+    joins: mpsc::UnboundedSender<Joiner>,
+    ending: watch::Receiver<Option<Ending>>,
+}
+
+struct Member {
+    subscriber: Subscriber,
+    back: oneshot::Sender<Result<(Subscriber, Cursor), WireError>>,
+}
+
+struct Joiner {
+    member: Member,
+    cursor: Cursor,
+}
+
+/// The hub's task.
+struct Shared {
+    parts: Parts,
+    reader: Arc<Reader>,
+    held: Arc<Held>,
+    joins: mpsc::UnboundedReceiver<Joiner>,
+    joiners: VecDeque<Joiner>,
+    members: Vec<Member>,
+    /// Of all members together.
+    filter: Arc<Filter>,
+    cursor: Cursor,
+}
+
+impl Hub {
+    pub(crate) fn start(parts: Parts, reader: Reader) -> Self {
+        let (reader, held) = (Arc::new(reader), Arc::new(Held::new(parts.clone())));
+        let (joins, joining) = mpsc::unbounded_channel();
+        let (end, ending) = watch::channel(None);
+        let mut shared = Shared {
+            parts: parts.clone(),
+            reader: reader.clone(),
+            held: held.clone(),
+            joins: joining,
+            joiners: VecDeque::new(),
+            members: Vec::new(),
+            filter: Arc::default(),
+            cursor: Cursor::default(),
+        };
+        parts.tasks.clone().spawn_short(async move {
+            tokio::select! {
+                biased;
+                () = end.closed() => {}
+                ending = health::ending(&parts) => drop(end.send(Some(ending))),
+                never = shared.run() => match never {},
+            }
+        });
+        Self {
+            reader,
+            held,
+            joins,
+            ending,
+        }
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.ending.borrow().is_some() || self.joins.is_closed()
+    }
+
+    /// Waits until all streams must end.
+    pub(crate) async fn ending(&self) -> Ending {
+        let mut ending = self.ending.clone();
+        let ending = ending.wait_for(Option::is_some).await;
+        let ending = ending.ok().and_then(|ending| ending.clone());
+        ending.unwrap_or_else(|| Ending {
+            error: tidegate_front::closed(),
+            has_diverged: false,
+        })
+    }
+
+    /// Feeds a subscriber, alone while it is behind and with the others while it keeps up.
+    pub(crate) async fn feed(
+        &self,
+        mut subscriber: Subscriber,
+        mut cursor: Cursor,
+    ) -> Result<Infallible, WireError> {
+        loop {
+            subscriber.outbox.emptied().await;
+            let filter = subscriber.filter.clone();
+            let read = self
+                .reader
+                .read_in_turn(move |view, _| cursor.step(view, &filter));
+            let (step, position) = read.await?;
+            self.held.wait(&self.reader.engine, position.seq).await?;
+            subscriber.deliver(&step, &Reached::new(position));
+            cursor = step.cursor;
+            drop(step.sections);
+            if step.is_complete {
+                (subscriber, cursor) = self.join(subscriber, cursor).await?;
+            }
+        }
+    }
+
+    /// Returns when the subscriber has fallen behind.
+    async fn join(
+        &self,
+        subscriber: Subscriber,
+        cursor: Cursor,
+    ) -> Result<(Subscriber, Cursor), WireError> {
+        let (back, left) = oneshot::channel();
+        let member = Member { subscriber, back };
+        self.joins.send(Joiner { member, cursor }).ok();
+        match left.await {
+            Ok(left) => left,
+            // The task has ended, and `ending` has the reason.
+            Err(_) => std::future::pending().await,
+        }
+    }
+}
+
+impl Member {
+    fn leave(self, cursor: Cursor) {
+        self.back.send(Ok((self.subscriber, cursor))).ok();
+    }
+}
+
+impl Shared {
+    async fn run(&mut self) -> Infallible {
+        let mut head = self.reader.engine.head();
+        loop {
+            head.mark_unchanged();
+            let began = tokio::time::Instant::now();
+            let gather = match self.step().await {
+                Ok(Some(gather)) if self.joiners.is_empty() => gather,
+                Ok(_) => continue,
+                Err(error) => {
+                    self.end_all(&error);
+                    GATHER
+                }
+            };
+            let has_members = !self.members.is_empty();
+            let committed = async {
+                sleep_until(began + gather).await;
+                head.changed().await.ok();
+            };
+            tokio::select! {
+                Some(joiner) = self.joins.recv() => self.joiners.push_back(joiner),
+                () = committed, if has_members => {}
+                () = sleep(IDLE_STEP) => {}
+            }
+        }
+    }
+
+    /// Returns how long commits are gathered for the next step; `None` when there is more to send already.
+    async fn step(&mut self) -> Result<Option<Duration>, WireError> {
+        self.dismiss_slow_members();
+        while let Ok(joiner) = self.joins.try_recv() {
+            self.joiners.push_back(joiner);
+        }
+        if self.members.is_empty() && self.joiners.is_empty() {
+            return Ok(Some(GATHER));
+        }
+        let own = (!self.members.is_empty()).then(|| (self.cursor.clone(), self.filter.clone()));
+        let joining = self.joiners.iter().take(JOINERS_MAX);
+        let joining: Vec<_> = joining
+            .map(|joiner| {
+                (
+                    joiner.cursor.clone(),
+                    joiner.member.subscriber.filter.clone(),
+                )
+            })
+            .collect();
+        let read = self
+            .reader
+            .read(move |view, _| read_steps(view, own.as_ref(), &joining));
+        let ((own, joining), position) = read.await?;
+        self.held.wait(&self.reader.engine, position.seq).await?;
+        let reached = Reached::new(position);
+        let mut receivers = 0;
+        if let Some(step) = own {
+            for member in &mut self.members {
+                receivers += u32::from(member.subscriber.deliver(&step, &reached));
+            }
+            self.cursor = step.cursor;
+            if !step.is_complete {
+                return Ok(None);
+            }
+        }
+        for step in joining {
+            self.admit(step, &reached);
+        }
+        health::check_current(&self.parts.status.borrow())?;
+        let members = u32::try_from(self.members.len()).unwrap_or(u32::MAX);
+        let gather = GATHER + GATHER_PER_MEMBER * members + GATHER_PER_RECEIVER * receivers;
+        Ok(Some(gather.min(GATHER_MAX)))
+    }
+
+    /// `step` is that of the first joiner, in the view that the members have reached.
+    fn admit(&mut self, step: Step, reached: &Reached) {
+        let Some(Joiner { mut member, .. }) = self.joiners.pop_front() else {
+            return;
+        };
+        member.subscriber.deliver(&step, reached);
+        if !step.is_complete {
+            return member.leave(step.cursor);
+        }
+        Arc::make_mut(&mut self.filter).add(&member.subscriber.filter);
+        self.members.push(member);
+        self.cursor = step.cursor;
+    }
+
+    fn dismiss_slow_members(&mut self) {
+        let before = self.members.len();
+        let leaves = |m: &mut Member| m.back.is_closed() || m.subscriber.outbox.is_full();
+        for member in self.members.extract_if(.., leaves) {
+            member.leave(self.cursor.clone());
+        }
+        if self.members.len() < before {
+            let mut filter = Filter::default();
+            for member in &self.members {
+                filter.add(&member.subscriber.filter);
+            }
+            self.filter = Arc::new(filter);
+        }
+    }
+
+    fn end_all(&mut self, error: &WireError) {
+        let joiners = self.joiners.drain(..).map(|joiner| joiner.member);
+        for member in self.members.drain(..).chain(joiners) {
+            member.back.send(Err(error.clone())).ok();
+        }
+        self.filter = Arc::default();
+    }
+}
+
+/// The members' step and, if that is complete, those of the first joiners.
+fn read_steps(
+    view: &mut ReadView<'_>,
+    own: Option<&(Cursor, Arc<Filter>)>,
+    joining: &[(Cursor, Arc<Filter>)],
+) -> Result<(Option<Step>, Vec<Step>)> {
+    let own = own.map(|(cursor, filter)| cursor.step(view, filter));
+    let own = own.transpose()?;
+    let (mut steps, began) = (Vec::new(), Instant::now());
+    if own.as_ref().is_none_or(|step| step.is_complete) {
+        for (cursor, filter) in joining {
+            steps.push(cursor.step(view, filter)?);
+            if began.elapsed() > JOINING_MAX {
+                break;
+            }
+        }
+    }
+    Ok((own, steps))
+}

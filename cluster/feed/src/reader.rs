@@ -1,0 +1,103 @@
+//! Short read views of one open database.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tidegate_engine::adapter::Connection;
+use tidegate_engine::log::meta;
+use tidegate_engine::{Engine, Error, ReadView, Result, ValueRef, names};
+use tidegate_node::blocking::blocking;
+use tokio::sync::Semaphore;
+
+use crate::position::{Position, short_nonce};
+
+/// Reads at a time for subscribers that start or catch up, however many there are.
+const OWN_READS_MAX: usize = 1;
+/// A read that lacks memory is repeated for longer than a client that has stopped reading may keep it.
+const RETRY_MAX: Duration = Duration::from_secs(15);
+const MEMORY_WAIT: Duration = Duration::from_millis(250);
+
+/// Keeps the database open: drop it when the engine closes.
+pub(crate) struct Reader {
+    idle: Mutex<Vec<Connection>>,
+    own_reads: Semaphore,
+    pub(crate) engine: Arc<Engine>,
+}
+
+impl Reader {
+    pub(crate) fn new(engine: Arc<Engine>) -> Self {
+        Self {
+            idle: Mutex::default(),
+            own_reads: Semaphore::new(OWN_READS_MAX),
+            engine,
+        }
+    }
+
+    /// [`Self::read`] for a single subscriber, when it is its turn.
+    pub(crate) async fn read_in_turn<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl Fn(&mut ReadView<'_>, Position) -> Result<T> + Send + Sync + 'static,
+    ) -> Result<(T, Position)> {
+        let _turn = self.own_reads.acquire().await;
+        self.read(work).await
+    }
+
+    /// Runs `work` in a view, and returns the view's position as well. It is repeated when a schema change spoils
+    /// the view, or memory is short.
+    pub(crate) async fn read<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl Fn(&mut ReadView<'_>, Position) -> Result<T> + Send + Sync + 'static,
+    ) -> Result<(T, Position)> {
+        let (work, began) = (Arc::new(work), Instant::now());
+        loop {
+            let (reader, work) = (self.clone(), work.clone());
+            match blocking(move || reader.read_here(&*work)).await {
+                Err(error) if began.elapsed() > RETRY_MAX => return Err(error),
+                Err(Error::Overloaded(_)) => tokio::time::sleep(MEMORY_WAIT).await,
+                Err(error) if error.is_schema_change() => {}
+                outcome => return outcome,
+            }
+        }
+    }
+
+    fn read_here<T>(
+        &self,
+        work: impl Fn(&mut ReadView<'_>, Position) -> Result<T>,
+    ) -> Result<(T, Position)> {
+        let store = self.engine.store();
+        let kept = self.idle().pop();
+        let mut connection = kept.map_or_else(|| store.reader(), Ok)?;
+        let mut view = ReadView::begin(&mut connection, store.gate())?;
+        let position = position_of(&mut view)?;
+        let found = work(&mut view, position)?;
+        drop(view);
+        self.idle().push(connection);
+        Ok((found, position))
+    }
+
+    fn idle(&self) -> MutexGuard<'_, Vec<Connection>> {
+        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn position_of(view: &mut ReadView<'_>) -> Result<Position> {
+    let sql = format!(
+        "SELECT epoch, nonce FROM {} ORDER BY id DESC LIMIT 1",
+        names::HISTORY_TABLE
+    );
+    let mut newest = None;
+    view.query(&sql, &[], |row| {
+        if let ValueRef::Blob(nonce) = row.get(1) {
+            newest = u64::try_from(row.integer(0)?).ok().zip(short_nonce(nonce));
+        }
+        Ok(())
+    })?;
+    // A replica that has received nothing yet.
+    let (cluster, (epoch, nonce)) = meta::cluster_id(view)?.zip(newest).ok_or(Error::Closed)?;
+    Ok(Position {
+        cluster,
+        epoch,
+        seq: view.head(),
+        nonce,
+    })
+}

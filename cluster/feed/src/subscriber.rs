@@ -1,0 +1,83 @@
+//! One subscriber: what it gets of a step.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::body::Bytes;
+use tidegate_engine::Seq;
+
+use crate::counts::COUNTS;
+use crate::cursor::Step;
+use crate::events;
+use crate::filter::Filter;
+use crate::outbox::Outbox;
+use crate::position::Position;
+
+/// A subscriber whose tables are quiet gets the newest position this often, so that its own stays in the log.
+const QUIET_POSITION_EVERY: Duration = Duration::from_secs(5);
+
+pub(crate) struct Subscriber {
+    pub(crate) filter: Arc<Filter>,
+    pub(crate) outbox: Arc<Outbox>,
+    /// The last position that it was sent, and when; `None` while it is owed one.
+    sent: Option<(Seq, Instant)>,
+}
+
+/// The position of a view, with its event.
+pub(crate) struct Reached {
+    seq: Seq,
+    event: Bytes,
+    at: Instant,
+}
+
+impl Reached {
+    pub(crate) fn new(position: Position) -> Self {
+        Self {
+            seq: position.seq,
+            event: events::position(&position.to_string()),
+            at: Instant::now(),
+        }
+    }
+}
+
+impl Subscriber {
+    pub(crate) fn new(filter: Arc<Filter>, outbox: Arc<Outbox>) -> Self {
+        Self {
+            filter,
+            outbox,
+            sent: None,
+        }
+    }
+
+    /// Queues its events of a step. True if there were any, other than a quiet subscriber's position.
+    pub(crate) fn deliver(&mut self, step: &Step, reached: &Reached) -> bool {
+        let mut pieces = Vec::new();
+        if let Some(reset) = step.reset {
+            COUNTS.note_reset(reset);
+            pieces.push(reset.event());
+        }
+        for section in &step.sections {
+            if self.filter.rows.has(&section.table) {
+                pieces.push(section.rows.clone());
+            } else if self.filter.rowids.has(&section.table) {
+                pieces.push(section.rowids.clone());
+            }
+        }
+        if !pieces.is_empty() {
+            self.sent = None;
+        }
+        let is_active = self.sent.is_none() || self.filter.has_all();
+        let is_due = self.sent.is_none_or(|(seq, at)| {
+            seq != reached.seq && (is_active || reached.at - at >= QUIET_POSITION_EVERY)
+        });
+        if step.is_complete && is_due {
+            pieces.push(reached.event.clone());
+            self.sent = Some((reached.seq, reached.at));
+        }
+        if pieces.is_empty() {
+            return false;
+        }
+        self.outbox.push(pieces);
+        is_active
+    }
+}

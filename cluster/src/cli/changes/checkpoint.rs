@@ -1,0 +1,141 @@
+//! How far events were delivered, and the file that keeps it.
+//!
+//! A batch is noted before it is delivered as well as afterwards. If the command is killed in between and a failover
+//! discards that batch, the next run must get `reset`, although its last complete position is still valid.
+
+use std::fs::File;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use tidegate_access::files;
+use tidegate_feed::START;
+use tidegate_shell::Failure;
+
+pub(super) struct Checkpoint {
+    state: State,
+    /// The position file, and the lock that keeps a second command away from it.
+    file: Option<(PathBuf, File)>,
+}
+
+/// The contents of the position file.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct State {
+    tables: Option<String>,
+    rows: bool,
+    /// Everything up to here was delivered.
+    since: Option<String>,
+    /// Events up to here may have been.
+    seen: Option<String>,
+}
+
+impl Checkpoint {
+    pub(super) fn open(
+        path: Option<PathBuf>,
+        tables: Option<String>,
+        rows: bool,
+        since: Option<String>,
+    ) -> Result<Self, Failure> {
+        let state = State {
+            tables,
+            rows,
+            since,
+            seen: None,
+        };
+        let Some(path) = path else {
+            return Ok(Self { state, file: None });
+        };
+        let lock = lock(&path)?;
+        let kept = read(&path)?.unwrap_or_else(|| state.clone());
+        if (&kept.tables, kept.rows) != (&state.tables, state.rows) {
+            let why = "it was written for other --tables or --rows. Use the same, or remove the file to begin again";
+            return Err(wrong(&path, why));
+        }
+        Ok(Self {
+            state: kept,
+            file: Some((path, lock)),
+        })
+    }
+
+    /// The request that continues from here.
+    pub(super) fn path(&self) -> String {
+        let state = &self.state;
+        let mut path = format!("/v1/changes?rows={}", state.rows);
+        for (name, value) in [
+            ("tables", &state.tables),
+            ("since", &state.since),
+            ("seen", &state.seen),
+        ] {
+            if let Some(value) = value {
+                path += &format!("&{name}={}", escaped(value));
+            }
+        }
+        path
+    }
+
+    /// Before the events up to `position` are delivered.
+    pub(super) fn begin(&mut self, position: &str, has_reset: bool) -> Result<(), Failure> {
+        let mut state = self.state.clone();
+        if has_reset {
+            (state.since, state.seen) = (Some(START.to_owned()), None);
+        } else if state.since.is_some() {
+            state.seen = Some(position.to_owned());
+        }
+        self.store(state)
+    }
+
+    /// After they were delivered.
+    pub(super) fn finish(&mut self, position: &str) -> Result<(), Failure> {
+        self.store(State {
+            since: Some(position.to_owned()),
+            seen: None,
+            ..self.state.clone()
+        })
+    }
+
+    fn store(&mut self, state: State) -> Result<(), Failure> {
+        if let Some((path, _)) = self.file.as_ref().filter(|_| state != self.state) {
+            let text = serde_json::to_string(&state).map_err(Failure::failed)? + "\n";
+            files::replace(path, &text, 0o644).map_err(|error| {
+                Failure::failed(format!("cannot write {}: {error}", path.display()))
+            })?;
+        }
+        self.state = state;
+        Ok(())
+    }
+}
+
+/// The position file itself is replaced at each write, so a file beside it is locked.
+fn lock(path: &Path) -> Result<File, Failure> {
+    let file = File::create(files::link_target(path).with_added_extension("lock"));
+    let file = file.map_err(|error| wrong(path, error))?;
+    match file.try_lock() {
+        Ok(()) => Ok(file),
+        Err(std::fs::TryLockError::WouldBlock) => {
+            Err(wrong(path, "another `tidegate changes` is using it"))
+        }
+        Err(error) => Err(wrong(path, error)),
+    }
+}
+
+fn read(path: &Path) -> Result<Option<State>, Failure> {
+    let text = match std::fs::read_to_string(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        text => text.map_err(|error| wrong(path, error))?,
+    };
+    let why =
+        "it is not a position file. Name one that does not exist yet, or that this command wrote";
+    serde_json::from_str(&text).map_or_else(|_| Err(wrong(path, why)), |state| Ok(Some(state)))
+}
+
+fn wrong(path: &Path, why: impl std::fmt::Display) -> Failure {
+    Failure::usage(format!("{}: {why}", path.display()))
+}
+
+fn escaped(value: &str) -> String {
+    let escape = |byte: u8| match byte.is_ascii_alphanumeric() || b"_:,".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    value.bytes().map(escape).collect()
+}
