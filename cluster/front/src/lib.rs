@@ -12,6 +12,7 @@
 //! This file has the listener's state, its routes, and the rules for browsers. A browser sends a page's requests to
 //! any address, loopback included, so a node without tokens would be open to every page its user visits. Requests
 //! with an `Origin` header are therefore served only for origins in `http.origins`; by default those on loopback.
+//! `rebinding` covers the requests of a page that have no such header.
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
@@ -25,6 +26,7 @@ pub mod hrana;
 pub mod kill;
 pub mod listener;
 pub mod local;
+mod rebinding;
 mod reply;
 pub mod results;
 pub mod retained;
@@ -210,7 +212,10 @@ impl Frontend {
         let head = || self.engine.get().map(|engine| engine.head().borrow().seq);
         let seq = position.or_else(head).unwrap_or_default();
         let status = self.status.borrow();
-        let text = format!("{}:{}:{seq}", status.cluster_id, status.epoch);
+        // Every response has it, and `format!` took a hundredth of a point read.
+        let (mut of_epoch, mut of_seq) = (itoa::Buffer::new(), itoa::Buffer::new());
+        let (epoch, seq) = (of_epoch.format(status.epoch), of_seq.format(seq.get()));
+        let text = [status.cluster_id.as_str(), epoch, seq].join(":");
         HeaderValue::from_str(&text).expect("hexadecimal digits and numbers are visible ASCII")
     }
 
@@ -362,8 +367,11 @@ pub fn router_with(
         .route("/wal_log.ReplicationLog/{call}", any(no_embedded_replicas))
         .fallback(any(not_found))
         .with_state(frontend.clone());
+    let known = (frontend.config.origins.iter()).chain(&frontend.config.base_url);
+    let known: Arc<[String]> = known.cloned().collect();
+    let names = middleware::from_fn_with_state(known, rebinding::refuse);
     let rules = middleware::from_fn_with_state(frontend, browser_rules);
-    let all = clients.merge(others);
+    let all = clients.merge(others).layer(names);
     let guarded = match auth {
         None => all.layer(Extension(Anybody)),
         Some(auth) => all.layer(middleware::from_fn_with_state(

@@ -21,12 +21,12 @@ const QUIET = [
 export const WIDE = { width: 1600, height: 1000 };
 export const NARROW = { width: 360, height: 740 };
 
-export function launch() {
+export function launch(...flags) {
   const executablePath = execFileSync("which", [env.CHROMIUM ?? "chromium"], { encoding: "utf8" }).trim();
   // As root Chromium does not start with its sandbox.
   return chromium.launch({
     executablePath,
-    args: QUIET,
+    args: [...QUIET, ...flags],
     chromiumSandbox: process.getuid() !== 0,
     timeout: DEADLINE_MS,
   });
