@@ -209,7 +209,10 @@ fn search_for<'f>(statement: &Statement, facts: &'f SchemaFacts, from: Seq) -> R
         !reference.key.deferred || dropped.as_deref().is_some_and(is_its_parent)
     };
     let references = facts.references().filter(is_due).collect();
-    Ok(Search::new(references, dropped, from))
+    // A schema statement is supervised as a whole.
+    let is_write = !matches!(statement.inspected.kind, Kind::Ddl(_));
+    let kill = is_write.then(|| statement.cancel.clone());
+    Ok(Search::new(references, dropped, from).killed_by(kill))
 }
 
 /// The engine is right about a statement that sets nothing off and takes no key away from a parent.

@@ -110,8 +110,30 @@ fn run_once(
     Ok((before, statement::run(connection, statement, limits)?))
 }
 
-/// Schema statements have no time limit, and go on when their client leaves. Most can be killed.
+/// Schema statements have no time limit, and go on when their client leaves. Only a kill stops them.
 fn change_schema(connection: &mut Connection, gate: Gate<'_>, statement: &Statement) -> Result<()> {
+    stop_when_killed(statement.cancel.clone());
+    let outcome = run_schema_statement(connection, gate, statement);
+    // Freeing a table's pages, or a sort, is one instruction of the engine. A kill during it undoes it all the same.
+    match outcome {
+        Ok(()) | Err(Error::Interrupted) if statement.cancel.is_killed() => {
+            let (killed, no_time) = (Some(Reason::Killed), Duration::ZERO);
+            Err(statement::explain(
+                Error::Interrupted,
+                killed,
+                no_time,
+                no_time,
+            ))
+        }
+        outcome => outcome,
+    }
+}
+
+fn run_schema_statement(
+    connection: &mut Connection,
+    gate: Gate<'_>,
+    statement: &Statement,
+) -> Result<()> {
     let sql = statement.sql();
     let run = |connection: &mut Connection, _| logged::run_ddl(connection, sql).map(drop);
     let parsed = ddl::parse_one(sql)?;
@@ -122,13 +144,7 @@ fn change_schema(connection: &mut Connection, gate: Gate<'_>, statement: &Statem
     }
     let run = |connection: &mut Connection| match KeyColumn::of(&parsed, gate.facts, gate.limits) {
         Some(column) => column.drop_by(connection, sql),
-        None => {
-            stop_when_killed(statement.cancel.clone());
-            let stopped = || statement.cancel.is_killed().then_some(Reason::Killed);
-            let explain =
-                |error| statement::explain(error, stopped(), Duration::ZERO, Duration::ZERO);
-            run(connection, Duration::ZERO).map_err(explain)
-        }
+        None => run(connection, Duration::ZERO),
     };
     match Dependents::of(&parsed, gate.facts, gate.limits) {
         Some(dependents) => dependents.around(connection, run),

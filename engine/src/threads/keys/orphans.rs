@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::adapter::{Connection, Row};
@@ -15,6 +16,8 @@ use crate::error::{Error, Result};
 use crate::log::{COMMIT_RECORD, INSERT_RECORD};
 use crate::names;
 use crate::statement_gate::Reference;
+use crate::supervision::{stop_when_killed, supervise};
+use crate::threads::cancel::Cancel;
 use crate::value::{Value, ValueRef};
 
 /// `change_type` of a delete.
@@ -37,6 +40,8 @@ pub(super) struct Search<'f> {
     started: Instant,
     /// Zero means none.
     time_max: Duration,
+    /// Of the write that it checks. A COMMIT cannot be killed.
+    kill: Option<Arc<Cancel>>,
 }
 
 /// What the change did to the tables of one key.
@@ -82,7 +87,13 @@ impl<'f> Search<'f> {
             from,
             started: Instant::now(),
             time_max: Duration::ZERO,
+            kill: None,
         }
+    }
+
+    /// Ends the search when this statement is killed. It must not be supervised already.
+    pub(super) fn killed_by(self, kill: Option<Arc<Cancel>>) -> Self {
+        Self { kill, ..self }
     }
 
     /// Ends the search so long after a moment.
@@ -409,9 +420,19 @@ impl<'f> Search<'f> {
         let mut broke_off = false;
         connection.set_query_timeout(self.time_left()?);
         let parameters = parameter.map(ValueRef::Integer).into_iter();
-        let ran = connection.run_until(sql, parameters, |row| {
-            each(row).inspect(|next| broke_off = next.is_break())
-        });
+        let run = || {
+            connection.run_until(sql, parameters, |row| {
+                each(row).inspect(|next| broke_off = next.is_break())
+            })
+        };
+        let ran = match &self.kill {
+            None => run(),
+            Some(cancel) if cancel.is_killed() => Err(Error::Interrupted),
+            Some(cancel) => supervise(|| {
+                stop_when_killed(cancel.clone());
+                run()
+            }),
+        };
         connection.set_query_timeout(Duration::ZERO);
         if matches!(ran, Err(Error::Interrupted)) {
             self.time_left()?;
