@@ -7,10 +7,11 @@ use axum::body::Body;
 use axum::extract::{Request as HttpRequest, State};
 use axum::http::Response;
 use tidegate_access::auth::Who;
+use tidegate_engine::Seq;
 
 use super::Dialect;
 use super::request::{Pipeline, Request};
-use super::response::write_quoted;
+use super::response::write_quoted_number;
 use super::stream::Reply;
 use super::value::{write_integer, write_string};
 use crate::authentication::{address_of, sender};
@@ -113,7 +114,7 @@ fn finish(frontend: &Frontend, mut reply: Reply, baton: Option<String>) -> Respo
     out.push(b']');
     write_stream_fields(&mut out, frontend, baton.as_deref());
     out.extend_from_slice(br#","replication_index":"#);
-    write_quoted(&mut out, reply.position);
+    write_quoted_number(&mut out, reply.position.map(Seq::get));
     out.push(b'}');
     reply.out = out;
     let mut response = json_bytes_reply(200, reply.take_bytes());

@@ -22,9 +22,9 @@ pub fn write_result(out: &mut Vec<u8>, result: &ResultSet, dialect: Dialect) {
     out.extend_from_slice(br#"],"affected_row_count":"#);
     write_number(out, result.changes);
     out.extend_from_slice(br#","last_insert_rowid":"#);
-    write_quoted(out, result.last_insert_rowid);
+    write_quoted_number(out, result.last_insert_rowid);
     out.extend_from_slice(br#","replication_index":"#);
-    write_quoted(out, result.position.map(Seq::get));
+    write_quoted_number(out, result.position.map(Seq::get));
     out.extend_from_slice(br#","rows_read":"#);
     write_number(out, result.rows_read);
     out.extend_from_slice(br#","rows_written":"#);
@@ -124,6 +124,16 @@ pub fn write_quoted(out: &mut Vec<u8>, number: Option<impl std::fmt::Display>) {
         Some(number) => write_integer(out, format_args!("\"{number}\"")),
         None => out.extend_from_slice(b"null"),
     }
+}
+
+/// The same, several times as fast, for what every result has.
+pub(super) fn write_quoted_number(out: &mut Vec<u8>, number: Option<impl itoa::Integer>) {
+    let Some(number) = number else {
+        return out.extend_from_slice(b"null");
+    };
+    out.push(b'"');
+    write_number(out, number);
+    out.push(b'"');
 }
 
 #[cfg(test)]
