@@ -76,16 +76,30 @@ async fn sessions(State(frontend): State<Arc<Frontend>>, extensions: Extensions)
     let omitted = listed.len().saturating_sub(SESSIONS_MAX);
     listed.truncate(SESSIONS_MAX);
     shorten_texts(&mut listed);
-    let write_lock = activity::write_lock_holder()
-        .map(|(holder, held)| json!({"session": holder.id(), "held_ms": millis(held)}));
-    let body = json!({
+    let mut body = json!({
         "node": frontend.status.borrow().node,
         "sees_all": viewer == Viewer::Admin,
-        "write_lock": write_lock,
         "omitted": omitted,
         "sessions": listed.iter().map(session).collect::<Vec<_>>(),
     });
+    add_locks(&mut body);
     Json(body).into_response()
+}
+
+/// Adds who holds the write lock and who keeps others waiting. `/status` needs no token, so they have only numbers.
+pub(crate) fn add_locks(body: &mut Value) {
+    let write_lock = activity::write_lock_holder()
+        .map(|(holder, held)| json!({"session": holder.id(), "held_ms": millis(held)}));
+    let blocker = activity::main_blocker().map(|blocker| {
+        json!({
+            "session": blocker.session,
+            "state": blocker.phase.as_str(),
+            "waiting": blocker.waiting,
+            "longest_ms": millis(blocker.longest),
+        })
+    });
+    body["write_lock"] = json!(write_lock);
+    body["blocker"] = json!(blocker);
 }
 
 fn shorten_texts(listed: &mut [Listed]) {
@@ -117,6 +131,8 @@ fn session(session: &Listed) -> Value {
         "transaction_ms": session.transaction.map(millis),
         "write_lock_ms": session.write_lock.map(millis),
         "blocked_by": session.blocked_by,
+        "waits_for": session.waits_for,
+        "session_locks": session.has_session_locks,
         "killed": session.is_killed,
         "text": session.text,
         "truncated": session.is_truncated,
@@ -168,7 +184,7 @@ async fn kill(
         }
         Killed::Idle => (
             "idle",
-            "no statement is running; kill the session to end its transaction",
+            "no statement is running; kill the session to end its transaction and locks",
         ),
         Killed::Ended => ("ended", "killed; any open transaction was rolled back"),
         Killed::Pending => (

@@ -30,12 +30,14 @@
  * @property {{members: {node: string, is_witness: boolean}[]} | null} control
  * @property {{free_bytes: number, total_bytes: number}} disk
  * @property {{files: number, transactions: number}} quarantine
+ * @property {Blocker | null} [blocker]
  * @property {Certificate | null} tls
  * @property {Certificate | null} client_tls
  * @property {{mode: string} | null} auth
  * @property {{writes: boolean, recoverable_ms: number, proven_ms: number, problem: string | null} | null} backup
  */
 
+/** @typedef {{session: number, state: string, waiting: number, longest_ms: number}} Blocker */
 /** @typedef {{ends_unix: number, problem: string | null}} Certificate */
 /** @typedef {{changes: number, seconds: number}} Lag */
 /** @typedef {{node: string, state: string, lag: Lag, proof: Proof | null, pass_rows: number | null}} Replica */
@@ -83,6 +85,7 @@
  * @property {string} node
  * @property {boolean} sees_all
  * @property {{session: number, held_ms: number} | null} write_lock
+ * @property {Blocker | null} blocker
  * @property {number} omitted
  * @property {ClientSession[]} sessions
  */
@@ -97,9 +100,12 @@
  * @property {string} state
  * @property {number} statement
  * @property {number | null} statement_ms
+ * @property {number | null} idle_ms
  * @property {number | null} transaction_ms
  * @property {number | null} write_lock_ms
  * @property {number | null} blocked_by
+ * @property {string | null} waits_for
+ * @property {boolean} session_locks
  * @property {boolean} killed
  * @property {string | null} text
  * @property {boolean} truncated

@@ -111,6 +111,7 @@ impl Session {
     /// Its statements run for this session of a client from now on, and are stopped when that is killed.
     pub fn set_activity(&mut self, activity: Activity) {
         self.activity = Some(activity);
+        self.locks.is_introduced = false;
     }
 
     /// See [`Engine::has_name`].
@@ -263,7 +264,11 @@ impl Session {
         let is_command = is_lock_command(sql);
         let table_locks = self.under_table_locks(is_command);
         if is_command {
-            return (Asked::Read, Box::pin(self.lock_command(sql, &params)).await);
+            let outcome = Box::pin(self.lock_command(sql, &params)).await;
+            if let Some(activity) = &self.activity {
+                activity.note_session_locks(self.holds_session_locks());
+            }
+            return (Asked::Read, outcome);
         }
         if let Err(error) = self.check_table_locks(table_locks.as_ref()) {
             return (Asked::Read, Err(error));

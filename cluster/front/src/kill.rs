@@ -21,7 +21,7 @@ pub enum Killed {
     Completed,
     /// No statement was running, or another one than was meant.
     Idle,
-    /// The session has neither a statement nor a transaction any more.
+    /// The session has no statement, transaction or lock any more.
     Ended,
     /// It has not taken effect yet.
     Pending,
@@ -75,7 +75,8 @@ impl Frontend {
             }
             match (scope, progress) {
                 _ if is_running => {}
-                (Scope::Session, _) if activity.has_local_transaction() => {}
+                (Scope::Session, _)
+                    if activity.has_local_transaction() || activity.has_session_locks() => {}
                 (Scope::Session, _) => {
                     activity.note_no_transaction();
                     return Ok(Killed::Ended);

@@ -11,7 +11,7 @@ use super::{Exit, Failure, Output, terminal};
 pub struct KillArgs {
     /// Number of the session, as `tidegate top` shows it for the same node
     id: u32,
-    /// Also roll back its transaction, and close its connection if it is a MySQL one
+    /// Also roll back its transaction, release its locks, and close its connection if it is a MySQL one
     #[arg(long)]
     session: bool,
     /// Client address of the node

@@ -113,6 +113,7 @@ fn show(status: &Value) -> String {
     }
     text += &table.to_string();
     text += &note(&versions(status));
+    text.extend(locks(status).iter().map(|line| note(line)));
     for (check, reason) in status["failing"].as_object().into_iter().flatten() {
         text += &note(&format!("not ready: {check}: {}", word(reason)));
     }
@@ -125,6 +126,23 @@ fn show(status: &Value) -> String {
         text += &note(&format!("alarm: {check}: {}", word(reason)));
     }
     text
+}
+
+/// Who has held the write lock, or kept others waiting, for longer than a usual write does.
+fn locks(status: &Value) -> Vec<String> {
+    let seconds = |ms: &Value| ms.as_f64().filter(|ms| *ms >= 100.0).map(|ms| ms / 1e3);
+    let (lock, blocker) = (&status["write_lock"], &status["blocker"]);
+    let held = seconds(&lock["held_ms"]).map(|held| {
+        let session = word(&lock["session"]);
+        format!("write lock: held by session {session} for {held:.1} s")
+    });
+    let waits = seconds(&blocker["longest_ms"]).map(|longest| {
+        let [session, state, waiting] = ["session", "state", "waiting"].map(|key| word(&blocker[key]));
+        format!(
+            "lock waits: {waiting} behind session {session} ({state}) for up to {longest:.1} s; see `tidegate top`"
+        )
+    });
+    held.into_iter().chain(waits).collect()
 }
 
 /// The version of each node. Only configured peers are asked for theirs, so that of an unlisted replica is unknown.

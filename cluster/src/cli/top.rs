@@ -60,6 +60,7 @@ enum Sort {
 struct Sample {
     node: String,
     write_lock: Option<WriteLock>,
+    blocker: Option<Blocker>,
     omitted: u64,
     sessions: Vec<Session>,
     /// Only for an administrator.
@@ -70,6 +71,13 @@ struct Sample {
 struct WriteLock {
     session: u32,
     held_ms: f64,
+}
+
+#[derive(Debug, Deserialize)]
+struct Blocker {
+    session: u32,
+    waiting: u64,
+    longest_ms: f64,
 }
 
 #[derive(Debug, Clone, Deserialize)]

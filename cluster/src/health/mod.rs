@@ -89,6 +89,7 @@ impl Health {
         body["ready"] = json!(failing.is_empty());
         body["failing"] = reasons(failing);
         body["alarms"] = reasons(passing);
+        crate::activity::add_locks(&mut body);
         body
     }
 }

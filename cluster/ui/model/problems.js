@@ -1,6 +1,6 @@
 // What is wrong with the cluster and what to do about it, the worst first.
 
-import { ago, bytes, plural } from "../lib/format.js";
+import { ago, bytes, duration, plural } from "../lib/format.js";
 import { isManaged, isReady, primaryOf, toneOf } from "./members.js";
 
 /** @import { Member } from "./members.js" */
@@ -9,6 +9,9 @@ import { isManaged, isReady, primaryOf, toneOf } from "./members.js";
 
 /** The same share as the alert TidegateDiskFilling. */
 export const DISK_FREE_LOW = 0.15;
+
+/** A shorter wait for a lock is no problem. */
+export const LONG_WAIT_MS = 1000;
 
 /** By state: what the node does, what to do, and the view for that. @type {Record<string, [string, string, string?]>} */
 const STATES = {
@@ -135,7 +138,16 @@ function* ofState(member, now) {
  */
 function* ofReport({ name, report }) {
   if (!report) return;
-  const { alarms, disk, quarantine } = report.status;
+  const { alarms, blocker, disk, quarantine } = report.status;
+  if (blocker && blocker.longest_ms >= LONG_WAIT_MS) {
+    yield {
+      tone: "warn",
+      title: `Session ${blocker.session} on ${name} keeps ${plural(blocker.waiting, "statement")} waiting`,
+      detail: `It is ${blocker.state}. The longest wait is ${duration(blocker.longest_ms / 1000)}.`,
+      advice: "Look at its statement, and kill it if it is stuck.",
+      view: "activity",
+    };
+  }
   for (const [alarm, detail] of Object.entries(alarms)) {
     const [what, advice] = ALARMS[alarm] ?? [`raises the alarm ${alarm}`, "See its log."];
     yield { tone: "warn", title: `${name} ${what}`, detail, advice };

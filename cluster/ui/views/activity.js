@@ -5,11 +5,12 @@ import { h } from "../lib/dom.js";
 import { count, duration, label, messageOf, plural } from "../lib/format.js";
 import { badge, bar, button, callout, card, empty, numeric, segments, table } from "../lib/widgets.js";
 import { primaryOf } from "../model/members.js";
+import { LONG_WAIT_MS } from "../model/problems.js";
 import { operations } from "./operations.js";
 
 /** @import { Tone } from "../lib/widgets.js" */
 /** @import { App } from "../main.js" */
-/** @import { Activity, ClientSession, Shape, Statistics } from "../types.js" */
+/** @import { Activity, Blocker, ClientSession, Shape, Statistics } from "../types.js" */
 
 const SHAPES_SHOWN = 50;
 /** The statistics are fetched with every so many polls: they cost more, and rows that jump cannot be read. */
@@ -88,9 +89,8 @@ export class ActivityView {
   }
 
   /** @param {Activity} activity */
-  #sessions({ node, sessions, write_lock, sees_all, omitted }) {
+  #sessions({ node, sessions, write_lock, blocker, sees_all, omitted }) {
     const busy = sessions.filter(({ state }) => state !== "idle");
-    const waiting = sessions.filter(({ blocked_by }) => blocked_by !== null).length;
     const rows = busy.slice(0, SESSIONS_SHOWN).map((session) => this.#session(node, session));
     const heads = [
       "Session",
@@ -105,19 +105,8 @@ export class ActivityView {
       busy.length < sessions.length && `${plural(sessions.length - busy.length, "idle connection")}.`,
       !sees_all && "Your token sees only its own sessions.",
     ].filter(Boolean);
-    const lock = write_lock && waiting > 0 && write_lock.held_ms >= 1000 && write_lock;
-    const held = lock && `Session ${lock.session} has held the write lock for ${duration(lock.held_ms / 1000)}`;
     return [
-      held &&
-        h(
-          ".card-body",
-          null,
-          callout(
-            "warn",
-            held,
-            h("p", null, `${plural(waiting, "session")} ${waiting === 1 ? "waits" : "wait"} for it.`),
-          ),
-        ),
+      blocker && blocker.longest_ms >= LONG_WAIT_MS && h(".card-body", null, blockage(blocker, write_lock)),
       rows.length > 0
         ? h(".sessions", null, table("Running statements", heads, rows))
         : empty("No statement is running, and no transaction is open."),
@@ -130,12 +119,12 @@ export class ActivityView {
    * @param {ClientSession} session
    */
   #session(node, session) {
-    const { id, state, blocked_by, write_lock_ms, statement_ms, transaction_ms } = session;
+    const { id, state, blocked_by, waits_for, write_lock_ms, statement_ms, transaction_ms, idle_ms } = session;
     /** @type {Tone} */
-    const tone = state.startsWith("waiting") || state === "idle in transaction" ? "warn" : "info";
+    const tone = state.startsWith("waiting") || state.startsWith("idle") ? "warn" : "info";
     const relation =
       blocked_by !== null ? `blocked by ${blocked_by}` : write_lock_ms !== null && "holds the write lock";
-    const age = statement_ms ?? transaction_ms;
+    const age = statement_ms ?? transaction_ms ?? idle_ms;
     return h(
       "tr",
       { key: `${node} ${id}` },
@@ -145,6 +134,7 @@ export class ActivityView {
         null,
         badge(tone, session.killed ? "Being killed" : label(state)),
         relation && h("small", null, relation),
+        waits_for && h("small", null, `on ${waits_for}`),
       ),
       h(
         "td.number",
@@ -193,21 +183,21 @@ export class ActivityView {
         [count(calls), ...times, count(rows), count(errors)].map((text) => h("td.number", null, text)),
       );
     };
-    return h(".limited", null, table("Statement statistics", ["Statement", "Source", ...heads], statements.map(row)));
+    const all = table("Statement statistics", ["Statement", "Source", ...heads], statements.map(row));
+    return h(".limited.shapes", null, all);
   }
 
   /**
-   * A session in a transaction is ended whole: stopping its statement would leave its locks held.
+   * A session with a transaction or locks is ended whole: stopping its statement would leave its locks held.
    * @param {string} node
    * @param {ClientSession} session
    */
   async #kill(node, session) {
-    const { id, statement, transaction_ms } = session;
-    const scope = transaction_ms === null ? "statement" : "session";
+    const { id, statement, transaction_ms, session_locks } = session;
+    const scope = transaction_ms === null && !session_locks ? "statement" : "session";
+    const ends = transaction_ms === null ? "Its locks are released" : "Its transaction is rolled back";
     const cost =
-      scope === "session"
-        ? "Its transaction is rolled back, and its session is closed."
-        : "The statement stops, and its changes are undone.";
+      scope === "session" ? `${ends}, and its session is closed.` : "The statement stops, and its changes are undone.";
     const body = [
       h("pre", null, textOf(session)),
       h("p", null, `${cost} Its client (${clientOf(session)}) gets an error.`),
@@ -241,3 +231,14 @@ const clientOf = ({ token, client, protocol, via }) =>
 
 /** @param {ClientSession} session */
 const textOf = ({ text, truncated }) => `${text ?? ""}${truncated ? "…" : ""}`;
+
+/**
+ * @param {Blocker} blocker
+ * @param {Activity["write_lock"]} lock
+ */
+function blockage({ session, waiting, longest_ms }, lock) {
+  const held = lock?.session === session && duration(lock.held_ms / 1000);
+  const title = `Session ${session} ${held ? `has held the write lock for ${held}` : "holds a lock"}`;
+  const waits = `${plural(waiting, "session")} ${waiting === 1 ? "is" : "are"} waiting for it.`;
+  return callout("warn", title, h("p", null, `${waits} The longest wait is ${duration(longest_ms / 1000)}.`));
+}

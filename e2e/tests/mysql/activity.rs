@@ -1,5 +1,11 @@
 //! Running statements of both protocols: listed, killed, limited in time, counted and logged.
 
+#[path = "activity/locks.rs"]
+mod locks;
+#[path = "activity/schema.rs"]
+mod schema;
+
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -9,6 +15,7 @@ use tidegate_e2e::client::{Client, Outcome, as_integer};
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{free_port, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::released::{Release, SECOND};
 use tidegate_e2e::{Node, NodeOptions, tokens};
 use tokio::task::JoinHandle;
 
@@ -47,9 +54,15 @@ async fn server(more: &[&str]) -> Result<Server> {
 
 /// A patient primary, and its replica.
 async fn pair() -> Result<(Node, Server)> {
+    pair_of([None, None]).await
+}
+
+/// The same of other programs than the built one.
+async fn pair_of(programs: [Option<PathBuf>; 2]) -> Result<(Node, Server)> {
     let (dir, port) = (TempDir::new()?, free_port()?);
     let mut first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
     let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
+    [first.program, second.program] = programs;
     first.extra.extend(PATIENT.map(str::to_owned));
     second.extra.push(format!("--mysql-addr=127.0.0.1:{port}"));
     let mut primary = Node::start(first)?;
@@ -241,20 +254,6 @@ async fn writes_that_race_with_kills_are_committed_exactly_when_they_say_so() ->
 }
 
 #[tokio::test]
-async fn the_error_for_a_lock_names_its_holder() -> Result<()> {
-    let server = server(&["--permit-wait=300ms", PATIENT[3], PATIENT[4], PATIENT[5]]).await?;
-    let (mut holder, mut other) = (server.login().await?, server.login().await?);
-    let id = String::from_utf8(holder.values(b"SELECT CONNECTION_ID()").await?.remove(0))?;
-    holder.run("BEGIN").await?;
-    holder.run("UPDATE n SET v = 1 WHERE id = 1").await?;
-    let answer = other.ask("UPDATE n SET v = 2 WHERE id = 1").await?;
-    let said = String::from_utf8_lossy(&answer);
-    let name = format!("session {id} (client 127.0.0.1, idle in transaction)");
-    ensure!(error(&answer)? == 1205 && said.contains(&name), "{said}");
-    Ok(())
-}
-
-#[tokio::test]
 async fn mysql_lists_and_kills_as_its_clients_expect() -> Result<()> {
     let server = server(&PATIENT).await?;
     let (mut victim, mut operator) = (server.login().await?, server.login().await?);
@@ -360,6 +359,63 @@ async fn forwarded_work_is_listed_and_killed_on_either_node() -> Result<()> {
         failed(commit, "TIDEGATE_TXN_TIMEOUT", "killed")?;
     }
     ensure!(sum(&primary).await? == 2);
+    Ok(())
+}
+
+#[tokio::test]
+async fn beside_the_last_release_a_kill_works_on_a_new_primary_and_is_refused_by_an_old_one()
+-> Result<()> {
+    let Some(Release { program, .. }) = Release::find(SECOND)? else {
+        return Ok(());
+    };
+    let (primary, replica) = pair_of([None, Some(program.clone())]).await?;
+    let running = start(&replica.node.client(), ENDLESS_WRITE);
+    let session = listed(&primary.client(), "running", ENDLESS_WRITE).await?;
+    ensure!(
+        session["via"] == "n2" && session["protocol"] == "unknown",
+        "{session}"
+    );
+    kill(&primary.client(), &session, "statement").await?;
+    failed(running.await?, "SQLITE_INTERRUPT", "killed")?;
+    run(&replica.node, "UPDATE n SET v = 2 WHERE id = 1").await?;
+    ensure!(sum(&primary).await? == 2);
+
+    let (_primary, replica) = pair_of([Some(program), None]).await?;
+    let client = replica.node.client();
+    let _running = start(&client, ENDLESS_WRITE);
+    let session = listed(&client, "forwarded", ENDLESS_WRITE).await?;
+    let (status, answer) = client
+        .post("/admin/v1/kill", &json!({"id": session["id"]}))
+        .await?;
+    ensure!(
+        status == 503 && answer.to_string().contains("upgrade"),
+        "{answer}"
+    );
+    Ok(())
+}
+
+#[tokio::test]
+async fn long_query_time_is_the_threshold_of_its_session() -> Result<()> {
+    let server = server(&["--log-slow-statement=10m"]).await?;
+    let (mut eager, mut other) = (server.login().await?, server.login().await?);
+    eager.run("SET long_query_time = 0").await?;
+    eager.run("UPDATE n SET v = 1 WHERE id = 1").await?;
+    other.run("DELETE FROM n WHERE id = 2").await?;
+    eager.run("SET long_query_time = DEFAULT").await?;
+    eager.run("DELETE FROM n WHERE id = 3").await?;
+    ensure!(eager.values(b"SELECT @@long_query_time").await? == [b"600.000000"]);
+    for (sql, number) in [
+        ("SET long_query_time = 'soon'", 1231),
+        ("SET long_query_time = -1", 1231),
+        ("SET GLOBAL long_query_time = 1", 1227),
+    ] {
+        ensure!(error(&other.ask(sql).await?)? == number, "{sql}");
+    }
+    let log = server.node.log();
+    ensure!(
+        log.contains("UPDATE n SET v = ?") && !log.contains("DELETE"),
+        "{log}"
+    );
     Ok(())
 }
 

@@ -9,7 +9,7 @@
 //! | `running` | one statement from its beginning to its end |
 //! | `stopping` | kills and time limits |
 //! | `registry` | the list of all sessions |
-//! | `write_lock` | the holder of the write lock |
+//! | `write_lock`, `waits` | the holder of the write lock, and who waits for whom |
 //! | `shape`, `statistics` | statements without their values, and totals for each |
 //! | `slow_log` | log lines for slow and stopped statements |
 //!
@@ -22,6 +22,7 @@ mod shape;
 pub mod slow_log;
 pub mod statistics;
 mod stopping;
+mod waits;
 mod write_lock;
 
 use std::net::IpAddr;
@@ -33,10 +34,11 @@ use tokio::sync::Notify;
 
 use crate::rights::Rights;
 use crate::threads::cancel::Cancel;
-pub use registry::{Listed, Viewer, find, find_forwarded, list, next_id};
+pub use registry::{Blocker, Listed, Viewer, find, find_forwarded, list, main_blocker, next_id};
 pub use running::{Outcome, Running, TEXT_BYTES_MAX};
 pub use shape::{Dialect, IsName};
 pub use stopping::{Forwarding, KILLED, Progress, Scope, TIME_LIMIT};
+pub(crate) use waits::LockWait;
 pub use write_lock::write_lock_holder;
 pub(crate) use write_lock::{WriteLockHold, describe_write_lock_holder};
 
@@ -99,7 +101,9 @@ pub enum Phase {
     Forwarded,
     /// A transaction is open, and waits for its client.
     IdleInTransaction,
-    /// Neither a statement nor a transaction.
+    /// Neither a statement nor a transaction, but named locks or table locks.
+    IdleWithLocks,
+    /// None of these.
     Idle,
 }
 
@@ -146,6 +150,8 @@ struct State {
     /// See [`Origin::session`]; 0 until a statement is forwarded.
     forwarding_key: u64,
     write_lock_since: Option<Instant>,
+    /// Named locks or table locks on this node.
+    has_session_locks: bool,
 }
 
 impl Activity {
@@ -156,18 +162,7 @@ impl Activity {
 
     /// The same under a number from [`next_id`] that the client knows already.
     pub fn with_id(client: Client, id: u32) -> Self {
-        let slot = Arc::new(Slot {
-            id: AtomicU32::new(id),
-            is_terminated: AtomicBool::new(false),
-            terminated: Notify::new(),
-            state: Mutex::new(State {
-                client,
-                since: (id != 0).then(Instant::now),
-                ..State::default()
-            }),
-        });
-        registry::add(&slot);
-        Self(slot)
+        Self(registry::add(client, id))
     }
 
     /// Its number on this node.
@@ -210,6 +205,10 @@ impl Activity {
         self.lock().forget_transaction();
     }
 
+    pub(crate) fn note_session_locks(&self, has_any: bool) {
+        self.lock().has_session_locks = has_any;
+    }
+
     pub(crate) fn note_phase(&self, phase: Phase) {
         self.lock().phase = phase;
     }
@@ -225,12 +224,24 @@ impl Activity {
     }
 }
 
+impl Slot {
+    fn new(id: u32, state: State) -> Self {
+        Self {
+            id: AtomicU32::new(id),
+            is_terminated: AtomicBool::new(false),
+            terminated: Notify::new(),
+            state: Mutex::new(state),
+        }
+    }
+}
+
 impl State {
     fn current_phase(&self) -> Phase {
         match (self.is_running, self.phase) {
             (true, Phase::Running) => self.cancel.upgrade().map_or(Phase::Running, |c| c.phase()),
             (true, phase) => phase,
             (false, _) if self.open_transaction_since().is_some() => Phase::IdleInTransaction,
+            (false, _) if self.has_session_locks => Phase::IdleWithLocks,
             (false, _) => Phase::Idle,
         }
     }
@@ -270,6 +281,7 @@ impl Phase {
             Self::WaitingForReplicas => "waiting for replicas",
             Self::Forwarded => "forwarded",
             Self::IdleInTransaction => "idle in transaction",
+            Self::IdleWithLocks => "idle with locks",
             Self::Idle => "idle",
         }
     }

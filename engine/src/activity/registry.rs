@@ -1,19 +1,23 @@
 //! The list of all sessions.
 //!
 //! An HTTP request is a session, so registering must be cheap: each thread adds to a shard of its own, and a session
-//! that ends does nothing. Dead entries are swept when a shard has doubled.
+//! that ends does nothing. A slot that only its shard still refers to is dead. It is reused, with its buffer, or swept
+//! when the shard has doubled. Only under the shard's lock does a slot gain its second reference.
 
 use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use super::{Activity, Client, Origin, Phase, Slot, lock, write_lock_holder};
+use super::{Activity, Client, Origin, Phase, Slot, State, lock, waits, write_lock_holder};
 use crate::rights::Rights;
 
 const SHARDS: usize = 32;
 /// A shard with fewer entries is not swept.
 const SWEPT_FROM: usize = 16;
+/// So many of the newest slots are looked at for a dead one.
+const REUSED_AMONG: usize = 4;
 
 static ALL: [Shard; SHARDS] = [const { Shard::new() }; SHARDS];
 
@@ -29,7 +33,7 @@ thread_local! {
 struct Shard(Mutex<Entries>);
 
 struct Entries {
-    slots: Vec<Weak<Slot>>,
+    slots: Vec<Arc<Slot>>,
     sweep_at: usize,
 }
 
@@ -64,12 +68,30 @@ pub struct Listed {
     pub write_lock: Option<Duration>,
     /// The session that holds the lock that it waits for.
     pub blocked_by: Option<u32>,
+    /// That lock, in words.
+    pub waits_for: Option<String>,
+    /// It holds named locks or table locks, which only the end of the session releases for it.
+    pub has_session_locks: bool,
     /// A kill has not taken effect yet.
     pub is_killed: bool,
     /// The running statement, or the last one of the open transaction.
     pub text: Option<String>,
     /// The text is only the beginning.
     pub is_truncated: bool,
+}
+
+/// A session that others wait for, directly or behind further waiters, and that waits for none itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Blocker {
+    /// Its number.
+    pub session: u32,
+    /// What it is doing.
+    pub phase: Phase,
+    /// Sessions that wait for it.
+    pub waiting: usize,
+    /// Age of the oldest of their statements.
+    pub longest: Duration,
 }
 
 impl Shard {
@@ -103,20 +125,43 @@ pub fn next_id() -> u32 {
     }
 }
 
-pub(super) fn add(slot: &Arc<Slot>) {
+pub(super) fn add(client: Client, id: u32) -> Arc<Slot> {
+    let mut state = State {
+        client,
+        since: (id != 0).then(Instant::now),
+        ..State::default()
+    };
     let mut entries = lock(&ALL[OWN_SHARD.with(|own| *own)].0);
+    let mut newest = entries.slots.iter_mut().rev().take(REUSED_AMONG);
+    if let Some(slot) = newest.find(|slot| !is_live(slot))
+        && let Some(dead) = Arc::get_mut(slot)
+    {
+        if let Ok(old) = dead.state.get_mut() {
+            state.text = std::mem::take(&mut old.text);
+            state.text.clear();
+        }
+        *dead = Slot::new(id, state);
+        return slot.clone();
+    }
     if entries.slots.len() >= entries.sweep_at {
-        entries.slots.retain(|slot| slot.strong_count() > 0);
+        entries.slots.retain(is_live);
         entries.sweep_at = SWEPT_FROM.max(2 * entries.slots.len());
     }
-    entries.slots.push(Arc::downgrade(slot));
+    let slot = Arc::new(Slot::new(id, state));
+    entries.slots.push(slot.clone());
+    slot
+}
+
+fn is_live(slot: &Arc<Slot>) -> bool {
+    Arc::strong_count(slot) > 1
 }
 
 pub(super) fn all() -> Vec<Activity> {
     let mut all = Vec::new();
     for shard in &ALL {
         let entries = lock(&shard.0);
-        all.extend(entries.slots.iter().filter_map(Weak::upgrade).map(Activity));
+        let live = entries.slots.iter().filter(|slot| is_live(slot));
+        all.extend(live.cloned().map(Activity));
     }
     all
 }
@@ -135,8 +180,8 @@ pub fn find_forwarded(origin: &Origin) -> Vec<Activity> {
     all
 }
 
-/// Every statement, open transaction and MySQL connection that the viewer may see. The holder of the write lock comes
-/// first, then statements, transactions and idle connections, each by age.
+/// Every statement, open transaction and MySQL connection that the viewer may see. The holder of the write lock and
+/// those that others wait for come first, then statements, transactions and idle connections, each by age.
 pub fn list(viewer: Viewer<'_>) -> Vec<Listed> {
     let holder = write_lock_holder().map(|(holder, _)| holder.id());
     let now = Instant::now();
@@ -144,15 +189,33 @@ pub fn list(viewer: Viewer<'_>) -> Vec<Listed> {
         .into_iter()
         .filter_map(|one| one.listed(viewer, holder, now));
     let mut listed: Vec<Listed> = listed.collect();
+    let awaited: HashSet<u32> = listed.iter().filter_map(|one| one.blocked_by).collect();
     listed.sort_by_key(|one| {
         let rank = (
-            one.write_lock.is_some(),
+            one.write_lock.is_some() || (awaited.contains(&one.id) && one.blocked_by.is_none()),
             one.is_running,
-            one.transaction.is_some(),
+            one.transaction.is_some() || one.has_session_locks,
         );
         (Reverse((rank.0, rank.1, rank.1 || rank.2, one.age)), one.id)
     });
     listed
+}
+
+/// The blocker of the oldest waiting statement.
+pub fn main_blocker() -> Option<Blocker> {
+    let sessions = list(Viewer::Admin);
+    let edge = |one: &Listed| Some((one.id, one.blocked_by?));
+    let blocked_by: HashMap<u32, u32> = sessions.iter().filter_map(edge).collect();
+    let heads = waits::heads(&blocked_by);
+    let waits = sessions.iter();
+    let waits = waits.filter_map(|one| Some((one.age, (*heads.get(&one.id)?)?)));
+    let (longest, session) = waits.max()?;
+    Some(Blocker {
+        session,
+        phase: sessions.iter().find(|one| one.id == session)?.phase,
+        waiting: heads.values().filter(|id| **id == Some(session)).count(),
+        longest,
+    })
 }
 
 impl Activity {
@@ -165,7 +228,12 @@ impl Activity {
         }
         let age = |since: Instant| now.saturating_duration_since(since);
         let id = self.id();
-        let blocked_by = holder.filter(|_| phase == Phase::WaitingForLock);
+        let wait = || state.cancel.upgrade()?.lock_wait();
+        let (blocked_by, waits_for) = match (phase == Phase::WaitingForLock).then(wait) {
+            None => (None, None),
+            Some(None) => (holder, Some("the write lock".to_owned())),
+            Some(Some(wait)) => (wait.behind, Some(wait.resource.to_string())),
+        };
         let has_text = phase != Phase::Idle;
         Some(Listed {
             id,
@@ -177,6 +245,8 @@ impl Activity {
             transaction: state.open_transaction_since().map(age),
             write_lock: state.write_lock_since.map(age),
             blocked_by: blocked_by.filter(|blocker| *blocker != id),
+            waits_for,
+            has_session_locks: state.has_session_locks,
             is_killed: state.stop.is_kill_pending(),
             text: has_text.then(|| String::from_utf8_lossy(&state.text).into_owned()),
             is_truncated: has_text && state.is_truncated,

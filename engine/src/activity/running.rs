@@ -20,6 +20,8 @@ pub struct Running {
     began: Instant,
     /// Taken at its end.
     shape: Option<Shape>,
+    /// In the place of the node's threshold.
+    slow_from: Option<Duration>,
 }
 
 /// How a statement ended.
@@ -111,12 +113,18 @@ impl Activity {
         Running {
             activity: self.clone(),
             began,
+            slow_from: None,
             shape: Some(Shape::of(source, (sql, dialect), is_name)),
         }
     }
 }
 
 impl Running {
+    /// It is logged if it takes this long, whatever the node's threshold.
+    pub fn set_slow_threshold(&mut self, threshold: Duration) {
+        self.slow_from = Some(threshold);
+    }
+
     /// The statement has ended; a transaction is open behind it, or not.
     pub fn end(mut self, outcome: Outcome, in_transaction: bool) {
         self.finish(outcome, in_transaction, None);
@@ -169,7 +177,9 @@ impl Running {
     ) -> std::sync::Arc<statistics::Entry> {
         let entry = shape.into_entry(outcome.proves_valid(took));
         entry.record(took, outcome.rows());
-        slow_log::statement(&self.activity, &entry, took, outcome);
+        let threshold = self.slow_from.or_else(slow_log::threshold);
+        let is_slow = threshold.is_some_and(|threshold| took >= threshold);
+        slow_log::statement(&self.activity, &entry, took, outcome, is_slow);
         entry
     }
 }

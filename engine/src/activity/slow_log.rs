@@ -82,8 +82,13 @@ pub fn counts() -> Counts {
     }
 }
 
-pub(super) fn statement(activity: &Activity, entry: &Entry, took: Duration, outcome: Outcome) {
-    let is_slow = threshold().is_some_and(|threshold| took >= threshold);
+pub(super) fn statement(
+    activity: &Activity,
+    entry: &Entry,
+    took: Duration,
+    outcome: Outcome,
+    is_slow: bool,
+) {
     let is_timed_out = outcome == Outcome::TimeLimit;
     for (counter, counts) in [
         (&SLOW, is_slow),

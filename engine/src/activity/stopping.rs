@@ -126,6 +126,11 @@ impl Activity {
         (state.transaction.as_ref()).is_some_and(|open| !open.was_rolled_back())
     }
 
+    /// True while it has named locks or table locks on this node.
+    pub fn has_session_locks(&self) -> bool {
+        self.lock().has_session_locks
+    }
+
     /// True once the session was killed.
     pub fn is_terminated(&self) -> bool {
         self.0.is_terminated.load(Ordering::Acquire)

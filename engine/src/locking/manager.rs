@@ -380,6 +380,13 @@ impl Locks {
         }
     }
 
+    /// The number under which operators see a session that this one waits for.
+    pub(crate) fn blocker_of(&self, waiter: Owner) -> Option<u32> {
+        let state = self.lock();
+        let mut blockers = state.table.blockers(waiter).into_iter();
+        blockers.find_map(|owner| state.activities.get(&owner).map(Activity::id))
+    }
+
     /// The session that holds a named lock.
     pub(crate) fn holder_of(&self, name: Name) -> Option<Owner> {
         /// No session has this number.

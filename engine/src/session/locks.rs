@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 use super::Session;
-use crate::activity::Phase;
+use crate::activity::LockWait;
 use crate::adapter::Connection;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
@@ -45,6 +45,8 @@ pub(super) struct SessionLocks {
     charge: Option<Charge>,
     /// The lock manager knows of it, and must be told when it is gone.
     is_known: bool,
+    /// It knows the present activity too. A forwarded session serves one client after another.
+    pub(super) is_introduced: bool,
 }
 
 /// The waits of one statement. Dropping it ends them, and gives back the locks that were granted and not taken.
@@ -79,6 +81,7 @@ impl SessionLocks {
             has_tables: false,
             charge: None,
             is_known: false,
+            is_introduced: false,
         }
     }
 }
@@ -99,6 +102,13 @@ impl Drop for Session {
     fn drop(&mut self) {
         if self.locks.is_known {
             self.shared().locks.forget(self.locks.owner);
+        }
+        if let Some(activity) = self
+            .activity
+            .as_ref()
+            .filter(|_| self.holds_session_locks())
+        {
+            activity.note_session_locks(false);
         }
     }
 }
@@ -159,7 +169,8 @@ impl Session {
 
     /// Before it takes locks: errors of others name it as their holder.
     pub(super) fn introduce(&mut self) {
-        if !std::mem::replace(&mut self.locks.is_known, true)
+        self.locks.is_known = true;
+        if !std::mem::replace(&mut self.locks.is_introduced, true)
             && let Some(activity) = &self.activity
         {
             self.shared()
@@ -232,6 +243,8 @@ impl Session {
     ) -> Result<Waited> {
         let (shared, owner) = (&waits.shared, waits.owner);
         let first = *waits.first.get_or_insert_with(Instant::now);
+        let resource = claim.resource.clone();
+        self.introduce();
         let Some(mut woken) = shared.locks.enqueue(owner, claim, bytes, &shared.options) else {
             let message = "too many writes are waiting; try again in a moment";
             return Err(shared.overloaded("write_queue", message));
@@ -245,9 +258,12 @@ impl Session {
             return Ok(waited(Some(wake)));
         }
         let cancel = self.new_cancel();
-        cancel.note(Phase::WaitingForLock);
         let mut answer = pin!(cancel.answer(woken));
         loop {
+            cancel.note_lock_wait(LockWait {
+                resource: resource.clone(),
+                behind: shared.locks.blocker_of(owner),
+            });
             let poll = POLL.min(limit.saturating_sub(first.elapsed()));
             if let Ok(wake) = tokio::time::timeout(poll, answer.as_mut()).await {
                 shared

@@ -16,7 +16,7 @@ use std::time::Instant;
 
 use tokio::sync::oneshot;
 
-use crate::activity::{Activity, Phase, WriteLockHold};
+use crate::activity::{Activity, LockWait, Phase, WriteLockHold};
 use crate::adapter::InterruptHandle;
 use crate::error::{Error, Result};
 use crate::locking::table::Claim;
@@ -55,6 +55,8 @@ struct State {
     /// What the result of the last run needed and did not find.
     lacking: Option<usize>,
     phase: Phase,
+    /// What it waits for, unless that is the write lock.
+    lock_wait: Option<Box<LockWait>>,
     /// The lock that it was undone for, and its parameters for the next try.
     blocked: Option<Box<(Claim, Params)>>,
     /// A thread has taken it on, so only that thread knows what became of it.
@@ -115,6 +117,17 @@ impl Cancel {
     /// Says what the statement is doing now.
     pub(crate) fn note(&self, phase: Phase) {
         self.lock().phase = phase;
+    }
+
+    /// The statement waits for another lock than the write lock.
+    pub(crate) fn note_lock_wait(&self, wait: LockWait) {
+        let mut state = self.lock();
+        (state.phase, state.lock_wait) = (Phase::WaitingForLock, Some(Box::new(wait)));
+    }
+
+    /// See [`Self::note_lock_wait`].
+    pub(crate) fn lock_wait(&self) -> Option<LockWait> {
+        self.lock().lock_wait.as_deref().cloned()
     }
 
     /// See [`Self::note`].

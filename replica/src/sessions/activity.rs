@@ -66,10 +66,19 @@ impl Served {
             origin: Some(self.origin(client.session)),
         };
         match &self.activity {
-            Some(activity) if is_same => activity.set_client(owner),
+            Some(activity) if is_same && !is_over(activity, session) => activity.set_client(owner),
             _ => session.set_activity(self.activity.insert(Activity::new(owner)).clone()),
         }
         self.client = client;
+    }
+
+    /// The client's session, if it holds named locks or table locks. Only the end of the stream tells the replica
+    /// that they are lost, so a kill must end that.
+    pub(super) fn lock_holder(&self, session: &Session) -> Option<Activity> {
+        self.activity
+            .as_ref()
+            .filter(|_| session.holds_session_locks())
+            .cloned()
     }
 
     /// Runs one statement of the call.
@@ -131,6 +140,11 @@ impl Served {
             session,
         }
     }
+}
+
+/// True when it was killed, and the client goes on with nothing of it left.
+fn is_over(activity: &Activity, session: &Session) -> bool {
+    activity.is_terminated() && session.is_autocommit() && !session.holds_session_locks()
 }
 
 fn end(

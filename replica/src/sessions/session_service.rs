@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidegate_engine::activity::Activity;
 use tidegate_engine::log::meta;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::{Engine, Role, Seq, Session, Value};
@@ -46,7 +47,7 @@ pub(crate) struct IncomingSession {
 impl IncomingSession {
     pub(crate) async fn run(mut self) {
         let mut joiner = Joiner::new(self.settings.session_request_bytes_max);
-        let Some((SessionCall { call, .. }, _)) = self.receive(&mut joiner).await else {
+        let Some((SessionCall { call, .. }, _)) = self.receive(&mut joiner, None).await else {
             return;
         };
         let (mut session, mut served, _permit) = match self.open(call).await {
@@ -65,7 +66,11 @@ impl IncomingSession {
         if !self.send(hello, &Default::default()).await {
             return;
         }
-        while let Some((request, extension)) = self.receive(&mut joiner).await {
+        loop {
+            let holder = served.lock_holder(&session);
+            let Some((request, extension)) = self.receive(&mut joiner, holder).await else {
+                return;
+            };
             session.expect_schema(extension.schema_read_at);
             session.set_lock_timeout(extension.lock_timeout_ms.map(Duration::from_millis));
             session
@@ -93,19 +98,26 @@ impl IncomingSession {
         }
     }
 
-    /// The next call, with its further fields; `None` when the stream is to end.
+    /// The next call, with its further fields; `None` when the stream is to end, as when `holder` is killed.
     async fn receive(
         &mut self,
         joiner: &mut Joiner,
+        holder: Option<Activity>,
     ) -> Option<(SessionCall, pb::SessionRequestExtension)> {
         loop {
+            let killed = async {
+                holder.as_ref()?.terminated().await;
+                Some(())
+            };
             let message = tokio::select! {
+                Some(()) = killed => None,
                 message = self.messages.message() => Some(message.ok().flatten()?),
                 () = self.stop.cancelled() => None,
                 // Nobody may hold an engine that is to be closed.
                 _ = self.engine.wait_for(Option::is_none) => None,
             };
-            let Some(message) = message else {
+            let is_killed = holder.as_ref().is_some_and(Activity::is_terminated);
+            let Some(message) = message.filter(|_| !is_killed) else {
                 self.outbound.try_send(Err(Status::aborted(NOT_TAKEN))).ok();
                 return None;
             };

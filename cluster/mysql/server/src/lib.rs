@@ -92,6 +92,7 @@ impl MysqlServer {
     fn variables(&self) -> Vec<(&'static str, String)> {
         let port = self.config.address.map(|address| address.port());
         vec![
+            ("long_query_time", long_query_time()),
             ("max_allowed_packet", self.config.packet_max.to_string()),
             ("max_connections", self.config.connections_max.to_string()),
             (
@@ -101,6 +102,13 @@ impl MysqlServer {
             ("port", port.unwrap_or_default().to_string()),
         ]
     }
+}
+
+/// What `long_query_time` is in a new session: the node's threshold, or else MySQL's greatest value.
+fn long_query_time() -> String {
+    let seconds = tidegate_engine::activity::slow_log::threshold()
+        .map_or(31_536_000.0, |time| time.as_secs_f64());
+    format!("{seconds:.6}")
 }
 
 #[cfg(test)]

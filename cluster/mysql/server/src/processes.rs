@@ -40,7 +40,8 @@ impl Session {
         let engine = &self.server.front.engine;
         let is_name = |name: &str| engine.get().is_some_and(|engine| engine.has_name(name));
         let shape = (statement.shape.as_str(), Dialect::Mysql);
-        let running = self.activity.begin_as(text, shape, &is_name);
+        let mut running = self.activity.begin_as(text, shape, &is_name);
+        running.set_slow_threshold(self.variables.usual().slow_from);
         if let Some(limit) = self.time_limit(statement) {
             self.activity.limit_time(limit, limit);
         }

@@ -9,6 +9,7 @@ use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand, syntax_e
 use tidegate_mysql_wire::variables::{self, system_name};
 use tidegate_mysql_wire::words::{Kind, Word, words};
 
+use super::long_query_time;
 use super::prepared;
 use super::session::Session;
 use super::user_variables::{UserValue, is_user_variable};
@@ -111,6 +112,9 @@ impl Session {
             "innodb_lock_wait_timeout" => {
                 self.has_lock_timeout = value.is_some();
                 &["innodb_lock_wait_timeout"]
+            }
+            "long_query_time" if value.is_none() => {
+                return self.variables.set(&name, Some(&long_query_time().into()));
             }
             "tidegate_transactions" if value.is_none() => {
                 let of_node = Value::from(self.server.front.transactions().as_str());

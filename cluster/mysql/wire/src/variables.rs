@@ -77,7 +77,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("lock_wait_timeout", TABLE_LOCK_WAIT_DEFAULT, Rule::Number),
     ("log_bin", "0", Rule::Fact),
     ("log_bin_trust_function_creators", "0", Rule::Fact),
-    ("long_query_time", "10.000000", Rule::Free),
+    ("long_query_time", "10.000000", Rule::Seconds),
     ("lower_case_table_names", "2", Rule::Fact),
     ("max_allowed_packet", "67108864", Rule::Fact),
     ("max_connections", "1000", Rule::Fact),
@@ -165,6 +165,8 @@ pub struct Usual {
     pub select_time_max: Option<Duration>,
     /// MariaDB's `max_statement_time`.
     pub statement_time_max: Option<Duration>,
+    /// `long_query_time`.
+    pub slow_from: Duration,
 }
 
 impl Variables {
@@ -288,6 +290,7 @@ impl Variables {
                 .and_then(|seconds| seconds.parse().ok().map(Duration::from_secs)),
             select_time_max: select_time.ok().filter(|time| !time.is_zero()),
             statement_time_max: statement_time.filter(|time| !time.is_zero()),
+            slow_from: time_limit::seconds(text("long_query_time")).unwrap_or(Duration::MAX),
             autocommit: self.is_on("autocommit"),
             read_only: self.is_on("transaction_read_only"),
             foreign_key_checks: self.is_on("foreign_key_checks"),

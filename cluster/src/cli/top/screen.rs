@@ -175,7 +175,7 @@ impl View {
         });
         let alarm = match &self.problem {
             Some(problem) => Line::default().and(format!("Not up to date: {problem}"), RED),
-            None => self.write_lock(),
+            None => self.blocker().unwrap_or_else(|| self.write_lock()),
         };
         vec![
             title.beside(rate, width),
@@ -202,7 +202,11 @@ impl View {
                 "idle in transaction",
                 YELLOW,
             ),
-            (of(|one| one.state == "idle"), "idle", PLAIN),
+            (
+                of(|one| matches!(&*one.state, "idle" | "idle with locks")),
+                "idle",
+                PLAIN,
+            ),
         ] {
             line = line.and(
                 format!("{number} {what}   "),
@@ -216,6 +220,21 @@ impl View {
             Some(_) => line,
             None => line.and("(this token's sessions only)", DIM),
         }
+    }
+
+    /// A session that keeps others waiting for another lock than the write lock.
+    fn blocker(&self) -> Option<Line> {
+        let holder = self.sample.write_lock.as_ref().map(|lock| lock.session);
+        let blocker = self.sample.blocker.as_ref()?;
+        let (id, waiting, longest) = (blocker.session, blocker.waiting, time(blocker.longest_ms));
+        let text =
+            format!("Session {id} holds a lock; {waiting} waiting for it, for up to {longest}");
+        let style = if blocker.longest_ms >= LONG_MS {
+            RED
+        } else {
+            PLAIN
+        };
+        (holder != Some(id)).then(|| Line::default().and(text, style))
     }
 
     fn write_lock(&self) -> Line {

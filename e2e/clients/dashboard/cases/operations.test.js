@@ -38,6 +38,12 @@ before(async () => {
 });
 after(() => Promise.all([browser?.close(), cluster.remove()]));
 
+/** Runs statements in a new stream, which stays open. Resolves to the first result. */
+async function post(...texts) {
+  const body = JSON.stringify({ requests: texts.map((sql) => ({ type: "execute", stmt: { sql } })) });
+  return (await (await fetch(`${n1.url}/v2/pipeline`, { method: "POST", body })).json()).results[0];
+}
+
 test("a page of another origin can neither call a node nor frame its dashboard", async (t) => {
   const site = createServer((_, response) =>
     response.setHeader("content-type", "text/html").end("<title>Another site</title>"),
@@ -74,10 +80,6 @@ test("without tokens a node admits its own page by its address, and not by a nam
 });
 
 test("the holder of the write lock is named and killed, and the statement behind it goes on", async (t) => {
-  const post = async (...texts) => {
-    const body = JSON.stringify({ requests: texts.map((sql) => ({ type: "execute", stmt: { sql } })) });
-    return (await (await fetch(`${n1.url}/v2/pipeline`, { method: "POST", body })).json()).results[0];
-  };
   const page = await open(t, browser, `${n2.url}/ui/#activity`);
   // After a schema statement a transaction cannot be suspended, and keeps the write lock.
   await post("BEGIN IMMEDIATE", "CREATE TABLE pinned (a)", "UPDATE products SET name = '<b>held</b>'");
@@ -95,6 +97,22 @@ test("the holder of the write lock is named and killed, and the statement behind
   await waiter;
   assert.equal(await n1.sql("SELECT name FROM products"), "anchor\nrope\n");
   await sees(page.getByRole("group", { name: "Statement statistics" }), /INSERT INTO products VALUES \(\.\.\.\)/);
+});
+
+test("a suspended transaction that keeps a write waiting is a problem of the cluster, and is killed", async (t) => {
+  const page = await open(t, browser, `${n2.url}/ui/`);
+  await post("PRAGMA tidegate_transactions = concurrent", "BEGIN IMMEDIATE", "DELETE FROM Orders WHERE id = 3");
+  const update = "UPDATE Orders SET total = 0 WHERE id = 3";
+  const waiter = until("the update", async () => (await post(update))?.type === "ok");
+  await sees(page.getByRole("region", { name: "Health" }), /Session \d+ on n1 keeps 1 statement waiting/);
+  await picture(page, "cluster-blocked");
+  await page.getByRole("link", { name: "Open activity" }).click();
+  await sees(page, /Session \d+ holds a lock .* blocked by \d+ on row 3 of table "orders"/);
+  await picture(page, "activity-row-lock");
+  await page.getByRole("row").filter({ hasText: "Idle in transaction" }).getByRole("button").click();
+  await confirm(page, "Kill");
+  await waiter;
+  assert.equal(await n1.sql("SELECT total FROM Orders WHERE id = 3"), "0.0\n");
 });
 
 test("a drain and a switchover tell their cost, and wait for a confirmation", async (t) => {
