@@ -71,6 +71,8 @@ async fn a_concurrent_transaction_waits_only_for_the_holders_of_its_rows() -> Re
         b.run("UPDATE t SET v = 2 WHERE id = 2").await?;
         b.fails("UPDATE t SET v = 2 WHERE id = 1", 1205).await?;
         b.run("COMMIT").await?;
+        a.gives("SELECT coalesce(max(id), 0) FROM t FOR UPDATE", "2")
+            .await?;
         a.run_all("UPDATE t SET v = v + 1; COMMIT").await?;
         b.gives("SELECT group_concat(v ORDER BY id) FROM t", "1,3")
             .await?;

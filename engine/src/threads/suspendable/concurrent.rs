@@ -186,8 +186,12 @@ impl Suspendable<'_> {
             false => Vec::new(),
         };
         let sql = select.with_row_ids(&table.shape, &skipped);
-        let known = self.transaction.known(&sql)?;
-        let access = self.access(&known, &known.sql)?;
+        let known = self.transaction.known(&sql);
+        let access = match known.and_then(|known| self.access(&known, &known.sql)) {
+            // Its rows have no id that can be named. An error of the client's own text is reported for that text.
+            Err(error) if is_repeatable(&error) => return Ok(None),
+            access => access?,
+        };
         Ok((!access.aggregates).then_some(RowRead {
             sql,
             table,
