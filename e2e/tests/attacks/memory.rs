@@ -306,12 +306,17 @@ async fn a_statement_that_copies_a_row_from_a_large_cache_is_stopped_within_the_
     ] {
         client.execute(sql, &[]).await.rows().context(sql)?;
     }
-    // The writer has the row in its cache.
-    let sql = format!("UPDATE wide SET b = length(max({}))", ["a"; 64].join(", "));
-    let outcome = client.execute(&sql, &[]).await;
-    server.check_memory(&sql)?;
-    ensure!(matches!(&outcome, Outcome::Failed(code, _) if code == "TIDEGATE_TOO_LARGE"));
-    client.execute("UPDATE wide SET b = 1", &[]).await.rows()?;
+    let sql = format!("SELECT {} FROM wide ORDER BY b", ["a"; 16].join(", "));
+    for _ in 0..3 {
+        // Puts the row into the caches of the readers.
+        for _ in 0..4 {
+            let fits = "SELECT length(max(a, b)) FROM wide";
+            client.execute(fits, &[]).await.rows()?;
+        }
+        let outcome = client.execute(&sql, &[]).await;
+        server.check_memory(&sql)?;
+        ensure!(matches!(&outcome, Outcome::Failed(code, _) if code == "TIDEGATE_TOO_LARGE"));
+    }
     Ok(())
 }
 

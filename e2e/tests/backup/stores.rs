@@ -1,6 +1,8 @@
 //! The daemon and the commands against stores that lose answers, or lack features.
 
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
@@ -57,12 +59,20 @@ fn once(
 
 #[tokio::test]
 async fn a_base_backup_whose_last_answer_is_lost_keeps_its_pieces() -> Result<()> {
-    round_trip(
-        "1",
-        &[],
-        once(Fault::Garbled, |key| key.ends_with("base.json")),
-    )
-    .await
+    // A restore alone would not show it: the next attempt replaces a base backup that lacks pieces.
+    let is_removed = Arc::new(AtomicBool::new(false));
+    let (mut first, seen) = (None, is_removed.clone());
+    let mut loses = once(Fault::Garbled, |key| key.ends_with("base.json"));
+    let rule = move |request: &Request| {
+        if request.key.contains("/base/") && request.key.ends_with("-0000") {
+            let is_first = *first.get_or_insert_with(|| request.key.clone()) == request.key;
+            seen.fetch_or(is_first && request.method == "DELETE", Ordering::SeqCst);
+        }
+        loses(request)
+    };
+    round_trip("1", &[], rule).await?;
+    ensure!(!is_removed.load(Ordering::SeqCst), "a piece was removed");
+    Ok(())
 }
 
 #[tokio::test]
