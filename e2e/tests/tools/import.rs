@@ -185,3 +185,44 @@ fn made_by_sqlite(sql: &str, hot: bool) -> tempfile::TempDir {
     }
     left
 }
+
+#[test]
+fn the_update_that_is_advised_for_a_broken_constraint_makes_the_file_acceptable() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("broken.db");
+    let run = |sql: &str| Connection::open(&path).unwrap().execute_batch(sql).unwrap();
+    run(
+        r#"CREATE TABLE "A.b" ("c.d", n); INSERT INTO "A.b" VALUES (NULL, 1), (NULL, 1), (5, -1);
+           PRAGMA writable_schema = ON;
+           UPDATE sqlite_schema SET sql = 'CREATE TABLE "A.b" ("c.d" NOT NULL, n CHECK (n > 0))'"#,
+    );
+    let objections = adopt::inspect(&path).unwrap().objections;
+    assert_eq!(objections.len(), 2, "{objections:?}");
+    for objection in objections {
+        let at = objection.message.find("UPDATE").expect(&objection.message);
+        let update = objection.message[at..].replace("VALUE", "1");
+        run(&update.replace("COLUMN", "n").replace("CONDITION", "n > 0"));
+    }
+    assert_eq!(import(&path).0.rows(), 3);
+}
+
+#[test]
+fn an_export_of_an_earlier_release_is_imported_with_its_counters() {
+    let dir = tempfile::tempdir().unwrap();
+    let (path, data) = (dir.path().join("export.db"), dir.path().join("data"));
+    let sql = "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES (1), (7);
+               DELETE FROM t WHERE id = 7;
+               CREATE TABLE __turso_internal_seq___turso_internal_autoincrement_t
+                 (value INTEGER PRIMARY KEY, is_called, start, inc, min, max, cycle);
+               INSERT INTO __turso_internal_seq___turso_internal_autoincrement_t VALUES (1, 0, 1, 1, 1, 9, 0)";
+    Connection::open(&path).unwrap().execute_batch(sql).unwrap();
+    let report = adopt::import(&path, &data).unwrap();
+    assert!(report.is_acceptable() && report.rows() == 1, "{report:?}");
+    let imported = Connection::open(data.join("tidegate.db")).unwrap();
+    let one = |sql: &str| -> String { imported.query_row(sql, [], |row| row.get(0)).unwrap() };
+    assert_eq!(one("PRAGMA integrity_check"), "ok");
+    assert_eq!(
+        one("SELECT '' || seq FROM sqlite_sequence WHERE name = 't'"),
+        "7"
+    );
+}

@@ -4,8 +4,8 @@
 //! root, takes the pages of the old one, and gives back what it does not need.
 
 use super::record::put_varint;
-use super::tree::{INNER, LEAF, Row, all_pages, local_bytes};
-use super::{HEADER_BYTES, Pages, malformed};
+use super::tree::{self, INNER, LEAF, Row, all_pages, local_bytes};
+use super::{HEADER_BYTES, Pages, Record, SCHEMA_ROOT, malformed, schema_row};
 use crate::error::Result;
 
 /// Makes these the rows of a table. They must ascend.
@@ -19,6 +19,33 @@ pub(crate) fn replace(pages: &mut Pages, root: u32, rows: &[Row]) -> Result<()> 
     builder.build(root, cells)?;
     let spare = std::mem::take(&mut builder.spare);
     spare.into_iter().try_for_each(|page| pages.free(page))
+}
+
+/// Drops the table that the engine keeps beside each AUTOINCREMENT table, and refuses to drop by SQL. Only its MVCC
+/// mode reads them; the counters are in `sqlite_sequence`. Returns whether there were any.
+pub(crate) fn drop_sequence_tables(pages: &mut Pages) -> Result<bool> {
+    const PREFIX: &str = "__turso_internal_seq___turso_internal_autoincrement_";
+    let (mut kept, mut has_dropped) = (Vec::new(), false);
+    for (rowid, record) in tree::rows(pages, SCHEMA_ROOT)? {
+        if !schema_row(&record)?.table.starts_with(PREFIX) {
+            kept.push((rowid, record));
+            continue;
+        }
+        let root = Record::parse(&record)?
+            .integer(3)
+            .and_then(|root| u32::try_from(root).ok());
+        if let Some(root) = root.filter(|root| *root > SCHEMA_ROOT) {
+            let all = all_pages(pages, root)?;
+            all.into_iter()
+                .chain([root])
+                .try_for_each(|page| pages.free(page))?;
+        }
+        has_dropped = true;
+    }
+    if has_dropped {
+        replace(pages, SCHEMA_ROOT, &kept)?;
+    }
+    Ok(has_dropped)
 }
 
 /// Makes a tree from its leaves up.

@@ -65,7 +65,10 @@ pub(super) fn ask_engine(
         true => integrity::quick_check(connection)?,
         false => integrity::check(connection)?,
     };
-    let problems = found.problems.iter().map(|p| corrupt(p));
+    let mut problems = found.problems;
+    // The engine repeats itself for each row.
+    problems.dedup();
+    let problems = problems.iter().map(|p| corrupt(p, &report.tables));
     report.objections.extend(problems);
     Ok(())
 }
@@ -91,12 +94,37 @@ pub(super) fn unreadable(what: &str, error: &Error) -> Objection {
     }
 }
 
-fn corrupt(problem: &str) -> Objection {
+fn corrupt(problem: &str, tables: &[TableCount]) -> Objection {
+    let damaged = || "try `sqlite3 OLD .recover | sqlite3 NEW`, or REINDEX".to_owned();
+    let advice = advice_for_rows(problem, tables).unwrap_or_else(damaged);
     Objection {
         object: "the file".to_owned(),
         reason: "corrupt",
-        message: format!("{problem}; try `sqlite3 OLD .recover | sqlite3 NEW`, or REINDEX"),
+        message: format!("{problem}; {advice}"),
     }
+}
+
+/// For rows that break a constraint, in a file that is otherwise intact.
+fn advice_for_rows(problem: &str, tables: &[TableCount]) -> Option<String> {
+    if let Some(table) = problem.strip_prefix("CHECK constraint failed in ") {
+        let table = names::quote(table);
+        return Some(format!(
+            "correct the rows with sqlite3, where `.schema` shows the CONDITION: UPDATE {table} SET COLUMN = VALUE \
+             WHERE NOT (CONDITION)"
+        ));
+    }
+    let place = problem.strip_prefix("NULL value in ")?;
+    // Both names may contain dots.
+    let is_table = |name: &str| tables.iter().any(|table| names::same(&table.name, name));
+    let (dot, _) = place
+        .rmatch_indices('.')
+        .find(|(dot, _)| is_table(&place[..*dot]))?;
+    let (table, column) = (names::quote(&place[..dot]), names::quote(&place[dot + 1..]));
+    // SQLite takes `IS NULL` of a NOT NULL column for false without reading it.
+    Some(format!(
+        "the column is NOT NULL, so give those rows a VALUE with sqlite3: UPDATE {table} SET {column} = VALUE WHERE \
+         typeof({column}) = 'null'"
+    ))
 }
 
 /// Reads every value once: a row that cannot be read could not be replicated either. The

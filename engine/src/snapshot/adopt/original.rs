@@ -11,7 +11,9 @@ use crate::disk::EarlySync;
 use crate::error::{Error, Result};
 use crate::names;
 use crate::progress::Progress;
-use crate::sqlite_file::{self, Header, Pages, Record, SCHEMA_ROOT, SchemaRow, facts, tree};
+use crate::sqlite_file::{
+    self, Header, Pages, Record, SCHEMA_ROOT, SchemaRow, facts, rewrite, tree,
+};
 use crate::statement_gate::SchemaFacts;
 
 /// First bytes of a rollback journal that was not finished.
@@ -91,6 +93,9 @@ impl Original {
         }
         let file = OpenOptions::new().read(true).write(true).open(copy)?;
         facts::settle(&file)?;
+        if Header::read(&file)?.is_some_and(|header| header_objections(&header).is_empty()) {
+            drop_sequence_tables(copy)?;
+        }
         Ok(Copied {
             path: copy.to_owned(),
             bytes: self.bytes(),
@@ -145,6 +150,18 @@ impl Copied {
         }
         Ok(tables)
     }
+}
+
+/// Files that `restore --file` of earlier releases wrote have them, as do those of Turso.
+fn drop_sequence_tables(copy: &Path) -> Result<()> {
+    let dropped = Pages::open(copy)
+        .and_then(|mut pages| Ok(rewrite::drop_sequence_tables(&mut pages)?.then_some(pages)));
+    // A schema that cannot be read becomes an objection later.
+    let Ok(Some(pages)) = dropped else {
+        return Ok(());
+    };
+    pages.commit()?;
+    Pages::open(copy)?.settle()
 }
 
 /// What in a schema would not replicate.

@@ -2,7 +2,6 @@
 //!
 //! Our tables go, and triggers wake. What the engine folded is spelled as it was declared: SQLite finds a counter
 //! of AUTOINCREMENT only under the name that its table has in the schema. The file needs no log beside it any more.
-//! A table that the engine keeps for each AUTOINCREMENT table stays, because it cannot be dropped.
 
 use std::path::Path;
 
@@ -69,6 +68,7 @@ fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
 /// Names and texts of objects as they were declared. Nobody may have the file open.
 fn spell(path: &Path, names: &Names, declared: &Texts) -> Result<()> {
     let mut pages = Pages::open(path)?;
+    rewrite::drop_sequence_tables(&mut pages)?;
     let mut spelled = Vec::new();
     for (rowid, record) in tree::rows(&pages, SCHEMA_ROOT)? {
         let row = schema_row(&record)?;
