@@ -9,6 +9,7 @@
 //! only has to recover at the next start.
 
 mod feed;
+mod empty;
 mod mysql;
 mod stopping;
 
@@ -89,10 +90,14 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     let client = bind(config.listen.client)?;
     let peer = bind(config.listen.peer)?;
     let health = bind(config.listen.health)?;
-    let mysql = mysql::Sockets::bind(&config.mysql)?;
+    let mysql = mysql::Sockets::bind(&config.mysql, extra.mysql_socket_mode)?;
     let node = Node::new(config, &extra, sizes)?;
     node.serve_health(health);
     node.retain_for_feed(extra.changes_retention);
+    tokio::select! {
+        checked = node.consult_archive(extra.restore_if_empty) => checked?,
+        () = signals.any() => return Ok(()),
+    }
     let (charges, charged) = mpsc::channel(CHARGES_MAX);
     let control = node.control(charges).await?;
     let (mut keeper, role) = node.role_keeper(charged, control.as_ref());

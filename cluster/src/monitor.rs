@@ -31,6 +31,7 @@ pub async fn run(
     let mut write = Ongoing::default();
     let mut tick = tokio::time::interval(PERIOD);
     let mut ready: Option<bool> = None;
+    let mut warned = Vec::new();
     let (mut present, mut role) = (status.subscribe(), Role::Unknown);
     loop {
         tokio::select! {
@@ -53,6 +54,7 @@ pub async fn run(
         }
         note(&health, &status, &data_dir, (read.take(), write.take()));
         tell_change(&health, &mut ready);
+        warn_of_expiry(&health, &mut warned);
     }
 }
 
@@ -109,6 +111,15 @@ fn tell_change(health: &Health, ready: &mut Option<bool>) {
         true => tracing::info!("ready"),
         false => tracing::info!(failing = failing.join("; "), "not ready"),
     }
+}
+
+/// Logs each warning once.
+fn warn_of_expiry(health: &Health, warned: &mut Vec<(&'static str, String)>) {
+    let warnings = health.guards.expiry_warnings();
+    for (check, warning) in warnings.iter().filter(|one| !warned.contains(one)) {
+        tracing::warn!(check, "{warning}");
+    }
+    *warned = warnings;
 }
 
 /// A test that runs beside the monitor; a new one starts only when the last has ended.

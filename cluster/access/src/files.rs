@@ -5,6 +5,9 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
+use crate::owner;
+pub use crate::owner::directory_of;
+
 /// Replaces the contents of a file atomically and durably, following symbolic links.
 ///
 /// A node may read the file at any moment and as another user, so an existing file keeps its owner and mode. A new
@@ -15,11 +18,15 @@ pub fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
     // Left by a command that was killed, perhaps with another mode.
     fs::remove_file(&staged).ok();
     let before = fs::metadata(&path).ok();
+    let is_new = before.is_none();
     let replaced = stage(&staged, text, mode, before).and_then(|()| fs::rename(&staged, &path));
     if replaced.is_err() {
         fs::remove_file(&staged).ok();
     }
     replaced?;
+    if is_new {
+        owner::inherit_or_warn(&path);
+    }
     // Otherwise a power cut could bring a revoked token back.
     File::open(directory_of(&path))?.sync_all()
 }
@@ -39,14 +46,6 @@ fn stage(path: &Path, text: &str, mode: u32, before: Option<Metadata>) -> io::Re
     }
     file.write_all(text.as_bytes())?;
     file.sync_all()
-}
-
-/// The directory that contains a file.
-pub fn directory_of(path: &Path) -> &Path {
-    match path.parent() {
-        Some(dir) if !dir.as_os_str().is_empty() => dir,
-        _ => Path::new("."),
-    }
 }
 
 /// The file that a symbolic link points to, even if it does not exist yet; `path` if it is no link. Replacing the

@@ -12,6 +12,8 @@ use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
+use crate::text;
+
 /// Renewed files are in use after this time at the latest.
 const PERIOD: Duration = Duration::from_secs(10);
 /// No certificate or key is larger, and no list of some 10,000 tokens.
@@ -98,7 +100,7 @@ impl<C: PartialEq, T> Reloadable<C, T> {
     }
 }
 
-/// What such a file holds.
+/// What such a file holds, after [`text::normalize`].
 pub fn read(path: &Path) -> Result<Vec<u8>, String> {
     let failed = |error: std::io::Error| format!("{} cannot be read: {error}", path.display());
     let size = fs::metadata(path).map_err(failed)?.len();
@@ -108,7 +110,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
             path.display()
         ));
     }
-    fs::read(path).map_err(failed)
+    fs::read(path).map(text::normalize).map_err(failed)
 }
 
 /// Looks for new files until `stop`: from time to time, and at once when SIGHUP asks for it.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `names` | the names in node certificates |
 //! | `material` | certificates, keys and CAs, loaded from files |
+//! | `chain` | the order of a certificate chain, and its validity period |
 //! | `peers` | the peer certificate in use, and outgoing connections |
 //! | `accept` | incoming peer connections |
 //! | `revalidation` | closes connections whose certificate is no longer valid |
@@ -17,6 +18,9 @@
 //! that does not answer with TLS.
 
 mod accept;
+mod chain;
+#[cfg(test)]
+mod chain_tests;
 mod clients;
 pub mod clock;
 pub mod explain;

@@ -333,6 +333,7 @@ fn client(access: &Access, is_plain: bool) -> Result<ClientOptions, String> {
 fn certificates(file: &std::path::Path) -> Result<Vec<Certificate>, String> {
     let wrong = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
     let text = std::fs::read(file).map_err(|error| wrong(&error))?;
+    let text = tidegate_access::text::normalize(text);
     let own = Certificate::from_pem_bundle(&text).map_err(|error| wrong(&error))?;
     match own.is_empty() {
         true => Err(wrong(&"contains no certificate")),
@@ -367,6 +368,9 @@ fn told(error: &Error) -> String {
             text += &format!(": {more}");
         }
         cause = inner.source();
+    }
+    if text.contains("CaUsedAsEndEntity") {
+        text += &format!(": the store {}", tidegate_access::tls::explain::CA_AS_LEAF);
     }
     text
 }

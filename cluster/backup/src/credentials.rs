@@ -101,9 +101,8 @@ impl CredentialProvider for Keys {
 /// Reads a file as AWS's tools write it: the part `[default]`, or what stands before any part.
 fn read(file: &Path) -> Result<AwsCredential, String> {
     let wrong = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
-    let mut text = String::new();
-    File::open(file)
-        .and_then(|open| open.take(FILE_BYTES_MAX).read_to_string(&mut text))
+    let text = File::open(file)
+        .and_then(|open| tidegate_access::text::read(open.take(FILE_BYTES_MAX)))
         .map_err(|error| wrong(&error))?;
     parse(&text).map_err(|why| wrong(&why))
 }

@@ -9,7 +9,9 @@
 use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 
-pub use tidegate_node::config::backup::{Access, BUCKET, check, doubt};
+pub use tidegate_node::config::backup::{
+    Access, BUCKET, check, directory, doubt, ignored_variables,
+};
 
 use super::bucket::Bucket;
 use super::disk::Disk;
@@ -68,7 +70,7 @@ pub fn connect(to: &str, access: &Access) -> Result<Destination, Error> {
     check(to, access).map_err(Error::Misconfigured)?;
     let destination: Destination = match to.strip_prefix(BUCKET) {
         Some(bucket) => Arc::new(Bucket::open(bucket, access).map_err(Error::Misconfigured)?),
-        None => Arc::new(Disk::new(to)),
+        None => Arc::new(Disk::new(directory(to))),
     };
     Ok(match &access.keys {
         Some(file) => Arc::new(Encrypted::new(destination, file).map_err(Error::Misconfigured)?),
@@ -169,7 +171,15 @@ mod tests {
     fn a_place_is_a_folder_or_a_bucket_and_nothing_else() {
         let access = Access::default();
         assert!(open("/var/backups/shop", &access).is_ok());
-        for other in ["gs://bucket", "https://host/bucket", "s3://"] {
+        let by_url = open("file:///var/backups/shop", &access).expect("a directory");
+        assert_eq!(by_url.place("x"), "/var/backups/shop/x");
+        for other in [
+            "file://host/x",
+            "file:///a%20b",
+            "gs://bucket",
+            "https://host/bucket",
+            "s3://",
+        ] {
             assert!(open(other, &access).is_err(), "{other}");
         }
     }

@@ -110,7 +110,13 @@ fn create(path: &Path, new: &Path, content: &[u8]) -> std::io::Result<()> {
     let mut file = options.write(true).create_new(true).mode(0o600).open(new)?;
     file.write_all(content)?;
     file.sync_all()?;
-    fs::hard_link(new, path)?;
+    fs::hard_link(new, path).map_err(|error| match error.kind() {
+        // The file was just created beside it, so this is not about permissions.
+        ErrorKind::PermissionDenied | ErrorKind::Unsupported => std::io::Error::other(format!(
+            "{error}: a backup directory needs a file system with hard links"
+        )),
+        _ => error,
+    })?;
     // The folder may be new as well.
     for dir in [Some(dir), dir.parent()].into_iter().flatten() {
         File::open(dir)?.sync_all()?;
@@ -118,6 +124,10 @@ fn create(path: &Path, new: &Path, content: &[u8]) -> std::io::Result<()> {
     Ok(())
 }
 
-fn failed(path: &Path, error: &dyn std::fmt::Display) -> String {
-    format!("{}: {error}", path.display())
+fn failed(path: &Path, error: &std::io::Error) -> String {
+    let advice = match error.kind() {
+        ErrorKind::ReadOnlyFilesystem => "; under systemd, add the directory to ReadWritePaths",
+        _ => "",
+    };
+    format!("{}: {error}{advice}", path.display())
 }

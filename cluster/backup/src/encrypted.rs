@@ -57,9 +57,8 @@ impl Encrypted {
     /// With the keys in a file: 64 hexadecimal digits in each line.
     pub fn new(destination: Destination, file: &Path) -> Result<Self, String> {
         let wrong = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
-        let mut text = String::new();
-        File::open(file)
-            .and_then(|open| open.take(FILE_BYTES_MAX).read_to_string(&mut text))
+        let text = File::open(file)
+            .and_then(|open| tidegate_access::text::read(open.take(FILE_BYTES_MAX)))
             .map_err(|error| wrong(&error))?;
         let lines = text.lines().map(str::trim);
         let lines = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));

@@ -12,6 +12,7 @@
 //! | `renewal`, `copy` | requests for a new base backup; on-demand backups |
 //! | `plan`, `restore` | choosing the objects for a recovery target, and restoring them |
 //! | `verification`, `survey` | restore verification; listing and checking a destination |
+//! | `latest` | restoring at startup, without an operator to choose a cluster |
 //! | `retention` | removing expired backups |
 //! | `error`, `released` | the error type; released signatures that report errors as text |
 //!
@@ -34,6 +35,7 @@ mod error;
 pub mod folder;
 pub mod found;
 pub mod heads;
+pub mod latest;
 pub mod pieces;
 pub mod plan;
 mod released;

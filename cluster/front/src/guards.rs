@@ -41,6 +41,23 @@ impl Guards {
         })
     }
 
+    /// What expires soon, by the name of the readiness check that covers it.
+    pub fn expiry_warnings(self) -> Vec<(&'static str, String)> {
+        let peers = self.peers.and_then(|tls| tls.material().expiry_warning());
+        let clients = self.door.and_then(ClientTls::expiry_warning);
+        let certificates = peers
+            .into_iter()
+            .chain(clients)
+            .reduce(|a, b| format!("{a}; {b}"));
+        let all = [
+            ("tls_cert", certificates),
+            ("tokens", self.desk.and_then(Authenticator::expiry_warning)),
+        ];
+        all.into_iter()
+            .filter_map(|(check, warning)| Some((check, warning?)))
+            .collect()
+    }
+
     /// Those whose files may change.
     pub fn renewing(self) -> Vec<&'static dyn Renew> {
         let peers = self.peers.map(|peers| peers as &dyn Renew);

@@ -2,12 +2,16 @@
 //!
 //! It holds no database yet. A node would take it for a new one and report ready, without a row.
 
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
+use tidegate_access::owner;
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
 
 const MARK: &str = "unfinished";
+/// The engine's lock file, which a command that was killed leaves behind.
+const LOCK: &str = "LOCK";
 
 /// Marks the directory until it is dropped: a command that ends tells by itself what came of it.
 pub struct Unfinished {
@@ -15,19 +19,25 @@ pub struct Unfinished {
     is_new: bool,
     /// By one that was killed, or still runs.
     was_marked: bool,
+    /// What was there before, and keeps its owner. The rest goes to the owner of the directory.
+    before: Vec<OsString>,
 }
 
 impl Unfinished {
     /// Where that cannot be done the command fails too, and says why.
     pub fn mark(dir: &Path) -> Self {
         let (is_new, was_marked) = (!dir.exists(), dir.join(MARK).exists());
-        if create_dir(dir).is_ok() && File::create(dir.join(MARK)).is_ok() {
+        let before = names_in(dir);
+        if owner::creating_dir(dir, || create_dir(dir)).is_ok()
+            && File::create(dir.join(MARK)).is_ok()
+        {
             sync_dir(dir).ok();
         }
         Self {
             dir: dir.to_owned(),
             is_new,
             was_marked,
+            before,
         }
     }
 
@@ -51,9 +61,18 @@ impl Drop for Unfinished {
         if !self.was_marked || self.dir.join(DATABASE_FILE).exists() {
             fs::remove_file(self.dir.join(MARK)).ok();
         }
+        let is_ours = |name: &OsString| name == LOCK || !self.before.contains(name);
+        for name in names_in(&self.dir).into_iter().filter(is_ours) {
+            owner::inherit_or_warn(&self.dir.join(name));
+        }
         if self.is_new {
             // Only if nothing was put there.
             fs::remove_dir(&self.dir).ok();
         }
     }
+}
+
+fn names_in(dir: &Path) -> Vec<OsString> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.map(|entry| entry.file_name()).collect()
 }

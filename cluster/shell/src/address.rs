@@ -87,7 +87,8 @@ impl Access {
 /// The token in a file.
 pub fn read_token(path: &Path) -> Result<String, Failure> {
     let wrong = |why: &dyn std::fmt::Display| Failure::usage(format!("{}: {why}", path.display()));
-    let text = std::fs::read_to_string(path).map_err(|error| wrong(&error))?;
+    let text = std::fs::File::open(path).and_then(tidegate_access::text::read);
+    let text = text.map_err(|error| wrong(&error))?;
     match text.trim() {
         token if !token.is_empty() && token.bytes().all(|b| b.is_ascii_graphic()) => {
             Ok(token.to_owned())

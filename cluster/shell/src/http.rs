@@ -20,7 +20,9 @@ use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, ClientConfig, RootCertStore};
 use tidegate_access::reload::read;
 use tidegate_access::tls::explain;
-use tidegate_access::tls::material::{certificates, private_key, provider, roots, wrong_key};
+use tidegate_access::tls::material::{
+    certificates, private_key, provider, roots, sort_chain, wrong_key,
+};
 use tidegate_replica::dial;
 use tidegate_replica::link::Link;
 use tokio::net::{TcpStream, UnixStream};
@@ -300,8 +302,9 @@ impl Certificates {
         let (Some(cert), Some(key)) = (&self.cert, &self.key) else {
             return Ok(config.with_no_client_auth());
         };
-        let chain = certificates(cert, &read(cert)?)?;
+        let mut chain = certificates(cert, &read(cert)?)?;
         let private = private_key(key, &read(key)?)?;
+        sort_chain(&mut chain, &private);
         let config = config.with_client_auth_cert(chain, private);
         config.map_err(|error| wrong_key(cert, key, &error))
     }

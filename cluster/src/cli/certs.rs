@@ -146,6 +146,8 @@ struct Found {
     purpose: &'static str,
     file: PathBuf,
     problem: Option<String>,
+    /// Does not change the exit code.
+    warning: Option<String>,
     ends: Option<String>,
 }
 
@@ -171,6 +173,7 @@ fn check_files(file: &std::path::Path, output: Output) -> Result<Exit, Failure> 
                     "purpose": found.purpose,
                     "file": found.file,
                     "problem": found.problem,
+                    "warning": found.warning,
                     "ends": found.ends,
                 })
             });
@@ -188,6 +191,9 @@ fn check_files(file: &std::path::Path, output: Output) -> Result<Exit, Failure> 
                         println!("{} is valid until {ends}", found.file.display())
                     }
                     (problem, _) => println!("{}", problem.as_deref().unwrap_or("no certificate")),
+                }
+                if let (None, Some(warning)) = (&found.problem, &found.warning) {
+                    eprintln!("tidegate: warning: {warning}");
                 }
             }
         }
@@ -210,20 +216,37 @@ fn of_nodes(config: &Config) -> Option<Found> {
         problem: material
             .as_ref()
             .map_or_else(|why| Some(why.clone()), |material| material.complaint()),
+        warning: material
+            .as_ref()
+            .ok()
+            .and_then(|material| material.expiry_warning()),
         ends: material.ok().and_then(|material| day(material.not_after)),
     })
 }
 
 fn of_clients(config: &Config) -> Option<Found> {
     let tls = config.tls.clients.as_ref()?;
-    let status = ClientTls::open(tls.mode, tls.files.clone()).map(|tls| tls.status());
+    let (problem, warning, ends) = match ClientTls::open(tls.mode, tls.files.clone()) {
+        Err(why) => (Some(why), None, None),
+        Ok(listener) => {
+            let status = listener.status();
+            // Scripts rely on the exit code, which for clients has only ever covered the certificate's own expiry.
+            match listener.is_expired() {
+                true => (status.problem, None, day(status.ends)),
+                false => (
+                    None,
+                    status.problem.or_else(|| listener.expiry_warning()),
+                    day(status.ends),
+                ),
+            }
+        }
+    };
     Some(Found {
         purpose: "client",
         file: tls.files.cert.clone(),
-        problem: status
-            .as_ref()
-            .map_or_else(|why| Some(why.clone()), |status| status.problem.clone()),
-        ends: status.ok().and_then(|status| day(status.ends)),
+        problem,
+        warning,
+        ends,
     })
 }
 

@@ -1,17 +1,20 @@
 //! `tidegate config`
 
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 
 use clap::Subcommand;
 use serde_json::json;
 
+use crate::backup::credentials::INSTANCE;
 use crate::cli::{Exit, Failure, Output};
-use crate::config::{Config, KEYS, Low, Problems, default_toml};
+use crate::config::{Config, KEYS, Kind, Low, Problem, Problems, default_toml};
 
 /// What to do.
 #[derive(Subcommand)]
 pub enum ConfigCommand {
-    /// Validates a configuration file; exits with 1 if it is invalid
+    /// Validates a configuration file; exits with 1 if it is invalid, and warns about files that cannot be opened
     Check {
         /// Configuration file, in TOML
         file: PathBuf,
@@ -24,8 +27,10 @@ pub enum ConfigCommand {
 pub fn run(command: &ConfigCommand, output: Output) -> Result<Exit, Failure> {
     match command {
         ConfigCommand::Check { file } => {
-            let checked = Low::from_file(file).and_then(|low| Config::resolve(&low));
-            Ok(tell(checked.err().unwrap_or_default(), output))
+            let low = Low::from_file(file);
+            let warnings = low.as_ref().map(unreadable_files).unwrap_or_default();
+            let checked = low.and_then(|low| Config::resolve(&low));
+            Ok(tell(&checked.err().unwrap_or_default(), &warnings, output))
         }
         ConfigCommand::Default => {
             match output {
@@ -37,16 +42,54 @@ pub fn run(command: &ConfigCommand, output: Output) -> Result<Exit, Failure> {
     }
 }
 
-fn tell(problems: Problems, output: Output) -> Exit {
+/// Only warnings, because the configuration may be for another machine or user.
+fn unreadable_files(low: &Low) -> Vec<Problem> {
+    const CREATED: [&str; 2] = ["node.data_dir", "listen.mysql_socket"];
+    let keys = KEYS
+        .iter()
+        .filter(|key| key.kind == Kind::Path && !CREATED.contains(&key.path));
+    keys.filter_map(|key| {
+        let file = low.get(key.path)?.texts.last()?;
+        if file.is_empty() || (key.path == "backup.credentials_file" && file == INSTANCE) {
+            return None;
+        }
+        let error = try_to_open(file).err()?;
+        Some(Problem {
+            place: key.path.to_owned(),
+            message: format!("cannot open {file}: {error}"),
+        })
+    })
+    .collect()
+}
+
+fn try_to_open(file: &str) -> io::Result<()> {
+    match fs::metadata(file)? {
+        found if found.is_dir() => Err(ErrorKind::IsADirectory.into()),
+        found if found.is_file() => File::open(file).map(drop),
+        // Opening a pipe would wait for its writer.
+        _ => Ok(()),
+    }
+}
+
+fn tell(problems: &Problems, warnings: &[Problem], output: Output) -> Exit {
     let valid = problems.0.is_empty();
+    if output == Output::Text {
+        warnings
+            .iter()
+            .for_each(|warning| eprintln!("tidegate: warning: {warning}"));
+    }
     match output {
         Output::Json => {
-            let list: Vec<_> = problems
-                .0
-                .iter()
-                .map(|problem| json!({"place": problem.place, "message": problem.message}))
-                .collect();
-            println!("{}", json!({"valid": valid, "problems": list}));
+            let list = |all: &[Problem]| -> Vec<_> {
+                let each = all.iter();
+                each.map(|problem| json!({"place": problem.place, "message": problem.message}))
+                    .collect()
+            };
+            let (problems, warnings) = (list(&problems.0), list(warnings));
+            println!(
+                "{}",
+                json!({"valid": valid, "problems": problems, "warnings": warnings})
+            );
         }
         Output::Text if valid => eprintln!("The configuration is valid."),
         Output::Text => eprintln!("{problems}"),

@@ -3,7 +3,7 @@
 use clap::Args;
 use comfy_table::Table;
 use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::address::{Address, HEALTH_DEFAULT};
 use super::{Exit, Failure, Output};
@@ -31,16 +31,77 @@ pub async fn run(args: MembersArgs, output: Output) -> Result<Exit, Failure> {
         return Ok(Exit::Success);
     }
     match output {
-        Output::Json => println!("{control}"),
-        Output::Text => println!("{}", show(control)),
+        Output::Json => println!("{}", with_reachable(&status)),
+        Output::Text => {
+            println!("{}", show(&with_reachable(&status)));
+            outages(&status).iter().for_each(|line| println!("{line}"));
+        }
     }
     Ok(Exit::Success)
+}
+
+/// `control`, with `reachable` in each member: null for one that is not among the node's peers.
+fn with_reachable(status: &Value) -> Value {
+    let mut control = status["control"].clone();
+    let members = control.get_mut("members").and_then(Value::as_array_mut);
+    for member in members.into_iter().flatten() {
+        let mut peers = status["peers"].as_array().into_iter().flatten();
+        let peer =
+            peers.find(|peer| peer["node"] == member["node"] || peer["url"] == member["url"]);
+        member["reachable"] = match member["node"] == status["node"] {
+            true => json!(true),
+            false => json!(peer.map(|peer| &peer["reachable"])),
+        };
+    }
+    control
+}
+
+/// Which members the node that was asked cannot reach, and what follows from that. Empty in a static cluster.
+pub(super) fn outages(status: &Value) -> Vec<String> {
+    let control = with_reachable(status);
+    let members = control["members"].as_array().into_iter().flatten();
+    let down: Vec<&Value> = members
+        .clone()
+        .filter(|member| member["reachable"] == false)
+        .collect();
+    if down.is_empty() {
+        return Vec::new();
+    }
+    let names: Vec<&str> = down
+        .iter()
+        .filter_map(|member| member["node"].as_str())
+        .collect();
+    let asked = status["node"].as_str().unwrap_or("this node");
+    let mut lines = vec![format!(
+        "down, or unreachable from {asked}: {}",
+        names.join(", ")
+    )];
+    let voters = members
+        .clone()
+        .filter(|member| member["votes"] == true)
+        .count();
+    let up = voters - down.iter().filter(|member| member["votes"] == true).count();
+    if up <= voters / 2 {
+        let needed = voters / 2 + 1;
+        lines.push(format!(
+            "no quorum: {up} of {voters} voters reachable; writes and elections need {needed}"
+        ));
+    } else if down.iter().any(|member| member["leads"] == true) {
+        let mut coordinators =
+            members.filter(|member| member["coordinates"] == true && member["reachable"] != false);
+        let coordinator = coordinators.find_map(|member| member["node"].as_str());
+        lines.push(format!(
+            "the primary is unreachable: if no other is elected, the log of {} says why",
+            coordinator.unwrap_or("the next coordinator")
+        ));
+    }
+    lines
 }
 
 fn show(control: &Value) -> String {
     let mut table = Table::new();
     table.load_preset(UTF8_HORIZONTAL_ONLY);
-    table.set_header(["node", "address", "is", "votes", "in sync"]);
+    table.set_header(["node", "address", "is", "votes", "in sync", "reachable"]);
     for member in control["members"].as_array().into_iter().flatten() {
         let word = |name: &str| member[name].as_str().unwrap_or_default().to_owned();
         let yes = |name: &str| member[name] == true;
@@ -60,6 +121,10 @@ fn show(control: &Value) -> String {
             is,
             mark("votes"),
             mark("in_sync"),
+            match member["reachable"].is_null() {
+                true => "unknown".to_owned(),
+                false => mark("reachable"),
+            },
         ]);
     }
     format!("epoch {}\n{table}", control["epoch"])
@@ -68,7 +133,25 @@ fn show(control: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+
+    #[test]
+    fn members_that_are_down_are_named_with_the_consequence() {
+        let outages_of = |n2: bool, n3: bool| {
+            outages(&json!({"node": "n1",
+                "peers": [{"node": "n2", "url": "b", "reachable": n2}, {"node": "n3", "url": "c", "reachable": n3}],
+                "control": {"members": [{"node": "n1", "url": "a", "votes": true, "coordinates": true},
+                    {"node": "n2", "url": "b", "votes": true, "leads": true},
+                    {"node": "n3", "url": "c", "votes": true}]}}))
+        };
+        assert!(outages_of(true, true).is_empty());
+        assert_eq!(
+            outages_of(true, false),
+            ["down, or unreachable from n1: n3"]
+        );
+        assert!(outages_of(false, true)[1].contains("the log of n1 says why"));
+        assert!(outages_of(false, false)[1].starts_with("no quorum: 1 of 3"));
+        assert!(outages(&json!({"node": "n1", "control": null})).is_empty());
+    }
 
     #[test]
     fn each_member_has_a_row_with_what_it_is() {

@@ -1,6 +1,7 @@
 //! `tidegate restore`: a database as it was at a position, or in a second.
 
 mod at;
+mod times;
 
 use std::path::{Path, PathBuf};
 
@@ -44,8 +45,8 @@ pub struct RestoreArgs {
     /// Restores the latest state as a replica of the original cluster, instead of as a new cluster
     #[arg(long, conflicts_with_all = ["file", "at"])]
     as_replica: bool,
-    /// Recovery target: a time such as 2026-12-17T18:00:05Z or @1797530405, or a position (a bare number). The last
-    /// state at or before it is restored. Default: the latest state
+    /// Recovery target: a time such as 2026-12-17T18:00:05Z, '5m ago' or @1797530405, or a position (a bare number).
+    /// The last state at or before it is restored. Default: the latest state
     #[arg(long, value_name = "TIME|POSITION", value_parser = At::parse)]
     at: Option<At>,
     /// Stops at the last state, at or before the target, that the archive has digests to verify

@@ -122,8 +122,14 @@ fn show(status: &Value) -> String {
             text += &note(&format!("peer {}: {problem}", word(&peer["node"])));
         }
     }
+    for outage in super::members::outages(status) {
+        text += &note(&outage);
+    }
     for (check, reason) in status["alarms"].as_object().into_iter().flatten() {
         text += &note(&format!("alarm: {check}: {}", word(reason)));
+    }
+    for (check, warning) in status["warnings"].as_object().into_iter().flatten() {
+        text += &note(&format!("warning: {check}: {}", word(warning)));
     }
     text
 }

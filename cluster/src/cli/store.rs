@@ -61,8 +61,9 @@ impl StoreArgs {
             ca: path(&self.backup_ca),
             keys: path(&self.backup_key_file),
         };
-        if let Some(doubt) = destination::doubt(to, &access) {
-            eprintln!("tidegate: warning: {doubt}");
+        let ignored = destination::ignored_variables(to, &access);
+        for warning in destination::doubt(to, &access).into_iter().chain(ignored) {
+            eprintln!("tidegate: warning: {warning}");
         }
         destination::connect(to, &access).map_err(Failure::usage)
     }

@@ -9,11 +9,12 @@ use clap::{Args, Subcommand};
 use comfy_table::Table;
 use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use serde_json::json;
-use tidegate_access::files;
+use tidegate_access::{files, text};
 
 use super::{Exit, Failure, Output};
 use crate::auth::Role;
 use crate::auth::tokens::{self, Entry};
+use crate::config::units;
 
 /// What to do.
 #[derive(Subcommand)]
@@ -42,8 +43,8 @@ pub struct CreateArgs {
     /// Role that the token grants
     #[arg(long, value_enum)]
     role: Role,
-    /// Validity period, such as 90d. Default: valid until revoked
-    #[arg(long, value_name = "DAYS", value_parser = days)]
+    /// Validity period, such as 90d, 2w or 1y, in whole days. Default: valid until revoked
+    #[arg(long, value_name = "DURATION", value_parser = days)]
     expires: Option<u32>,
     #[command(flatten)]
     list: List,
@@ -152,12 +153,12 @@ impl List {
     }
 
     fn read(&self) -> Result<(String, Vec<Entry>), Failure> {
-        let text = match fs::read_to_string(&self.file) {
+        let text = match File::open(&self.file).and_then(text::read) {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             text => text.map_err(|error| self.failed(&error))?,
         };
         let entries = tokens::parse(&text).map_err(|why| self.failed(&why))?;
-        Ok((files::without_bom(&text).to_owned(), entries))
+        Ok((text, entries))
     }
 
     /// Call it while the lock of [`Self::hold`] is held.
@@ -201,8 +202,14 @@ fn table(entries: &[Entry]) -> Table {
     table
 }
 
+/// The file holds a token's last day, so a period in hours could not be kept. Months and years are rounded.
 fn days(text: &str) -> Result<u32, String> {
-    let days = text.strip_suffix('d').and_then(|days| days.parse().ok());
+    const DAY: u64 = 86_400;
+    let seconds = units::span(text).map(|span| span.as_secs());
+    let seconds = seconds.filter(|seconds| seconds % DAY == 0 || *seconds > 28 * DAY);
+    let days = seconds.and_then(|seconds| u32::try_from((seconds + DAY / 2) / DAY).ok());
     days.filter(|days| (1..=36_500).contains(days))
-        .ok_or_else(|| format!("`{text}` is not a number of days such as 90d"))
+        .ok_or_else(|| {
+            format!("`{text}` is not a period of 1 to 36500 whole days, such as 90d, 2w or 1y")
+        })
 }

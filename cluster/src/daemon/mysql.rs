@@ -1,13 +1,17 @@
 //! The sockets for MySQL clients, and the server behind them.
 
-use std::os::unix::fs::FileTypeExt;
+use std::fs::Permissions;
+use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::sync::Arc;
 
-use tokio::net::{TcpListener, UnixListener};
+use tokio::net::{TcpListener, UnixListener, UnixSocket};
 
 use super::{Error, Node, bind};
 use crate::config::MysqlConfig;
 use crate::front::mysql::{MysqlServer, serve, sweep};
+
+/// The kernel lowers it to `net.core.somaxconn`.
+const BACKLOG: u32 = 65_535;
 
 /// Bound before anything is touched.
 pub(super) struct Sockets {
@@ -16,21 +20,29 @@ pub(super) struct Sockets {
 }
 
 impl Sockets {
-    pub(super) fn bind(config: &MysqlConfig) -> Result<Self, Error> {
+    pub(super) fn bind(config: &MysqlConfig, mode: Option<u32>) -> Result<Self, Error> {
+        let socket = config.socket.as_deref();
         Ok(Self {
             port: config.address.map(bind).transpose()?,
-            socket: config.socket.as_deref().map(bind_socket).transpose()?,
+            socket: socket.map(|path| bind_socket(path, mode)).transpose()?,
         })
     }
 }
 
 /// What a killed process has left there is replaced; nothing else is.
-fn bind_socket(path: &std::path::Path) -> Result<UnixListener, Error> {
+fn bind_socket(path: &std::path::Path, mode: Option<u32>) -> Result<UnixListener, Error> {
     let is_socket = std::fs::metadata(path).is_ok_and(|file| file.file_type().is_socket());
     if is_socket && std::os::unix::net::UnixStream::connect(path).is_err() {
         std::fs::remove_file(path).ok();
     }
-    UnixListener::bind(path).map_err(|error| {
+    let bound = UnixSocket::new_stream().and_then(|socket| {
+        socket.bind(path)?;
+        if let Some(mode) = mode {
+            std::fs::set_permissions(path, Permissions::from_mode(mode))?;
+        }
+        socket.listen(BACKLOG)
+    });
+    bound.map_err(|error| {
         Error::Unsupported(format!("listen.mysql_socket {}: {error}", path.display()))
     })
 }

@@ -90,6 +90,7 @@ impl Health {
         body["failing"] = reasons(failing);
         body["alarms"] = reasons(passing);
         crate::activity::add_locks(&mut body);
+        body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body
     }
 }
@@ -115,6 +116,13 @@ impl View {
         let status = self.status();
         let bounds = &self.health.bounds;
         let mut checks = readiness::checks(&status, bounds, Instant::now());
+        // A warning fails no check: certificates that are valid for a day are always about to expire.
+        for (name, warning) in self.health.guards.expiry_warnings() {
+            let check = checks.iter_mut().find(|check| check.name == name);
+            if let Some(Ok(detail)) = check.map(|check| &mut check.outcome) {
+                *detail = format!("warning: {warning}");
+            }
+        }
         if let Some(bound) = query.lag_bound("maxlag")? {
             replace(&mut checks, readiness::lag_check(&status, bound));
         }

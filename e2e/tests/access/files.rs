@@ -1,7 +1,7 @@
 //! The files of tokens, keys and certificates: how commands write them, and what a node warns of.
 
 use std::fs;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 use std::process::Command;
 
 use anyhow::{Result, ensure};
@@ -125,5 +125,146 @@ async fn a_jwt_whose_audience_is_not_checked_is_accepted_with_a_warning() -> Res
             "{log}"
         );
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_token_that_expires_soon_is_a_warning_that_fails_no_check() -> Result<()> {
+    let dir = TempDir::new()?;
+    let certs = certificates(dir.path(), &["n1"]).await?;
+    let [list, own] = ["tokens", "token"].map(|name| certs.join(name).display().to_string());
+    for (name, period) in [("payroll", "48h"), ("later", "1y"), ("sooner", "1w")] {
+        command(&[
+            "token",
+            "create",
+            name,
+            "--role",
+            "read",
+            "--expires",
+            period,
+            "--file",
+            &list,
+        ])
+        .await?;
+    }
+    // As `tidegate token create > token` saves it in Windows PowerShell.
+    let token = format!(
+        "\u{feff}{}\r\n",
+        tokens::create(&list, "ops", "read").await?
+    );
+    fs::write(
+        &own,
+        Vec::from_iter(token.encode_utf16().flat_map(u16::to_le_bytes)),
+    )?;
+    let tls = tidegate_e2e::certs::flags(&certs.join("n1"));
+    let flags: Vec<&str> = tls
+        .iter()
+        .map(String::as_str)
+        .chain(["--tokens-file", &list])
+        .collect();
+    let node = started(&dir, &flags).await?;
+    let (code, checks) = node.client().health("/readyz/tokens").await?;
+    ensure!(
+        code == 200 && checks.contains("warning: 2 tokens expire soon"),
+        "{checks}"
+    );
+    ensure!(
+        !checks.contains("payroll"),
+        "the health listener needs no token: {checks}"
+    );
+    let checks = node.client().readyz_verbose().await;
+    ensure!(checks.contains("tls_cert ok: valid until 2"), "{checks}");
+    let status = command(&[
+        "status",
+        "--url",
+        &node.client().url(),
+        "--token-file",
+        &own,
+    ])
+    .await?;
+    ensure!(
+        status.contains("warning: tokens: 2 tokens expire soon"),
+        "{status}"
+    );
+    Ok(())
+}
+
+#[tokio::test]
+async fn config_check_warns_of_files_that_it_cannot_open() -> Result<()> {
+    let dir = TempDir::new()?;
+    let file = dir.path().join("tidegate.toml").display().to_string();
+    let text = format!(
+        "[node]\nmemory = '1Gi'\ndata_dir = '{file}.new'\n[auth]\ntokens_file = '{file}.missing'\n\
+         jwt_key_file = '{file}'\n[backup]\nretention = '30d'\ncredentials_file = 'instance'\n"
+    );
+    fs::write(&file, text)?;
+    let said = command(&["config", "check", &file]).await?;
+    let is_named = said.contains("warning: auth.tokens_file: cannot open");
+    ensure!(is_named && said.matches("warning").count() == 1, "{said}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_mysql_socket_gets_the_configured_mode() -> Result<()> {
+    let dir = TempDir::new()?;
+    let socket = dir.path().join("mysql.sock").display().to_string();
+    let _node = started(
+        &dir,
+        &["--mysql-socket", &socket, "--mysql-socket-mode", "0660"],
+    )
+    .await?;
+    ensure!(fs::metadata(&socket)?.mode() & 0o777 == 0o660);
+    std::os::unix::net::UnixStream::connect(&socket)?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn what_root_creates_in_the_directory_of_another_user_belongs_to_that_user() -> Result<()> {
+    const OWNER: (u32, u32) = (4_242, 4_343);
+    let (dir, home) = (TempDir::new()?, TempDir::new()?);
+    if let Err(error) = chown(&home, Some(OWNER.0), Some(OWNER.1)) {
+        tidegate_e2e::skipped::skip(&format!("chown needs root: {error}"));
+        return Ok(());
+    }
+    let at = |name: &str| home.path().join(name).display().to_string();
+    let (node, backups) = (
+        started(&dir, &[]).await?,
+        dir.path().join("b").display().to_string(),
+    );
+    command(&["backup", &node.client().url(), "--to", &backups]).await?;
+    fs::write(at("roots-own"), "")?;
+    command(&["restore", &backups, "--data-dir", &at("")]).await?;
+    command(&["restore", &backups, "--data-dir", &at("new/data")]).await?;
+    command(&[
+        "certs",
+        "init",
+        &at("certs"),
+        "--cluster",
+        "c",
+        "--node",
+        "n1",
+    ])
+    .await?;
+    command(&["certs", "renew", &at("certs")]).await?;
+    tokens::create(&at("tokens"), "app", "read").await?;
+    let (mut left, mut seen) = (vec![home.path().to_owned()], 0);
+    while let Some(path) = left.pop() {
+        let found = fs::metadata(&path)?;
+        let is_given = (found.uid(), found.gid()) == OWNER;
+        ensure!(
+            is_given != path.ends_with("roots-own"),
+            "{}",
+            path.display()
+        );
+        left.extend(
+            fs::read_dir(&path)
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|entry| entry.path()),
+        );
+        seen += 1;
+    }
+    ensure!(seen >= 15, "{seen}");
     Ok(())
 }

@@ -5,6 +5,7 @@ mod contents;
 mod faults;
 mod repairs;
 mod s3;
+mod starts;
 mod stores;
 mod targets;
 mod turns;
@@ -143,7 +144,7 @@ async fn a_backup_becomes_a_plain_file_that_sqlite_reads_and_writes() -> Result<
     ensure!(one("PRAGMA integrity_check")? == "ok");
     ensure!(one("PRAGMA journal_mode")? == "delete");
     let names = "SELECT group_concat(name) FROM (SELECT name FROM sqlite_schema WHERE name NOT LIKE \
-                 'sqlite\\_%' ESCAPE '\\' AND name NOT LIKE '\\_\\_turso%' ESCAPE '\\' ORDER BY name)";
+                 'sqlite\\_%' ESCAPE '\\' ORDER BY name)";
     let names = one(names)?;
     ensure!(names == "Item,item_v,log,noted", "{names}");
     // The trigger is awake, and the counter goes on, also behind what was deleted.
@@ -152,6 +153,9 @@ async fn a_backup_becomes_a_plain_file_that_sqlite_reads_and_writes() -> Result<
     ensure!(found == "4 a,b,here", "{found}");
     let version: i64 = sqlite.query_row("PRAGMA user_version", [], |row| row.get(0))?;
     ensure!(version == 7);
+    drop(sqlite);
+    let data = dir.path().join("imported");
+    answer(&["import", text(&file)?, "--data-dir", text(&data)?]).await?;
     Ok(())
 }
 

@@ -36,6 +36,27 @@ async fn order(node: &Node, arguments: &[&str]) -> Result<(i32, String)> {
 }
 
 #[tokio::test]
+async fn members_and_status_say_who_is_down_and_that_the_quorum_is_lost() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &CALM).await?;
+    cluster.wait_ready().await?;
+    cluster.nodes[1].kill()?;
+    cluster.nodes[2].kill()?;
+    let url = cluster.nodes[0].client().url();
+    for (command, exit) in [("members", 0), ("status", 1)] {
+        let says = async || {
+            let (code, said) = tidegate(&[command, "--url", &url], LIMIT)
+                .await
+                .unwrap_or_default();
+            let is_told = said.contains("from n1: n2, n3") && said.contains("no quorum: 1 of 3");
+            is_told && code == exit
+        };
+        cluster.nodes[0].wait_for(command, LIMIT, says).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn members_replace_a_dead_primary_and_hand_over_without_loss() -> Result<()> {
     let dir = TempDir::new()?;
     let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &CALM_ACK_1).await?;

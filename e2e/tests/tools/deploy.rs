@@ -160,6 +160,40 @@ async fn every_configuration_that_is_shipped_is_valid() -> Result<()> {
     Ok(())
 }
 
+#[test]
+fn the_systemd_unit_can_write_the_paths_that_the_examples_use() -> Result<()> {
+    let unit = shipped("systemd/tidegate.service")?;
+    let writable = unit.lines().filter_map(|line| match line.split_once('=')? {
+        ("StateDirectory", name) => Some(format!("/var/lib/{name}")),
+        ("RuntimeDirectory", name) => Some(format!("/run/{name}")),
+        ("ReadWritePaths", path) => Some(path.trim_start_matches('-').to_owned()),
+        _ => None,
+    });
+    let writable: Vec<String> = writable.collect();
+    let examples = shipped("systemd/tidegate.toml")? + &shipped("../docs/backup.md")?;
+    for path in [
+        "/var/lib/tidegate",
+        "/run/tidegate/mysql.sock",
+        "/var/backups/shop",
+    ] {
+        let is_writable = writable.iter().any(|dir| Path::new(path).starts_with(dir));
+        ensure!(
+            examples.contains(path) && is_writable,
+            "{path}: {writable:?}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
+fn cert_manager_keeps_the_key_of_the_ca_and_names_each_pod() -> Result<()> {
+    let all = shipped("k8s/components/cert-manager/certificates.yaml")?;
+    let authority = all.split("---").find(|one| one.contains("isCA: true"));
+    ensure!(authority.context("a CA")?.contains("rotationPolicy: Never"));
+    ensure!((0..3).all(|pod| all.contains(&format!("- tidegate-{pod}.tidegate-peers"))));
+    Ok(())
+}
+
 impl Selector {
     /// True when OpenMetrics text has such a series; a family without any counts as one.
     fn is_in(&self, metrics: &str) -> bool {

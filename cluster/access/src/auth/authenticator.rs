@@ -12,6 +12,7 @@ use super::Role;
 use super::jwt::{Claims, Keys};
 use super::tokens::{self, Hash};
 use crate::enforcement::Enforcement;
+use crate::expiry;
 use crate::reload::{Reloadable, Renew, read};
 
 /// Signatures that are not checked again; then all are forgotten.
@@ -275,6 +276,21 @@ impl Authenticator {
     /// A client asked for more than it may.
     pub fn note_forbidden(&self) {
         self.forbidden.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Counts the tokens that are still valid but expire soon. It names none, because `/readyz` needs no token.
+    pub fn expiry_warning(&self) -> Option<String> {
+        let (known, now) = (self.known.get(), now());
+        let ends = known.own.values().filter_map(|own| own.ends);
+        let soon: Vec<i64> = ends
+            .filter(|ends| now < *ends && expiry::is_near(*ends, now))
+            .collect();
+        let first = expiry::utc(*soon.iter().min()?);
+        let which = match soon.len() {
+            1 => format!("a token expires at {first}"),
+            count => format!("{count} tokens expire soon, the first at {first}"),
+        };
+        Some(format!("{which}: see `tidegate token list`"))
     }
 
     /// What is to be told of it.

@@ -67,6 +67,9 @@ enum Audience {
 struct Databases {
     ro: Option<Names>,
     rw: Option<Names>,
+    /// The same with the right to ATTACH, which has no meaning here.
+    roa: Option<Names>,
+    rwa: Option<Names>,
 }
 
 #[derive(Deserialize)]
@@ -170,7 +173,8 @@ impl Payload {
     fn role(&self) -> Option<Role> {
         if let Some(databases) = &self.p {
             let covers = |names: &Option<Names>| names.as_ref().is_some_and(Names::covers_this);
-            return match (covers(&databases.rw), covers(&databases.ro)) {
+            let writes = covers(&databases.rw) || covers(&databases.rwa);
+            return match (writes, covers(&databases.ro) || covers(&databases.roa)) {
                 (true, _) => Some(Role::Schema),
                 (false, true) => Some(Role::Read),
                 (false, false) => None,
@@ -262,6 +266,10 @@ mod tests {
             role(json!({"p": {"rw": {"ns": ["default"]}}})),
             Some(Role::Schema)
         );
+        for (claim, granted) in [("roa", Role::Read), ("rwa", Role::Schema)] {
+            let payload = json!({"p": {claim: {"ns": ["default"]}}, "exp": i64::MAX});
+            assert_eq!(role(payload), Some(granted));
+        }
         for other in [
             json!({"a": "admin"}),
             json!({"id": "other"}),

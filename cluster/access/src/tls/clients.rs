@@ -14,9 +14,10 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
+use super::chain::{Validity, is_for_servers};
 use super::explain::{explain, of};
 use super::material::{
-    certificates, not_after, private_key, provider, roots, warn_of_open_key, wrong_key,
+    certificates, private_key, provider, roots, sort_chain, warn_of_open_key, wrong_key,
 };
 use super::peers::{HANDSHAKE_MAX, TlsStatus};
 use crate::enforcement::Enforcement;
@@ -43,7 +44,8 @@ struct Contents {
 
 struct Material {
     server: Arc<ServerConfig>,
-    not_after: i64,
+    validity: Validity,
+    is_for_servers: bool,
 }
 
 /// How clients are spoken with. One for the life of the process.
@@ -79,9 +81,12 @@ impl ClientTlsFiles {
     }
 
     fn material(&self, contents: &Contents) -> Result<Material, String> {
-        let chain = certificates(&self.cert, &contents.cert)?;
-        let not_after = not_after(&self.cert, &chain[0])?;
+        let mut chain = certificates(&self.cert, &contents.cert)?;
         let key = private_key(&self.key, &contents.key)?;
+        sort_chain(&mut chain, &key);
+        let validity =
+            Validity::of(&self.cert, &chain, &[]).map_err(|why| why.message(&self.cert))?;
+        let is_for_servers = is_for_servers(&chain[0]);
         let server = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&TLS13, &TLS12])
             .map_err(|error| error.to_string())?;
@@ -101,16 +106,28 @@ impl ClientTlsFiles {
         server.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(Material {
             server: Arc::new(server),
-            not_after,
+            validity,
+            is_for_servers,
         })
     }
 }
 
 impl Material {
     fn complaint(&self, files: &ClientTlsFiles) -> Option<String> {
-        let is_over = self.not_after < OffsetDateTime::now_utc().unix_timestamp();
-        is_over.then(|| format!("{} has expired: clients refuse it", files.cert.display()))
+        let usage = || {
+            format!(
+                "{} lacks the extended key usage serverAuth",
+                files.cert.display()
+            )
+        };
+        let why = self.validity.problem(now());
+        let why = why.or_else(|| (!self.is_for_servers).then(usage))?;
+        Some(format!("{why}: clients refuse it"))
     }
+}
+
+fn now() -> i64 {
+    OffsetDateTime::now_utc().unix_timestamp()
 }
 
 impl ClientTls {
@@ -139,7 +156,7 @@ impl ClientTls {
         let newer = self.current.problem();
         TlsStatus {
             mode: self.mode.as_str(),
-            ends: current.not_after,
+            ends: current.validity.not_after(),
             problem: newer.or_else(|| current.complaint(&self.files)),
             handshakes: [
                 ("accepted", count(&self.accepted)),
@@ -149,6 +166,16 @@ impl ClientTls {
             links: None,
             reloads: self.current.counts(),
         }
+    }
+
+    /// Says which certificate of the chain expires soon, if one does.
+    pub fn expiry_warning(&self) -> Option<String> {
+        self.current.get().validity.warning(now())
+    }
+
+    /// True when the certificate itself has expired, whatever the state of its issuers.
+    pub fn is_expired(&self) -> bool {
+        self.current.get().validity.is_leaf_expired(now())
     }
 
     /// Waits for a client's first word, and speaks with it as it does. An error is the rest of a sentence about it.

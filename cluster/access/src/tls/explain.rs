@@ -2,6 +2,10 @@
 
 use rustls::{AlertDescription, CertificateError, Error, InvalidMessage};
 
+/// The rest of a sentence about a server that presents what `openssl req -x509` creates by default.
+pub const CA_AS_LEAF: &str = "has a CA certificate (CA:TRUE) as its own: issue a certificate from that CA, or create a \
+    self-signed one with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE`";
+
 /// What the one at the other end does, or has: the rest of a sentence about it.
 pub fn explain(error: &Error) -> String {
     use CertificateError as C;
@@ -24,6 +28,9 @@ pub fn explain(error: &Error) -> String {
                 format!("has a certificate for {}", presented.join(", "))
             }
             C::NotValidForName => "has a certificate for another node".to_owned(),
+            C::Other(other) if matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)) => {
+                CA_AS_LEAF.to_owned()
+            }
             other => format!("has a certificate that is not accepted: {other}"),
         },
         Error::NoCertificatesPresented => "presented no certificate".to_owned(),

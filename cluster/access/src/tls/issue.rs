@@ -23,6 +23,7 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::pem::parse_x509_pem;
 
 use super::names::Names;
+use crate::{owner, text};
 
 /// Ends the name of a CA, before which its cluster's stands.
 const AUTHORITY: &str = " authority";
@@ -242,11 +243,13 @@ fn names_in(folder: &Path, pem: &str) -> Made<Vec<String>> {
 }
 
 fn create_dir(dir: &Path) -> Made<()> {
-    fs::create_dir_all(dir).map_err(|error| failed(dir, &error))
+    owner::creating_dir(dir, || fs::create_dir_all(dir)).map_err(|error| failed(dir, &error))
 }
 
 fn read(path: &Path) -> Made<String> {
-    fs::read_to_string(path).map_err(|error| failed(path, &error))
+    fs::File::open(path)
+        .and_then(text::read)
+        .map_err(|error| failed(path, &error))
 }
 
 /// What is there is never written over: a lost CA is a new one on every node.
@@ -264,7 +267,9 @@ fn write_new(path: &Path, text: &str, mode: u32) -> Made<()> {
             path.display()
         ),
         _ => failed(path, &error),
-    })
+    })?;
+    owner::inherit_or_warn(path);
+    Ok(())
 }
 
 fn replace(path: &Path, text: &str, mode: u32) -> Made<()> {

@@ -18,13 +18,13 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
-use time::OffsetDateTime;
-use x509_parser::prelude::{FromDer, X509Certificate};
 
+use super::chain::{self, Validity};
 use super::clock::{self, Clock};
 use super::explain::{explain, is_about_time};
 use super::names::{self, Names};
 use super::revalidation::Shown;
+use crate::expiry::utc;
 use crate::reload::read;
 
 /// Where the set lies.
@@ -52,8 +52,9 @@ pub struct Material {
     pub server: Arc<ServerConfig>,
     /// For those that are made.
     pub client: Arc<ClientConfig>,
-    /// When the certificate ends, in seconds since 1970.
+    /// When the certificate or one of its issuers expires, in seconds since 1970.
     pub not_after: i64,
+    validity: Validity,
     other_end: OtherEnd,
 }
 
@@ -90,9 +91,13 @@ impl Files {
         node: &str,
         clock: &Clock,
     ) -> Result<Material, String> {
-        let chain = certificates(&self.cert, &contents.cert)?;
+        let mut chain = certificates(&self.cert, &contents.cert)?;
         let authorities = roots(&self.ca, &contents.ca)?;
         let key = private_key(&self.key, &contents.key)?;
+        sort_chain(&mut chain, &key);
+        let anchors = certificates(&self.ca, &contents.ca)?;
+        let validity =
+            Validity::of(&self.cert, &chain, &anchors).map_err(|why| why.message(&self.cert))?;
         self.check_names(&chain[0], names, node)?;
         let wrong_key = |error: rustls::Error| wrong_key(&self.cert, &self.key, &error);
         let unusable = |error: &dyn std::error::Error| format!("{}: {error}", self.ca.display());
@@ -135,7 +140,8 @@ impl Files {
         Ok(Material {
             server: Arc::new(server),
             client: Arc::new(client),
-            not_after: not_after(&self.cert, &chain[0])?,
+            not_after: validity.not_after(),
+            validity,
             other_end,
         })
     }
@@ -164,6 +170,12 @@ impl Material {
     pub fn complaint(&self) -> Option<String> {
         let error = self.other_end.judge().err()?;
         Some(self.other_end.told(&error))
+    }
+
+    /// Says which certificate of the chain expires soon, if one does.
+    pub fn expiry_warning(&self) -> Option<String> {
+        self.validity
+            .warning(seconds(clock::now(&self.other_end.clock)))
     }
 
     /// This certificate has ended or is not valid yet, by this node's clock: one of the two is wrong.
@@ -210,19 +222,15 @@ impl OtherEnd {
         match is_about_time(error) {
             true => format!(
                 "{wrong}. This node's clock says {}",
-                told(clock::now(&self.clock))
+                utc(seconds(clock::now(&self.clock)))
             ),
             false => wrong,
         }
     }
 }
 
-fn told(at: UnixTime) -> String {
-    let seconds = i64::try_from(at.as_secs()).unwrap_or(i64::MAX);
-    match OffsetDateTime::from_unix_timestamp(seconds) {
-        Ok(at) => format!("{} {:02}:{:02} UTC", at.date(), at.hour(), at.minute()),
-        Err(error) => error.to_string(),
-    }
+fn seconds(at: UnixTime) -> i64 {
+    i64::try_from(at.as_secs()).unwrap_or(i64::MAX)
 }
 
 /// Why this key cannot be used with this certificate.
@@ -251,7 +259,9 @@ pub(super) fn warn_of_open_key(path: &Path) -> bool {
 /// The certificates that a file holds.
 pub fn certificates(path: &Path, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
-    let found = found.map_err(|error| format!("{} is damaged: {error}", path.display()))?;
+    let damaged = |error| format!("{} is damaged: {error}", path.display());
+    let found =
+        found.map_err(|error| encrypted_key(path, pem).unwrap_or_else(|| damaged(error)))?;
     match found.is_empty() {
         true => Err(format!(
             "{} contains no certificate in PEM format",
@@ -263,8 +273,25 @@ pub fn certificates(path: &Path, pem: &[u8]) -> Result<Vec<CertificateDer<'stati
 
 /// The key that a file holds.
 pub fn private_key(path: &Path, pem: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
+    let missing = |error| format!("{} contains no private key: {error}", path.display());
     PrivateKeyDer::from_pem_slice(pem)
-        .map_err(|error| format!("{} contains no private key: {error}", path.display()))
+        .map_err(|error| encrypted_key(path, pem).unwrap_or_else(|| missing(error)))
+}
+
+/// The error for a key with a passphrase, in PKCS #8 or in OpenSSL's traditional format.
+fn encrypted_key(path: &Path, pem: &[u8]) -> Option<String> {
+    let (text, path) = (String::from_utf8_lossy(pem), path.display());
+    let marks = ["BEGIN ENCRYPTED PRIVATE KEY", "Proc-Type: 4,ENCRYPTED"];
+    marks.iter().any(|mark| text.contains(mark)).then(|| {
+        format!("{path} contains an encrypted private key: remove the passphrase with `openssl pkey -in {path} -out NEW`")
+    })
+}
+
+/// Orders the certificates of a file as TLS presents them: the one of this key, then its issuers.
+pub fn sort_chain(certificates: &mut [CertificateDer<'static>], key: &PrivateKeyDer<'_>) {
+    let key = provider().key_provider.load_private_key(key.clone_key());
+    let public = key.ok().and_then(|key| Some(key.public_key()?.to_vec()));
+    chain::sort(certificates, &public.unwrap_or_default());
 }
 
 /// The CAs that a file holds.
@@ -280,10 +307,4 @@ pub fn roots(path: &Path, pem: &[u8]) -> Result<Arc<RootCertStore>, String> {
         })?;
     }
     Ok(Arc::new(store))
-}
-
-pub(super) fn not_after(path: &Path, certificate: &CertificateDer<'_>) -> Result<i64, String> {
-    let (_, parsed) = X509Certificate::from_der(certificate)
-        .map_err(|error| format!("{} is damaged: {error}", path.display()))?;
-    Ok(parsed.validity().not_after.timestamp())
 }

@@ -49,7 +49,7 @@ pub struct Counts {
 pub struct TlsStatus {
     /// `prefer` or `require`.
     pub mode: &'static str,
-    /// When the certificate ends, in seconds since 1970.
+    /// When the certificate or one of its issuers expires, in seconds since 1970.
     pub ends: i64,
     /// What is wrong with it, or with newer files.
     pub problem: Option<String>,

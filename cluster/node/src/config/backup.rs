@@ -42,11 +42,41 @@ pub struct Access {
 pub fn check(to: &str, access: &Access) -> Result<(), String> {
     match to.strip_prefix(BUCKET) {
         Some(bucket) => check_bucket(bucket, access),
-        None if to.contains("://") => Err(format!(
+        None if directory(to).contains("://") => Err(format!(
             "`{to}` is neither a directory nor of the form s3://bucket/prefix"
         )),
         None => Ok(()),
     }
+}
+
+/// The path that `to` names if it is no bucket: itself, or that of a `file:///path` URL without escapes.
+pub fn directory(to: &str) -> &str {
+    let path = to.strip_prefix("file://");
+    path.filter(|path| path.starts_with('/') && !path.contains('%'))
+        .unwrap_or(to)
+}
+
+/// Warnings about variables that AWS's tools would obey, but that have no effect here.
+pub fn ignored_variables(to: &str, access: &Access) -> Vec<String> {
+    if !to.starts_with(BUCKET) {
+        return Vec::new();
+    }
+    let value = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let mut warnings = Vec::new();
+    if value("AWS_PROFILE").is_some_and(|profile| profile != "default") {
+        warnings.push(
+            "AWS_PROFILE is ignored: only the [default] profile of backup.credentials_file is read"
+                .to_owned(),
+        );
+    }
+    for name in ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"] {
+        if access.endpoint.is_none() && value(name).is_some() {
+            warnings.push(format!(
+                "{name} is ignored, so requests go to AWS: set backup.endpoint or TIDEGATE_BACKUP_ENDPOINT"
+            ));
+        }
+    }
+    warnings
 }
 
 /// A warning when `to` names a local folder, but a bucket seems to be meant.

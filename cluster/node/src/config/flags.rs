@@ -9,7 +9,7 @@ use tidegate_access::enforcement::Enforcement;
 use super::keys::{KEYS, Kind};
 use super::low::{Low, Origin};
 use super::{Config, Extra, Problems};
-use crate::config::backup::doubt;
+use crate::config::backup::{doubt, ignored_variables};
 
 /// Everything the command line says about the configuration.
 #[derive(Debug, Clone, Default)]
@@ -49,8 +49,10 @@ impl ConfigFlags {
             );
         }
         warnings.extend(token_file_warning(&config));
-        let backup = config.backup.iter();
-        warnings.extend(backup.filter_map(|backup| doubt(&backup.to, &backup.access)));
+        if let Some(backup) = &config.backup {
+            warnings.extend(doubt(&backup.to, &backup.access));
+            warnings.extend(ignored_variables(&backup.to, &backup.access));
+        }
         Ok((config, extra, warnings))
     }
 }

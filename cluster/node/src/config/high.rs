@@ -325,7 +325,9 @@ impl Config {
         };
         config.check(&mut read);
         // So that all problems are reported together.
-        Extra::read(&mut read);
+        if Extra::read(&mut read).restore_if_empty {
+            config.check_restore_if_empty(&mut read);
+        }
         if read.problems.is_empty() {
             Ok(config)
         } else {

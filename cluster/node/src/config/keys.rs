@@ -67,7 +67,12 @@ pub(super) struct Alias {
 }
 
 /// The usual terms for keys that were released under other names.
-const ALIASES: [Alias; 3] = [
+const ALIASES: [Alias; 4] = [
+    Alias {
+        of: "backup.keep",
+        path: "backup.retention",
+        flag: "backup-retention",
+    },
     Alias {
         of: "sql.permit_wait",
         path: "sql.write_lock_wait",

@@ -38,7 +38,8 @@ pub struct Low {
 impl Low {
     /// Reads a file. Every unknown key and every value of a wrong type is a problem.
     pub fn from_file(path: &Path) -> Result<Self, Problems> {
-        let text = std::fs::read_to_string(path).map_err(|e| {
+        let text = std::fs::File::open(path).and_then(tidegate_access::text::read);
+        let text = text.map_err(|e| {
             let place = path.display().to_string();
             Problems(vec![Problem::new(place, format!("cannot be read: {e}"))])
         })?;

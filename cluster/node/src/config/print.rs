@@ -60,15 +60,20 @@ const HEAD: &str = "\
 Keys are set in a TOML file (`tidegate serve --config FILE`), by `TIDEGATE_…` variables, which override
 the file, and by flags, which override both. Every key has a default, so a first try needs no file. An
 unknown key is an error that names the nearest known one; an unknown `TIDEGATE_` variable is only a
-warning, because Kubernetes sets some of its own. Sizes are numbers of bytes or `\"64MiB\"`, `\"2GB\"`;
-durations are `\"250ms\"`, `\"5s\"`, `\"2m\"`.
+warning, because Kubernetes sets some of its own. The file is UTF-8, or UTF-16 with a byte order mark.
+
+| Value | Examples | Notes |
+|---|---|---|
+| Size | `1048576`, `\"64MiB\"`, `\"1Gi\"`, `\"2GB\"`, `\"512M\"` | As in Kubernetes, `Ki`, `Mi`, `Gi` and `Ti` are powers of 1024, and `k`, `M`, `G` and `T` powers of 1000, with or without `B`. `512m` is rejected as ambiguous |
+| Duration | `\"250ms\"`, `\"1.5s\"`, `\"1h30m\"`, `\"30d\"`, `\"2 weeks\"` | `m` is a minute, a `month` 30.44 days and `y` 365.25 days. At most 10 years. `5M` and `5` are rejected as ambiguous |
 
 `\"auto\"` is derived at startup from the CPU and memory limits of the cgroup (v1 and v2) or the
 machine. Each derived value is logged with its origin; a value that you set is always used.
 
 Nodes do not compare the settings marked *Must agree on all nodes*: keep them equal yourself.
 
-`tidegate config check FILE` validates a file; `tidegate config default` prints a complete one.
+`tidegate config check FILE` validates a file, and warns about certificate, key and token files
+that it cannot open. `tidegate config default` prints a complete file.
 ";
 
 fn sections() -> Vec<(&'static str, Vec<&'static Key>)> {

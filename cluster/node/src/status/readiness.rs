@@ -17,9 +17,11 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_access::expiry;
 use tidegate_engine::SlotState;
 use tidegate_replica::source::retention;
 
+use crate::config::units;
 use crate::status::{NodeStatus, Probe, ReplicaStatus, Role, State, Verdict};
 
 /// A node with fewer free bytes than this is low on disk space.
@@ -113,8 +115,21 @@ pub const CHECKS: [&str; 16] = [
 ];
 
 impl LagBound {
-    /// Reads `5s`, `500changes`, `16MB`.
+    /// Reads a duration, a size with its unit, or `500changes`.
     pub fn parse(text: &str) -> Option<Self> {
+        let has_unit = text.ends_with(|c: char| c.is_ascii_alphabetic());
+        let seconds = || units::span(text).map(|span| Self::Seconds(span.as_secs_f64()));
+        let bytes = || {
+            units::bytes(text)
+                .ok()
+                .filter(|_| has_unit)
+                .map(Self::Bytes)
+        };
+        Self::parse_number(text).or_else(seconds).or_else(bytes)
+    }
+
+    /// Any floating-point number before one of the first release's units.
+    fn parse_number(text: &str) -> Option<Self> {
         let number = |digits: &str| digits.trim().parse::<f64>().ok().filter(|n| *n >= 0.0);
         if let Some(digits) = text.strip_suffix("changes") {
             return digits.trim().parse().ok().map(Self::Changes);
@@ -244,10 +259,10 @@ fn ok(detail: &str) -> Outcome {
 fn tls_cert(status: &NodeStatus) -> Outcome {
     let all = [&status.tls, &status.client_tls].into_iter().flatten();
     let problems: Vec<String> = all.clone().filter_map(|tls| tls.problem.clone()).collect();
-    match (problems.is_empty(), all.count()) {
+    match (problems.is_empty(), all.map(|tls| tls.ends).min()) {
         (false, _) => Err(problems.join("; ")),
-        (true, 0) => ok("not in use"),
-        (true, _) => ok("good"),
+        (true, None) => ok("not in use"),
+        (true, Some(ends)) => Ok(format!("valid until {}", expiry::utc(ends))),
     }
 }
 

@@ -150,6 +150,11 @@ fn lag_bounds_have_three_units_and_include_their_limit() {
     assert_eq!(LagBound::parse("250ms"), Some(LagBound::Seconds(0.25)));
     assert_eq!(LagBound::parse("500changes"), Some(LagBound::Changes(500)));
     assert_eq!(LagBound::parse("16MB"), Some(LagBound::Bytes(16_000_000)));
+    assert_eq!(LagBound::parse("1m30s"), Some(LagBound::Seconds(90.0)));
+    assert_eq!(LagBound::parse("16m"), Some(LagBound::Seconds(960.0)));
+    assert_eq!(LagBound::parse("16M"), Some(LagBound::Bytes(16_000_000)));
+    assert_eq!(LagBound::parse("1Mi"), Some(LagBound::Bytes(1 << 20)));
+    assert_eq!(LagBound::parse("16"), None);
     assert_eq!(LagBound::parse("many"), None);
     assert!(LagBound::Changes(0).admits(&Lag::default()));
     let mut status = replica();

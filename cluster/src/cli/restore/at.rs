@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
+use tidegate_engine::clock::now_ms;
 use tidegate_replica::ids::ClusterId;
-use time::{Date, Month, PrimitiveDateTime, Time, UtcOffset};
 
+use super::times;
 use crate::backup::clock::utc;
 use crate::backup::plan::{Plan, Point, Target};
 
@@ -36,18 +37,22 @@ impl At {
         if let Ok(position) = text.parse() {
             at.target = Target::Position(position);
         } else if let Some(unix) = text.strip_prefix('@') {
+            let unix = unix.split_once('.').map_or(unix, |(whole, _)| whole);
             let second = unix.parse().ok().filter(|unix| *unix < UNIX_SECONDS.end);
             let second = second
                 .ok_or("@ must be followed by a Unix time in seconds, such as @1797530405")?;
             at.target = Target::Second(u64::cast_signed(second));
         } else if let Some((cluster, epoch, position)) = header(text) {
             (at.target, at.origin) = (Target::Position(position), Some((cluster, epoch)));
+        } else if let Some(second) =
+            times::absolute(text).or_else(|| times::relative(text, now_ms() / 1000))
+        {
+            at.target = Target::Second(second);
         } else {
             // Other forms without a zone are likelier to mean local time.
-            at.is_zoneless =
-                text.len() == utc(0).len() && second(text).is_err() && text.contains(' ');
-            let zone = if at.is_zoneless { "Z" } else { "" };
-            at.target = Target::Second(second(&format!("{text}{zone}"))?);
+            at.is_zoneless = text.len() == utc(0).len() && text.contains(' ');
+            let second = times::absolute(&format!("{text}Z")).filter(|_| at.is_zoneless);
+            at.target = Target::Second(second.ok_or_else(|| advice(text))?);
         }
         Ok(at)
     }
@@ -144,6 +149,22 @@ impl At {
     }
 }
 
+/// For a value that is neither a time nor a position.
+fn advice(text: &str) -> String {
+    let is_time_with = |more: &str| times::absolute(&format!("{text}{more}")).is_some();
+    if is_time_with(" UTC") {
+        format!("the time has no zone: write '{text} UTC', or add an offset such as +02:00")
+    } else if is_time_with(" 00:00 UTC") {
+        format!(
+            "the date has no time and zone: for the end of that day in UTC, write '{text} 23:59:59 UTC'"
+        )
+    } else {
+        "write a position, or a valid time with its zone: 2026-12-17T18:00:05Z, '2026-12-17 18:00:05 UTC', '5m ago', \
+         @1797530405"
+            .to_owned()
+    }
+}
+
 /// A state, as it is printed.
 pub(super) fn described(point: Point) -> String {
     format!(
@@ -163,59 +184,6 @@ fn header(text: &str) -> Option<(String, u64, u64)> {
         epoch.parse().ok()?,
         position.parse().ok()?,
     ))
-}
-
-/// Seconds since 1970. Without a zone a time would mean another moment on each machine.
-fn second(text: &str) -> Result<i64, String> {
-    let wrong = || {
-        "write a position, or a time with its zone: 2026-12-17T18:00:05Z, '2026-12-17 18:00:05 UTC', @1797530405"
-            .to_owned()
-    };
-    let text = text.to_ascii_uppercase();
-    let (date, rest) = text.split_once(['T', ' ']).ok_or_else(wrong)?;
-    let (time, zone) = rest.split_at(rest.find(['Z', 'U', '+', '-']).ok_or_else(wrong)?);
-    let whole = time.trim_end().split('.').next().unwrap_or_default();
-    let [year, month, day] = numbers(date, '-').ok_or_else(wrong)?;
-    let clock =
-        numbers(whole, ':').or_else(|| numbers(whole, ':').map(|[hour, minute]| [hour, minute, 0]));
-    let [hour, minute, second] = clock.ok_or_else(wrong)?;
-    let small = |number: i32| u8::try_from(number).map_err(|_| wrong());
-    let out = |error: &dyn std::fmt::Display| format!("{text}: {error}");
-    let month = Month::try_from(small(month)?).map_err(|e| out(&e))?;
-    let date = Date::from_calendar_date(year, month, small(day)?).map_err(|e| out(&e))?;
-    let time = Time::from_hms(small(hour)?, small(minute)?, small(second)?).map_err(|e| out(&e))?;
-    let zone =
-        UtcOffset::from_whole_seconds(offset(zone).ok_or_else(wrong)?).map_err(|e| out(&e))?;
-    Ok(PrimitiveDateTime::new(date, time)
-        .assume_offset(zone)
-        .unix_timestamp())
-}
-
-/// Seconds east of Greenwich: `Z`, `UTC`, `+02`, `+0200` or `+02:00`.
-fn offset(zone: &str) -> Option<i32> {
-    if matches!(zone, "Z" | "UTC") {
-        return Some(0);
-    }
-    let (sign, shift) = zone.split_at_checked(1)?;
-    let [hours, minutes] = match (numbers(shift, ':'), shift.len()) {
-        (Some([hours]), 2) => [hours, 0],
-        (Some([both]), 4) => [both / 100, both % 100],
-        _ => numbers(shift, ':')?,
-    };
-    let seconds = (hours < 26 && minutes < 60).then(|| hours * 3600 + minutes * 60)?;
-    match sign {
-        "+" => Some(seconds),
-        "-" => Some(-seconds),
-        _ => None,
-    }
-}
-
-fn numbers<const N: usize>(text: &str, between: char) -> Option<[i32; N]> {
-    let parts = text
-        .split(between)
-        .map(|part| part.parse().ok().filter(|n| *n >= 0));
-    let parts: Vec<i32> = parts.collect::<Option<_>>()?;
-    parts.try_into().ok()
 }
 
 #[cfg(test)]
@@ -238,6 +206,15 @@ mod tests {
             "2026-12-17 18:00:05 UTC",
             "2026-12-17 18:00:05",
             "@1797530405",
+            "@1797530405.25",
+            "20261217T180005Z",
+            "2026-12-17T19:00:05,123456789+01:00",
+            "2026-12-17 18:00:05 GMT",
+            "2026-12-17 19:00:05.5 +0100 CET",
+            "Thu, 17 Dec 2026 18:00:05 GMT",
+            "17 Dec 2026 19:00:05 +0100",
+            "Thu Dec 17 18:00:05 UTC 2026",
+            "Thu Dec 17 13:00:05 2026 -0500",
         ] {
             assert_eq!(target(text), Ok(Target::Second(1_797_530_405)), "{text}");
         }
@@ -255,8 +232,36 @@ mod tests {
             "2026-12-17Z",
             "@1797530405000",
             "-5",
+            "Thu, 17 Dec 2026 18:00:05 CST",
+            "2026-12-17 06:00:05.1 PM UTC",
+            "5M ago",
         ] {
             assert!(target(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_duration_counts_back_from_now() {
+        for text in ["5m ago", "5 minutes ago", "4m60s ago", "-5m", "5m"] {
+            assert_eq!(times::relative(text, 1_000), Some(700), "{text}");
+            let before = now_ms() / 1000;
+            let Target::Second(second) = At::parse(text).expect(text).target else {
+                panic!("{text} is a time");
+            };
+            assert!((before..=now_ms() / 1000).contains(&(second + 300)));
+        }
+        assert_eq!(times::relative("now", 1_000), Some(1_000));
+    }
+
+    #[test]
+    fn the_advice_for_a_time_without_a_zone_is_accepted() {
+        for text in ["2026-12-17T18:00:05", "2026-12-17 18:00", "2026-12-17"] {
+            let advice = At::parse(text).expect_err(text);
+            let advised = advice.split('\'').nth(1).expect("a quoted value");
+            assert!(
+                advised.starts_with(text) && At::parse(advised).is_ok(),
+                "{advice}"
+            );
         }
     }
 }

@@ -18,6 +18,8 @@ spec:
   privateKey:
     algorithm: ECDSA
     size: 256
+    # The default since cert-manager 1.18 is Always. Clients would not trust a CA that was renewed with a new key.
+    rotationPolicy: Never
   issuerRef:
     name: tidegate-self
     kind: Issuer
@@ -50,7 +52,7 @@ spec:
     name: tidegate
     kind: Issuer
 ---
-# The host names that clients connect to.
+# The host names that clients connect to. For clients in other namespaces, add tidegate.NAMESPACE.svc.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
@@ -60,6 +62,10 @@ spec:
   dnsNames:
     - tidegate
     - tidegate-primary
+    # Listed one by one: curl, Node and rustls accept no wildcard above a single label.
+    - tidegate-0.tidegate-peers
+    - tidegate-1.tidegate-peers
+    - tidegate-2.tidegate-peers
     - "*.tidegate-peers"
   usages: [digital signature, server auth]
   privateKey:

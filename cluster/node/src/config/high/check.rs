@@ -6,7 +6,7 @@ use tidegate_access::tls::names;
 use tidegate_replica::dial::{WITHOUT_TLS, asks_for_tls};
 
 use super::reader::{Reader, valid_id};
-use super::{Config, Mode};
+use super::{Config, Mode, RoleSetting};
 
 impl Config {
     /// Reports every rule that is broken.
@@ -31,6 +31,23 @@ impl Config {
             read.problem(
                 "sql.transaction_total",
                 "must not be below sql.transaction_idle",
+            );
+        }
+    }
+
+    /// A restored database is a new cluster, which the surviving nodes of the old one would refuse.
+    pub(super) fn check_restore_if_empty(&self, read: &mut Reader<'_>) {
+        let (path, cluster) = ("backup.restore_if_empty", &self.cluster);
+        if self.backup.is_none() {
+            read.problem(path, "needs backup.to");
+        }
+        if !cluster.peers.is_empty()
+            || cluster.primary.is_some()
+            || cluster.role != RoleSetting::Primary
+        {
+            read.problem(
+                path,
+                "is only for a primary without peers: an empty member of a cluster copies a snapshot from the others",
             );
         }
     }

@@ -20,6 +20,10 @@ pub struct Extra {
     pub changes_retention: Duration,
     /// Open streams of the change feed at most.
     pub subscribers_max: usize,
+    /// Permissions of the MySQL socket, instead of those that the umask leaves.
+    pub mysql_socket_mode: Option<u32>,
+    /// An empty data directory is restored from the archive at startup.
+    pub restore_if_empty: bool,
 }
 
 /// How transactions that may write relate to each other.
@@ -69,8 +73,21 @@ impl Extra {
             subscribers_max: read.size("changes.subscribers_max"),
             slow_statement: read.duration("log.slow_statement"),
             transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
+            mysql_socket_mode: file_mode(read, "listen.mysql_socket_mode"),
+            restore_if_empty: read.flag("backup.restore_if_empty"),
         }
     }
+}
+
+fn file_mode(read: &mut Reader<'_>, path: &'static str) -> Option<u32> {
+    let text = read.text(path);
+    let mode = u32::from_str_radix(&text, 8)
+        .ok()
+        .filter(|mode| *mode <= 0o777);
+    if mode.is_none() && !text.is_empty() {
+        read.problem(path, format!("`{text}` is not an octal mode such as 0660"));
+    }
+    mode
 }
 
 impl Default for Extra {

@@ -181,6 +181,14 @@ pub const KEYS: &[Key] = &[
         "Unix socket for local MySQL clients, which they use when the host is `localhost`. Empty: disabled.",
     ),
     node(
+        "listen.mysql_socket_mode",
+        "mysql-socket-mode",
+        Kind::Text,
+        "\"\"",
+        "Permissions of that socket, in octal: `0660` admits the node's group, `0666` every local user. Empty: \
+         set by the umask.",
+    ),
+    node(
         "listen.insecure",
         "insecure-listen",
         Kind::Flag,
@@ -692,6 +700,14 @@ pub const KEYS: &[Key] = &[
         "\"\"",
         "Name of the only node that may write the archive, for stores without conditional writes. Empty: any node \
          may take over archiving.",
+    ),
+    node(
+        "backup.restore_if_empty",
+        "backup-restore-if-empty",
+        Kind::Flag,
+        "false",
+        "Restores the latest state from `backup.to` at startup if the data directory has no database. The node \
+         does not start if the archive cannot be read. Only for a primary without peers.",
     ),
     node(
         "backup.endpoint",

@@ -1,0 +1,73 @@
+//! Restores the latest state of a destination when no operator is there to choose a cluster.
+//!
+//! Every restore begins a new cluster, so a destination collects several. A restored cluster continues at a higher
+//! position and a later time than its origin. One that was started empty by mistake is later too, but at a lower
+//! position; then nothing is restored.
+
+use std::path::Path;
+
+use super::destination::{self, Access, BUCKET};
+use super::folder::Folder;
+use super::plan::{Plan, Point, Target};
+use super::restore::{self, Becomes};
+use crate::Error;
+
+/// What was restored.
+#[derive(Debug, Clone)]
+pub struct Restored {
+    /// The cluster that wrote the archive.
+    pub cluster: String,
+    /// The restored state.
+    pub reached: Point,
+    /// The last state that was compared with digests.
+    pub proven: Point,
+}
+
+/// The clusters that have backups in `to`. A directory that does not exist yet has none.
+pub fn clusters(to: &str, access: &Access) -> Result<Vec<Folder>, Error> {
+    let destination = destination::connect(to, access)?;
+    if !to.starts_with(BUCKET)
+        && matches!(
+            Path::new(destination::directory(to)).try_exists(),
+            Ok(false)
+        )
+    {
+        return Ok(Vec::new());
+    }
+    Folder::find_all(&destination)
+}
+
+/// Restores into a data directory; `None` when `to` holds no backup.
+pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Restored>, Error> {
+    let by_hand = |error: Error| {
+        Error::Failed(format!(
+            "{error}. Restore the data directory with `tidegate restore`"
+        ))
+    };
+    let mut all = Vec::new();
+    for folder in clusters(to, access)? {
+        all.push((Plan::to(&folder, Target::End).map_err(by_hand)?, folder));
+    }
+    let Some((plan, folder)) = all.iter().max_by_key(|(plan, _)| plan.reached().position) else {
+        return Ok(None);
+    };
+    let reached = plan.reached();
+    if let Some((_, later)) = all
+        .iter()
+        .find(|(plan, _)| plan.reached().committed_ms > reached.committed_ms)
+    {
+        return Err(Error::NotRecoverable(format!(
+            "{to} holds backups of several clusters: {} has the highest position, but {} the latest commit. Choose \
+             one with `tidegate restore --cluster`",
+            folder.cluster(),
+            later.cluster()
+        )));
+    }
+    let proven =
+        restore::restore(folder, plan, &Becomes::Node(data_dir.to_owned())).map_err(by_hand)?;
+    Ok(Some(Restored {
+        cluster: folder.cluster().to_owned(),
+        reached,
+        proven: proven.at,
+    }))
+}
