@@ -1485,6 +1485,27 @@ PRAGMA user_version(11);
 -- ## PRAGMA application_id
 PRAGMA application_id = 1234567;
 
+-- # Settings and maintenance
+
+-- setup
+CREATE TABLE upkeep(id INTEGER PRIMARY KEY, v);
+INSERT INTO upkeep VALUES (1, 'one');
+
+-- ## storage settings, which have no effect
+PRAGMA journal_mode = DELETE;
+PRAGMA synchronous = NORMAL;
+PRAGMA journal_size_limit = 67108864;
+PRAGMA wal_autocheckpoint = 1000;
+PRAGMA auto_vacuum = INCREMENTAL;
+INSERT INTO upkeep(v) VALUES (sqlite_compileoption_used('ENABLE_MATH_FUNCTIONS'));
+
+-- ## VACUUM, ANALYZE and PRAGMA wal_checkpoint, which do nothing
+VACUUM;
+ANALYZE;
+ANALYZE upkeep;
+PRAGMA wal_checkpoint(TRUNCATE);
+INSERT INTO upkeep(v) VALUES ('after');
+
 -- # Values
 
 -- setup

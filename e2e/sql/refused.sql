@@ -120,9 +120,7 @@ ATTACH DATABASE ':memory:' AS other;
 -- expect: refused attach
 DETACH other;
 
--- ## VACUUM and VACUUM INTO
--- expect: refused vacuum
-VACUUM;
+-- ## VACUUM INTO
 -- expect: refused vacuum
 VACUUM INTO '/tmp/copy.db';
 
@@ -135,11 +133,9 @@ SELECT load_extension('evil.so');
 -- setup
 CREATE TABLE dif(id INTEGER PRIMARY KEY, a, b);
 
--- ## ANALYZE
+-- ## writing statistics
 -- expect: refused analyze
-ANALYZE;
--- expect: refused analyze
-ANALYZE dif;
+DELETE FROM sqlite_stat1;
 
 -- ## functions that write or belong to a connection
 -- expect: refused function
@@ -171,19 +167,15 @@ EXPLAIN ALTER TABLE dif ADD COLUMN c;
 -- expect: refused pragma_setting
 PRAGMA journal_mode = 'mvcc';
 -- expect: refused pragma_setting
-PRAGMA journal_mode = DELETE;
+PRAGMA locking_mode = EXCLUSIVE;
 -- expect: refused pragma_setting
-PRAGMA synchronous = OFF;
+PRAGMA secure_delete = ON;
 -- expect: refused pragma_setting
 PRAGMA capture_data_changes_conn('off');
 -- expect: refused pragma_setting
 PRAGMA unstable_capture_data_changes_conn('off');
 -- expect: refused pragma_setting
 PRAGMA query_only = 1;
--- expect: refused pragma_setting
-PRAGMA wal_checkpoint(TRUNCATE);
--- expect: refused pragma_setting
-PRAGMA page_size = 8192;
 
 -- ## settings that change what statements mean
 -- expect: refused pragma_semantics

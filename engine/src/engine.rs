@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::adapter::Connection;
+use crate::adapter::{Connection, table_exists};
 use crate::batch::apply::Applier;
 use crate::change::Seq;
 use crate::clock;
@@ -81,6 +81,12 @@ impl Engine {
         let store = Store::open_with(&options.data_dir, options.synchronous, options.cache_kib)?;
         let mut connection = store.reader()?;
         let facts = CurrentFacts::read(&mut connection)?;
+        if table_exists(&mut connection, names::STATISTICS_TABLE)? {
+            tracing::info!(
+                "queries are planned by the statistics of an imported file, which are never updated and can make \
+                 joins slower; `DROP TABLE sqlite_stat1` removes them"
+            );
+        }
         let log = (read_head(&mut connection)?, meta::floor(&mut connection)?);
         connection.close()?;
         let files = OpenFiles::of(&store.database_path())?;

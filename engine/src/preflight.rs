@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn a_refused_object_does_not_exist_for_what_follows() {
-        let script = "CREATE TABLE a(x UNIQUE ON CONFLICT REPLACE);\nVACUUM;\nSELECT 'x";
+        let script = "CREATE TABLE a(x UNIQUE ON CONFLICT REPLACE);\nVACUUM INTO 'x';\nSELECT 'x";
         let expected = [
             (1, Some("on_conflict_replace")),
             (2, Some("vacuum")),

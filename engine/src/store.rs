@@ -198,6 +198,8 @@ impl Store {
     /// A connection that can only read.
     pub fn reader(&self) -> Result<Connection> {
         let mut connection = self.bare()?;
+        // Clients read this setting.
+        self.set_synchronous(&mut connection)?;
         connection.execute("PRAGMA query_only = 1", &[])?;
         Ok(connection)
     }

@@ -91,6 +91,8 @@ impl<'f> Inspector<'f> {
             if self.place == Place::Schema {
                 return Err(refusals::SCHEMA_TABLE_IN_SCHEMA.refuse(name));
             }
+        } else if names::same(name, names::STATISTICS_TABLE) && self.place == Place::Statement {
+            // Where it does not exist, the engine says so.
         } else if names::is_reserved(name) {
             return Err(sql_error(format!("no such table: {name}")));
         } else if self.is_pragma_answered(name) {

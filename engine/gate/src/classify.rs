@@ -9,7 +9,7 @@ use super::refusals;
 use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
-use super::{check, ddl, objects, pragmas, reach, rewrite, texts, walk, workarounds};
+use super::{check, ddl, maintenance, objects, pragmas, reach, rewrite, texts, walk, workarounds};
 use crate::error::Result;
 use crate::names;
 use crate::stored_text::carried;
@@ -37,6 +37,14 @@ pub(super) fn classify(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Re
         Stmt::Savepoint { name } => named(name, "SAVEPOINT", Kind::Savepoint),
         Stmt::Release { name } => named(name, "RELEASE", Kind::Release),
         Stmt::Reindex { name } => reindex(name.as_ref(), text, facts),
+        Stmt::Vacuum { name, into } => {
+            maintenance::check_vacuum(name.as_ref(), into.is_some())?;
+            Ok(plain(Kind::Empty, String::new()))
+        }
+        Stmt::Analyze { name } => {
+            maintenance::check_analyze(name.as_ref(), facts)?;
+            Ok(plain(Kind::Empty, String::new()))
+        }
         Stmt::Pragma { name, body } => {
             let ruling = pragmas::rule(name, body.as_ref(), facts)?;
             let sql = ruling.sql.unwrap_or_else(|| text.to_owned());
@@ -263,6 +271,9 @@ fn check_target(statement: &Stmt, facts: &SchemaFacts) -> Result<Target> {
     if objects::is_schema_table(table) {
         return Err(refusals::SCHEMA_TABLE_WRITE.refuse(table));
     }
+    if names::same(table, names::STATISTICS_TABLE) {
+        return Err(refusals::ANALYZE.refuse(table));
+    }
     if names::is_reserved(table) && !objects::is_sequence_table(table) {
         return Err(sql_error(format!("no such table: {table}")));
     }
@@ -339,8 +350,6 @@ fn check_explained(statement: &Stmt) -> Result<()> {
 pub(super) fn refuse(statement: &Stmt) -> crate::error::Error {
     let refusal = match statement {
         Stmt::Attach { .. } | Stmt::Detach { .. } => refusals::ATTACH,
-        Stmt::Vacuum { .. } => refusals::VACUUM,
-        Stmt::Analyze { .. } => refusals::ANALYZE,
         Stmt::CreateVirtualTable(_) => refusals::VIRTUAL_TABLE,
         Stmt::CreateMaterializedView { .. } => refusals::MATERIALIZED_VIEW,
         Stmt::CreateType { .. }

@@ -54,6 +54,12 @@ pub(super) fn check(
             DdlInfo::Logged
         }
         Stmt::DropTable { tbl_name: name, .. }
+            if names::same(name.name.as_str(), names::STATISTICS_TABLE) =>
+        {
+            objects::check_schema(name)?;
+            DdlInfo::Logged
+        }
+        Stmt::DropTable { tbl_name: name, .. }
         | Stmt::DropView {
             view_name: name, ..
         }

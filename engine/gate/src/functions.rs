@@ -66,7 +66,7 @@ pub(super) fn is_table_function_allowed(name: &str) -> bool {
 }
 
 /// The allowed functions by group, for the documentation.
-pub(super) const ALLOWED: [(&str, &str); 8] = [
+pub(super) const ALLOWED: [(&str, &str); 9] = [
     ("Core", CORE),
     ("Aggregates", AGGREGATE),
     ("Window functions", WINDOW),
@@ -74,6 +74,7 @@ pub(super) const ALLOWED: [(&str, &str); 8] = [
     ("JSON", JSON),
     ("Mathematics", MATH),
     ("The engine's own", EXTENSION),
+    ("Compile options, and not in the schema", COMPILE_OPTIONS),
     ("For MySQL clients, and not in the schema", MYSQL),
 ];
 
@@ -141,6 +142,8 @@ const EXTENSION: &str = "\
     vector_distance_dot vector_distance_jaccard vector_distance_l2 vector_extract \
     vector_slice";
 
+const COMPILE_OPTIONS: &str = "sqlite_compileoption_get sqlite_compileoption_used";
+
 /// Ours, for what statements of MySQL clients become. A schema with one could only be read by us.
 const MYSQL: &str = "\
     mysql_add mysql_addtime mysql_as_number mysql_ascii mysql_char mysql_concat_ws mysql_conv \
@@ -167,6 +170,7 @@ const MYSQL: &str = "\
 pub(super) fn is_kept_out_of_schemas(name: &str) -> bool {
     name.get(..6)
         .is_some_and(|head| head.eq_ignore_ascii_case("mysql_"))
+        || words(COMPILE_OPTIONS).any(|known| names::same(known, name))
 }
 
 /// Allowed in FROM. The PRAGMAs among them only read, and what they say of internal objects

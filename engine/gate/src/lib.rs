@@ -43,6 +43,7 @@ mod functions;
 mod inspected;
 mod light;
 mod limits;
+mod maintenance;
 mod not_null_keys;
 mod objects;
 mod parsing;

@@ -3,9 +3,9 @@
 //! The engine answers a PRAGMA that it does not know with nothing, and obeys many that would
 //! break replication (`journal_mode`, `synchronous`, capture itself). So every name has a
 //! rule here, and a name without one is an error. Three kinds deserve a word: **hints**
-//! (cache sizes, time-outs) are accepted and ignored, because they change no result; a
-//! **fixed** setting answers with the value it has here, and accepts just that value;
-//! `foreign_keys` belongs to the session, which is why it never reaches a connection.
+//! (caches, time-outs, how the file is stored) change no result, so they accept any value and go on
+//! answering with the node's; a **fixed** setting answers with the value it has here, and accepts just
+//! that value; `foreign_keys` belongs to the session, which is why it never reaches a connection.
 
 use turso_parser::ast::{Expr, Literal, PragmaBody, QualifiedName, UnaryOperator};
 
@@ -14,6 +14,7 @@ use super::refusals::{self, Refusal};
 use super::schema_facts::SchemaFacts;
 use super::syntax::sql_error;
 use super::{HeaderField, Kind};
+use crate::builtins::COMPILE_OPTIONS;
 use crate::error::Result;
 use crate::names;
 
@@ -38,6 +39,16 @@ enum Rule {
     Fixed(&'static str, &'static Refusal),
     /// Accepted and ignored; reads as this value.
     Hint(&'static str),
+    /// The same for one that SQLite also answers when it is set.
+    EchoedHint(&'static str),
+    /// Accepted and ignored; the connection has the answer.
+    OfNode,
+    /// Any of SQLite's modes may be asked for. As there, the answer is the one in force.
+    JournalMode,
+    /// The node schedules its checkpoints itself.
+    Checkpoint,
+    /// Lists [`COMPILE_OPTIONS`].
+    CompileOptions,
     /// Does nothing, with or without an argument.
     Nothing,
     /// Stored in the file's header and replicated.
@@ -61,7 +72,9 @@ const COLLATION_LIST: &str = "SELECT 0 AS seq, 'RTRIM' AS name UNION ALL SELECT 
     UNION ALL SELECT 2, 'BINARY'";
 const MODULE_LIST: &str = "SELECT 'json_each' AS name UNION ALL SELECT 'json_tree' \
     UNION ALL SELECT 'generate_series'";
-const COMPILE_OPTIONS: &str = "SELECT '' AS compile_options WHERE 0";
+/// SQLite's answer when it was not blocked and has no pages to count.
+const NO_CHECKPOINT: &str = "SELECT 0 AS busy, -1 AS log, -1 AS checkpointed";
+const JOURNAL_MODES: [&str; 6] = ["delete", "truncate", "persist", "memory", "wal", "off"];
 
 /// Every PRAGMA with a rule, by group, for lookup and documentation.
 const RULES: &[(&str, Rule)] = &[
@@ -78,24 +91,17 @@ const RULES: &[(&str, Rule)] = &[
     ("table_list", Rule::Listed),
     ("database_list", Rule::Answer(DATABASE_LIST)),
     ("collation_list", Rule::Answer(COLLATION_LIST)),
-    ("compile_options", Rule::Answer(COMPILE_OPTIONS)),
+    ("compile_options", Rule::CompileOptions),
     ("function_list", Rule::Read),
     ("schema_version", Rule::Read),
     ("page_count", Rule::Read),
-    ("page_size", Rule::Read),
     ("freelist_count", Rule::Read),
     ("integrity_check", Rule::Check),
     ("quick_check", Rule::Check),
     ("encoding", Rule::Fixed("UTF-8", SETTING)),
-    ("journal_mode", Rule::Fixed("wal", SETTING)),
-    ("synchronous", Rule::Fixed("2", SETTING)),
-    ("auto_vacuum", Rule::Fixed("0", SETTING)),
     ("secure_delete", Rule::Fixed("0", SETTING)),
     ("locking_mode", Rule::Fixed("normal", SETTING)),
     ("query_only", Rule::Fixed("0", SETTING)),
-    ("wal_autocheckpoint", Rule::Fixed("0", SETTING)),
-    ("automatic_index", Rule::Fixed("1", SETTING)),
-    ("trusted_schema", Rule::Fixed("1", SETTING)),
     ("read_uncommitted", Rule::Fixed("0", SEMANTICS)),
     ("reverse_unordered_selects", Rule::Fixed("0", SEMANTICS)),
     ("legacy_alter_table", Rule::Fixed("0", SEMANTICS)),
@@ -107,6 +113,19 @@ const RULES: &[(&str, Rule)] = &[
     ("full_column_names", Rule::Fixed("0", SEMANTICS)),
     ("short_column_names", Rule::Fixed("1", SEMANTICS)),
     ("empty_result_callbacks", Rule::Fixed("0", SEMANTICS)),
+    ("journal_mode", Rule::JournalMode),
+    ("synchronous", Rule::OfNode),
+    ("page_size", Rule::OfNode),
+    ("auto_vacuum", Rule::Hint("0")),
+    ("wal_autocheckpoint", Rule::EchoedHint("0")),
+    ("journal_size_limit", Rule::EchoedHint("-1")),
+    ("fullfsync", Rule::Hint("0")),
+    ("checkpoint_fullfsync", Rule::Hint("0")),
+    ("cell_size_check", Rule::Hint("0")),
+    ("soft_heap_limit", Rule::EchoedHint("0")),
+    ("automatic_index", Rule::Hint("1")),
+    // It restricts functions that applications register, and there are none.
+    ("trusted_schema", Rule::Hint("1")),
     ("busy_timeout", Rule::Hint("0")),
     ("cache_size", Rule::Hint("-2000")),
     ("cache_spill", Rule::Hint("1")),
@@ -119,10 +138,9 @@ const RULES: &[(&str, Rule)] = &[
     ("legacy_file_format", Rule::Nothing),
     ("foreign_key_check", Rule::ForeignKeyCheck),
     ("module_list", Rule::Answer(MODULE_LIST)),
-    ("wal_checkpoint", Rule::Refused(SETTING)),
+    ("wal_checkpoint", Rule::Checkpoint),
+    ("incremental_vacuum", Rule::Nothing),
     ("max_page_count", Rule::Refused(SETTING)),
-    ("incremental_vacuum", Rule::Refused(SETTING)),
-    ("journal_size_limit", Rule::Refused(SETTING)),
     ("data_sync_retry", Rule::Refused(SETTING)),
     ("capture_data_changes_conn", Rule::Refused(SETTING)),
     ("unstable_capture_data_changes_conn", Rule::Refused(SETTING)),
@@ -159,18 +177,22 @@ pub(super) fn rule(
         PragmaBody::Equals(value) | PragmaBody::Call(value) => value.as_ref(),
     });
     match (rule, value) {
-        (Rule::Read | Rule::Check, None) => Ok(read(None)),
+        (Rule::Read | Rule::Check | Rule::OfNode, None) => Ok(read(None)),
         (Rule::Read, Some(_)) => Err(SETTING.refuse(&pragma)),
         (Rule::Check, Some(value)) => check_about(value).map(|()| read(None)),
         (Rule::Answer(sql), None) => Ok(read(Some((*sql).to_owned()))),
-        (Rule::Answer(_), Some(_)) => Err(SETTING.refuse(&pragma)),
+        (Rule::CompileOptions, None) => Ok(read(Some(compile_options()))),
+        (Rule::Answer(_) | Rule::CompileOptions, Some(_)) => Err(SETTING.refuse(&pragma)),
+        (Rule::JournalMode, Some(mode)) if !is_journal_mode(mode) => Err(SETTING.refuse(&pragma)),
+        (Rule::JournalMode, _) => Ok(read(Some(constant(&pragma, "wal")))),
+        (Rule::Checkpoint, _) => Ok(read(Some(NO_CHECKPOINT.to_owned()))),
         (Rule::Listed, value) => listed(&pragma, value),
-        (Rule::Fixed(fixed, _), None) | (Rule::Hint(fixed), None) => {
+        (Rule::Fixed(fixed, _) | Rule::Hint(fixed), None) | (Rule::EchoedHint(fixed), _) => {
             Ok(read(Some(constant(&pragma, fixed))))
         }
         (Rule::Fixed(fixed, refusal), Some(value)) => set_fixed(&pragma, fixed, refusal, value),
         (Rule::Transaction, None) => Ok(read(Some(constant(&pragma, "0")))),
-        (Rule::Hint(_) | Rule::Nothing | Rule::Transaction, _) => Ok(nothing()),
+        (Rule::Hint(_) | Rule::OfNode | Rule::Nothing | Rule::Transaction, _) => Ok(nothing()),
         (Rule::Header(_), None) => Ok(read(None)),
         (Rule::Header(field), Some(value)) => set_header(&pragma, *field, value),
         (Rule::ForeignKeys, value) => Ok(Ruling {
@@ -193,7 +215,12 @@ pub(super) fn as_select(function: &str, facts: &SchemaFacts) -> Option<String> {
     let (_, rule) = RULES.iter().find(|(known, _)| *known == pragma)?;
     match rule {
         Rule::Answer(sql) => Some((*sql).to_owned()),
-        Rule::Fixed(value, _) | Rule::Hint(value) => Some(constant(pragma, value)),
+        Rule::Fixed(value, _) | Rule::Hint(value) | Rule::EchoedHint(value) => {
+            Some(constant(pragma, value))
+        }
+        Rule::OfNode => Some(format!("SELECT * FROM {function}")),
+        Rule::JournalMode => Some(constant(pragma, "wal")),
+        Rule::CompileOptions => Some(compile_options()),
         Rule::Transaction => Some(constant(pragma, "0")),
         Rule::ForeignKeyCheck => foreign_keys::check_query(facts, None).ok(),
         _ => None,
@@ -222,6 +249,7 @@ pub(super) fn documented() -> [(&'static str, Vec<String>); 4] {
                 | Rule::Listed
                 | Rule::Check
                 | Rule::ForeignKeyCheck
+                | Rule::CompileOptions
                 | Rule::Answer(_) => Some(String::new()),
                 _ => None,
             }),
@@ -242,9 +270,14 @@ pub(super) fn documented() -> [(&'static str, Vec<String>); 4] {
             }),
         ),
         (
-            "Accepted and ignored",
+            "Accepted without effect",
             named(|rule| match rule {
-                Rule::Hint(_) | Rule::Nothing => Some(String::new()),
+                Rule::Hint(_)
+                | Rule::EchoedHint(_)
+                | Rule::OfNode
+                | Rule::JournalMode
+                | Rule::Checkpoint
+                | Rule::Nothing => Some(String::new()),
                 _ => None,
             }),
         ),
@@ -271,6 +304,15 @@ fn constant(pragma: &str, value: &str) -> String {
         Err(_) => names::literal(value),
     };
     format!("SELECT {literal} AS {}", names::quote(pragma))
+}
+
+fn compile_options() -> String {
+    let rows = COMPILE_OPTIONS.map(|option| constant("compile_options", option));
+    rows.join(" UNION ALL ")
+}
+
+fn is_journal_mode(value: &Expr) -> bool {
+    word(value).is_some_and(|mode| JOURNAL_MODES.iter().any(|known| names::same(known, &mode)))
 }
 
 fn listed(pragma: &str, object: Option<&Expr>) -> Result<Ruling> {
@@ -300,14 +342,13 @@ fn set_fixed(pragma: &str, fixed: &str, refusal: &Refusal, value: &Expr) -> Resu
     let wanted = match wanted.as_str() {
         "on" | "yes" | "true" => "1",
         "off" | "no" | "false" => "0",
-        "full" if pragma == "synchronous" => "2",
         "utf8" => "utf-8",
         other => other,
     };
     if !wanted.eq_ignore_ascii_case(fixed) {
         return Err(refusal.refuse(pragma));
     }
-    if matches!(pragma, "journal_mode" | "locking_mode") {
+    if pragma == "locking_mode" {
         return Ok(read(Some(constant(pragma, fixed))));
     }
     Ok(nothing())

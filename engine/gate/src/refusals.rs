@@ -102,17 +102,16 @@ pub(crate) const ATTACH: Refusal = Refusal {
 
 pub(crate) const VACUUM: Refusal = Refusal {
     reason: "vacuum",
-    what: "VACUUM and VACUUM INTO",
-    why: "VACUUM rewrites rows without capturing it, and VACUUM INTO writes a file on \
-             the server",
-    instead: "use `.dump` of `tidegate sql` for a copy; free pages are reused automatically",
+    what: "VACUUM INTO",
+    why: "VACUUM INTO would write a file on the server",
+    instead: "for a copy, use `tidegate backup` and `tidegate restore --file`, or `.dump` of `tidegate sql`",
 };
 
 pub(crate) const ANALYZE: Refusal = Refusal {
     reason: "analyze",
-    what: "ANALYZE",
-    why: "the statistics it writes are not captured, so nodes would plan differently",
-    instead: "leave it out; PRAGMA optimize is accepted and does nothing",
+    what: "writing to sqlite_stat1, the statistics of an imported file",
+    why: "changes to statistics are not replicated, so nodes would plan differently",
+    instead: "remove them from all nodes with DROP TABLE sqlite_stat1",
 };
 
 pub(crate) const WITHOUT_ROWID: Refusal = Refusal {
@@ -249,7 +248,7 @@ pub(crate) const PRAGMA_UNKNOWN: Refusal = Refusal {
 
 pub(crate) const PRAGMA_SETTING: Refusal = Refusal {
     reason: "pragma_setting",
-    what: "PRAGMAs that change how the server runs: journal_mode, synchronous, \
+    what: "PRAGMAs that change how the server runs: locking_mode, secure_delete, \
              query_only and others",
     why: "this is a setting of the server, not of a session",
     instead: "leave it out; the configuration of the server decides",

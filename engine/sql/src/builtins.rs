@@ -7,6 +7,14 @@ use crate::names;
 /// The table in which the MySQL listener keeps its definitions of tables. Its rows are part of the schema.
 pub const DEFINITIONS_TABLE: &str = "mysql_schema";
 
+/// The compile-time options of SQLite that are true of a node. Drivers ask for them to find out what they can use.
+pub const COMPILE_OPTIONS: [&str; 4] = [
+    "ENABLE_MATH_FUNCTIONS",
+    "OMIT_LOAD_EXTENSION",
+    "SOUNDEX",
+    "THREADSAFE=1",
+];
+
 /// `pair(key, value)`: both in one blob.
 pub const PAIR: &str = "_tidegate_pair";
 /// `of_max(pair(key, value))`: the value of the row with the largest key, by how texts compare:

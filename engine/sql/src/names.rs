@@ -28,6 +28,9 @@ pub const SLOTS_TABLE: &str = "_tidegate_slots";
 /// the node.
 pub const NAMES_TABLE: &str = "_tidegate_names";
 
+/// The planner's statistics. Only an imported file has them.
+pub const STATISTICS_TABLE: &str = "sqlite_stat1";
+
 /// The names under which a row's id is known where no column has them.
 pub const ROWID_ALIASES: [&str; 3] = ["rowid", "_rowid_", "oid"];
 

@@ -1,14 +1,14 @@
-//! Functions that the engine lacks, for statements that the gate rewrites.
+//! Functions that the engine lacks: for statements that the gate rewrites, and SQLite's two about compile options.
 //!
-//! Clients cannot call them, and no text that is stored or replicated holds one: other nodes may
-//! run another version, and a file must stay one that SQLite reads.
+//! No text that is stored or replicated holds one: other nodes may run another version, and a file
+//! must stay one that SQLite reads.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
 
 use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
-use tidegate_sql::builtins::{AS_NUMBER, AS_TEXT, OF_MAX, OF_MIN, PAIR};
+use tidegate_sql::builtins::{AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, OF_MAX, OF_MIN, PAIR};
 use turso_core as tc;
 
 use super::recording;
@@ -25,10 +25,12 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
             options = options.extension_function(function);
         }
     }
-    let scalars: [(&str, usize, Compute); 3] = [
+    let scalars: [(&str, usize, Compute); 5] = [
         (PAIR, 2, |args| Pair::pack(&args[0], &args[1])),
         (AS_NUMBER, 1, |args| as_number(&args[0])),
         (AS_TEXT, 1, |args| as_text(&args[0])),
+        ("sqlite_compileoption_used", 1, |args| has_option(&args[0])),
+        ("sqlite_compileoption_get", 1, |args| nth_option(&args[0])),
     ];
     for (name, arguments, compute) in scalars {
         let arity = FunctionArity::Exact(arguments);
@@ -233,6 +235,25 @@ fn as_text(value: &tc::Value) -> tc::Value {
     match value {
         tc::Value::Numeric(_) => tc::Value::from_text(value.to_string()),
         other => other.clone(),
+    }
+}
+
+/// The prefix `SQLITE_` and the option's value may be left out.
+fn has_option(name: &tc::Value) -> tc::Value {
+    if matches!(name, tc::Value::Null) {
+        return tc::Value::Null;
+    }
+    let name = name.to_string().to_ascii_uppercase();
+    let name = name.strip_prefix("SQLITE_").unwrap_or(&name);
+    let is_it = |option: &&str| *option == name || option.split('=').next() == Some(name);
+    tc::Value::from_i64(COMPILE_OPTIONS.iter().any(is_it).into())
+}
+
+fn nth_option(index: &tc::Value) -> tc::Value {
+    let index = index.to_string().parse::<usize>().ok();
+    match index.and_then(|index| COMPILE_OPTIONS.get(index)) {
+        Some(option) => tc::Value::from_text((*option).to_owned()),
+        None => tc::Value::Null,
     }
 }
 

@@ -132,6 +132,14 @@ impl Connection {
         table.is_some_and(|table| table.get_column(column).is_some())
     }
 
+    /// The engine goes on planning by statistics whose table was dropped. Call this in the same transaction: other
+    /// connections take this one's schema at the commit.
+    pub(crate) fn forget_statistics(&mut self) -> Result<()> {
+        self.cache.clear();
+        let forget = |schema: &mut tc::schema::Schema| schema.analyze_stats.tables.clear();
+        contain(|| self.inner.with_schema_mut(forget))
+    }
+
     /// Indexes of a table, those of its constraints included.
     pub(crate) fn index_count(&self, table: &str) -> usize {
         let schema = self.inner.current_schema();

@@ -142,6 +142,11 @@ impl<'s> Change<'s> {
             Stmt::DropTrigger { trigger_name, .. } => {
                 forget(connection, "trigger", trigger_name.name.as_str())
             }
+            Stmt::DropTable { tbl_name, .. }
+                if names::same(tbl_name.name.as_str(), names::STATISTICS_TABLE) =>
+            {
+                connection.forget_statistics()
+            }
             Stmt::DropTable { .. } => (self.before.iter())
                 .try_for_each(|object| forget(connection, &object.kind, &object.name)),
             Stmt::AlterTable(alter) => self.note_altered(connection, alter),

@@ -15,6 +15,7 @@ mod rebuilds;
 mod replays;
 mod roles;
 mod sessions;
+mod settings;
 mod short_reads;
 mod support;
 mod transactions;

@@ -154,9 +154,10 @@ fn what_the_engine_does_not_replicate_is_refused_with_its_reason() {
     for (sql, expected) in [
         ("ATTACH 'x' AS y", "attach"),
         ("DETACH y", "attach"),
-        ("VACUUM", "vacuum"),
+        ("VACUUM aux", "other_schema"),
         ("VACUUM INTO '/tmp/x'", "vacuum"),
-        ("ANALYZE", "analyze"),
+        ("DELETE FROM sqlite_stat1", "analyze"),
+        ("ANALYZE turso_cdc", "internal_table"),
         (
             "CREATE TABLE t(a PRIMARY KEY) WITHOUT ROWID",
             "without_rowid",

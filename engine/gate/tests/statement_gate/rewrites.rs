@@ -169,10 +169,10 @@ fn pragmas_read_or_are_refused() {
     }
     for (sql, expected) in [
         ("PRAGMA journal_mode = 'mvcc'", "pragma_setting"),
-        ("PRAGMA synchronous = off", "pragma_setting"),
+        ("PRAGMA secure_delete = on", "pragma_setting"),
         ("PRAGMA capture_data_changes_conn('off')", "pragma_setting"),
         ("PRAGMA query_only = 1", "pragma_setting"),
-        ("PRAGMA page_size = 512", "pragma_setting"),
+        ("PRAGMA locking_mode = exclusive", "pragma_setting"),
         ("PRAGMA writable_schema = 1", "pragma_semantics"),
         ("PRAGMA ignore_check_constraints = ON", "pragma_semantics"),
         ("PRAGMA nosuch", "pragma_unknown"),
