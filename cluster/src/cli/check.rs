@@ -1,10 +1,15 @@
 //! `tidegate check`: would this schema and these statements replicate?
 
+use std::fs::File;
+use std::path::Path;
+
 use clap::Args;
 use encoding_rs::Encoding;
 use serde_json::json;
 use tidegate_engine::preflight::{Finding, Verdict, check_script};
+use tidegate_engine::sqlite_file::Header;
 
+use super::import::{self, ImportArgs};
 use super::sql::sqlite_dump;
 use super::{Exit, Failure, Output, text};
 
@@ -14,7 +19,7 @@ const SHOWN_MAX: usize = 60;
 /// What to check.
 #[derive(Args)]
 pub struct CheckArgs {
-    /// File of SQL statements; `-` reads standard input
+    /// File of SQL statements, or an SQLite database; `-` reads standard input
     file: String,
     /// Character encoding of the file, such as `windows-1252`; not needed for UTF-8 or with a byte order mark
     #[arg(long, value_parser = text::encoding, value_name = "NAME")]
@@ -24,6 +29,9 @@ pub struct CheckArgs {
 /// Judges without running anything; exit code 1 when a statement would be refused.
 pub fn run(args: &CheckArgs, output: Output) -> Result<Exit, Failure> {
     let name = &args.file;
+    if is_database(Path::new(name)) {
+        return import::run(&ImportArgs::dry_run(name.into()), output);
+    }
     let text = text::read_script(name, args.encoding, &format!("{name}:"))?;
     let findings = check_script(&text).map_err(|e| Failure::failed(format!("{name}: {e}")))?;
     let findings = as_dumped(findings);
@@ -51,6 +59,12 @@ pub fn run(args: &CheckArgs, output: Output) -> Result<Exit, Failure> {
         true => Exit::Success,
         false => Exit::Failure,
     })
+}
+
+/// A pipe is not looked at: what is read from it would be missing from the script.
+fn is_database(path: &Path) -> bool {
+    let has_header = |file: File| matches!(Header::read(&file), Ok(Some(_)));
+    path.is_file() && File::open(path).is_ok_and(has_header)
 }
 
 /// Judges what only dumps of SQLite have as the shell takes it: statistics are passed over, and a

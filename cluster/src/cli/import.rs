@@ -29,6 +29,17 @@ pub struct ImportArgs {
     dry_run: bool,
 }
 
+impl ImportArgs {
+    /// Those of `import --dry-run`.
+    pub fn dry_run(file: PathBuf) -> Self {
+        Self {
+            file,
+            data_dir: PathBuf::new(),
+            dry_run: true,
+        }
+    }
+}
+
 /// Imports; exit code 1 when something in the file would not replicate.
 pub fn run(args: &ImportArgs, output: Output) -> Result<Exit, Failure> {
     let _unfinished = (!args.dry_run).then(|| Unfinished::mark(&args.data_dir));

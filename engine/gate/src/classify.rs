@@ -9,7 +9,10 @@ use super::refusals;
 use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
-use super::{check, ddl, maintenance, objects, pragmas, reach, rewrite, texts, walk, workarounds};
+use super::{
+    check, ddl, maintenance, objects, pragmas, reach, rewrite, texts, unsupported, walk,
+    workarounds,
+};
 use crate::error::Result;
 use crate::names;
 use crate::stored_text::carried;
@@ -350,7 +353,7 @@ fn check_explained(statement: &Stmt) -> Result<()> {
 pub(super) fn refuse(statement: &Stmt) -> crate::error::Error {
     let refusal = match statement {
         Stmt::Attach { .. } | Stmt::Detach { .. } => refusals::ATTACH,
-        Stmt::CreateVirtualTable(_) => refusals::VIRTUAL_TABLE,
+        Stmt::CreateVirtualTable(table) => return unsupported::virtual_table(table),
         Stmt::CreateMaterializedView { .. } => refusals::MATERIALIZED_VIEW,
         Stmt::CreateType { .. }
         | Stmt::CreateDomain { .. }

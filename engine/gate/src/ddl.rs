@@ -12,7 +12,7 @@ use super::schema_facts::SchemaFacts;
 use super::syntax::sql_error;
 use super::{DdlInfo, objects, rewrite, walk, workarounds};
 use crate::defaults;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::shape::TableShape;
 
@@ -116,6 +116,7 @@ fn create_table(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Resu
     if place != Place::Stored || !names::is_reserved(tbl_name.name.as_str()) {
         objects::check_new_object(tbl_name)?;
     }
+    let mut problems = Vec::new();
     match body {
         CreateTableBody::AsSelect(select) => {
             return create_table_as(tbl_name, *if_not_exists, select, facts);
@@ -127,18 +128,40 @@ fn create_table(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Resu
         } => {
             let name = tbl_name.name.as_str();
             if options.contains_without_rowid() {
-                return Err(refusals::WITHOUT_ROWID.refuse(name));
+                problems.push(refusals::WITHOUT_ROWID.refuse(name));
             }
             if columns.len() > COLUMNS_MAX {
                 return Err(sql_error(format!("too many columns on {name}")));
             }
-            columns.iter().try_for_each(check_column)?;
-            constraints.iter().try_for_each(check_constraint)?;
+            problems.extend(columns.iter().filter_map(|c| check_column(c).err()));
+            problems.extend(constraints.iter().filter_map(|c| check_constraint(c).err()));
         }
     }
-    finish(statement, facts, place)?;
-    TableShape::parse(&statement.to_string())?;
-    Ok(DdlInfo::Logged)
+    problems.extend(finish(statement, facts, place).err());
+    problems.extend(TableShape::parse(&statement.to_string()).err());
+    all_at_once(problems).map(|()| DdlInfo::Logged)
+}
+
+/// The first problem, with one of each other kind in its message, so that a table can be corrected in one go.
+fn all_at_once(problems: Vec<Error>) -> Result<()> {
+    let mut problems = problems.into_iter();
+    let (reason, mut message) = match problems.next() {
+        None => return Ok(()),
+        Some(Error::Refused { reason, message }) => (reason, message),
+        Some(other) => return Err(other),
+    };
+    let mut told = vec![reason];
+    for problem in problems {
+        let kind = match &problem {
+            Error::Refused { reason, .. } => *reason,
+            other => other.code(),
+        };
+        if !told.contains(&kind) {
+            told.push(kind);
+            message += &format!(". Also: {problem}");
+        }
+    }
+    Err(Error::refused(reason, message))
 }
 
 /// CREATE TABLE AS captures no row, so it is run as two statements; the first tells the

@@ -60,6 +60,7 @@ mod schema_source;
 mod syntax;
 mod texts;
 mod types;
+mod unsupported;
 mod view_facts;
 mod walk;
 mod weights;

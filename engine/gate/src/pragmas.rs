@@ -13,6 +13,7 @@ use super::foreign_keys;
 use super::refusals::{self, Refusal};
 use super::schema_facts::SchemaFacts;
 use super::syntax::sql_error;
+use super::unsupported::WRITABLE_SCHEMA;
 use super::{HeaderField, Kind};
 use crate::builtins::COMPILE_OPTIONS;
 use crate::error::Result;
@@ -108,7 +109,7 @@ const RULES: &[(&str, Rule)] = &[
     ("recursive_triggers", Rule::Fixed("0", SEMANTICS)),
     ("case_sensitive_like", Rule::Fixed("0", SEMANTICS)),
     ("ignore_check_constraints", Rule::Fixed("0", SEMANTICS)),
-    ("writable_schema", Rule::Fixed("0", SEMANTICS)),
+    ("writable_schema", Rule::Fixed("0", &WRITABLE_SCHEMA)),
     ("count_changes", Rule::Fixed("0", SEMANTICS)),
     ("full_column_names", Rule::Fixed("0", SEMANTICS)),
     ("short_column_names", Rule::Fixed("1", SEMANTICS)),

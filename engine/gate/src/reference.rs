@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::walk::SELECT_DEPTH;
 use super::weights::{DEPTH_MAX, TABLE_READS_MAX};
-use super::{Limits, functions, pragmas, refusals};
+use super::{Limits, functions, pragmas, refusals, unsupported};
 
 const CATALOGUE: &str = "\
 ### The catalog
@@ -33,6 +33,10 @@ fn write_all(out: &mut String) -> std::fmt::Result {
             "| `{}` | {} | {} | {} |",
             refusal.reason, refusal.what, refusal.why, refusal.instead
         )?;
+    }
+    out.write_str("\n### Unsupported features\n\n| feature | instead |\n|---|---|\n")?;
+    for feature in unsupported::ALL {
+        writeln!(out, "| {} | {} |", feature.what, feature.instead)?;
     }
     out.write_str("\n### PRAGMAs\n")?;
     for (title, names) in pragmas::documented() {

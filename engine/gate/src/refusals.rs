@@ -95,9 +95,9 @@ pub const TEMP: Refusal = Refusal {
 pub(crate) const ATTACH: Refusal = Refusal {
     reason: "attach",
     what: "ATTACH and DETACH",
-    why: "only the one database of the cluster is replicated",
-    instead: "import the other file's rows through the client, or with `tidegate \
-                 import` into a cluster of its own",
+    why: "ATTACH is not supported, because a cluster replicates one database",
+    instead: "load the other file's dump into this database, or give the file a cluster of its own with \
+                 `tidegate import`",
 };
 
 pub(crate) const VACUUM: Refusal = Refusal {

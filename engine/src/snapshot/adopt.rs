@@ -30,6 +30,7 @@ pub use crate::statement_gate::Objection;
 use crate::store::Store;
 use crate::store::staging::Staging;
 
+mod bad_text;
 mod contents;
 mod original;
 mod strings;
@@ -134,6 +135,10 @@ fn take(
         ..Report::default()
     };
     if !report.is_acceptable() {
+        // What cannot be read here is among the objections.
+        report
+            .objections
+            .extend(bad_text::find(&copied).unwrap_or_default());
         return Ok(report);
     }
     let examined = copied

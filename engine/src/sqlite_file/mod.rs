@@ -113,20 +113,29 @@ impl Header {
     }
 }
 
-/// Reads the schema table of a file in UTF-8.
+/// Reads the schema table of a file.
 pub fn schema_rows(file: &File, header: &Header) -> Result<Vec<SchemaRow>> {
     let pages = Pages::of_file(file.try_clone()?, header)?;
     let stored = tree::rows(&pages, SCHEMA_ROOT)?;
-    stored
-        .iter()
-        .map(|(_, record)| schema_row(record))
-        .collect()
+    let row = |(_, record): &tree::Row| match header.encoding {
+        2 => schema_row_by(record, |r, at| r.utf16_text(at, u16::from_le_bytes)),
+        3 => schema_row_by(record, |r, at| r.utf16_text(at, u16::from_be_bytes)),
+        _ => schema_row(record),
+    };
+    stored.iter().map(row).collect()
 }
 
 /// A row of the schema table from its record.
 pub(crate) fn schema_row(record: &[u8]) -> Result<SchemaRow> {
+    schema_row_by(record, |record, at| record.text(at))
+}
+
+fn schema_row_by(
+    record: &[u8],
+    text: fn(&Record<'_>, usize) -> Option<String>,
+) -> Result<SchemaRow> {
     let record = Record::parse(record)?;
-    let text = |column| record.text(column);
+    let text = |column| text(&record, column);
     Ok(SchemaRow {
         kind: text(0).ok_or_else(malformed)?,
         name: text(1).ok_or_else(malformed)?,

@@ -32,6 +32,15 @@ impl<'r> Record<'r> {
         }
     }
 
+    /// A text column of a file in UTF-16. `unit` reads two bytes in the file's order.
+    pub fn utf16_text(&self, column: usize, unit: fn([u8; 2]) -> u16) -> Option<String> {
+        let ValueRef::Text(text) = self.value(column)? else {
+            return None;
+        };
+        let units: Vec<u16> = text.as_chunks().0.iter().copied().map(unit).collect();
+        Some(String::from_utf16_lossy(&units))
+    }
+
     /// An integer column.
     pub fn integer(&self, column: usize) -> Option<i64> {
         self.value(column)?.as_integer()

@@ -19,8 +19,21 @@ pub struct ColumnText<'t> {
     pub written_type: &'t str,
     /// Its default as `table_info` reports it.
     pub default: Option<&'t str>,
+    /// How its value is kept.
+    pub storage: Storage,
     /// From its name to the comma or parenthesis behind it.
     pub place: Range<usize>,
+}
+
+/// How SQLite keeps the value of a column.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Storage {
+    /// As it was written.
+    Plain,
+    /// Generated, and not in the row.
+    Virtual,
+    /// Generated, and in the row. With the place of the word STORED.
+    Stored(Range<usize>),
 }
 
 /// What encloses a token of a CREATE TABLE. An opening parenthesis belongs to the outside.
@@ -34,7 +47,7 @@ pub(super) enum Within {
     Key,
     /// The columns behind REFERENCES and the token with this index, which names their table.
     Parent(usize),
-    /// The expression of a CHECK.
+    /// The expression of a CHECK or of a generated column.
     Check,
     /// The size of a type, or a default.
     Other,
@@ -98,7 +111,7 @@ fn opened(outside: Within, before: &[Word]) -> Within {
     match (outside, before) {
         (Within::Head, _) => Within::Body,
         (Within::Body, [.., (T::TK_REFERENCES, _), _]) => Within::Parent(before.len() - 1),
-        (Within::Body, [.., (T::TK_CHECK, _)]) => Within::Check,
+        (Within::Body, [.., (T::TK_CHECK | T::TK_AS, _)]) => Within::Check,
         (Within::Body, [.., (T::TK_UNIQUE, _)])
         | (Within::Body, [.., (T::TK_PRIMARY | T::TK_FOREIGN, _), _]) => Within::Key,
         (Within::Body, _) => Within::Other,
@@ -112,7 +125,11 @@ fn column<'t>(sql: &'t str, words: &[Word], end: usize) -> Option<ColumnText<'t>
     if begins_constraint(*kind) {
         return None;
     }
-    let of_type = rest.iter().take_while(|word| !begins_constraint(word.0));
+    let is_type = |word: &&Word| !begins_constraint(word.0);
+    let of_type = match &rest[..rest.iter().take_while(is_type).count()] {
+        [of_type @ .., (T::TK_GENERATED, _), (T::TK_ALWAYS, _)] => of_type,
+        of_type => of_type,
+    };
     let written_type = match of_type.last() {
         Some((_, last)) => &sql[rest[0].1.start..last.end],
         None => "",
@@ -123,8 +140,28 @@ fn column<'t>(sql: &'t str, words: &[Word], end: usize) -> Option<ColumnText<'t>
         name: unquoted(&sql[name.clone()]),
         written_type,
         default: default.and_then(|at| default_of(sql, &words[at + 2..])),
+        storage: storage_of(sql, rest),
         place: name.start..end,
     })
+}
+
+/// By the tokens behind a column's name.
+fn storage_of(sql: &str, words: &[Word]) -> Storage {
+    let mut depth = 0;
+    let outside = words.iter().filter(|(kind, _)| {
+        depth += i32::from(*kind == T::TK_LP);
+        let is_outside = depth == 0;
+        depth -= i32::from(*kind == T::TK_RP);
+        is_outside
+    });
+    let mut behind = outside.skip_while(|(kind, _)| *kind != T::TK_AS);
+    match (behind.next(), behind.next()) {
+        (None, _) => Storage::Plain,
+        (_, Some((_, word))) if sql[word.clone()].eq_ignore_ascii_case("STORED") => {
+            Storage::Stored(word.clone())
+        }
+        _ => Storage::Virtual,
+    }
 }
 
 /// The value that the tokens behind DEFAULT begin with, without its parentheses.

@@ -10,7 +10,7 @@ use crate::statement_gate::{ForeignKey, SchemaFacts};
 use crate::value::Value;
 
 /// Cells of a table that are named when their text is not UTF-8.
-const CELLS_NAMED_MAX: usize = 20;
+pub(super) const CELLS_NAMED_MAX: usize = 20;
 /// Rows that are named when a foreign key of theirs points nowhere.
 const ROWS_NAMED_MAX: usize = 10;
 
@@ -234,7 +234,7 @@ impl Scan<'_> {
     }
 }
 
-fn not_utf8(table: &str, column: &str, rowid: i64) -> Objection {
+pub(super) fn not_utf8(table: &str, column: &str, rowid: i64) -> Objection {
     let (quoted_table, quoted_column) = (names::quote(table), names::quote(column));
     Objection {
         object: table.to_owned(),

@@ -1,10 +1,13 @@
 //! The file as it came: what lies beside it, and a copy that may be worked on.
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io::Read;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
+
+use turso_parser::token::TokenType;
 
 use super::{Objection, TableCount};
 use crate::disk::EarlySync;
@@ -15,6 +18,7 @@ use crate::sqlite_file::{
     self, Header, Pages, Record, SCHEMA_ROOT, SchemaRow, facts, rewrite, tree,
 };
 use crate::statement_gate::SchemaFacts;
+use crate::stored_text::{unquoted, words};
 
 /// First bytes of a rollback journal that was not finished.
 const JOURNAL_MAGIC: [u8; 8] = [0xd9, 0xd5, 0x05, 0xf9, 0x20, 0xa1, 0x63, 0xd7];
@@ -23,6 +27,11 @@ const WAL_HEADER_BYTES: u64 = 32;
 /// Reserved at the end of each page by SQLite's checksum extension, and by it only. Any other number
 /// is unused space: the SQLite of macOS leaves 12 bytes.
 const CHECKSUM_BYTES: u8 = 8;
+/// Of the shadow tables of FTS3 to FTS5, and of R-Tree.
+const SHADOW_SUFFIXES: [&str; 11] = [
+    "config", "content", "data", "docsize", "idx", "node", "parent", "rowid", "segdir", "segments",
+    "stat",
+];
 /// Bytes copied at a time.
 const COPY_BYTES: u64 = 32 << 20;
 
@@ -119,17 +128,15 @@ impl Copied {
         let Some(header) = &self.header else {
             return Vec::new();
         };
-        let objections = header_objections(header);
-        if !objections.is_empty() {
-            return objections;
-        }
+        let mut objections = header_objections(header);
         let rows = File::open(&self.path)
             .map_err(Error::from)
             .and_then(|file| sqlite_file::schema_rows(&file, header));
         match rows {
-            Ok(rows) => schema_objections(&rows),
-            Err(error) => vec![super::contents::unreadable("the schema", &error)],
+            Ok(rows) => objections.extend(schema_objections(&rows)),
+            Err(error) => objections.push(super::contents::unreadable("the schema", &error)),
         }
+        objections
     }
 
     /// The tables, with their rows as they lie in the file.
@@ -193,16 +200,43 @@ fn schema_objections(rows: &[SchemaRow]) -> Vec<Objection> {
             objections.push(object(name, "sized_integer_key", message));
         }
     }
+    let stored = rows
+        .iter()
+        .filter(|r| r.kind == "table" || r.kind == "index");
+    for row in stored {
+        for collation in own_collations(row.sql.as_deref().unwrap_or_default()) {
+            let message = format!(
+                "collation {collation} is defined by the application, and a node has only BINARY, NOCASE and \
+                 RTRIM; create it again with one of those"
+            );
+            objections.push(object(&row.name, "collation", &message));
+        }
+    }
     objections.extend(without_shadows(SchemaFacts::from_texts(texts).objections()));
     objections
 }
 
-/// A virtual table keeps its contents in tables of its own, `name_data` and so on. Who drops
-/// the one drops the others.
+/// The collations in a statement that are neither SQLite's nor a language tag, which the engine knows too.
+fn own_collations(sql: &str) -> BTreeSet<String> {
+    let is_known = |name: &str| {
+        let language = name.split('-').next().unwrap_or_default();
+        let mut built_in = ["binary", "nocase", "rtrim"].into_iter();
+        built_in.any(|known| names::same(known, name)) || (2..=3).contains(&language.len())
+    };
+    let named = words(sql).zip(words(sql).skip(1));
+    let named = named.filter(|((kind, _), _)| *kind == TokenType::TK_COLLATE);
+    let named = named.map(|(_, (_, place))| unquoted(&sql[place]));
+    named.filter(|name| !is_known(name)).collect()
+}
+
+/// A virtual table keeps its contents in shadow tables, `name_data` and so on, which are dropped with it.
 fn without_shadows(all: &[Objection]) -> impl Iterator<Item = Objection> {
     let is_shadow = |o: &Objection| {
         let mut of_virtual = all.iter().filter(|v| v.reason == "virtual_table");
-        of_virtual.any(|v| o.object.starts_with(&format!("{}_", v.object)))
+        of_virtual.any(|v| {
+            let suffix = o.object.strip_prefix(&format!("{}_", v.object));
+            suffix.is_some_and(|suffix| SHADOW_SUFFIXES.contains(&suffix))
+        })
     };
     all.iter().filter(move |o| !is_shadow(o)).cloned()
 }

@@ -251,6 +251,41 @@ fn all_objections_are_listed_at_once_and_nothing_is_taken() {
 }
 
 #[test]
+fn no_objection_hides_another() {
+    let schema = "CREATE VIRTUAL TABLE f USING fts5 (a); CREATE VIRTUAL TABLE g USING fts4 (a);
+        CREATE VIRTUAL TABLE r USING rtree (id, a, b);
+        CREATE TABLE f_mine (a PRIMARY KEY, b UNIQUE ON CONFLICT REPLACE) WITHOUT ROWID;
+        CREATE TABLE t (a, b COLLATE nocase); INSERT INTO t VALUES (1, CAST(x'ff' AS TEXT));
+        PRAGMA writable_schema = 1;
+        UPDATE sqlite_schema SET sql = replace(sql, 'nocase', 'unicase') WHERE name = 't'";
+    let of_schema = [
+        ("t", "collation"),
+        ("f", "virtual_table"),
+        ("g", "virtual_table"),
+        ("r", "virtual_table"),
+        ("f_mine", "without_rowid"),
+    ];
+    let report = inspect(&format!("PRAGMA encoding = 'UTF-16be'; {schema}"));
+    let expected = [&[("the file", "encoding")], &of_schema[..]].concat();
+    assert_eq!(reasons(&report), expected);
+
+    let report = inspect(&format!("PRAGMA auto_vacuum = 1; {schema}"));
+    let (header, rows) = ([("the file", "auto_vacuum")], [("t", "text_not_utf8")]);
+    assert_eq!(reasons(&report), [&header, &of_schema[..], &rows].concat());
+    let words = [
+        "unicase",
+        "FTS5",
+        "FTS4",
+        "R-Tree",
+        "ON CONFLICT REPLACE",
+        "row 1, column b",
+    ];
+    for (objection, word) in report.objections[1..].iter().zip(words) {
+        assert!(objection.message.contains(word), "{objection:?}");
+    }
+}
+
+#[test]
 fn cells_whose_text_is_not_utf8_are_named() {
     let report = inspect(
         "CREATE TABLE t (a, \"b c\"); CREATE TABLE u (v);

@@ -1,0 +1,58 @@
+//! Features of SQLite that are refused by name, each with its workaround.
+//!
+//! They share their stable reason with other statements of their kind, and differ in the texts.
+
+use turso_parser::ast::CreateVirtualTable;
+
+use super::refusals::{self, Refusal};
+use crate::error::Error;
+
+const SEARCH_INSTEAD: &str = "keep the text in an ordinary table and search it with LIKE, instr or REGEXP. Before an \
+    import, copy any text that only this table holds, then drop it and the triggers that write to it";
+
+const FTS5: Refusal = Refusal {
+    what: "FTS5",
+    why: "FTS5 full-text search is not supported",
+    instead: SEARCH_INSTEAD,
+    ..refusals::VIRTUAL_TABLE
+};
+
+const FTS3: Refusal = Refusal {
+    what: "FTS3, FTS4",
+    why: "FTS3 and FTS4 full-text search is not supported",
+    instead: SEARCH_INSTEAD,
+    ..refusals::VIRTUAL_TABLE
+};
+
+const RTREE: Refusal = Refusal {
+    what: "R-Tree, Geopoly",
+    why: "R-Tree indexes are not supported",
+    instead: "use an ordinary table with the same columns and an index on the bounds; range queries stay the same. \
+        Before an import, copy the rows with CREATE TABLE ... AS SELECT and drop this table",
+    ..refusals::VIRTUAL_TABLE
+};
+
+pub(super) const WRITABLE_SCHEMA: Refusal = Refusal {
+    what: "`PRAGMA writable_schema`",
+    why: "edits of sqlite_schema are not replicated",
+    instead: "use ALTER TABLE, or in one transaction create a new table, copy the rows, drop the old table and rename \
+        the new one",
+    ..refusals::PRAGMA_SEMANTICS
+};
+
+/// For the documentation.
+pub(super) const ALL: [Refusal; 5] = [FTS5, FTS3, RTREE, WRITABLE_SCHEMA, refusals::ATTACH];
+
+/// The error for a CREATE VIRTUAL TABLE.
+pub(super) fn virtual_table(statement: &CreateVirtualTable) -> Error {
+    let (table, module) = (
+        statement.tbl_name.name.as_str(),
+        statement.module_name.as_str(),
+    );
+    match module.to_ascii_lowercase().as_str() {
+        "fts5" | "fts5vocab" => FTS5.refuse(table),
+        "fts3" | "fts4" | "fts4aux" | "fts3tokenize" => FTS3.refuse(table),
+        "rtree" | "rtree_i32" | "geopoly" => RTREE.refuse(table),
+        _ => refusals::VIRTUAL_TABLE.refuse(&format!("{table}: module {module}")),
+    }
+}
