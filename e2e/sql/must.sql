@@ -1485,6 +1485,23 @@ PRAGMA user_version(11);
 -- ## PRAGMA application_id
 PRAGMA application_id = 1234567;
 
+-- # UPDATE OR REPLACE
+
+-- setup
+CREATE TABLE uor(id INTEGER PRIMARY KEY, u UNIQUE, v NOT NULL DEFAULT 'default');
+CREATE TABLE uor_last(k PRIMARY KEY, v);
+INSERT INTO uor VALUES (1, 'a', 1), (2, 'b', 2);
+
+-- ## of columns that are not unique
+UPDATE OR REPLACE uor SET v = v + 1;
+
+-- ## with NULL for a NOT NULL column, which gets its default
+UPDATE OR REPLACE uor SET v = NULL WHERE u = 'a';
+
+-- ## with a trigger whose INSERT inherits REPLACE
+CREATE TRIGGER uor_au AFTER UPDATE ON uor BEGIN INSERT INTO uor_last VALUES ('last', new.v); END;
+UPDATE OR REPLACE uor SET v = id * 10;
+
 -- # Settings and maintenance
 
 -- setup

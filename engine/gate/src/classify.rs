@@ -10,7 +10,7 @@ use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    check, ddl, maintenance, objects, pragmas, reach, rewrite, texts, unsupported, walk,
+    check, ddl, evictions, maintenance, objects, pragmas, reach, rewrite, texts, unsupported, walk,
     workarounds,
 };
 use crate::error::Result;
@@ -254,8 +254,7 @@ fn check_target(statement: &Stmt, facts: &SchemaFacts) -> Result<Target> {
         }
         Stmt::Update(update) => {
             if update.or_conflict == Some(ResolveType::Replace) {
-                let table = update.tbl_name.name.as_str();
-                return Err(refusals::UPDATE_OR_REPLACE.refuse(table));
+                evictions::check(update, facts)?;
             }
             (&update.tbl_name, Action::Update, &update.returning)
         }

@@ -3,9 +3,10 @@
 use turso_parser::ast::*;
 
 use super::check;
-use super::schema_facts::{Action, Command, Event, ForeignKey, TableFacts, TriggerFacts};
+use super::schema_facts::{Action, Command, Event, ForeignKey, TableFacts, TriggerFacts, key};
 use super::types::ColumnType;
 use crate::names;
+use crate::stored_text::{unquoted, words};
 
 const FAIL: Option<ResolveType> = Some(ResolveType::Fail);
 
@@ -52,8 +53,12 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
             } => {
                 table.autoincrement |= *auto_increment;
                 table.primary_key = sorted_names(columns);
+                (table.unique_inputs).extend(columns.iter().flat_map(|c| inputs(&c.expr)));
             }
-            TableConstraint::Unique { .. } | TableConstraint::Check { .. } => {}
+            TableConstraint::Unique { columns, .. } => {
+                (table.unique_inputs).extend(columns.iter().flat_map(|c| inputs(&c.expr)));
+            }
+            TableConstraint::Check { .. } => {}
         }
     }
     if let [key] = table.primary_key.as_slice() {
@@ -108,12 +113,21 @@ pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
             ColumnConstraint::PrimaryKey { auto_increment, .. } => {
                 table.autoincrement |= *auto_increment;
                 table.primary_key = vec![name.clone()];
+                table.unique_inputs.push(key(&name));
             }
+            ColumnConstraint::Unique(_) => table.unique_inputs.push(key(&name)),
             _ => {}
         }
     }
     table.columns.push(name);
     table.types.push(ColumnType::of(column));
+}
+
+/// The words of an expression, folded and without quotes. The columns that it reads are among them.
+pub(super) fn inputs(expr: &Expr) -> Vec<String> {
+    let text = expr.to_string();
+    let words = words(&text).map(|(_, place)| key(&unquoted(&text[place])));
+    words.collect()
 }
 
 fn indexed_names(columns: &[IndexedColumn]) -> Vec<String> {

@@ -37,6 +37,7 @@ mod classify;
 mod constraints;
 mod copies;
 mod ddl;
+mod evictions;
 mod facts_of;
 mod foreign_keys;
 mod functions;

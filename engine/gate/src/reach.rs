@@ -16,12 +16,27 @@ use crate::error::{Error, Result};
 /// Refuses `INSERT OR REPLACE INTO table` when a trigger within its reach updates.
 pub(super) fn check_replace(facts: &SchemaFacts, table: &str) -> Result<()> {
     let starts = [(key(table), Event::Insert), (key(table), Event::Delete)];
+    check_inherited(facts, starts, "REPLACE INTO", table)
+}
+
+/// The same for `UPDATE OR REPLACE table`.
+pub(super) fn check_update_or_replace(facts: &SchemaFacts, table: &str) -> Result<()> {
+    let starts = [(key(table), Event::Update)];
+    check_inherited(facts, starts, "UPDATE OR REPLACE", table)
+}
+
+fn check_inherited(
+    facts: &SchemaFacts,
+    starts: impl IntoIterator<Item = (String, Event)>,
+    verb: &str,
+    table: &str,
+) -> Result<()> {
     let updating = reachable(facts, starts, Inherited::Replace)
         .into_iter()
         .find(|trigger| trigger.commands.iter().any(|c| c.action == Action::Update));
     match updating {
         Some(trigger) => {
-            let subject = format!("REPLACE INTO {table} reaches trigger {}", trigger.name);
+            let subject = format!("{verb} {table} reaches trigger {}", trigger.name);
             Err(refusals::REPLACE_FIRES_UPDATE.refuse(&subject))
         }
         None => Ok(()),

@@ -43,7 +43,7 @@ pub fn all() -> &'static [Refusal] {
 
 pub(crate) const UPDATE_OR_REPLACE: Refusal = Refusal {
     reason: "update_or_replace",
-    what: "UPDATE OR REPLACE, as a statement or in a trigger",
+    what: "UPDATE OR REPLACE that sets the rowid or a column on which a unique value depends; any in a trigger",
     why: "UPDATE OR REPLACE evicts rows that the engine does not capture, so replicas \
              would keep them",
     instead: "delete the rows in the way first, or use INSERT ... ON CONFLICT DO UPDATE",
@@ -60,7 +60,7 @@ pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
 
 pub(crate) const REPLACE_FIRES_UPDATE: Refusal = Refusal {
     reason: "replace_fires_update",
-    what: "INSERT OR REPLACE or REPLACE into a table whose triggers, directly or \
+    what: "REPLACE, INSERT OR REPLACE or UPDATE OR REPLACE on a table whose triggers, directly or \
               through others, run an UPDATE; a trigger that would make such a statement \
               possible",
     why: "an UPDATE inside a trigger inherits OR REPLACE from the statement that fired \

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use turso_parser::ast::*;
 
-use super::facts_of::{add_column, table_facts, trigger_facts};
+use super::facts_of::{add_column, inputs, table_facts, trigger_facts};
 use super::parsing::parse;
 use super::place::Place;
 use super::schema_facts::{IndexFacts, Objection, SchemaFacts, key};
@@ -75,13 +75,18 @@ impl SchemaFacts {
                 idx_name,
                 tbl_name,
                 columns,
+                unique,
+                where_clause,
                 ..
             } => {
+                let read = columns.iter().map(|c| &c.expr).chain(where_clause);
+                let read = read.filter(|_| *unique);
                 let is_column =
                     |column: &SortedColumn| matches!(*column.expr, Expr::Id(_) | Expr::Name(_));
                 let index = IndexFacts {
                     table: tbl_name.as_str().to_owned(),
                     has_expression: !columns.iter().all(is_column),
+                    unique_inputs: read.flat_map(|expr| inputs(expr)).collect(),
                 };
                 let name = key(idx_name.name.as_str());
                 self.indexes.entry(name).or_insert(index);
@@ -182,10 +187,21 @@ impl SchemaFacts {
                 *column = new.to_owned();
             }
         };
+        let rename_input = |inputs: &mut Vec<String>| {
+            if inputs.contains(&key(old)) {
+                inputs.push(key(new));
+            }
+        };
+        for index in self.indexes.values_mut() {
+            if names::same(&index.table, table) {
+                rename_input(&mut index.unique_inputs);
+            }
+        }
         for known in self.tables.values_mut() {
             let own = names::same(&known.name, table);
             if own {
                 rename(&mut known.primary_key);
+                rename_input(&mut known.unique_inputs);
             }
             for key in &mut known.foreign_keys {
                 if own {

@@ -60,6 +60,8 @@ pub struct TableFacts {
     pub(super) types: Vec<ColumnType>,
     /// The column that is the row id itself.
     pub(super) row_id: Option<String>,
+    /// The folded names in its PRIMARY KEY and UNIQUE constraints.
+    pub(super) unique_inputs: Vec<String>,
 }
 
 /// An index.
@@ -68,6 +70,8 @@ pub(super) struct IndexFacts {
     pub table: String,
     /// It holds values of expressions.
     pub has_expression: bool,
+    /// Of a unique one: the folded names in its columns and its condition.
+    pub unique_inputs: Vec<String>,
 }
 
 /// A foreign key of a table.

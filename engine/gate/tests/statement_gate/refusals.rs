@@ -21,6 +21,26 @@ fn what_evicts_rows_uncaptured_is_refused() {
 }
 
 #[test]
+fn update_or_replace_passes_only_where_it_cannot_evict() {
+    let objects = [
+        "CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b, c, d, e, free, UNIQUE (b COLLATE NOCASE, a))",
+        "CREATE UNIQUE INDEX u ON T(lower(\"C\")) WHERE d > 0",
+        "CREATE INDEX plain ON t(e)",
+        "CREATE TABLE log(n UNIQUE)",
+    ];
+    let facts = schema(&objects);
+    let harmless = "UPDATE OR REPLACE t SET free = a, (e) = (1) WHERE id = 1";
+    pass_with(&facts, harmless);
+    for column in ["id", "rowid", "_rowid_", "A", "b", "c", "d"] {
+        let sql = format!("UPDATE OR REPLACE t SET (free, {column}) = (1, 2)");
+        assert_eq!(reason_with(&facts, &sql), "update_or_replace", "{sql}");
+    }
+    let updating = "CREATE TRIGGER r AFTER UPDATE ON t BEGIN UPDATE log SET n = 1; END";
+    let facts = schema(&[&objects[..], &[updating]].concat());
+    assert_eq!(reason_with(&facts, harmless), "replace_fires_update");
+}
+
+#[test]
 fn replace_is_refused_where_a_trigger_within_reach_updates() {
     let tables = [
         "CREATE TABLE a(x)",
