@@ -36,6 +36,8 @@ mod defaults;
 pub mod disk;
 pub mod ending;
 pub mod engine;
+#[doc(hidden)]
+pub mod foreign_key_switch;
 pub mod gate;
 mod known_names;
 pub mod lease;

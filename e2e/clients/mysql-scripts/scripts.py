@@ -122,13 +122,14 @@ class Clients:
                 connection.close()
 
 
-def drop_tables(port: int) -> None:
+def drop_tables(port: int, collation: str) -> None:
     clients = Clients(port)
+    clients.answer(f"ALTER DATABASE COLLATE {collation}")
     clients.answer("SET foreign_key_checks = 0")
     cursor = clients.open["main"].cursor()
-    cursor.execute("SHOW TABLES")
-    for (name,) in cursor.fetchall():
-        cursor.execute("DROP TABLE `" + name.decode().replace("`", "``") + "`")
+    cursor.execute("SHOW FULL TABLES")
+    for name, kind in cursor.fetchall():
+        cursor.execute(f"DROP {kind.decode().split()[-1]} `" + name.decode().replace("`", "``") + "`")
     clients.close()
 
 
@@ -136,6 +137,7 @@ def run(path: Path, port: int, record: bool) -> int:
     """Returns how many answers differ."""
     steps, clients, differences = read(path), Clients(port), 0
     statements = [step for step in steps if step.is_statement]
+    collation = clients.answer("SELECT @@collation_database")[0]
     for step in statements:
         text = "\n".join(step.source)
         answer = clients.answer(text)
@@ -146,7 +148,7 @@ def run(path: Path, port: int, record: bool) -> int:
             differences += 1
             print(f"{path.name}:{step.line}: {text}\n  expected {expected}\n  got      {answer} {clients.last_error}")
     clients.close()
-    drop_tables(port)
+    drop_tables(port, collation)
     if record:
         write(path, steps)
     print(f"{path.name}: {len(statements)} statements, {differences} differ")

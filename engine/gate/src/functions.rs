@@ -156,12 +156,13 @@ const MYSQL: &str = "\
     mysql_json_array mysql_json_contains mysql_json_contains_path mysql_json_extract \
     mysql_json_keys mysql_json_length mysql_json_merge_patch mysql_json_object mysql_json_quote \
     mysql_json_remove mysql_json_set mysql_json_type mysql_json_unquote mysql_json_valid \
-    mysql_last_day mysql_like mysql_locate mysql_lower mysql_makedate mysql_match mysql_md5 \
+    mysql_last_day mysql_like mysql_locate mysql_lower mysql_makedate mysql_match \
+    mysql_match_counts mysql_match_rank mysql_match_words mysql_md5 \
     mysql_microsecond mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted \
     mysql_number mysql_pad \
-    mysql_quarter mysql_quote mysql_regexp mysql_regexp_instr mysql_regexp_replace \
+    mysql_quarter mysql_quote mysql_regexp mysql_regexp_instr mysql_regexp_like mysql_regexp_replace \
     mysql_regexp_substr mysql_repeat mysql_replace mysql_reverse mysql_right mysql_round mysql_sec_to_time \
-    mysql_second mysql_sha1 mysql_sha2 mysql_signed mysql_str_to_date mysql_strcmp mysql_substring \
+    mysql_second mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
     mysql_substring_index mysql_text mysql_time mysql_time_format mysql_time_to_sec mysql_timediff \
     mysql_to_base64 mysql_to_days mysql_trim mysql_truncate mysql_unhex mysql_unix mysql_unsigned \
     mysql_upper mysql_week mysql_weekday mysql_xor mysql_year mysql_yearweek";

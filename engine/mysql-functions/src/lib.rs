@@ -29,6 +29,7 @@ mod parts;
 pub mod patterns;
 pub mod read_date;
 mod search;
+mod soundex;
 mod texts;
 pub mod upserts;
 
@@ -49,6 +50,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         decimals::FUNCTIONS,
         patterns::FUNCTIONS,
         search::FUNCTIONS,
+        soundex::FUNCTIONS,
         digests::FUNCTIONS,
         json_functions::FUNCTIONS,
         fit::FUNCTIONS,

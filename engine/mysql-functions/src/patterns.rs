@@ -24,6 +24,30 @@ pub(super) const FUNCTIONS: &[Function] = &[
             with_pattern(a, |regex| Value::Integer(i64::from(regex.is_match(&text))))
         })
     }),
+    // mysql_regexp_like(text, pattern, counts_case, flags)
+    function("mysql_regexp_like", (4, 4), |a| {
+        on_strings(a, |a| {
+            let (mut counts_case, mut modes) = (a[2].clone(), String::new());
+            for flag in text(&a[3]).unwrap_or_default().chars() {
+                match flag {
+                    'c' | 'i' => counts_case = Value::Integer(i64::from(flag == 'c')),
+                    'm' if !modes.contains('m') => modes.push_str("(?m)"),
+                    'n' if !modes.contains('s') => modes.push_str("(?s)"),
+                    // Only a line feed ends a line anyway.
+                    'm' | 'n' | 'u' => {}
+                    _ => {
+                        let message = "Incorrect arguments to regexp_like";
+                        return Err(error_text::build(1210, "HY000", message));
+                    }
+                }
+            }
+            let pattern = Value::Text(modes + &text(&a[1]).unwrap_or_default());
+            let given = text(&a[0]).unwrap_or_default();
+            with_pattern(&[Value::Null, pattern, counts_case], |regex| {
+                Value::Integer(i64::from(regex.is_match(&given)))
+            })
+        })
+    }),
     // mysql_regexp_replace(text, pattern, counts_case, with)
     function("mysql_regexp_replace", (4, 4), |a| {
         on_strings(a, |a| {

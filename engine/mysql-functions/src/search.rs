@@ -7,7 +7,7 @@
 use std::cell::RefCell;
 
 use super::convert::{integer, text};
-use super::{Function, MANY, error_text, function};
+use super::{Function, MANY, Outcome, error_text, function};
 use crate::value::Value;
 
 /// Shorter words are not found, nor are longer ones.
@@ -23,33 +23,80 @@ const EVERYWHERE: [&str; 36] = [
 /// Most brackets within each other.
 const DEPTH_MAX: usize = 30;
 
+/// Further words of a search do not add to the relevance.
+const RANKED_MAX: usize = 256;
+
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_match(wanted, has_operators, texts…)
     function("mysql_match", (3, MANY), |a| {
-        let Some(wanted) = text(&a[0]) else {
-            return Ok(Value::Integer(0));
-        };
-        let has_operators = integer(&a[1]) == Some(1);
-        let texts: Vec<Vec<String>> = a[2..].iter().filter_map(text).map(|t| words(&t)).collect();
-        LAST.with_borrow_mut(|last| {
-            let is_same =
-                matches!(last, Some((known, how, _)) if *known == *wanted && *how == has_operators);
-            if !is_same {
-                let search = match has_operators {
-                    true => with_operators(&wanted).ok_or_else(|| {
-                        error_text::build(1064, "42000", "syntax error in a search")
-                    })?,
-                    false => plain(&wanted),
-                };
-                *last = Some((wanted.into_owned(), has_operators, search));
+        with_search(a, |terms, texts| {
+            Value::Integer(i64::from(finds(terms, texts)))
+        })
+    }),
+    // The same arguments. Gives the numbers of the ranked words that the row has.
+    function("mysql_match_words", (3, MANY), |a| {
+        with_search(a, |terms, texts| {
+            let found = ranked(terms).into_iter().enumerate();
+            let found = found.filter(|(_, word)| occurrences(*word, texts) > 0);
+            Value::Text(Vec::from_iter(found.map(|(at, _)| at.to_string())).join(" "))
+        })
+    }),
+    // Of those results for all rows, joined by commas: the number of rows, then that of the rows with each word.
+    function("mysql_match_counts", (1, 1), |a| {
+        let mut counts = vec![0_u64];
+        for row in text(&a[0]).unwrap_or_default().split(',') {
+            counts[0] += 1;
+            for word in row.split(' ').filter_map(|word| word.parse::<u8>().ok()) {
+                let at = usize::from(word) + 1;
+                counts.resize(counts.len().max(at + 1), 0);
+                counts[at] += 1;
             }
-            let found = last
-                .as_ref()
-                .is_some_and(|(_, _, search)| finds(search, &texts));
-            Ok(Value::Integer(i64::from(found)))
+        }
+        Ok(Value::Text(
+            Vec::from_iter(counts.iter().map(u64::to_string)).join(" "),
+        ))
+    }),
+    // mysql_match_rank(counts, wanted, has_operators, texts…)
+    function("mysql_match_rank", (4, MANY), |a| {
+        let weighs = text(&a[1]).is_some_and(|wanted| wanted.contains(['<', '>', '~']));
+        if weighs && integer(&a[2]) == Some(1) {
+            let message = "This version of MySQL doesn't yet support 'the relevance of a search with <, > or ~'";
+            return Err(error_text::build(1235, "42000", message));
+        }
+        let counts = text(&a[0]).unwrap_or_default();
+        let counts = Vec::from_iter(counts.split(' ').filter_map(|count| count.parse().ok()));
+        with_search(&a[1..], |terms, texts| {
+            Value::Real(relevance(terms, texts, &counts))
         })
     }),
 ];
+
+/// Calls `run` with the search and the words of the texts. `args` are those of `mysql_match`.
+fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<String>]) -> Value) -> Outcome {
+    let wanted = text(&args[0]).unwrap_or_default();
+    let has_operators = integer(&args[1]) == Some(1);
+    let texts: Vec<Vec<String>> = args[2..]
+        .iter()
+        .filter_map(text)
+        .map(|t| words(&t))
+        .collect();
+    LAST.with_borrow_mut(|last| {
+        let is_same =
+            matches!(last, Some((known, how, _)) if *known == *wanted && *how == has_operators);
+        if !is_same {
+            let search = match has_operators {
+                true => with_operators(&wanted)
+                    .ok_or_else(|| error_text::build(1064, "42000", "syntax error in a search"))?,
+                false => plain(&wanted),
+            };
+            *last = Some((wanted.into_owned(), has_operators, search));
+        }
+        Ok(run(
+            last.as_ref().map_or(&[], |(_, _, search)| search),
+            &texts,
+        ))
+    })
+}
 
 thread_local! {
     /// A search is read once for as long as a thread meets the same one.
@@ -183,6 +230,44 @@ fn has(wanted: &Wanted, texts: &[Vec<String>]) -> bool {
         }
         Wanted::Group(terms) => finds(terms, texts),
     }
+}
+
+/// The words that add to the relevance, each with true if it is the beginning of words.
+fn ranked(terms: &[Term]) -> Vec<(&str, bool)> {
+    let mut all = Vec::new();
+    for (_, wanted) in terms.iter().filter(|term| term.0 != Sign::MustNot) {
+        let found = match wanted {
+            Wanted::Word(word) => vec![(word.as_str(), false)],
+            Wanted::Beginning(word) => vec![(word.as_str(), true)],
+            Wanted::Phrase(words) => words.iter().map(|word| (word.as_str(), false)).collect(),
+            Wanted::Group(terms) => ranked(terms),
+        };
+        for word in found {
+            if all.len() < RANKED_MAX && !all.contains(&word) {
+                all.push(word);
+            }
+        }
+    }
+    all
+}
+
+fn occurrences((word, is_beginning): (&str, bool), texts: &[Vec<String>]) -> usize {
+    let is_it = |one: &&String| *one == word || (is_beginning && one.starts_with(word));
+    let found = texts.iter().flatten().filter(is_it);
+    found.filter(|one| is_known(one)).count()
+}
+
+/// InnoDB's formula, in its single precision: the sum of TF × IDF² over the words. It is above 0 for a row that is found.
+fn relevance(terms: &[Term], texts: &[Vec<String>], counts: &[f64]) -> f64 {
+    let Some((rows, with_word)) = counts.split_first().filter(|_| finds(terms, texts)) else {
+        return 0.0;
+    };
+    let words = ranked(terms).into_iter().zip(with_word);
+    let ranks = words.filter(|(_, with)| **with > 0.0).map(|(word, with)| {
+        let rarity = if with < rows { rows / with } else { 1.0001 }.log10();
+        (occurrences(word, texts) as f64 * rarity * rarity) as f32
+    });
+    ranks.sum::<f32>().max(f32::MIN_POSITIVE).into()
 }
 
 #[cfg(test)]

@@ -38,6 +38,11 @@ pub struct Reference {
 impl Rules {
     /// Those of a CREATE TABLE. Other statements have none.
     pub fn read(sql: &str) -> Result<Self> {
+        Self::read_beside(sql, |_| false)
+    }
+
+    /// The same, without the table's named CHECK constraints for which `is_known` is true. It is called for each.
+    pub fn read_beside(sql: &str, mut is_known: impl FnMut(&str) -> bool) -> Result<Self> {
         let mut rules = Self::default();
         let Stmt::CreateTable {
             body:
@@ -70,7 +75,15 @@ impl Rules {
             }
         }
         for named in &constraints {
-            other = other.or(rules.of_table(&named.constraint));
+            let is_check = matches!(named.constraint, TableConstraint::Check { .. });
+            if !(is_check
+                && named
+                    .name
+                    .as_ref()
+                    .is_some_and(|name| is_known(name.as_str())))
+            {
+                other = other.or(rules.of_table(&named.constraint));
+            }
         }
         Ok(Self { other, ..rules })
     }

@@ -47,6 +47,11 @@ impl Connection {
         outcome
     }
 
+    /// Switches the checks and actions of foreign keys, also inside a transaction.
+    pub(crate) fn enforce_foreign_keys(&mut self, on: bool) {
+        self.inner.set_foreign_keys_enabled(on);
+    }
+
     /// Runs statements without foreign keys.
     pub(crate) fn without_foreign_keys<T>(&mut self, run: impl FnOnce(&mut Self) -> T) -> T {
         let were_on = self.has_foreign_keys();

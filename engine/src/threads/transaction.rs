@@ -23,6 +23,7 @@ use crate::adapter::{Connection, Description, table_exists};
 use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
+use crate::foreign_key_switch::foreign_keys_of;
 use crate::gate::Pass;
 use crate::log::logged::Ledger;
 use crate::log::view::read_head;
@@ -253,7 +254,15 @@ impl<'a> Transaction<'a> {
             Kind::ForeignKeys(None) => Ok(ResultSet::foreign_keys(self.foreign_keys)),
             Kind::ForeignKeys(Some(_)) => Ok(ResultSet::default()),
             Kind::Write(_) | Kind::Ddl(_) | Kind::HeaderPragma { .. } => {
+                let usual = self.connection.has_foreign_keys();
+                let checks = foreign_keys_of(&step.sql).filter(|checks| *checks != usual);
+                if let Some(on) = checks {
+                    self.connection.enforce_foreign_keys(on);
+                }
                 let written = self.write(&statement, limits);
+                if checks.is_some() {
+                    self.connection.enforce_foreign_keys(usual);
+                }
                 return written.map_err(|error| self.explain(error));
             }
         };

@@ -11,20 +11,22 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+mod parsing;
+mod stored_programs;
 mod titles;
 mod translate;
 mod upkeep;
 
-use sqlparser::ast::Statement;
-use sqlparser::keywords::Keyword;
-use sqlparser::parser::{Parser, ParserError};
-use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
+use sqlparser::tokenizer::{Token, TokenWithSpan};
 
+use parsing::{parse, parser, tokens, without_locations};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
+#[doc(hidden)]
+pub use tidegate_mysql_schema::catalogue::query_plan;
 use tidegate_mysql_schema::catalogue::show::{self, Shown};
 pub use tidegate_mysql_schema::definition::Table;
 pub use tidegate_mysql_schema::definitions::TABLE as DEFINITIONS_TABLE;
-use tidegate_mysql_schema::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
+use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::limits;
 pub use tidegate_mysql_schema::mark::{Mark, called};
 pub use tidegate_mysql_schema::types::{
@@ -75,6 +77,13 @@ fn plan_tokens(
     contents: &[Content],
     variant: Variant,
 ) -> Result<Plan, MysqlError> {
+    if let Some((start, as_tree)) = parsing::explained_statement(&tokens) {
+        let plan = plan_tokens(shape, tokens[start..].to_vec(), context, contents, variant)?;
+        return translate::explained(plan, as_tree);
+    }
+    if let Some(plan) = stored_programs::plan(shape, &tokens, context) {
+        return plan;
+    }
     let words: Vec<Token> = tokens.iter().map(|token| token.token.clone()).collect();
     if let Some(plan) = upkeep::plan(&words, context) {
         return plan;
@@ -83,132 +92,17 @@ fn plan_tokens(
         None => {}
         Some(Ok(Shown::Plan(plan))) => return Ok(plan),
         Some(Ok(Shown::Where(listing, condition))) => {
-            let mut parser = parser(without_locations(condition), context.modes);
-            let condition = parser.parse_expr().map_err(|error| syntax(&error))?;
-            return translate::filtered(&listing, &condition, context);
+            let condition = (!condition.is_empty())
+                .then(|| parser(without_locations(condition), context.modes).parse_expr());
+            let condition = condition.transpose().map_err(|error| syntax(&error))?;
+            return translate::filtered(&listing, condition.as_ref(), context);
         }
         Some(Err(refusal)) => return Err(refusal),
     }
     drop(words);
     let titles = titles::of(shape, &tokens);
     let statement = parse(tokens, context.modes)?;
-    translate::translate(&statement, context, titles, contents, variant)
-}
-
-/// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.
-fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {
-    let mut tokens = Vec::new();
-    let mut given = 0_usize;
-    Tokenizer::new(GRAMMAR, shape)
-        .tokenize_with_location_into_buf_with_mapper(&mut tokens, |mut token| {
-            if matches!(token.token, Token::Placeholder(_)) {
-                token.token = Token::Placeholder(format!("?{given}"));
-                given += 1;
-            }
-            token
-        })
-        .map_err(|error| syntax(&ParserError::TokenizerError(error.to_string())))?;
-    tokens.retain(|token| !matches!(token.token, Token::Whitespace(_)));
-    tokens.shrink_to_fit();
-    Ok(tokens)
-}
-
-fn parser(tokens: Vec<TokenWithSpan>, modes: Modes) -> Parser<'static> {
-    let grammar = match modes.pipes_as_concat {
-        true => GRAMMAR_WITH_PIPES,
-        false => GRAMMAR,
-    };
-    Parser::new(grammar)
-        .with_recursion_limit(limits::DEPTH_MAX)
-        .with_tokens_with_locations(tokens)
-}
-
-fn without_locations(tokens: Vec<Token>) -> Vec<TokenWithSpan> {
-    tokens.into_iter().map(TokenWithSpan::wrap).collect()
-}
-
-fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, MysqlError> {
-    respell_share_locks(&mut tokens);
-    without_modifiers(&mut tokens)?;
-    joined_update(&mut tokens);
-    let statements = parser(tokens, modes)
-        .parse_statements()
-        .map_err(|error| syntax(&error))?;
-    match <[Statement; 1]>::try_from(statements) {
-        Ok([statement]) => Ok(statement),
-        Err(several) if several.is_empty() => {
-            Err(MysqlError::new(1065, "42000", "Query was empty"))
-        }
-        Err(_) => Err(MysqlError::unsupported("several statements in one")),
-    }
-}
-
-/// The parser takes the modifiers of UPDATE and DELETE for tables. It knows IGNORE as SQLite's `OR IGNORE`.
-fn without_modifiers(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlError> {
-    let is = |tokens: &[TokenWithSpan], at: usize, text: &str| {
-        let token = tokens.get(at).map(|token| &token.token);
-        matches!(token, Some(Token::Word(word)) if word.quote_style.is_none() && word.value.eq_ignore_ascii_case(text))
-    };
-    let is_delete = is(tokens, 0, "DELETE");
-    if !is_delete && !is(tokens, 0, "UPDATE") {
-        return Ok(());
-    }
-    if is(tokens, 1, "LOW_PRIORITY") {
-        tokens.remove(1);
-    }
-    if is_delete && is(tokens, 1, "QUICK") {
-        tokens.remove(1);
-    }
-    match (is(tokens, 1, "IGNORE"), is_delete) {
-        (true, true) => return Err(MysqlError::unsupported("DELETE IGNORE")),
-        (true, false) => tokens.insert(1, TokenWithSpan::wrap(Token::make_keyword("OR"))),
-        _ if is(tokens, 1, "OR") => return Err(MysqlError::unsupported("this form of UPDATE")),
-        _ => {}
-    }
-    Ok(())
-}
-
-/// `UPDATE a, b SET …` is a join, which the parser takes with its own word only.
-fn joined_update(tokens: &mut [TokenWithSpan]) {
-    let is_word =
-        |token: &Token, keyword| matches!(token, Token::Word(word) if word.keyword == keyword);
-    if !tokens
-        .first()
-        .is_some_and(|first| is_word(&first.token, Keyword::UPDATE))
-    {
-        return;
-    }
-    let mut depth = 0_usize;
-    for token in tokens {
-        match &token.token {
-            Token::LParen => depth += 1,
-            Token::RParen => depth = depth.saturating_sub(1),
-            Token::Comma if depth == 0 => token.token = Token::make_keyword("JOIN"),
-            word if depth == 0 && is_word(word, Keyword::SET) => break,
-            _ => {}
-        }
-    }
-}
-
-/// The parser knows `LOCK IN SHARE MODE` only as `FOR SHARE`.
-fn respell_share_locks(tokens: &mut Vec<TokenWithSpan>) {
-    let is_word = |(token, word): (&TokenWithSpan, &str)| matches!(&token.token, Token::Word(found) if found.quote_style.is_none() && found.value.eq_ignore_ascii_case(word));
-    let mut kept: Vec<TokenWithSpan> = Vec::with_capacity(tokens.len());
-    for token in tokens.drain(..) {
-        kept.push(token);
-        if let Some(at) = kept.len().checked_sub(4)
-            && kept[at..]
-                .iter()
-                .zip(["LOCK", "IN", "SHARE", "MODE"])
-                .all(is_word)
-        {
-            kept.truncate(at);
-            kept.extend(
-                ["FOR", "SHARE"].map(|word| TokenWithSpan::wrap(Token::make_keyword(word))),
-            );
-        }
-    }
-    *tokens = kept;
+    translate::translate(shape, &statement, context, titles, contents, variant)
 }
 
 // Released name.

@@ -190,7 +190,7 @@ fn what_is_not_known_to_mean_the_same_is_refused_by_name() {
         ("DROP TEMPORARY TABLE posts", 1051),
         ("CREATE TABLE posts (id int)", 1050),
         ("SELECT @a := 1", 1235),
-        ("SELECT MATCH (title) AGAINST ('x') FROM posts", 1235),
+        ("SELECT MATCH (title) AGAINST ('x') FROM posts", 1191),
         ("SELECT 0 AND GET_LOCK('a', 1)", 1235),
         ("INSERT INTO posts (id, nope) VALUES (1, 2)", 1054),
         ("INSERT INTO posts (id) VALUES (1, 2)", 1136),
@@ -228,4 +228,23 @@ fn show_tells_what_the_definition_says() {
         rows("SHOW FULL COLUMNS FROM codes")[0][2],
         Value::from("utf8mb4_bin")
     );
+}
+
+#[test]
+fn a_change_of_the_catalogue_alone_copies_no_row() {
+    for (change, copies) in [
+        (
+            "MODIFY state enum('draft','live','gone') NOT NULL DEFAULT 'draft'",
+            false,
+        ),
+        (
+            "MODIFY state enum('live','gone') NOT NULL DEFAULT 'live'",
+            true,
+        ),
+        ("ALTER views DROP DEFAULT", false),
+        ("ALTER views SET DEFAULT 1", true),
+    ] {
+        let sql = sql(&format!("ALTER TABLE posts {change}"));
+        assert_eq!(sql.contains("DROP TABLE"), copies, "{change}");
+    }
 }

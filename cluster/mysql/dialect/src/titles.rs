@@ -143,6 +143,15 @@ fn title(cursor: &mut Cursor<'_>, item: &[&TokenWithSpan]) -> String {
     cursor.sql[from..to].trim().to_owned()
 }
 
+/// The text from the first of these tokens to the last.
+pub fn text_of<'s>(sql: &'s str, tokens: &[TokenWithSpan]) -> &'s str {
+    let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else {
+        return "";
+    };
+    let mut cursor = Cursor::new(sql);
+    &sql[cursor.to(first.span.start)..cursor.to(last.span.end)]
+}
+
 /// Finds the bytes of the parser's locations. It only moves on, so that a long list is read once.
 struct Cursor<'a> {
     sql: &'a str,

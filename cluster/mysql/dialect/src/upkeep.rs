@@ -16,12 +16,21 @@ pub(super) fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan
         ("CHECK" | "ANALYZE" | "OPTIMIZE" | "REPAIR", "TABLE" | "TABLES") => {
             Ok(checked(&first.to_lowercase(), rest, context))
         }
-        ("CREATE", "TRIGGER" | "PROCEDURE" | "FUNCTION" | "EVENT" | "DEFINER") => {
-            let what = "triggers, procedures, functions and events in MySQL's language";
-            Err(MysqlError::unsupported(what))
-        }
         ("ALTER", "DATABASE" | "SCHEMA") => translate::alter_database(rest, context),
         ("ALTER", "TABLE") => translate::alter_table(rest, context),
+        ("CREATE", "FULLTEXT") => match fulltext_key(rest) {
+            Some(words) => translate::alter_table(&words, context),
+            None => return None,
+        },
+        ("CREATE", "SPATIAL") | ("LOAD", _) | ("CHECKSUM", "TABLE") => {
+            Err(MysqlError::unsupported(&format!("{first} {second}")))
+        }
+        ("HANDLER" | "XA" | "PREPARE" | "GRANT" | "REVOKE", _) => {
+            Err(MysqlError::unsupported(&first))
+        }
+        ("CREATE" | "ALTER" | "DROP" | "RENAME", "USER" | "ROLE") => Err(MysqlError::unsupported(
+            &format!("{first} {second} (use `tidegate token`)"),
+        )),
         _ => return None,
     })
 }
@@ -59,4 +68,21 @@ fn checked(operation: &str, names: &[Token], context: &Context<'_>) -> Plan {
         columns: listing.wire_columns(),
         rows: listing.rows,
     }
+}
+
+/// `INDEX k ON t (…)` as the words behind ALTER TABLE.
+fn fulltext_key(words: &[Token]) -> Option<Vec<Token>> {
+    let [index, name, Token::Word(on), rest @ ..] = words else {
+        return None;
+    };
+    let columns = rest.iter().position(|token| *token == Token::LParen)?;
+    let key = [
+        Token::make_keyword("ADD"),
+        Token::make_keyword("FULLTEXT"),
+        index.clone(),
+        name.clone(),
+    ];
+    on.value
+        .eq_ignore_ascii_case("ON")
+        .then(|| [&rest[..columns], &key, &rest[columns..]].concat())
 }

@@ -11,11 +11,14 @@ mod defaults;
 use std::fmt::Write;
 
 use sqlparser::ast::{
-    ColumnDef, CommentDef, CreateTable, CreateTableOptions, Ident, SqlOption, TableConstraint,
+    ColumnDef, ColumnOption, CommentDef, CreateTable, CreateTableOptions, Ident, SqlOption,
+    TableConstraint,
 };
 
 use super::column_type::{quote_name, quote_text};
-use super::keys::{ForeignKey, Key, KeyKind, action, key_part};
+
+use super::keys::{Check, ForeignKey, Key, KeyKind, action, key_part};
+use super::mark::called;
 pub use super::spelling::{bare, word_of};
 use super::spelling::{last_name, names};
 use super::types::MysqlError;
@@ -23,6 +26,12 @@ pub use collation::{Charset, counts_case};
 pub use column::{
     ColumnDefinition, DefaultValue, Unconverted, default_value, hex_bytes, hex_literal,
 };
+
+/// The collation that the parser gives for `VARCHAR(9) BINARY`; the table puts the character set in front of it.
+pub const BINARY_ATTRIBUTE: &str = "_bin";
+
+/// Of one table. Each is compared with all columns.
+const CHECKS_MAX: usize = 256;
 
 /// A table.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -52,6 +61,15 @@ pub struct Table {
 impl Table {
     /// Reads a CREATE TABLE of MySQL.
     pub fn read(create: &CreateTable) -> Result<Self, MysqlError> {
+        Self::read_with(create, &Charset::default(), Vec::new())
+    }
+
+    /// The same in a database with this `default`, and with the columns of `CREATE TABLE … SELECT`.
+    pub fn read_with(
+        create: &CreateTable,
+        default: &Charset,
+        selected: Vec<ColumnDefinition>,
+    ) -> Result<Self, MysqlError> {
         let mut table = Self {
             name: last_name(&create.name)?,
             engine: "InnoDB".into(),
@@ -67,10 +85,12 @@ impl Table {
             name: Some(table.charset.clone()).filter(|name| !name.is_empty()),
             collation: Some(table.collation.clone()).filter(|name| !name.is_empty()),
         };
-        (table.charset, table.collation) = asked.resolved();
+        (table.charset, table.collation) =
+            if asked.is_given() { &asked } else { default }.resolved();
         for column in &create.columns {
             table.column(column)?;
         }
+        table.add_selected(selected)?;
         for constraint in &create.constraints {
             table.constraint(constraint)?;
         }
@@ -103,9 +123,36 @@ impl Table {
         }
     }
 
+    /// Adds the columns of a query at the end. One that is declared already moves there and keeps its declaration.
+    pub fn add_selected(&mut self, selected: Vec<ColumnDefinition>) -> Result<(), MysqlError> {
+        let mut declared = self.columns.len();
+        for mut column in selected {
+            match self
+                .columns
+                .iter()
+                .position(|known| same(&known.name, &column.name))
+            {
+                Some(at) if at < declared => {
+                    column = self.columns.remove(at);
+                    declared -= 1;
+                }
+                Some(_) => return Err(duplicate_column(&column.name)),
+                None => drop(column.collation.take_if(|name| *name == self.collation)),
+            }
+            self.columns.push(column);
+        }
+        Ok(())
+    }
+
     /// Adds a column with the keys that are written behind it.
     pub fn column(&mut self, column: &ColumnDef) -> Result<(), MysqlError> {
-        let options = column.options.iter().map(|option| &option.option);
+        let mut options = column.options.clone();
+        for named in &mut options {
+            if let ColumnOption::Check(check) = &mut named.option {
+                check.name = named.name.take();
+            }
+        }
+        let options = options.iter().map(|named| &named.option);
         let (column, keys) = ColumnDefinition::read(&column.name, &column.data_type, options)?;
         for (kind, reference) in keys {
             match reference {
@@ -122,8 +169,7 @@ impl Table {
             .iter()
             .any(|known| same(&known.name, &column.name))
         {
-            let message = format!("Duplicate column name '{}'", column.name);
-            return Err(MysqlError::new(1060, "42S21", message));
+            return Err(duplicate_column(&column.name));
         }
         self.columns.push(column);
         Ok(())
@@ -163,8 +209,13 @@ impl Table {
                 });
                 return Ok(());
             }
-            // Kept nowhere by MySQL 5.7, and by 8.0 as a rule of its own.
-            C::Check(_) => return Err(MysqlError::unsupported("CHECK")),
+            C::Check(check) => {
+                let check = Check::read(check)?;
+                if let Some(last) = self.columns.last_mut() {
+                    last.checks.push(check);
+                }
+                return Ok(());
+            }
             _ => return Err(MysqlError::unsupported("this constraint")),
         };
         let parts = columns.iter().map(key_part).collect::<Result<_, _>>()?;
@@ -174,6 +225,13 @@ impl Table {
 
     /// What holds only for the whole: names of keys, NOT NULL of the primary one, its place.
     pub fn settle(&mut self) -> Result<(), MysqlError> {
+        self.settle_checks()?;
+        for column in &mut self.columns {
+            if column.collation.as_deref() == Some(BINARY_ATTRIBUTE) {
+                let charset = column.charset.as_ref().unwrap_or(&self.charset);
+                column.collation = Some(format!("{charset}_bin"));
+            }
+        }
         self.index_references();
         self.keys.sort_by_key(|key| key.kind != KeyKind::Primary);
         let primaries = self.keys.iter().filter(|key| key.kind == KeyKind::Primary);
@@ -208,6 +266,54 @@ impl Table {
             }
         }
         Ok(())
+    }
+
+    /// Names each CHECK, and gives it to the first column that it uses.
+    pub fn settle_checks(&mut self) -> Result<(), MysqlError> {
+        let columns = self.columns.iter_mut();
+        let checks: Vec<Check> = columns.flat_map(|column| column.checks.drain(..)).collect();
+        if checks.len() > CHECKS_MAX {
+            let message = format!("A table may have {CHECKS_MAX} CHECK constraints");
+            return Err(MysqlError::new(3170, "HY000", message));
+        }
+        let prefix = format!("{}_chk_", called(&self.name));
+        let number_of = |check: &Check| check.name.strip_prefix(&prefix)?.parse::<u32>().ok();
+        let mut number = u64::from(checks.iter().filter_map(number_of).max().unwrap_or(0));
+        for mut check in checks {
+            if check.name.is_empty() {
+                number += 1;
+                check.name = format!("{prefix}{number}");
+            }
+            if self.checks().any(|known| same(&known.name, &check.name)) {
+                let message = format!("Duplicate check constraint name '{}'.", check.name);
+                return Err(MysqlError::new(3822, "HY000", message));
+            }
+            let words = check.words();
+            let mut columns = self.columns.iter_mut();
+            let Some(first) = columns.find(|c| words.iter().any(|word| same(word, &c.name))) else {
+                let message = format!(
+                    "Check constraint '{}' refers to no column of its table",
+                    check.name
+                );
+                return Err(MysqlError::new(1054, "42S22", message));
+            };
+            first.checks.push(check);
+        }
+        Ok(())
+    }
+
+    /// All its CHECK constraints.
+    pub fn checks(&self) -> impl Iterator<Item = &Check> {
+        self.columns.iter().flat_map(|column| &column.checks)
+    }
+
+    /// Drops the CHECK constraints for which `keeps` is false. True if there was one.
+    pub fn retain_checks(&mut self, keeps: impl Fn(&Check) -> bool) -> bool {
+        let before = self.checks().count();
+        for column in &mut self.columns {
+            column.checks.retain(&keeps);
+        }
+        self.checks().count() < before
     }
 
     /// A foreign key has an index: where none begins with its columns, one is made.
@@ -286,6 +392,9 @@ impl Table {
         let mut lines: Vec<String> = self.columns.iter().map(|c| self.show_column(c)).collect();
         lines.extend(self.keys.iter().map(Key::show));
         lines.extend(self.foreign_keys.iter().map(ForeignKey::show));
+        let mut checks: Vec<String> = self.checks().map(Check::show).collect();
+        checks.sort();
+        lines.append(&mut checks);
         let lines: Vec<String> = lines.iter().map(|line| format!("  {line}")).collect();
         let mut text = format!(
             "CREATE TABLE {} (\n{}\n) ENGINE={}",
@@ -361,4 +470,8 @@ impl Table {
 
 fn same(a: &str, b: &str) -> bool {
     a.eq_ignore_ascii_case(b)
+}
+
+fn duplicate_column(name: &str) -> MysqlError {
+    MysqlError::new(1060, "42S21", format!("Duplicate column name '{name}'"))
 }

@@ -3,6 +3,9 @@
 //! A table that came through the MySQL server has a row with its definition. Other clients can change tables and rows
 //! alike, so a definition counts only as long as its columns are those that the table has; else the
 //! table is described from its own text. Foreign keys are always those of that text, where the engine follows renames.
+//!
+//! A view and the database's default collation are only such rows. What release 0.1.0 cannot read of a definition stands
+//! in a comment on its last line, so that it still reads the rest.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,14 +17,18 @@ use tidegate_sql::names;
 use tidegate_sql::rules::{Reference, Rules};
 use tidegate_sql::value::Value;
 
-use super::column_type::ColumnType;
-use super::definition::{ColumnDefinition, DefaultValue, Table};
+use super::column_type::{ColumnType, quote_name, quote_text};
+use super::definition::{Charset, ColumnDefinition, DefaultValue, Table};
 use super::grammar::GRAMMAR;
 use super::keys::{ForeignKey, Key, KeyKind};
 use super::mark::{called, is_temporary};
+use super::quoting::unquoted;
 
 /// The table that holds definitions.
 pub const TABLE: &str = tidegate_sql::builtins::DEFINITIONS_TABLE;
+
+/// The name of the database's row. Its text is the character set and the collation, with a blank between them.
+pub const DATABASE_ROW: &str = "";
 
 /// Tables as MySQL knows them.
 #[derive(Debug, Clone, Default)]
@@ -36,8 +43,63 @@ pub struct Definitions {
     indexes: Arc<Vec<Index>>,
     /// By table, a rule of its text that no definition can say.
     unsaid: Arc<BTreeMap<String, &'static str>>,
+    /// By their names in lower case.
+    views: Arc<BTreeMap<String, View>>,
+    /// What ALTER DATABASE has set.
+    charset: Charset,
     /// The table that holds definitions is there.
     pub is_kept: bool,
+}
+
+/// A view that a MySQL client made.
+#[derive(Debug, Clone)]
+pub struct View {
+    /// Its name, and its columns as they were when it was made.
+    pub table: Table,
+    /// In MySQL's SQL, as a shape has it.
+    pub query: String,
+}
+
+impl View {
+    /// Its row's text.
+    pub fn stored_text(&self) -> String {
+        let statement = format!("{}{}", Self::head(&self.table.name), self.query);
+        with_comment(&statement, &self.table.show(None))
+    }
+
+    fn read(stored: &str) -> Option<Self> {
+        let (statement, columns) =
+            split_comment(stored.starts_with("CREATE VIEW").then_some(stored)?)?;
+        let table = Table {
+            is_view: true,
+            ..parse(&columns)?
+        };
+        let query = statement.strip_prefix(&Self::head(&table.name))?.to_owned();
+        Some(Self { table, query })
+    }
+
+    fn head(name: &str) -> String {
+        format!("CREATE VIEW {} AS ", quote_name(name))
+    }
+}
+
+/// The text of a table's row.
+pub fn stored_text(table: &Table) -> String {
+    let mut plain = table.clone();
+    match plain.retain_checks(|_| false) {
+        true => with_comment(&plain.show(None), &table.show(None)),
+        false => table.show(None),
+    }
+}
+
+fn with_comment(statement: &str, comment: &str) -> String {
+    format!("{statement}\n-- {}", quote_text(comment))
+}
+
+fn split_comment(stored: &str) -> Option<(&str, String)> {
+    let (statement, last) = stored.rsplit_once('\n')?;
+    let (comment, _) = unquoted(last.strip_prefix("-- ")?.as_bytes(), true)?;
+    Some((statement, String::from_utf8(comment).ok()?))
 }
 
 /// An index that another client made.
@@ -91,8 +153,22 @@ impl Definitions {
         }
         for row in definitions {
             let (name, definition) = (text(row.first()), text(row.get(1)));
-            let known = tables.get_mut(&name.to_lowercase());
-            if let Some((known, mut table)) = known.zip(parse(&definition))
+            let Some(known) = tables.get_mut(&name.to_lowercase()) else {
+                if let Some((charset, collation)) =
+                    definition.split_once(' ').filter(|_| name == DATABASE_ROW)
+                {
+                    found.charset = Charset {
+                        name: Some(charset.into()),
+                        collation: Some(collation.into()),
+                    };
+                }
+                let view = View::read(&definition).map(|view| (name.to_lowercase(), view));
+                Arc::make_mut(&mut found.views).extend(view);
+                continue;
+            };
+            let whole = split_comment(&definition).map(|(_, whole)| whole);
+            if let Some(mut table) = parse(whole.as_ref().unwrap_or(&definition))
+                && definition.starts_with("CREATE TABLE")
                 && has_same_columns(known, &table)
             {
                 table.compare_as(known);
@@ -105,7 +181,8 @@ impl Definitions {
         for row in schema {
             let [kind, name, table, sql] = [0, 1, 2, 3].map(|at| text(row.get(at)));
             if kind == "table" {
-                found.take_rules(&name, Rules::read(&sql).unwrap_or_default());
+                let rules = found.rules_beside_checks(&name, &sql);
+                found.take_rules(&name, rules);
             } else if kind == "index"
                 && !sql.is_empty()
                 && !name
@@ -116,6 +193,20 @@ impl Definitions {
             }
         }
         found
+    }
+
+    /// The rules of a table's text, without the checks that its definition has too. It keeps only those.
+    fn rules_beside_checks(&mut self, name: &str, sql: &str) -> Rules {
+        let Some(table) = Arc::make_mut(&mut self.tables).get_mut(&name.to_lowercase()) else {
+            return Rules::default();
+        };
+        let mut enforced = Vec::new();
+        let rules = Rules::read_beside(sql, |name| {
+            enforced.push(name.to_owned());
+            table.checks().any(|check| check.name == name)
+        });
+        table.retain_checks(|check| enforced.contains(&check.name));
+        rules.unwrap_or_default()
     }
 
     fn take_rules(&mut self, name: &str, rules: Rules) {
@@ -222,6 +313,43 @@ impl Definitions {
             .filter(|table| !is_temporary(&table.name))
     }
 
+    /// A view, also one that a temporary table hides.
+    pub fn view(&self, name: &str) -> Option<&View> {
+        self.views.get(&name.to_lowercase())
+    }
+
+    /// All views, by name.
+    pub fn views(&self) -> impl Iterator<Item = &View> {
+        self.views.values()
+    }
+
+    /// The table that a client means, or the columns of the view.
+    pub fn table_or_view(&self, name: &str) -> Option<&Table> {
+        self.table(name).or_else(|| Some(&self.view(name)?.table))
+    }
+
+    /// [`Self::tables`] and the columns of all views, by name.
+    pub fn tables_and_views(&self) -> impl Iterator<Item = &Table> {
+        let mut all = Vec::from_iter(self.tables().chain(self.views().map(|view| &view.table)));
+        all.sort_by_cached_key(|table| table.name.to_lowercase());
+        all.into_iter()
+    }
+
+    /// True when a view or a table that is not temporary has this name.
+    pub fn is_taken(&self, name: &str) -> bool {
+        self.lasting(name).is_some() || self.view(name).is_some()
+    }
+
+    /// The default for new tables.
+    pub fn charset(&self) -> &Charset {
+        &self.charset
+    }
+
+    /// True when another client has made a trigger.
+    pub fn has_triggers(&self) -> bool {
+        !self.triggers.is_empty()
+    }
+
     /// The texts of a table's triggers.
     pub fn triggers<'d>(&'d self, table: &'d str) -> impl Iterator<Item = &'d str> {
         let own = self
@@ -287,6 +415,7 @@ fn described(name: &str, sql: &str) -> Option<Table> {
             charset: None,
             comment: String::new(),
             checks_json: false,
+            checks: Vec::new(),
             stored_binary: None,
             unconverted: None,
         })

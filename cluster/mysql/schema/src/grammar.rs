@@ -8,6 +8,7 @@ use std::any::TypeId;
 use sqlparser::ast::{
     BinaryOperator, CastKind, DataType, DateTimeField, Expr, Interval, Statement, UnaryOperator,
 };
+use sqlparser::ast::{ColumnOption, Ident};
 use sqlparser::dialect::{Dialect, MySqlDialect, Precedence};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
@@ -15,6 +16,7 @@ use sqlparser::tokenizer::Token;
 
 use super::limits;
 use super::types::MysqlError;
+use crate::definition::BINARY_ATTRIBUTE;
 use crate::introducer::Introducer;
 
 /// MySQL as it is by default.
@@ -138,6 +140,25 @@ impl Dialect for Grammar {
             op: BinaryOperator::Modulo,
             right: Box::new(right),
         }))
+    }
+
+    fn parse_column_option(
+        &self,
+        parser: &mut Parser,
+    ) -> Result<Option<Result<Option<ColumnOption>, ParserError>>, ParserError> {
+        let option = if parser.parse_keyword(Keyword::BINARY) {
+            ColumnOption::Collation(vec![Ident::new(BINARY_ATTRIBUTE)].into())
+        } else if parser.parse_keyword(Keyword::CHARSET) {
+            ColumnOption::CharacterSet(parser.parse_object_name(false)?)
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(Ok(Some(option))))
+    }
+
+    /// `FROM (t x)`
+    fn supports_parens_around_table_factor(&self) -> bool {
+        true
     }
 
     /// So that EXTRACT knows units of two words.

@@ -1,14 +1,22 @@
-//! Keys of a table, its own and those into other tables.
+//! Constraints of a table: keys, foreign keys and checks.
 
 use std::fmt::Write;
 
+use sqlparser::ast::CheckConstraint;
 use sqlparser::ast::{
     Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, IndexColumn, ReferentialAction,
 };
+use sqlparser::dialect::MySqlDialect;
+use sqlparser::parser::Parser;
+use sqlparser::tokenizer::{Token, Tokenizer};
 
 use super::column_type::quote_name;
 use super::definition::{bare, word_of};
+
 use super::types::MysqlError;
+
+/// Stored definitions are parsed on the stack of any thread.
+const CHECK_TOKENS_MAX: usize = 1_000;
 
 /// What a key is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,6 +59,90 @@ pub struct ForeignKey {
     pub on_delete: Option<&'static str>,
     /// Words behind ON UPDATE.
     pub on_update: Option<&'static str>,
+}
+
+/// A CHECK constraint.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Check {
+    /// Empty until the table has given it one.
+    pub name: String,
+    /// In MySQL's SQL, without brackets around it.
+    pub condition: String,
+}
+
+impl Check {
+    /// Refuses a condition that cannot be stored as text.
+    pub fn read(check: &CheckConstraint) -> Result<Self, MysqlError> {
+        if check.enforced == Some(false) || check.no_inherit {
+            return Err(MysqlError::unsupported("CHECK … NOT ENFORCED"));
+        }
+        let mut bare = &*check.expr;
+        while let Expr::Nested(inner) = bare {
+            bare = inner;
+        }
+        let read = Self {
+            name: check
+                .name
+                .as_ref()
+                .map(|name| name.value.clone())
+                .unwrap_or_default(),
+            condition: bare.to_string(),
+        };
+        // The parser's printer loses some escapes, and the meaning of `||` depends on the session.
+        let tokens = read.tokens();
+        let is_plain = tokens.len() <= CHECK_TOKENS_MAX && !tokens.contains(&Token::StringConcat);
+        let again = is_plain.then(|| {
+            Parser::new(&MySqlDialect {})
+                .with_tokens(tokens)
+                .parse_expr()
+        });
+        match again.is_some_and(|again| again.is_ok_and(|again| again == *bare)) {
+            true => Ok(read),
+            false => Err(MysqlError::unsupported(&format!(
+                "a CHECK with ||, a backslash or more than {CHECK_TOKENS_MAX} tokens"
+            ))),
+        }
+    }
+
+    /// Those of its condition, without blanks.
+    pub fn tokens(&self) -> Vec<Token> {
+        let mut tokens = Tokenizer::new(&MySqlDialect {}, &self.condition)
+            .tokenize()
+            .unwrap_or_default();
+        tokens.retain(|token| !matches!(token, Token::Whitespace(_)));
+        tokens
+    }
+
+    /// The words of its condition that may name columns.
+    pub fn words(&self) -> Vec<String> {
+        let tokens = self.tokens();
+        let words =
+            tokens
+                .iter()
+                .enumerate()
+                .filter_map(|(at, token)| match (token, tokens.get(at + 1)) {
+                    (_, Some(Token::LParen | Token::Period)) => None,
+                    (Token::Word(word), _) => Some(word.value.clone()),
+                    _ => None,
+                });
+        words.collect()
+    }
+
+    /// True when its condition names this column.
+    pub fn uses(&self, column: &str) -> bool {
+        self.words()
+            .iter()
+            .any(|word| word.eq_ignore_ascii_case(column))
+    }
+
+    /// As `SHOW CREATE TABLE` writes it.
+    pub fn show(&self) -> String {
+        format!(
+            "CONSTRAINT {} CHECK (({}))",
+            quote_name(&self.name),
+            self.condition
+        )
+    }
 }
 
 impl Key {

@@ -124,9 +124,17 @@ pub fn with_stack<T: Send>(
     depth: usize,
     run: impl FnOnce() -> Result<T, MysqlError> + Send,
 ) -> Result<T, MysqlError> {
-    if depth <= SHALLOW_MAX {
-        return run();
+    match depth <= SHALLOW_MAX {
+        true => run(),
+        false => with_new_stack(depth, run),
     }
+}
+
+/// The same where an unknown part of this thread's stack is in use.
+pub fn with_new_stack<T: Send>(
+    depth: usize,
+    run: impl FnOnce() -> Result<T, MysqlError> + Send,
+) -> Result<T, MysqlError> {
     let thread = std::thread::Builder::new().name("mysql-deep".into());
     let thread = thread.stack_size(STACK_BYTES + depth * STACK_PER_TOKEN);
     std::thread::scope(|scope| {

@@ -188,7 +188,8 @@ pub enum Answers {
     },
     /// A row for each that was written: 0 if it counts once, 1 if an upsert changed it, 2 if an upsert left it as
     /// it was, NULL if an earlier step has counted it. Then its id if the table numbers them, then 1 if that id
-    /// was given. Within is what an INSERT of them would answer.
+    /// was given. With `LAST_INSERT_ID(x)` in its update, x follows, and 3 is a row that stays as it was and is not
+    /// counted. Within is what an INSERT of them would answer.
     Upserted(Box<Answers>),
     /// The number in its only row is what `FOUND_ROWS()` answers next.
     FoundRows,
@@ -316,7 +317,8 @@ pub struct Context<'a> {
     pub foreign_key_checks: bool,
     /// Which of the parameters are numbers; a missing one is text.
     pub numbers: &'a [bool],
-    /// The session's variables, for SHOW VARIABLES: names in lower case with their values.
+    /// The session's variables, for SHOW VARIABLES: names in lower case with their values. Names with a
+    /// capital are for SHOW STATUS.
     pub variables: &'a [(String, String)],
     /// The tables.
     pub definitions: &'a Definitions,
@@ -495,7 +497,22 @@ pub fn unknown_table(database: &str, name: &str) -> MysqlError {
 /// How the step that calls a lock function begins.
 pub const LOCK_CALL: &str = "/*named lock*/SELECT ";
 
+/// How the step of `LAST_INSERT_ID(x)` ends.
+pub const CHOSEN_ID: &str = " /*last insert id*/";
+/// How the step of an EXPLAIN begins.
+pub const EXPLAIN: &str = "EXPLAIN QUERY PLAN ";
+
 impl Step {
+    /// The value in its row, if it has one, is `LAST_INSERT_ID()` from now on. It is not kept.
+    pub fn chooses_id(&self) -> bool {
+        self.sql.ends_with(CHOSEN_ID)
+    }
+
+    /// Its rows are the engine's query plan, which the client gets in MySQL's columns.
+    pub fn explains(&self) -> bool {
+        self.sql.starts_with(EXPLAIN)
+    }
+
     /// Its row is a lock function's name in lower case, and the arguments. The function's result is what is kept.
     pub fn calls_lock_function(&self) -> bool {
         self.sql.starts_with(LOCK_CALL)

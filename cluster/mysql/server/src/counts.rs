@@ -24,6 +24,11 @@ pub struct Counts {
     /// Other errors.
     pub failed: AtomicU64,
     commands: [AtomicU64; COMMANDS.len()],
+    // For SHOW STATUS only.
+    pub(crate) accepted: AtomicU64,
+    pub(crate) connections_most: AtomicU64,
+    pub(crate) bytes_received: AtomicU64,
+    pub(crate) bytes_sent: AtomicU64,
 }
 
 impl Counts {
@@ -34,6 +39,10 @@ impl Counts {
             plans_made: AtomicU64::new(0),
             refused: AtomicU64::new(0),
             failed: AtomicU64::new(0),
+            accepted: AtomicU64::new(0),
+            connections_most: AtomicU64::new(0),
+            bytes_received: AtomicU64::new(0),
+            bytes_sent: AtomicU64::new(0),
             commands: [const { AtomicU64::new(0) }; COMMANDS.len()],
         }
     }

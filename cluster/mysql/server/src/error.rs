@@ -96,7 +96,14 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError
             "23000",
             "Cannot add or update a child row: a foreign key constraint fails",
         ),
-        "SQLITE_CONSTRAINT_CHECK" => said(3819, "HY000", "Check constraint is violated."),
+        "SQLITE_CONSTRAINT_CHECK" => {
+            let name = ours.split_once("failed: ").map_or(ours, |(_, name)| name);
+            MysqlError::new(
+                3819,
+                "HY000",
+                format!("Check constraint '{name}' is violated."),
+            )
+        }
         "SQLITE_BUSY_SNAPSHOT"
         | "TIDEGATE_DEADLOCK"
         | "TIDEGATE_TXN_TIMEOUT"

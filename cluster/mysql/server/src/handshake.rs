@@ -8,6 +8,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tidegate_access::auth::tokens::Hash;
@@ -22,6 +23,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 
 use super::MysqlServer;
 use super::connection::Connection;
+use super::counts::COUNTS;
 use super::listener::Place;
 use super::session::Client;
 
@@ -300,6 +302,9 @@ impl Wire {
 
     /// Bytes of packets, until all have left.
     pub async fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+        COUNTS
+            .bytes_sent
+            .fetch_add(bytes.len() as u64, Ordering::Relaxed);
         self.link.write_all(bytes).await?;
         self.link.flush().await
     }
@@ -339,6 +344,9 @@ impl Wire {
                 return Err(MysqlError::new(1153, "08S01", message).into());
             }
             room(length)?;
+            COUNTS
+                .bytes_received
+                .fetch_add(length as u64 + 4, Ordering::Relaxed);
             let mut piece = (&mut self.link).take(length as u64);
             if piece.read_to_end(&mut packet).await? < length {
                 return Err(Broken::Gone);

@@ -24,6 +24,7 @@ mod connection;
 pub mod counts;
 mod duplicate;
 mod error;
+mod foreign_keys;
 mod handshake;
 mod listener;
 mod locks;
@@ -43,6 +44,8 @@ mod write_memory;
 mod written;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 
 pub use tidegate_mysql_dialect as sql;
 #[doc(hidden)]
@@ -67,6 +70,7 @@ pub struct MysqlServer {
     plans: Plans,
     claims: Claims,
     snapshots: reading::Snapshots,
+    started: Instant,
 }
 
 impl MysqlServer {
@@ -79,6 +83,7 @@ impl MysqlServer {
             plans: Plans::default(),
             claims: Claims::default(),
             snapshots: reading::Snapshots::default(),
+            started: Instant::now(),
         }
     }
 
@@ -86,6 +91,29 @@ impl MysqlServer {
     fn sql_bytes_max(&self) -> usize {
         let engine = self.front.engine.get();
         engine.map_or(0, |engine| engine.options().limits.sql_bytes_max)
+    }
+
+    /// The rows of SHOW STATUS. All are about this node.
+    fn status(&self) -> Vec<(String, String)> {
+        let (all, read) = (&counts::COUNTS, |count: &AtomicU64| {
+            count.load(Ordering::Relaxed)
+        });
+        let commands = all.commands().into_iter();
+        let queries = commands.filter(|(name, _)| matches!(*name, "query" | "execute"));
+        let queries = queries.map(|(_, count)| count).sum();
+        let status = [
+            ("Bytes_received", read(&all.bytes_received)),
+            ("Bytes_sent", read(&all.bytes_sent)),
+            ("Connections", read(&all.accepted)),
+            ("Max_used_connections", read(&all.connections_most)),
+            ("Queries", queries),
+            ("Questions", queries),
+            ("Threads_connected", read(&all.connections)),
+            ("Uptime", self.started.elapsed().as_secs()),
+        ];
+        status
+            .map(|(name, value)| (name.to_owned(), value.to_string()))
+            .into()
     }
 
     /// What of the server's variables the configuration decides.

@@ -63,7 +63,11 @@ pub async fn serve(
         };
         match places.clone().try_acquire_owned() {
             Ok(permit) => {
-                COUNTS.connections.fetch_add(1, Ordering::Relaxed);
+                let others = COUNTS.connections.fetch_add(1, Ordering::Relaxed);
+                COUNTS
+                    .connections_most
+                    .fetch_max(others + 1, Ordering::Relaxed);
+                COUNTS.accepted.fetch_add(1, Ordering::Relaxed);
                 let place = Place { _permit: permit };
                 tasks.spawn_short(enter(server.clone(), link, host, place));
             }

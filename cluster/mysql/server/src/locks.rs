@@ -31,7 +31,7 @@ pub(super) fn mark_locking_reads(shape: &str, plan: &mut Plan) {
     let clause = (verb == Verb::Reads).then(|| clause_of(shape)).flatten();
     for step in steps {
         let (mode, on_locked) = match (&step.answers, clause) {
-            (Answers::Rows(_), Some(clause)) => clause,
+            (Answers::Rows(_), Some(clause)) if !step.explains() => clause,
             // The steps behind it write according to what it has read.
             (Answers::Keep, _) if verb == Verb::Writes => (LockMode::Exclusive, OnLocked::Wait),
             _ => continue,
@@ -113,7 +113,7 @@ impl Session {
             } else {
                 LockMode::Shared
             };
-            match definitions.table(&name) {
+            match definitions.table_or_view(&name) {
                 Some(table) => (!table.is_view).then(|| (table.name.clone(), mode)),
                 None => Some((name, mode)),
             }

@@ -265,6 +265,12 @@ impl Session {
         if let Some(found) = self.server.plans.find(&key, definitions) {
             return found;
         }
+        if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
+            self.variables
+                .set_database_charset(definitions.charset().resolved());
+            let variables = [self.variables.shown(), self.server.status()].concat();
+            return make(&self.server, key, &variables, definitions);
+        }
         if shape.len() <= INLINE_BYTES_MAX {
             return make(&self.server, key, self.variables.all(), definitions);
         }
@@ -305,6 +311,13 @@ fn make(
     );
     mark_locking_reads(&key.shape, &mut made);
     let made = Arc::new(made);
-    server.plans.keep(key, &made, definitions);
+    // It may hold the session's variables.
+    if !is_show(&key.shape) {
+        server.plans.keep(key, &made, definitions);
+    }
     made
+}
+
+fn is_show(shape: &str) -> bool {
+    words(shape, 1).iter().any(|word| word.is("SHOW"))
 }

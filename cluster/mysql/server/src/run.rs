@@ -9,7 +9,9 @@
 use std::sync::Arc;
 
 use tidegate_engine::{ResultSet, Value};
-use tidegate_mysql_dialect::{Answers, Column, MysqlError, Place, Plan, ProcessList, Step, wire};
+use tidegate_mysql_dialect::{
+    Answers, Column, MysqlError, Place, Plan, ProcessList, Step, query_plan, wire,
+};
 use tidegate_mysql_wire::bulk::{Piece, pieces};
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
@@ -242,6 +244,7 @@ impl Session {
                 Box::pin(self.begin_writing()).await?;
             }
         }
+        self.pass_on_foreign_keys().await?;
         let mut outcome = Outcome {
             read_at,
             ..Outcome::default()
@@ -406,6 +409,15 @@ impl Session {
     ) -> Result<(), MysqlError> {
         let is_upsert = matches!(step.answers, Answers::Upserted(_));
         let wants_rows = step.must_be_empty || is_upsert || gives_rows(&step.answers);
+        let switched = match self
+            .pending_foreign_keys()
+            .filter(|_| writes(step) && !step.is_ddl && step.place == Place::Inside)
+        {
+            Some(on) if self.has_engine_transaction() => {
+                Some(Box::pin(self.switched(&step.sql, on)).await?)
+            }
+            _ => None,
+        };
         let (mut patience, was_open) = (Patience::default(), self.is_in_transaction());
         let ran = loop {
             let moment = self.moment(now_us, &outcome.kept);
@@ -420,7 +432,10 @@ impl Session {
             if self.reads_repeatably() && uses_tables(step) {
                 break Box::pin(self.read_repeatably(&step.sql, values)).await;
             }
-            match self.execute(&step.sql, values, wants_rows).await {
+            match self
+                .execute(switched.as_ref().unwrap_or(&step.sql), values, wants_rows)
+                .await
+            {
                 // Only its snapshot has ended, which this step does not need.
                 Err(refusal)
                     if ends_transaction(&refusal)
@@ -467,6 +482,20 @@ impl Session {
                     _ => None,
                 };
                 Err(named.unwrap_or_else(|| MysqlError::new(1452, "23000", message)))
+            }
+            Ok(result) if step.chooses_id() => {
+                if let Some(row) = result.rows.first() {
+                    self.last_id = outcome.written.choose(&row[0]);
+                }
+                // An UPDATE that can change no row has no other step.
+                outcome.answer = Some(outcome.written.answer());
+                Ok(())
+            }
+            Ok(mut result) if step.explains() => {
+                if let Answers::Rows(columns) = &step.answers {
+                    result.rows = query_plan::rows(&result.rows, columns);
+                }
+                self.note(&step.answers, result, given, outcome)
             }
             Ok(result) if step.calls_lock_function() => {
                 let row = result.rows.concat();
@@ -515,7 +544,7 @@ impl Session {
             }
             Answers::Upserted(_) | Answers::Count | Answers::Inserted { .. } => {
                 outcome.written.add(answers, &result, given);
-                self.last_id = outcome.written.first_made.unwrap_or(self.last_id);
+                self.last_id = outcome.written.remembered().unwrap_or(self.last_id);
                 outcome.answer = Some(outcome.written.answer());
             }
         }

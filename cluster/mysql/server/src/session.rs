@@ -30,6 +30,7 @@ use tidegate_mysql_dialect::{Moment, MysqlError, Variant};
 use tidegate_mysql_wire::literals::{Rules, Slot, Statement};
 use tidegate_mysql_wire::login::{VERSION, can};
 use tidegate_mysql_wire::reply::{Answer, status};
+use tidegate_mysql_wire::select_limit::with_select_limit;
 use tidegate_mysql_wire::session_commands::{Asked, Item, SessionCommand};
 use tidegate_mysql_wire::value::{column, kind_of};
 use tidegate_mysql_wire::variables::Variables;
@@ -211,6 +212,12 @@ impl Session {
     ) -> Result<Answer, MysqlError> {
         // A packet may hold a million statements that wait for nothing.
         tokio::task::coop::consume_budget().await;
+        let is_of_database = |slot: &Slot| matches!(slot, Slot::Variable(name) if name.to_ascii_lowercase().ends_with("_database"));
+        if statement.slots.iter().any(is_of_database) {
+            let definitions = Box::pin(self.local_schema()).await?.definitions;
+            self.variables
+                .set_database_charset(definitions.charset().resolved());
+        }
         let answer = match SessionCommand::read(statement)? {
             Some(order) => self.order(order, given).await,
             None if self.lost.is_some() => Err(lost()),
@@ -225,7 +232,13 @@ impl Session {
                         let asked = self.planned(&format!("SELECT {rest}"), &values).await;
                         asked.map(|_| Answer::NOTHING)
                     }
-                    _ => self.planned(&statement.shape, &values).await,
+                    _ => {
+                        let limit = self.variables.usual().select_limit;
+                        let limited =
+                            limit.and_then(|limit| with_select_limit(&statement.shape, limit));
+                        self.planned(limited.as_ref().unwrap_or(&statement.shape), &values)
+                            .await
+                    }
                 }
             }
         };

@@ -45,11 +45,7 @@ impl Session {
         if now.autocommit && !before.autocommit && !self.is_locked {
             self.commit_open().await?;
         }
-        if now.foreign_key_checks != before.foreign_key_checks && self.rows.is_some() {
-            let on = u8::from(now.foreign_key_checks);
-            self.run(&format!("PRAGMA foreign_keys = {on}")).await?;
-        }
-        Ok(())
+        self.pass_on_foreign_keys().await
     }
 
     /// Stages the user variables, and gives the others.
@@ -58,6 +54,12 @@ impl Session {
         assignments: Vec<Assignment>,
         mut given: &[Value],
     ) -> Result<Vec<Setting>, MysqlError> {
+        // A dump with GTIDs says which of them a binary log need not replay. There is no such log.
+        let is_for_binary_log =
+            |assignment: &Assignment| system_name(&assignment.name) == "gtid_purged";
+        if matches!(&assignments[..], [only] if only.is_global && is_for_binary_log(only)) {
+            return Ok(Vec::new());
+        }
         if assignments.iter().any(|assignment| assignment.is_global) {
             let message = "Access denied; you need SUPER privilege(s) for this operation (set it for the session)";
             return Err(MysqlError::new(1227, "42000", message));
@@ -99,10 +101,7 @@ impl Session {
                 "character_set_connection",
                 "character_set_results",
             ],
-            "foreign_key_checks" if self.is_in_transaction() => {
-                let what = "SET foreign_key_checks inside a transaction";
-                return Err(MysqlError::unsupported(what));
-            }
+
             name if READ_ONLY.contains(&name) && is_for_next => return self.set_next_access(value),
             name if READ_ONLY.contains(&name) => {
                 self.variables.set(name, value)?;

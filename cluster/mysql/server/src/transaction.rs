@@ -41,6 +41,8 @@ pub(super) struct Transaction {
     pub(super) next_read_only: Option<bool>,
     pub(super) next_isolation: Option<String>,
     is_concurrent: bool,
+    /// Its primary is known to honour a switch of foreign keys.
+    pub(super) can_switch_foreign_keys: bool,
     /// While a concurrent one has neither written nor locked.
     pub(super) reading: Option<Reading>,
 }
@@ -48,6 +50,7 @@ pub(super) struct Transaction {
 impl Transaction {
     fn note_begin(&mut self, kind: Begin, is_concurrent: bool) {
         (self.begun, self.is_concurrent, self.definitions) = (kind, is_concurrent, None);
+        self.can_switch_foreign_keys = false;
     }
 }
 
@@ -101,6 +104,7 @@ impl Session {
             false => Begin::Write,
         };
         self.commit_open().await?;
+        self.pass_on_foreign_keys().await?;
         let of_session = self
             .variables
             .system("transaction_isolation")

@@ -9,7 +9,9 @@ use tidegate_mysql_wire::reply::Answer;
 pub(super) struct Written {
     count: u64,
     /// The first id that the table made: `LAST_INSERT_ID()` from now on.
-    pub first_made: Option<i64>,
+    first_made: Option<i64>,
+    /// The x of `LAST_INSERT_ID(x)`, which counts where none was made.
+    chosen: Option<i64>,
     /// The id of the last row, which is told where none was made.
     last: i64,
 }
@@ -37,23 +39,36 @@ impl Written {
         for row in rows {
             let [fate, id, is_given] = [0, 1, 2].map(|at| row.get(at).and_then(Value::as_integer));
             self.count += match fate {
-                None => 0,
+                None | Some(3) => 0,
                 Some(1) => 2,
                 Some(_) => 1,
             };
+            if let Some(x) = row.get(3).filter(|_| fate != Some(0)) {
+                self.choose(x);
+            }
             if makes_ids && matches!(fate, None | Some(0)) && is_given != Some(1) {
                 self.first_made = self.first_made.or(id.filter(|id| *id != 0));
             }
-            has_written |= fate != Some(2);
+            has_written |= !matches!(fate, Some(2 | 3));
             last = id;
         }
         self.last = last.filter(|_| has_written).unwrap_or(self.last);
     }
 
+    /// Takes the x of `LAST_INSERT_ID(x)`, and gives it as a number.
+    pub fn choose(&mut self, x: &Value) -> i64 {
+        *self.chosen.insert(x.as_integer().unwrap_or(0))
+    }
+
+    /// `LAST_INSERT_ID()` from now on, if the statement changes it.
+    pub fn remembered(&self) -> Option<i64> {
+        self.first_made.or(self.chosen)
+    }
+
     pub fn answer(&self) -> Answer {
         Answer::Done {
             changes: self.count,
-            last_id: self.first_made.unwrap_or(self.last).cast_unsigned(),
+            last_id: self.remembered().unwrap_or(self.last).cast_unsigned(),
         }
     }
 }

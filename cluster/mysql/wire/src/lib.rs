@@ -22,6 +22,7 @@ mod numbers;
 pub mod packet;
 pub mod reply;
 mod scanner;
+pub mod select_limit;
 pub mod session_commands;
 pub mod sql_mode;
 mod time_limit;

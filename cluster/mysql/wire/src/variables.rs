@@ -49,9 +49,11 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("auto_increment_offset", "1", Rule::Only(&["1"])),
     ("autocommit", "1", Rule::Switch),
     ("big_tables", "0", Rule::Switch),
+    ("binlog_format", "ROW", Rule::Fact),
     ("character_set_client", "utf8mb4", Rule::Charset),
     ("character_set_connection", "utf8mb4", Rule::Charset),
     ("character_set_database", "utf8mb4", Rule::Charset),
+    ("character_set_filesystem", "binary", Rule::Fact),
     ("character_set_results", "utf8mb4", Rule::Charset),
     ("character_set_server", "utf8mb4", Rule::Charset),
     ("character_set_system", "utf8mb3", Rule::Fact),
@@ -59,20 +61,34 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("collation_database", "utf8mb4_0900_ai_ci", Rule::Free),
     ("collation_server", "utf8mb4_0900_ai_ci", Rule::Free),
     ("default_storage_engine", "InnoDB", Rule::Free),
+    ("default_tmp_storage_engine", "InnoDB", Rule::Free),
+    ("div_precision_increment", "4", Rule::Only(&["4"])),
     (
         "explicit_defaults_for_timestamp",
         "1",
         Rule::Only(&["1", "on"]),
     ),
     ("foreign_key_checks", "1", Rule::Switch),
+    ("ft_min_word_len", "3", Rule::Fact),
     ("group_concat_max_len", "1024", Rule::Number),
+    ("gtid_executed", "", Rule::Fact),
     ("gtid_mode", "OFF", Rule::Fact),
     ("gtid_purged", "", Rule::Fact),
     ("have_query_cache", "NO", Rule::Fact),
+    ("hostname", "localhost", Rule::Fact),
+    ("information_schema_stats_expiry", "0", Rule::Number),
+    ("init_connect", "", Rule::Fact),
+    ("innodb_autoinc_lock_mode", "1", Rule::Fact),
+    ("innodb_default_row_format", "dynamic", Rule::Fact),
+    ("innodb_file_per_table", "ON", Rule::Fact),
+    ("innodb_ft_min_token_size", "3", Rule::Fact),
     ("innodb_lock_wait_timeout", "50", Rule::Number),
+    ("innodb_page_size", "16384", Rule::Fact),
     ("innodb_strict_mode", "1", Rule::Switch),
     ("innodb_version", "8.0.36", Rule::Fact),
     ("interactive_timeout", "28800", Rule::Number),
+    ("lc_messages", "en_US", Rule::Free),
+    ("lc_time_names", "en_US", Rule::Only(&["en_us"])),
     ("license", "Apache-2.0", Rule::Fact),
     ("lock_wait_timeout", TABLE_LOCK_WAIT_DEFAULT, Rule::Number),
     ("log_bin", "0", Rule::Fact),
@@ -82,6 +98,12 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("max_allowed_packet", "67108864", Rule::Fact),
     ("max_connections", "1000", Rule::Fact),
     ("max_execution_time", "0", Rule::Number),
+    ("max_heap_table_size", "16777216", Rule::Number),
+    (
+        "max_join_size",
+        "18446744073709551615",
+        Rule::Only(&["18446744073709551615"]),
+    ),
     ("max_sort_length", "1024", Rule::Number),
     ("max_statement_time", "0.000000", Rule::Seconds),
     ("net_buffer_length", "16384", Rule::Number),
@@ -94,21 +116,20 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("query_cache_size", "0", Rule::Free),
     ("query_cache_type", "OFF", Rule::Free),
     ("read_only", "0", Rule::Fact),
+    ("server_id", "1", Rule::Fact),
+    ("sort_buffer_size", "262144", Rule::Number),
     ("sql_auto_is_null", "0", Rule::Only(&["0", "off"])),
     ("sql_big_selects", "1", Rule::Switch),
-    ("sql_log_bin", "1", Rule::Only(&["1", "on"])),
+    ("sql_log_bin", "1", Rule::Switch),
     ("sql_mode", sql_mode::DEFAULT, Rule::Mode),
     ("sql_notes", "1", Rule::Switch),
     ("sql_quote_show_create", "1", Rule::Only(&["1", "on"])),
     ("sql_require_primary_key", "0", Rule::Only(&["0", "off"])),
     ("sql_safe_updates", "0", Rule::Only(&["0", "off"])),
-    (
-        "sql_select_limit",
-        "18446744073709551615",
-        Rule::Only(&["18446744073709551615"]),
-    ),
+    ("sql_select_limit", "18446744073709551615", Rule::Number),
     ("sql_warnings", "0", Rule::Switch),
     ("storage_engine", "InnoDB", Rule::Free),
+    ("super_read_only", "0", Rule::Fact),
     ("system_time_zone", "UTC", Rule::Fact),
     (
         "tidegate_transactions",
@@ -117,6 +138,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ),
     ("time_zone", "SYSTEM", Rule::Zone),
     ("timestamp", "0", Rule::Free),
+    ("tmp_table_size", "16777216", Rule::Number),
     ("transaction_isolation", "REPEATABLE-READ", Rule::Free),
     ("transaction_read_only", "0", Rule::Switch),
     ("tx_isolation", "REPEATABLE-READ", Rule::Free),
@@ -161,6 +183,8 @@ pub struct Usual {
     pub lock_wait: Duration,
     /// `lock_wait_timeout`, unless it has its default.
     pub table_lock_wait: Option<Duration>,
+    /// `sql_select_limit`.
+    pub select_limit: Option<i64>,
     /// `max_execution_time`.
     pub select_time_max: Option<Duration>,
     /// MariaDB's `max_statement_time`.
@@ -196,6 +220,44 @@ impl Variables {
     /// All of the server's.
     pub fn all(&self) -> &[(String, String)] {
         &self.system
+    }
+
+    /// The same as SHOW VARIABLES prints them: a switch is ON or OFF.
+    pub fn shown(&self) -> Vec<(String, String)> {
+        const FIXED_SWITCHES: [&str; 5] = [
+            "log_bin",
+            "log_bin_trust_function_creators",
+            "performance_schema",
+            "read_only",
+            "super_read_only",
+        ];
+        let shown = self
+            .system
+            .iter()
+            .zip(KNOWN)
+            .map(|((name, value), (.., rule))| {
+                let is_switch = matches!(rule, Rule::Switch | Rule::Only([_, "on" | "off"]))
+                    || FIXED_SWITCHES.contains(&name.as_str());
+                let value = match switch(value).filter(|_| is_switch) {
+                    Some("1") => "ON",
+                    Some(_) => "OFF",
+                    None => value,
+                };
+                (name.clone(), value.to_owned())
+            });
+        shown.collect()
+    }
+
+    /// Takes the database's default, which is not the session's to set.
+    pub fn set_database_charset(&mut self, (charset, collation): (String, String)) {
+        for (name, value) in [
+            ("character_set_database", charset),
+            ("collation_database", collation),
+        ] {
+            if let Some(at) = self.place(name) {
+                self.system[at].1 = value;
+            }
+        }
     }
 
     /// What `sql_mode` changes about statements,
@@ -291,6 +353,7 @@ impl Variables {
             select_time_max: select_time.ok().filter(|time| !time.is_zero()),
             statement_time_max: statement_time.filter(|time| !time.is_zero()),
             slow_from: time_limit::seconds(text("long_query_time")).unwrap_or(Duration::MAX),
+            select_limit: text("sql_select_limit").parse().ok(),
             autocommit: self.is_on("autocommit"),
             read_only: self.is_on("transaction_read_only"),
             foreign_key_checks: self.is_on("foreign_key_checks"),
@@ -437,7 +500,7 @@ mod tests {
             ("character_set_client", "latin1", 1115),
             ("autocommit", "OFF", 0),
             ("autocommit", "perhaps", 1231),
-            ("sql_select_limit", "5", 1231),
+            ("sql_select_limit", "-5", 1231),
             ("version", "5", 1238),
             ("nope", "1", 1193),
             ("wait_timeout", "60", 0),

@@ -71,7 +71,6 @@ ALTER DATABASE CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci
 => ok
 ALTER DATABASE tidegate DEFAULT COLLATE = utf8mb4_bin
 => ok
-=! error 1235
 ALTER DATABASE tidegate DEFAULT CHARACTER SET = utf8mb4
 => ok
 

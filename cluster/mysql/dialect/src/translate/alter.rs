@@ -141,6 +141,16 @@ impl Translator<'_> {
                 change.rebuild = true;
                 Ok(())
             }
+            Op::DropConstraint {
+                name, if_exists, ..
+            } if change
+                .new
+                .foreign_keys
+                .iter()
+                .all(|key| !names::same(&key.name, &name.value)) =>
+            {
+                change.drop_constraint(&name.value, *if_exists)
+            }
             Op::DropForeignKey { name, .. } | Op::DropConstraint { name, .. } => {
                 let before = change.new.foreign_keys.len();
                 change
@@ -222,7 +232,7 @@ impl Translator<'_> {
             return Err(MysqlError::unsupported("RENAME of a temporary table"));
         }
         check_name(to)?;
-        if self.context.definitions.lasting(to).is_some() && !names::same(&table.name, to) {
+        if self.context.definitions.is_taken(to) && !names::same(&table.name, to) {
             let message = format!("Table '{to}' already exists");
             return Err(MysqlError::new(1050, "42S01", message));
         }

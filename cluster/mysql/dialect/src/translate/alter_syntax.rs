@@ -186,6 +186,12 @@ impl Reader {
             return Ok(vec![Clause::RenameKey(from, self.name()?.value)]);
         } else if self.take(&["DROP", "KEY"]) {
             Op::DropIndex { name: self.name()? }
+        } else if self.take(&["DROP", "CHECK"]) {
+            Op::DropConstraint {
+                if_exists: false,
+                name: self.name()?,
+                drop_behavior: None,
+            }
         } else if self.take(&["ADD", "("]) || self.take(&["ADD", "COLUMN", "("]) {
             return self.added_columns();
         } else if self.is_short_rename() {

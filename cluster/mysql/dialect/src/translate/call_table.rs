@@ -166,4 +166,12 @@ pub(super) const CALLS: &[Row] = &[
         Integer,
     ),
     ("regexp_like", 2, 2, "mysql_regexp(&1, &2, 0)", Integer),
+    (
+        "regexp_like",
+        3,
+        3,
+        "mysql_regexp_like(&1, &2, 0, &3)",
+        Integer,
+    ),
+    ("soundex", 1, 1, "mysql_soundex(&1)", Text),
 ];

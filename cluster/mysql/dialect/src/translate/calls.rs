@@ -58,6 +58,9 @@ impl Translator<'_> {
             return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         }
         let args = arguments(list)?;
+        if let ("last_insert_id", [x]) = (name.as_str(), args.as_slice()) {
+            return self.choose_id(function, x);
+        }
         if let Some(typed) = self.call_by_argument(&name, &args)? {
             return Ok(typed);
         }
@@ -147,6 +150,10 @@ impl Translator<'_> {
         let made = match (name, args) {
             ("concat", [_, ..]) => concatenated(args),
             ("replace", [text, old, new]) => replaced([text, old, new]),
+            // C SQLite has `octet_length` only since 3.43.
+            ("length" | "octet_length", [a]) if self.is_in_schema => {
+                Typed::new(format!("length({})", a.blob()), Integer)
+            }
             ("char_length" | "character_length", [a]) => char_length(a),
             ("timestamp", [a]) if a.class == Class::Moment => {
                 self.of_several(&[a], |_| a.operand())

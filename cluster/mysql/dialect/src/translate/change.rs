@@ -48,6 +48,7 @@ impl Translator<'_> {
         alias: &str,
         update: &Update,
     ) -> Result<Plan, MysqlError> {
+        self.allow_chosen_id(update.assignments.iter().map(|set| &set.value));
         let (sets, condition) = self.seeing(table, alias, |this| {
             // Before SET, which changes what the columns' names mean.
             let condition = this.filter("where clause", update.selection.as_ref())?;
@@ -60,7 +61,22 @@ impl Translator<'_> {
             Ok((this.sets(table, alias, &update.assignments)?, condition))
         })?;
         let sets = self.assignments(table, alias, &sets)?;
-        Ok(self.plan_sets(&aliased(&table.name, alias), sets, "", condition))
+        let target = aliased(&table.name, alias);
+        let mut chosen = None;
+        if self.chosen_id.is_some() {
+            // The sum keeps the engine from reading the table in this order instead of using an index.
+            let last = format!("{}.{} + 0 DESC LIMIT 1", names::quote(alias), row_id(table));
+            let condition = condition.as_deref().unwrap_or("1");
+            chosen =
+                self.chosen_id_step(&format!(" FROM {target} WHERE {condition} ORDER BY {last}"))?;
+        }
+        Ok(
+            match (chosen, self.plan_sets(&target, sets, "", condition)) {
+                (None, plan) => plan,
+                (Some(first), Plan::Run(steps)) => Plan::Run([vec![first], steps].concat()),
+                (Some(only), _) => Plan::Run(vec![only]),
+            },
+        )
     }
 
     /// `UPDATE target SET … from WHERE condition`, for the rows that the client counts.

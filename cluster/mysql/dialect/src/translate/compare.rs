@@ -110,7 +110,11 @@ impl Translator<'_> {
     }
 
     /// The same for `<` and its like.
-    fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(String, String), MysqlError> {
+    pub(super) fn ordered(
+        &mut self,
+        left: &Typed,
+        right: &Typed,
+    ) -> Result<(String, String), MysqlError> {
         let harmonized = self.harmonized(left, right)?;
         Ok(match are_ordered_as_blobs(left, right) {
             true => (left.blob(), right.blob()),

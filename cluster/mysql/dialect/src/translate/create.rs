@@ -5,25 +5,26 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Table, bare, hex_literal};
-use tidegate_mysql_schema::definitions::TABLE;
+use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::keys::{Key, KeyKind, key_part};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{MysqlError, Parameter, Place, Plan, Step, Temporary};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
+use super::checks::check_sql;
 use super::{Translator, ddl};
 
 impl Translator<'_> {
     pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, MysqlError> {
-        if create.query.is_some() || create.or_replace || create.partition_by.is_some() {
+        if create.or_replace || create.partition_by.is_some() {
             return Err(MysqlError::unsupported("this form of CREATE TABLE"));
         }
         let name = self.table_name(&create.name)?;
         check_name(&name)?;
         let exists = match create.temporary {
             true => self.context.definitions.temporary(&name).is_some(),
-            false => self.context.definitions.lasting(&name).is_some(),
+            false => self.context.definitions.is_taken(&name),
         };
         if exists {
             if create.if_not_exists {
@@ -32,19 +33,29 @@ impl Translator<'_> {
             let message = format!("Table '{name}' already exists");
             return Err(MysqlError::new(1050, "42S01", message));
         }
+        if let Some(query) = &create.query {
+            return self.plan_create_select(create, query);
+        }
         let mut table = match &create.like {
             Some(CreateTableLikeKind::Plain(like) | CreateTableLikeKind::Parenthesized(like)) => {
                 let like = self.table(&like.name)?;
-                Table {
+                let mut table = Table {
                     name,
                     next_id: None,
                     foreign_keys: Vec::new(),
                     ..like.clone()
-                }
+                };
+                let checks = table
+                    .columns
+                    .iter_mut()
+                    .flat_map(|column| &mut column.checks);
+                checks.for_each(|check| check.name.clear());
+                table.settle_checks()?;
+                table
             }
             None => Table {
                 name,
-                ..Table::read(create)?
+                ..Table::read_with(create, self.context.definitions.charset(), Vec::new())?
             },
         };
         if table.columns.is_empty() {
@@ -77,12 +88,8 @@ impl Translator<'_> {
                 )));
             }
         }
-        steps.extend([
-            definition_step(table),
-            // Nodes read definitions anew when the engine's schema moves, which other words alone would not make it do.
-            ddl(format!("CREATE INDEX {TABLE}_moved ON {TABLE} (name)")),
-            ddl(format!("DROP INDEX {TABLE}_moved")),
-        ]);
+        steps.push(definition_step(table));
+        steps.extend(schema_moving_steps());
         steps
     }
 
@@ -154,8 +161,7 @@ impl Translator<'_> {
                 steps.extend(self.keep_definition(&table));
                 return Ok(Plan::Run(steps));
             }
-            // There are none.
-            (ObjectType::View, _) if *if_exists => return Ok(Plan::Nothing),
+            (ObjectType::View, _) => return self.drop_views(dropped, *if_exists),
             (other, _) => return Err(MysqlError::unsupported(&format!("DROP {other}"))),
         }
         self.drop_tables(dropped, *if_exists, *temporary)
@@ -262,20 +268,41 @@ fn definitions_step() -> Step {
     ))
 }
 
+/// The steps that write or delete a row of the definitions that belongs to no table.
+pub(super) fn row_steps(name: &str, text: Option<String>) -> Vec<Step> {
+    let change = match text {
+        Some(text) => row_step(name, text),
+        None => ddl(format!(
+            "DELETE FROM {TABLE} WHERE name = {}",
+            names::literal(name)
+        )),
+    };
+    [[definitions_step(), change], schema_moving_steps()].concat()
+}
+
+/// Nodes read definitions anew when the engine's schema moves, which other words alone would not make it do.
+fn schema_moving_steps() -> [Step; 2] {
+    [
+        ddl(format!("CREATE INDEX {TABLE}_moved ON {TABLE} (name)")),
+        ddl(format!("DROP INDEX {TABLE}_moved")),
+    ]
+}
+
 fn definition_step(table: &Table) -> Step {
+    row_step(&table.name, stored_text(table))
+}
+
+fn row_step(name: &str, text: String) -> Step {
     let mut keep = ddl(format!(
         "INSERT OR REPLACE INTO {TABLE} (name, definition) VALUES (?1, ?2)"
     ));
-    keep.parameters = vec![
-        Parameter::Value(table.name.as_str().into()),
-        Parameter::Value(table.show(None).into()),
-    ];
+    keep.parameters = vec![Parameter::Value(name.into()), Parameter::Value(text.into())];
     keep
 }
 
 /// A table whose name begins with a mark would be hidden, and swept.
 pub(super) fn check_name(name: &str) -> Result<(), MysqlError> {
-    if is_temporary(&name.to_lowercase()) || name.contains('\0') {
+    if name.is_empty() || is_temporary(&name.to_lowercase()) || name.contains('\0') {
         let message = format!("Incorrect table name '{name}'");
         return Err(MysqlError::new(1103, "42000", message));
     }
@@ -372,6 +399,9 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
             }
         }
         parts.push(part);
+    }
+    for check in table.checks() {
+        parts.push(check_sql(table, check)?);
     }
     Ok(format!(
         "CREATE TABLE {} ({})",

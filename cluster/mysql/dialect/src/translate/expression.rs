@@ -151,7 +151,8 @@ impl Translator<'_> {
         let (table, name) = match parts {
             [table, name] => (&table.value, &name.value),
             [database, table, name]
-                if database.value.eq_ignore_ascii_case(self.context.database) =>
+                if database.value.eq_ignore_ascii_case(self.context.database)
+                    || names::same(&database.value, "information_schema") =>
             {
                 (&table.value, &name.value)
             }

@@ -4,6 +4,7 @@ use sqlparser::ast::{
     Expr, Join, JoinConstraint, JoinOperator, ObjectName, TableAlias, TableFactor, TableWithJoins,
 };
 use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::types::flags;
 use tidegate_mysql_schema::types::{MysqlError, unknown_table};
 use tidegate_sql::names;
 
@@ -54,8 +55,22 @@ impl Translator<'_> {
             return self.nested(word, table_with_joins, constraint);
         }
         let table = self.factor(&join.relation)?;
+        self.note_outer(word);
         let on = self.constraint(word, constraint)?;
         Ok(format!(" {word} {table}{on}"))
+    }
+
+    /// The columns on the optional side of an outer join may be NULL. Its right table is the last one.
+    pub(super) fn note_outer(&mut self, word: &str) {
+        let sources = self.scopes.last_mut().map(|scope| &mut scope.sources);
+        let optional = match (word, sources.and_then(|sources| sources.split_last_mut())) {
+            ("LEFT JOIN", Some((last, _))) => std::slice::from_mut(last),
+            ("RIGHT JOIN", Some((_, before))) => before,
+            _ => return,
+        };
+        for field in optional.iter_mut().flat_map(|source| &mut source.fields) {
+            field.kind.flags &= !flags::NOT_NULL;
+        }
     }
 
     /// `a JOIN (b JOIN c ON …) ON …`: brackets mean nothing among inner joins.
@@ -71,10 +86,13 @@ impl Translator<'_> {
                 JoinOperator::Join(_) | JoinOperator::Inner(_) | JoinOperator::CrossJoin(_)
             )
         };
-        if word != "JOIN" || !inner.joins.iter().all(is_inner) {
+        if word == "RIGHT JOIN" || !inner.joins.iter().all(is_inner) {
             return Err(MysqlError::unsupported(
-                "an outer join with several tables in brackets",
+                "an outer join inside of brackets, or RIGHT JOIN with brackets",
             ));
+        }
+        if word == "LEFT JOIN" {
+            return self.left_join_of_several(inner, constraint);
         }
         let tables = self.joined(inner)?;
         let on = self.constraint(word, constraint)?;
@@ -168,13 +186,13 @@ impl Translator<'_> {
             .collect()
     }
 
-    fn sources(&self) -> &[Source] {
+    pub(super) fn sources(&self) -> &[Source] {
         self.scopes
             .last()
             .map_or(&[], |scope| scope.sources.as_slice())
     }
 
-    fn factor(&mut self, factor: &TableFactor) -> Result<String, MysqlError> {
+    pub(super) fn factor(&mut self, factor: &TableFactor) -> Result<String, MysqlError> {
         match factor {
             TableFactor::Table {
                 name,
@@ -215,6 +233,7 @@ impl Translator<'_> {
                 })?;
                 Ok(format!("({sql}) AS {}", names::quote(name)))
             }
+            TableFactor::Derived { lateral: true, .. } => Err(MysqlError::unsupported("LATERAL")),
             TableFactor::Derived { alias: None, .. } => {
                 let message = "Every derived table must have its own alias";
                 Err(MysqlError::new(1248, "42000", message))
@@ -272,7 +291,21 @@ impl Translator<'_> {
         if own.eq_ignore_ascii_case("dual") && name.0.len() == 1 {
             return Ok("(SELECT 1) AS dual".into());
         }
-        let table = self.context.definitions.table(&self.table_name(name)?);
+        let (definitions, own) = (self.context.definitions, self.table_name(name)?);
+        // A view sees no temporary table.
+        let table = match self.views {
+            0 => definitions.table(&own),
+            _ => definitions.lasting(&own),
+        };
+        if let Some(view) = definitions.view(&own).filter(|_| table.is_none()) {
+            let (sql, fields) = self.expand(view)?;
+            self.see(Source {
+                alias: alias.into(),
+                table: String::new(),
+                fields,
+            })?;
+            return Ok(format!("({sql}) AS {}", names::quote(alias)));
+        }
         let table = table.ok_or_else(|| unknown_table(self.context.database, &own))?;
         let sql = format!("{} AS {}", names::quote(&table.name), names::quote(alias));
         self.see(Source::of_table(table, alias))?;

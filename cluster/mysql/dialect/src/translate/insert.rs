@@ -43,7 +43,7 @@ impl Translator<'_> {
                     let rows = values.rows.iter().map(|row| row.content.as_slice());
                     self.rows(&table, &columns, &Vec::from_iter(rows), insert)?
                 }
-                _ => self.selected(&table, &columns, source, insert)?,
+                _ => self.selected(&table, &columns, source, insert.ignore)?,
             },
         };
         self.plan_rows(&table, insert, rows, ids)
@@ -57,6 +57,7 @@ impl Translator<'_> {
         rows: Rows,
         ids: Ids,
     ) -> Result<Plan, MysqlError> {
+        let chosen = self.chosen_id_step("")?;
         let rows = match insert.ignore && insert.on.is_none() && self.context.foreign_key_checks {
             true => self.without_orphans(table, rows)?,
             false => rows,
@@ -97,8 +98,13 @@ impl Translator<'_> {
             updates,
             skips: insert.ignore || !upsert.is_empty(),
         };
-        let steps = self.insert_steps(table, insertion);
-        Ok(Plan::Run(check.into_iter().chain(steps).collect()))
+        let steps = match self.id_column.take() {
+            Some(column) => vec![self.upsert_with_chosen_id(table, &insertion, &column)?],
+            None => self.insert_steps(table, insertion),
+        };
+        Ok(Plan::Run(
+            check.into_iter().chain(chosen).chain(steps).collect(),
+        ))
     }
 
     /// The columns that are named, in their order; all of them where none is.
@@ -182,6 +188,9 @@ impl Translator<'_> {
         );
         self.scopes.push(Scope::default());
         self.draw_by_row("0".into());
+        if let [only] = rows {
+            self.allow_chosen_id(*only);
+        }
         for (at, row) in rows.iter().enumerate() {
             if row.len() != columns.len() {
                 let message = format!("Column count doesn't match value count at row {}", at + 1);
@@ -271,14 +280,14 @@ impl Translator<'_> {
     }
 
     /// INSERT … SELECT
-    fn selected(
+    pub(super) fn selected(
         &mut self,
         table: &Table,
         columns: &[ColumnDefinition],
         source: &Query,
-        insert: &Insert,
+        ignores: bool,
     ) -> Result<(Rows, Ids), MysqlError> {
-        let strict = self.context.modes.strict && !insert.ignore;
+        let strict = self.context.modes.strict && !ignores;
         let manner = Manner {
             strict,
             forgives_null: !strict,

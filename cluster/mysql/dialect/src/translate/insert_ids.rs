@@ -6,7 +6,7 @@
 //! new id is looked up after them.
 
 use tidegate_mysql_schema::definition::Table;
-use tidegate_mysql_schema::types::{Answers, Parameter, Step};
+use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Step};
 use tidegate_sql::names;
 
 use super::Translator;
@@ -102,6 +102,29 @@ impl Translator<'_> {
         vec![step]
     }
 
+    /// An upsert of one row that assigns `LAST_INSERT_ID(x)` to this column, which it returns.
+    pub(super) fn upsert_with_chosen_id(
+        &mut self,
+        table: &Table,
+        insertion: &Insertion,
+        column: &str,
+    ) -> Result<Step, MysqlError> {
+        let first = match &insertion.ids {
+            Ids::Listed(ids) if ids.len() == 1 && is_known_early(&ids[0]) => &ids[0],
+            _ => {
+                return Err(MysqlError::unsupported(
+                    "LAST_INSERT_ID(x) in an upsert of several rows or of a computed id",
+                ));
+            }
+        };
+        let (id, answers) = match table.auto_increment() {
+            Some(id) => (names::quote(&id.name), self.by_first_id(first)),
+            None => ("NULL".into(), Answers::Count),
+        };
+        let columns = format!("mysql_noted({}), {id}, NULL, {column}", row_id(table));
+        Ok(self.returning(&insertion.sql, &columns, answers))
+    }
+
     /// A write whose client is told how many rows it changed.
     pub(super) fn counted(&mut self, sql: String) -> Step {
         match is_miscounted(&sql) {
@@ -150,7 +173,7 @@ impl Translator<'_> {
     ) -> Vec<Step> {
         let (name, parameters) = (names::quote(&table.name), self.parameters.clone());
         let insert = insert(self);
-        let largest = format!("SELECT coalesce(max({id}), 0) FROM {name}");
+        let largest = format!("SELECT coalesce((SELECT max({id}) FROM {name}), 0)");
         let mut steps = vec![self.step(largest, Answers::Keep)];
         let mut others = String::new();
         if let Some(given) = given {

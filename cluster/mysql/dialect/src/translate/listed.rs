@@ -9,6 +9,7 @@ use tidegate_mysql_schema::types::{Answers, Context, MysqlError, Parameter, Plan
 
 use super::Translator;
 use super::scope::{Field, Scope, Source};
+use super::sizes::may_ask_for_sizes;
 
 impl Translator<'_> {
     /// The SELECT that stands for a table of `information_schema`, with its columns.
@@ -32,7 +33,13 @@ impl Translator<'_> {
         if table.eq_ignore_ascii_case("PROCESSLIST") {
             return Ok(Some(self.listed_as(&listing, ProcessList::PARAMETER)));
         }
-        Ok(Some(self.listed(&listing)))
+        let (sql, fields) = self.listed(&listing);
+        Ok(Some(
+            match listing.has_sizes() && may_ask_for_sizes(self.shape) {
+                true => (self.with_sizes(&listing, &sql), fields),
+                false => (sql, fields),
+            },
+        ))
     }
 
     fn listed(&mut self, listing: &Listing) -> (String, Vec<Field>) {
@@ -54,14 +61,17 @@ impl Translator<'_> {
     }
 }
 
-/// `SHOW … WHERE …`
+/// A SHOW that needs the engine, for its WHERE or for sizes.
 pub fn filtered(
     listing: &Listing,
-    condition: &Expr,
+    condition: Option<&Expr>,
     context: &Context<'_>,
 ) -> Result<Plan, MysqlError> {
     let mut translator = Translator::new(context, Vec::new());
-    let (sql, fields) = translator.listed(listing);
+    let (mut sql, fields) = translator.listed(listing);
+    if listing.has_sizes() {
+        sql = translator.with_sizes(listing, &sql);
+    }
     let sources = vec![Source {
         alias: "shown".into(),
         table: String::new(),
@@ -71,8 +81,9 @@ pub fn filtered(
         sources,
         ..Scope::default()
     });
-    let condition = translator.in_clause("where clause", |this| this.condition(condition))?;
-    let sql = format!("SELECT * FROM ({sql}) AS \"shown\" WHERE {}", condition.sql);
+    if let Some(condition) = translator.filter("where clause", condition)? {
+        sql = format!("SELECT * FROM ({sql}) AS \"shown\" WHERE {}", condition.sql);
+    }
     let step = translator.step(sql, Answers::Rows(listing.wire_columns()));
     Ok(Plan::Run(vec![step]))
 }

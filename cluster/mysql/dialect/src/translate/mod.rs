@@ -12,11 +12,16 @@ mod budget;
 mod call_table;
 mod calls;
 mod change;
+mod checks;
+mod chosen_id;
 mod compare;
 mod create;
+mod create_select;
+mod database;
 mod decimals;
 mod delete;
 mod expectations;
+mod explain;
 mod expression;
 mod from;
 mod grouping;
@@ -29,14 +34,17 @@ mod named_locks;
 mod operators;
 mod options;
 mod order;
+mod outer_joins;
 mod patterns;
 mod places;
+mod quantified;
 mod random;
 mod rebuild;
 mod scope;
 mod search;
 mod select;
 mod sets;
+mod sizes;
 mod special_calls;
 mod stored;
 mod strings;
@@ -44,6 +52,7 @@ mod table_change;
 mod typed;
 mod upsert;
 mod value_calls;
+mod views;
 mod windows;
 
 use std::cell::Cell;
@@ -62,12 +71,14 @@ use tidegate_sql::value::Value;
 
 pub use alter::alter_table;
 pub use create::{create_steps, drop_steps};
+pub use database::alter_database;
 pub use expectations::Variant;
 use expectations::WrittenKeys;
+pub use explain::explained;
 pub use listed::filtered;
 use moments::TimeChecks;
-pub use options::alter_database;
 use scope::{Field, Scope};
+pub use views::define_view;
 
 /// Writes one statement.
 pub struct Translator<'a> {
@@ -114,6 +125,18 @@ pub struct Translator<'a> {
     contents: &'a [Content],
     /// The addresses of the calls in [`named_locks`], in the order of their steps.
     lock_calls: Vec<usize>,
+    /// The address of the call of `LAST_INSERT_ID(x)` that may be translated now: see [`chosen_id`].
+    id_call: Option<usize>,
+    /// The text of its x.
+    chosen_id: Option<String>,
+    /// The column, in quotes, to which an upsert assigns such a call.
+    id_column: Option<String>,
+    /// The statement, or the query of the view that is being expanded.
+    shape: &'a str,
+    /// Views around what is being written.
+    views: usize,
+    /// The text goes into the engine's schema, where it has only SQLite's functions.
+    is_in_schema: bool,
     /// Done so far: see [`budget`].
     work: Cell<usize>,
     /// Expressions around the one that is being written.
@@ -122,6 +145,7 @@ pub struct Translator<'a> {
 
 /// Writes a statement; `titles` are the texts of its select list.
 pub fn translate(
+    shape: &str,
     statement: &Statement,
     context: &Context<'_>,
     titles: Vec<String>,
@@ -129,6 +153,7 @@ pub fn translate(
     variant: Variant,
 ) -> Result<Plan, MysqlError> {
     let mut translator = Translator::new(context, titles);
+    translator.shape = shape;
     translator.contents = contents;
     translator.binds_nul = contents.contains(&Content::WithNul);
     translator.variant = variant;
@@ -161,6 +186,12 @@ impl<'a> Translator<'a> {
             fits: HashMap::new(),
             contents: &[],
             lock_calls: Vec::new(),
+            id_call: None,
+            chosen_id: None,
+            id_column: None,
+            shape: "",
+            views: 0,
+            is_in_schema: false,
             work: Cell::new(0),
             depth: 0,
         }
@@ -267,10 +298,13 @@ impl<'a> Translator<'a> {
     /// A table that must exist.
     fn table(&self, name: &ObjectName) -> Result<&Table, MysqlError> {
         let name = self.table_name(name)?;
-        self.context
-            .definitions
-            .table(&name)
-            .ok_or_else(|| unknown_table(self.context.database, &name))
+        match self.context.definitions.table_or_view(&name) {
+            Some(view) if view.is_view => Err(MysqlError::unsupported(&format!(
+                "writing to or altering the view {name} as a table"
+            ))),
+            Some(table) => Ok(table),
+            None => Err(unknown_table(self.context.database, &name)),
+        }
     }
 
     /// Runs with another clause in errors.

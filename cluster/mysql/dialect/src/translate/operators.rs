@@ -33,6 +33,17 @@ impl Translator<'_> {
                 let sql = self.rows_equal(a, b)?;
                 return Ok(Typed::new(sql, Class::Integer).bound(Bond::And));
             }
+            Op::NotEq | Op::Lt | Op::LtEq | Op::Gt | Op::GtEq => {
+                if let (Expr::Tuple(a), Expr::Tuple(b)) = (left, right) {
+                    return match op {
+                        Op::NotEq => Ok(Typed::new(
+                            format!("(NOT ({}))", self.rows_equal(a, b)?),
+                            Class::Integer,
+                        )),
+                        _ => self.rows_ordered(a, &op.to_string(), b),
+                    };
+                }
+            }
             Op::BitwiseAnd => {
                 // Only here is a complement small enough for a signed number.
                 if let Expr::UnaryOp {

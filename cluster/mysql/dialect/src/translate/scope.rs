@@ -95,11 +95,11 @@ impl Source {
 
     /// A column of it.
     pub fn typed(&self, field: &Field) -> Typed {
-        let sql = format!(
-            "{}.{}",
-            names::quote(&self.alias),
-            names::quote(&field.name)
-        );
+        let sql = match self.alias.as_str() {
+            // A CHECK names no table.
+            "" => names::quote(&field.name),
+            alias => format!("{}.{}", names::quote(alias), names::quote(&field.name)),
+        };
         let origin = field.origin.clone();
         let [table, column] = origin.unwrap_or_default();
         Typed {

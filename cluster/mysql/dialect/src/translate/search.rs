@@ -1,7 +1,7 @@
-//! `MATCH … AGAINST`, as a condition.
+//! `MATCH … AGAINST`.
 //!
-//! It finds the rows that a FULLTEXT key finds, by reading them. How well each one fits is a matter of all
-//! rows together and is not worked out, so as a number it is refused.
+//! It finds the rows that a FULLTEXT key finds, by reading them. Their relevance depends on how many rows of the table
+//! have each word, which a subquery counts once.
 
 use sqlparser::ast::{ObjectName, SearchModifier, Value as Literal};
 use tidegate_mysql_schema::column_type::Class;
@@ -20,6 +20,33 @@ impl Translator<'_> {
         wanted: &Literal,
         how: Option<&SearchModifier>,
     ) -> Result<Typed, MysqlError> {
+        let (_, _, search) = self.search(columns, wanted, how)?;
+        Ok(Typed::new(format!("mysql_match({search})"), Class::Integer))
+    }
+
+    /// How well a row fits; 0 for one that is not found.
+    pub(super) fn relevance(
+        &mut self,
+        columns: &[ObjectName],
+        wanted: &Literal,
+        how: Option<&SearchModifier>,
+    ) -> Result<Typed, MysqlError> {
+        let (table, alias, search) = self.search(columns, wanted, how)?;
+        let sql = format!(
+            "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search}))) FROM {} AS {}), {search})",
+            names::quote(&table),
+            names::quote(&alias)
+        );
+        Ok(Typed::new(sql, Class::Double))
+    }
+
+    /// The table's stored name, its alias, and the arguments of `mysql_match`.
+    fn search(
+        &mut self,
+        columns: &[ObjectName],
+        wanted: &Literal,
+        how: Option<&SearchModifier>,
+    ) -> Result<(String, String, String), MysqlError> {
         let is_boolean = match how {
             None | Some(SearchModifier::InNaturalLanguageMode) => 0,
             Some(SearchModifier::InBooleanMode) => 1,
@@ -34,19 +61,18 @@ impl Translator<'_> {
             self.spend(column.size()).map(|()| column)
         });
         let columns = columns.collect::<Result<Vec<Typed>, _>>()?;
-        self.check_key(&columns)?;
+        let (table, alias) = self.check_key(&columns)?;
         let wanted = self.literal(wanted)?;
         let texts: Vec<String> = columns.iter().map(Typed::text).collect();
-        let sql = format!(
-            "mysql_match({}, {is_boolean}, {})",
-            wanted.text(),
-            texts.join(", ")
-        );
-        Ok(Typed::new(sql, Class::Integer))
+        Ok((
+            table,
+            alias,
+            format!("{}, {is_boolean}, {}", wanted.text(), texts.join(", ")),
+        ))
     }
 
-    /// MySQL searches by a key over just these columns.
-    fn check_key(&self, columns: &[Typed]) -> Result<(), MysqlError> {
+    /// MySQL searches by a key over just these columns. Gives the name and the alias of its table.
+    fn check_key(&self, columns: &[Typed]) -> Result<(String, String), MysqlError> {
         let origins: Option<Vec<_>> = columns.iter().map(|c| c.origin.as_ref()).collect();
         let table = origins.as_ref().and_then(|all| {
             let [alias, table, _] = all.first()?;
@@ -65,7 +91,7 @@ impl Translator<'_> {
         };
         let mut keys = table.keys.iter();
         match keys.any(|key| key.kind == KeyKind::Fulltext && is_it(&key.parts)) {
-            true => Ok(()),
+            true => Ok((table.name.clone(), origins[0][0].clone())),
             false => Err(no_key()),
         }
     }

@@ -36,7 +36,9 @@ impl Translator<'_> {
             // A second run would take the locks again.
             self.variant = Variant::Exact;
         }
+        self.allow_chosen_id_in_query(query);
         let (sql, mut outputs) = self.query(query, false)?;
+        steps.extend(self.chosen_id_step("")?);
         for (at, title) in titles::placed(titles, outputs.len()) {
             outputs[at].0 = title;
         }
@@ -477,7 +479,7 @@ fn title_of(expr: &Expr) -> String {
     }
 }
 
-fn field((name, typed): Output) -> Field {
+pub(super) fn field((name, typed): Output) -> Field {
     Field {
         name,
         class: typed.class,

@@ -234,7 +234,7 @@ pub(super) fn column_at(at: usize) -> String {
 }
 
 /// A query with the names of [`column_at`].
-fn numbered(sql: &str, count: usize) -> String {
+pub(super) fn numbered(sql: &str, count: usize) -> String {
     let columns: Vec<String> = (0..count).map(column_at).collect();
     format!(
         "WITH \"_\"({}) AS ({sql}) SELECT * FROM \"_\"",

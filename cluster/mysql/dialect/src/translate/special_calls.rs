@@ -1,8 +1,6 @@
 //! Expressions with a grammar of their own: CAST, EXTRACT, TRIM, INTERVAL, words that are calls.
 
-use sqlparser::ast::{
-    BinaryOperator, CeilFloorKind, DataType, DateTimeField, Expr, Interval, TrimWhereField,
-};
+use sqlparser::ast::{CeilFloorKind, DataType, DateTimeField, Expr, Interval, TrimWhereField};
 use tidegate_mysql_schema::column_type::{Class, ColumnType, kind_of};
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
@@ -77,19 +75,20 @@ impl Translator<'_> {
             }
             Expr::AnyOp {
                 left,
-                compare_op: BinaryOperator::Eq,
+                compare_op,
                 right,
                 ..
-            } => self.among(left, right, false),
+            } => self.quantified(left, compare_op, right, false),
             Expr::AllOp {
                 left,
-                compare_op: BinaryOperator::NotEq,
+                compare_op,
                 right,
-            } => self.among(left, right, true),
-            Expr::MatchAgainst { .. } => {
-                let what = "MATCH … AGAINST as a number (it finds rows, in a condition)";
-                Err(MysqlError::unsupported(what))
-            }
+            } => self.quantified(left, compare_op, right, true),
+            Expr::MatchAgainst {
+                columns,
+                match_value,
+                opt_search_modifier,
+            } => self.relevance(columns, &match_value.value, opt_search_modifier.as_ref()),
             Expr::Interval(_) => Err(MysqlError::unsupported("INTERVAL outside of a sum")),
             Expr::Tuple(_) => Err(MysqlError::new(
                 1241,
@@ -97,14 +96,6 @@ impl Translator<'_> {
                 "Operand should contain 1 column(s)",
             )),
             _ => Err(MysqlError::unsupported("this expression")),
-        }
-    }
-
-    /// `= ANY (SELECT …)` and `<> ALL (SELECT …)` are IN and NOT IN.
-    fn among(&mut self, left: &Expr, right: &Expr, negated: bool) -> Result<Typed, MysqlError> {
-        match right {
-            Expr::Subquery(query) => self.in_subquery(left, query, negated),
-            _ => Err(MysqlError::unsupported("ANY and ALL without a subquery")),
         }
     }
 
@@ -163,7 +154,7 @@ impl Translator<'_> {
         )
     }
 
-    fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
+    pub(super) fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
         let inner = self.expression(expr)?;
         let made = match to {
             DataType::Unsigned | DataType::UnsignedInteger => Typed::new(

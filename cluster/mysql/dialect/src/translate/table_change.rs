@@ -1,13 +1,14 @@
 //! What ALTER TABLE does to a definition, column by column.
 
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
+use tidegate_mysql_schema::column_type::ColumnType;
 use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Table, default_value};
-use tidegate_mysql_schema::keys::{ForeignKey, Key, KeyKind};
+use tidegate_mysql_schema::keys::{Check, ForeignKey, Key, KeyKind};
 use tidegate_mysql_schema::types::{MysqlError, Step};
 use tidegate_sql::names;
 
 use super::alter_syntax::Options;
-use super::create::column_sql;
+use super::create::{column_sql, drop_key};
 use super::ddl;
 
 /// A table on its way to another definition.
@@ -78,6 +79,7 @@ impl Change {
         let is_cast =
             matches!(&added.default, Some(DefaultValue::Text(text)) if text.contains('\0'));
         self.rebuild |= keys(&self.new) > before
+            || !added.checks.is_empty()
             || added.auto_increment
             || !added.has_plain_default()
             || is_cast;
@@ -125,6 +127,7 @@ impl Change {
             Err(_) if if_exists => return Ok(()),
             Err(_) => return Err(unknown_key(name)),
         };
+        self.drop_checks_of(name)?;
         self.new.columns.remove(at);
         self.from.remove(at);
         let is_used = self
@@ -145,6 +148,35 @@ impl Change {
         let (table, column) = (names::quote(&self.new.name), names::quote(name));
         self.steps
             .push(ddl(format!("ALTER TABLE {table} DROP COLUMN {column}")));
+        Ok(())
+    }
+
+    /// A CHECK that uses only this column goes with it.
+    fn drop_checks_of(&mut self, column: &str) -> Result<(), MysqlError> {
+        self.new.settle_checks()?;
+        let is_other = |word: &String| !names::same(word, column) && self.new.find(word).is_some();
+        let mut checks = self.new.checks().filter(|check| check.uses(column));
+        if let Some(shared) = checks.find(|check| check.words().iter().any(is_other)) {
+            return Err(used_by_check(shared, column));
+        }
+        drop(checks);
+        self.rebuild |= self.new.retain_checks(|check| !check.uses(column));
+        Ok(())
+    }
+
+    /// DROP CONSTRAINT of a CHECK or a unique key.
+    pub fn drop_constraint(&mut self, name: &str, if_exists: bool) -> Result<(), MysqlError> {
+        let is_it = |key: &Key| key.kind == KeyKind::Unique && names::same(&key.name, name);
+        if self
+            .new
+            .retain_checks(|check| !names::same(&check.name, name))
+        {
+            self.rebuild = true;
+        } else if self.new.keys.iter().any(is_it) {
+            self.steps.push(drop_key(&mut self.new, name)?);
+        } else if !if_exists {
+            return Err(unknown_key(name));
+        }
         Ok(())
     }
 
@@ -179,7 +211,9 @@ impl Change {
             });
             self.rebuild = true;
         }
-        self.rebuild |= !self.is_only_words(&old, &column);
+        self.rebuild |= !self.is_only_words(&old, &column) || !column.checks.is_empty();
+        // As in MySQL 8, they belong to the table.
+        column.checks.extend(old.checks);
         let new_name = column.name.clone();
         self.new.columns[at] = column;
         self.move_column(&new_name, to)
@@ -200,6 +234,7 @@ impl Change {
             _ => {
                 let most = |column: &ColumnDefinition| column.kind.length_max().unwrap_or(u64::MAX);
                 old.kind == new.kind
+                    || has_more_members(&old.kind, &new.kind)
                     || (old.kind.word == new.kind.word
                         && matches!(new.kind.word, "varchar" | "char" | "varbinary")
                         && most(new) >= most(old))
@@ -219,6 +254,9 @@ impl Change {
         {
             let message = format!("Duplicate column name '{to}'");
             return Err(MysqlError::new(1060, "42S21", message));
+        }
+        if let Some(check) = self.new.checks().find(|check| check.uses(from)) {
+            return Err(used_by_check(check, from));
         }
         self.new.columns[at].name = to.to_owned();
         let parts = self
@@ -253,13 +291,22 @@ impl Change {
         operation: &AlterColumnOperation,
     ) -> Result<(), MysqlError> {
         let at = self.position(&name.value)?;
+        let old = self.new.columns[at].clone();
         self.new.columns[at].default = match operation {
             AlterColumnOperation::SetDefault { value } => default_value(value)?,
             AlterColumnOperation::DropDefault => None,
             _ => return Err(MysqlError::unsupported("this form of ALTER TABLE")),
         };
-        self.rebuild = true;
-        self.new.columns[at].settle_default()
+        self.new.columns[at].settle_default()?;
+        // The engine's default serves other clients, and only a copy changes it. A copy also repairs the defaults that
+        // release 0.1.0 wrote in another form.
+        let is_plain = |column: &ColumnDefinition| {
+            column.has_plain_default() && !column.kind.class().is_time()
+        };
+        let [before, after] = [&old, &self.new.columns[at]]
+            .map(|column| is_plain(column).then(|| column_sql(&self.new, column)));
+        self.rebuild |= before != after || before.is_none_or(|sql| sql.contains("CAST("));
+        Ok(())
     }
 }
 
@@ -267,4 +314,17 @@ impl Change {
 pub(super) fn unknown_key(name: &str) -> MysqlError {
     let message = format!("Can't DROP '{name}'; check that column/key exists");
     MysqlError::new(1091, "42000", message)
+}
+
+/// True for an ENUM or a SET with the same members first.
+fn has_more_members(old: &ColumnType, new: &ColumnType) -> bool {
+    old.word == new.word && !old.members.is_empty() && new.members.starts_with(&old.members)
+}
+
+fn used_by_check(check: &Check, column: &str) -> MysqlError {
+    let message = format!(
+        "Check constraint '{}' uses column '{column}', hence column cannot be dropped or renamed.",
+        check.name
+    );
+    MysqlError::new(3959, "HY000", message)
 }

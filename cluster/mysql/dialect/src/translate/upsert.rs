@@ -51,11 +51,17 @@ impl Translator<'_> {
     ) -> Result<String, MysqlError> {
         let name = called(&table.name);
         self.excluded = true;
+        self.allow_chosen_id_in_upsert(table, sets);
         let sets = self.seeing(table, name, |this| this.sets(table, name, sets));
         self.excluded = false;
         self.row_alias = None;
         let Assignments { list, changed } = self.assignments(table, name, &sets?)?;
         let note = match (changed, self.context.found_rows) {
+            // 3 is a row that stays as it is, and is returned for its value only.
+            (Some(changed), false) if self.id_column.is_some() => format!("3 - 2 * {changed}"),
+            (None, false) if self.id_column.is_some() => {
+                format!("3 + ({}.{} IS NULL)", names::quote(name), row_id(table))
+            }
             (None, false) => return Ok(DO_NOTHING.into()),
             (Some(changed), false) => changed,
             // 2 is a row that is found and stays as it is. The argument has to read the row.
@@ -186,7 +192,7 @@ impl Translator<'_> {
         for column in table.columns.iter().filter(|column| column.on_update_now) {
             if sets.iter().all(|set| set.column.name != column.name) {
                 let mut now = self.now(column);
-                if self.context.found_rows {
+                if self.context.found_rows || self.id_column.is_some() {
                     self.spend(changed.len())?;
                     // Rows that stay as they are have to be counted, so they are written too.
                     now = format!(

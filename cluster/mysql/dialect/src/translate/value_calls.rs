@@ -134,6 +134,9 @@ pub(super) fn counting_case(name: &str, args: &[Typed]) -> Option<Typed> {
         ("find_in_set", [wanted, list]) => format!("mysql_find_in_set({wanted}, {list}, 1)"),
         ("strcmp", [a, b]) => format!("mysql_strcmp({a}, {b}, 1)"),
         ("regexp_like", [text, pattern]) => format!("mysql_regexp({text}, {pattern}, 1)"),
+        ("regexp_like", [text, pattern, flags]) => {
+            format!("mysql_regexp_like({text}, {pattern}, 1, {flags})")
+        }
         ("regexp_instr", [text, pattern]) => format!("mysql_regexp_instr({text}, {pattern}, 1)"),
         ("regexp_substr", [text, pattern]) => {
             let sql = format!("mysql_regexp_substr({text}, {pattern}, 1)");

@@ -132,7 +132,8 @@ pub fn constraints<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) 
             .foreign_keys
             .iter()
             .map(|key| (&key.name, "FOREIGN KEY"));
-        for (name, kind) in keys.chain(foreign) {
+        let checks = table.checks().map(|check| (&check.name, "CHECK"));
+        for (name, kind) in keys.chain(foreign).chain(checks) {
             listing.push(vec![
                 "def".into(),
                 database.into(),
@@ -170,6 +171,22 @@ pub fn references<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -
                 key.parent.as_str().into(),
             ]);
         }
+    }
+    listing
+}
+
+/// `information_schema.CHECK_CONSTRAINTS`
+pub fn checks<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -> Listing {
+    let mut listing =
+        Listing::new("CONSTRAINT_CATALOG CONSTRAINT_SCHEMA CONSTRAINT_NAME CHECK_CLAUSE");
+    for check in tables.flat_map(Table::checks) {
+        let row: [&str; 4] = [
+            "def",
+            database,
+            &check.name,
+            &format!("({})", check.condition),
+        ];
+        listing.push(row.map(Value::from).into());
     }
     listing
 }

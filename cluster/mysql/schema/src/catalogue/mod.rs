@@ -8,6 +8,7 @@ mod columns;
 mod keys;
 mod lists;
 pub mod processes;
+pub mod query_plan;
 pub mod schema;
 pub mod show;
 mod tables;
@@ -47,6 +48,13 @@ impl Listing {
     pub fn push(&mut self, row: Vec<Value>) {
         debug_assert_eq!(row.len(), self.columns.len());
         self.rows.push(row);
+    }
+
+    /// True for a list of tables with their sizes, which only the engine knows.
+    pub fn has_sizes(&self) -> bool {
+        self.columns
+            .iter()
+            .any(|(name, _)| names::same(name, "DATA_LENGTH"))
     }
 
     /// The columns as the client sees them.

@@ -15,17 +15,20 @@ pub fn table(name: &str, context: &Context<'_>) -> Option<Listing> {
             let mut listing = Listing::new(
                 "CATALOG_NAME SCHEMA_NAME DEFAULT_CHARACTER_SET_NAME DEFAULT_COLLATION_NAME SQL_PATH",
             );
+            let (charset, collation) = context.definitions.charset().resolved();
             for (name, charset, collation) in [
                 ("information_schema", "utf8mb3", "utf8mb3_general_ci"),
-                (database, "utf8mb4", "utf8mb4_0900_ai_ci"),
+                (database, charset.as_str(), collation.as_str()),
             ] {
                 let row = ["def", name, charset, collation].map(Value::from);
                 listing.push([row.to_vec(), vec![Value::Null]].concat());
             }
             listing
         }
-        "TABLES" => tables::all(database, all()),
-        "COLUMNS" => columns::all(database, all()),
+        "TABLES" => tables::all(database, context.definitions.tables_and_views()),
+        "VIEWS" => tables::views(database, context.definitions.views()),
+        "COLUMNS" => columns::all(database, context.definitions.tables_and_views()),
+        "CHECK_CONSTRAINTS" => keys::checks(database, all()),
         "STATISTICS" => keys::statistics(database, all()),
         "KEY_COLUMN_USAGE" => keys::usage(database, all()),
         "TABLE_CONSTRAINTS" => keys::constraints(database, all()),
@@ -85,10 +88,6 @@ fn renamed(listing: Listing, names: &str) -> Listing {
 /// Columns of tables that never have a row here.
 fn empty(name: &str) -> Option<&'static str> {
     Some(match name {
-        "VIEWS" => {
-            "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME VIEW_DEFINITION CHECK_OPTION IS_UPDATABLE DEFINER \
-             SECURITY_TYPE CHARACTER_SET_CLIENT COLLATION_CONNECTION"
-        }
         "TRIGGERS" => {
             "TRIGGER_CATALOG TRIGGER_SCHEMA TRIGGER_NAME EVENT_MANIPULATION EVENT_OBJECT_CATALOG \
              EVENT_OBJECT_SCHEMA EVENT_OBJECT_TABLE #ACTION_ORDER ACTION_CONDITION ACTION_STATEMENT \
@@ -96,14 +95,25 @@ fn empty(name: &str) -> Option<&'static str> {
         }
         "ROUTINES" => {
             "SPECIFIC_NAME ROUTINE_CATALOG ROUTINE_SCHEMA ROUTINE_NAME ROUTINE_TYPE DATA_TYPE DTD_IDENTIFIER \
-             ROUTINE_BODY ROUTINE_DEFINITION CREATED LAST_ALTERED SQL_MODE ROUTINE_COMMENT DEFINER"
+             ROUTINE_BODY ROUTINE_DEFINITION CREATED LAST_ALTERED SQL_MODE ROUTINE_COMMENT DEFINER \
+             EXTERNAL_NAME EXTERNAL_LANGUAGE PARAMETER_STYLE IS_DETERMINISTIC SQL_DATA_ACCESS SQL_PATH SECURITY_TYPE \
+             CHARACTER_SET_CLIENT COLLATION_CONNECTION DATABASE_COLLATION"
         }
         "PARAMETERS" => {
             "SPECIFIC_CATALOG SPECIFIC_SCHEMA SPECIFIC_NAME #ORDINAL_POSITION PARAMETER_MODE PARAMETER_NAME \
              DATA_TYPE DTD_IDENTIFIER ROUTINE_TYPE"
         }
-        "EVENTS" => "EVENT_CATALOG EVENT_SCHEMA EVENT_NAME DEFINER TIME_ZONE STATUS",
-        "CHECK_CONSTRAINTS" => "CONSTRAINT_CATALOG CONSTRAINT_SCHEMA CONSTRAINT_NAME CHECK_CLAUSE",
+        "EVENTS" => {
+            "EVENT_CATALOG EVENT_SCHEMA EVENT_NAME DEFINER TIME_ZONE EVENT_BODY EVENT_DEFINITION EVENT_TYPE EXECUTE_AT \
+             INTERVAL_VALUE INTERVAL_FIELD SQL_MODE STARTS ENDS STATUS ON_COMPLETION CREATED LAST_ALTERED LAST_EXECUTED \
+             EVENT_COMMENT #ORIGINATOR CHARACTER_SET_CLIENT COLLATION_CONNECTION DATABASE_COLLATION"
+        }
+        "TABLE_PRIVILEGES" => {
+            "GRANTEE TABLE_CATALOG TABLE_SCHEMA TABLE_NAME PRIVILEGE_TYPE IS_GRANTABLE"
+        }
+        "COLUMN_PRIVILEGES" => {
+            "GRANTEE TABLE_CATALOG TABLE_SCHEMA TABLE_NAME COLUMN_NAME PRIVILEGE_TYPE IS_GRANTABLE"
+        }
         "FILES" => {
             "#FILE_ID FILE_NAME FILE_TYPE TABLESPACE_NAME TABLE_SCHEMA TABLE_NAME LOGFILE_GROUP_NAME ENGINE \
              #FREE_EXTENTS #TOTAL_EXTENTS #EXTENT_SIZE #INITIAL_SIZE #MAXIMUM_SIZE #AUTOEXTEND_SIZE STATUS EXTRA"

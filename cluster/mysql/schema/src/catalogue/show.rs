@@ -3,7 +3,9 @@
 use sqlparser::tokenizer::Token;
 use tidegate_mysql_functions::patterns::matches_like;
 
+use super::super::column_type::quote_name;
 use super::super::definition::Table;
+use super::super::definitions::View;
 use super::super::mark::{called, is_temporary};
 use super::super::types::{
     Answers, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database, unknown_table,
@@ -15,7 +17,7 @@ use crate::quoting::with_ansi_quotes;
 pub enum Shown {
     /// Ready.
     Plan(Plan),
-    /// To be filtered by the expression that these tokens are.
+    /// To be read by a query, and filtered by the expression that these tokens are, if there are any.
     Where(Listing, Vec<Token>),
 }
 
@@ -93,7 +95,7 @@ impl Words<'_> {
 
     /// LIKE and WHERE.
     fn filter(&mut self, listing: Listing, by: usize) -> Result<Shown, MysqlError> {
-        if self.take("WHERE") {
+        if self.take("WHERE") && !self.is_done() {
             let rest = self.tokens[self.at..]
                 .iter()
                 .filter(|token| **token != Token::SemiColon);
@@ -111,7 +113,10 @@ impl Words<'_> {
         if !self.is_done() {
             return Err(MysqlError::unsupported("this form of SHOW"));
         }
-        Ok(Shown::Plan(plan(&listing)))
+        Ok(match listing.has_sizes() {
+            true => Shown::Where(listing, Vec::new()),
+            false => Shown::Plan(plan(&listing)),
+        })
     }
 }
 
@@ -151,7 +156,7 @@ pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, Mys
                 | "TABLE"
         );
         if is_plan {
-            return Some(Err(MysqlError::unsupported("EXPLAIN of a query")));
+            return Some(Err(MysqlError::unsupported("this form of EXPLAIN")));
         }
         return Some(describe(&mut words, context));
     }
@@ -172,7 +177,7 @@ fn describe(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, Mysql
 }
 
 fn table<'c>(name: &str, context: &Context<'c>) -> Result<&'c Table, MysqlError> {
-    let table = context.definitions.table(name);
+    let table = context.definitions.table_or_view(name);
     table.ok_or_else(|| unknown_table(context.database, name))
 }
 
@@ -185,11 +190,14 @@ fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlErro
         "TABLES" => {
             words.database(context)?;
             let title = format!("Tables_in_{}", context.database);
-            words.filter(tables::shown(&title, full, context.definitions.tables()), 0)
+            words.filter(
+                tables::shown(&title, full, context.definitions.tables_and_views()),
+                0,
+            )
         }
         "TABLE" if words.take("STATUS") => {
             words.database(context)?;
-            words.filter(tables::status(context.definitions.tables()), 0)
+            words.filter(tables::status(context.definitions.tables_and_views()), 0)
         }
         "COLUMNS" | "FIELDS" => {
             words.take_one(&["FROM", "IN"]);
@@ -210,9 +218,13 @@ fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlErro
             ];
             words.filter(listing, 0)
         }
-        "VARIABLES" => {
+        "VARIABLES" | "STATUS" => {
             let mut listing = Listing::new("Variable_name Value");
-            let rows = context.variables.iter();
+            let is_status = |name: &str| name.starts_with(|c: char| c.is_ascii_uppercase());
+            let rows = context
+                .variables
+                .iter()
+                .filter(|(name, _)| is_status(name) == (word == "STATUS"));
             listing.rows = rows
                 .map(|(name, value)| vec![name.as_str().into(), value.as_str().into()])
                 .collect();
@@ -221,7 +233,7 @@ fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlErro
                 .sort_by(|a, b| a[0].as_text().cmp(&b[0].as_text()));
             words.filter(listing, 0)
         }
-        "STATUS" => words.filter(Listing::new("Variable_name Value"), 0),
+
         "ENGINES" => words.filter(lists::engines(), 0),
         "STORAGE" if words.take("ENGINES") => words.filter(lists::engines(), 0),
         "CHARSET" => words.filter(lists::charsets(), 0),
@@ -267,18 +279,33 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlEr
         check_database(&name, context)?;
         let mut listing = Listing::new("Database _");
         listing.columns[1].0 = "Create Database".into();
+        let default = context.definitions.charset();
+        let collate = default
+            .collation
+            .as_ref()
+            .map(|name| format!(" COLLATE {name}"));
         let text = format!(
-            "CREATE DATABASE `{}` /*!40100 DEFAULT CHARACTER SET utf8mb4 */",
-            context.database
+            "CREATE DATABASE `{}` /*!40100 DEFAULT CHARACTER SET {}{} */",
+            context.database,
+            default.resolved().0,
+            collate.unwrap_or_default()
         );
         listing.push(vec![context.database.into(), text.into()]);
         return Ok(Shown::Plan(plan(&listing)));
     }
-    if !words.take("TABLE") {
+    let wants_view = words.take("VIEW");
+    if !wants_view && !words.take("TABLE") {
         return Err(MysqlError::unsupported("this SHOW CREATE"));
     }
     let name = words.table(context)?;
     let table = table(&name, context)?;
+    if let Some(view) = context.definitions.view(&name).filter(|_| table.is_view) {
+        return Ok(Shown::Plan(plan(&create_view(view))));
+    }
+    if wants_view {
+        let message = format!("'{}.{name}' is not VIEW", context.database);
+        return Err(MysqlError::new(1347, "HY000", message));
+    }
     let mut listing = Listing::new("Table _");
     listing.columns[1].0 = "Create Table".into();
     let name = called(&table.name);
@@ -314,4 +341,23 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlEr
         must_be_empty: false,
         place: Place::Inside,
     }])))
+}
+
+fn create_view(view: &View) -> Listing {
+    let mut listing = Listing::new("View _ character_set_client collation_connection");
+    listing.columns[1].0 = "Create View".into();
+    let columns = view
+        .table
+        .columns
+        .iter()
+        .map(|column| quote_name(&column.name));
+    let text = format!(
+        "CREATE ALGORITHM=UNDEFINED SQL SECURITY INVOKER VIEW {} ({}) AS {}",
+        quote_name(&view.table.name),
+        Vec::from_iter(columns).join(","),
+        view.query
+    );
+    let row: [&str; 4] = [&view.table.name, &text, "utf8mb4", "utf8mb4_general_ci"];
+    listing.push(row.map(Into::into).into());
+    listing
 }

@@ -1,10 +1,11 @@
 //! Tables, as SHOW TABLES, SHOW TABLE STATUS and `information_schema.TABLES` have them.
 //!
-//! Sizes and counts of rows are 0: MySQL gives estimates, and nobody may count on them.
+//! Sizes and counts of rows are 0 here. The translation adds them to a query that asks for them.
 
 use tidegate_sql::value::Value;
 
 use super::super::definition::Table;
+use super::super::definitions::View;
 use super::Listing;
 
 /// `SHOW [FULL] TABLES`
@@ -16,7 +17,7 @@ pub fn shown<'t>(title: &str, full: bool, tables: impl Iterator<Item = &'t Table
     }
     for table in tables {
         let mut row: Vec<Value> = vec![table.name.as_str().into()];
-        row.extend(full.then(|| Value::from("BASE TABLE")));
+        row.extend(full.then(|| Value::from(table_type(table))));
         listing.push(row);
     }
     listing
@@ -36,6 +37,9 @@ pub fn status<'t>(tables: impl Iterator<Item = &'t Table>) -> Listing {
 
 /// Engine to comment, which both have.
 fn facts(table: &Table) -> Vec<Value> {
+    if table.is_view {
+        return [vec![Value::Null; 16], vec!["VIEW".into()]].concat();
+    }
     let zero = || Value::Integer(0);
     vec![
         table.engine.as_str().into(),
@@ -47,7 +51,9 @@ fn facts(table: &Table) -> Vec<Value> {
         zero(),
         zero(),
         zero(),
-        Value::Null,
+        table
+            .auto_increment()
+            .map_or(Value::Null, |_| Value::Integer(1)),
         Value::Null,
         Value::Null,
         Value::Null,
@@ -70,9 +76,37 @@ pub fn all<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -> Listi
             "def".into(),
             database.into(),
             table.name.as_str().into(),
-            "BASE TABLE".into(),
+            table_type(table).into(),
         ];
         listing.push([head, facts(table)].concat());
+    }
+    listing
+}
+
+fn table_type(table: &Table) -> &'static str {
+    if table.is_view { "VIEW" } else { "BASE TABLE" }
+}
+
+/// `information_schema.VIEWS`
+pub fn views<'v>(database: &str, views: impl Iterator<Item = &'v View>) -> Listing {
+    let mut listing = Listing::new(
+        "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME VIEW_DEFINITION CHECK_OPTION IS_UPDATABLE DEFINER \
+         SECURITY_TYPE CHARACTER_SET_CLIENT COLLATION_CONNECTION",
+    );
+    for View { table, query } in views {
+        let row: [&str; 10] = [
+            "def",
+            database,
+            &table.name,
+            query,
+            "NONE",
+            "NO",
+            "",
+            "INVOKER",
+            "utf8mb4",
+            "utf8mb4_general_ci",
+        ];
+        listing.push(row.map(Value::from).into());
     }
     listing
 }

@@ -3,7 +3,7 @@
 use sqlparser::ast::{ColumnOption, Expr, Ident, Value as Literal};
 
 use super::super::column_type::{Class, ColumnType};
-use super::super::keys::{ForeignKey, KeyKind};
+use super::super::keys::{Check, ForeignKey, KeyKind};
 use super::super::types::MysqlError;
 use super::{bare, same, word_of};
 
@@ -30,6 +30,8 @@ pub struct ColumnDefinition {
     pub comment: String,
     /// `CHECK (json_valid(column))`, by which MariaDB's dumps say JSON.
     pub checks_json: bool,
+    /// The CHECK constraints of the table among whose columns it is the first.
+    pub checks: Vec<Check>,
     /// Whether the engine's column counts case, where that is not what the collation's name says. Earlier
     /// releases knew fewer names, and the indexes that they made decide how their columns compare.
     pub stored_binary: Option<bool>,
@@ -61,15 +63,11 @@ pub enum DefaultValue {
 type ColumnKey = (KeyKind, Option<ForeignKey>);
 
 impl ColumnDefinition {
-    /// Reads a column, and the keys in its options.
-    pub fn read<'o>(
-        name: &Ident,
-        data: &sqlparser::ast::DataType,
-        options: impl Iterator<Item = &'o ColumnOption>,
-    ) -> Result<(Self, Vec<ColumnKey>), MysqlError> {
-        let mut column = Self {
-            name: name.value.clone(),
-            kind: ColumnType::read(data)?,
+    /// A column that may be NULL and has no default.
+    pub fn new(name: &str, kind: ColumnType) -> Self {
+        Self {
+            name: name.to_owned(),
+            kind,
             nullable: true,
             default: None,
             auto_increment: false,
@@ -78,10 +76,34 @@ impl ColumnDefinition {
             charset: None,
             comment: String::new(),
             checks_json: false,
+            checks: Vec::new(),
             stored_binary: None,
             unconverted: None,
+        }
+    }
+
+    fn serial(name: &str) -> Self {
+        let kind = ColumnType {
+            unsigned: true,
+            ..ColumnType::new("bigint")
         };
-        let mut keys = Vec::new();
+        Self {
+            nullable: false,
+            auto_increment: true,
+            ..Self::new(name, kind)
+        }
+    }
+
+    /// Reads a column, and the keys in its options.
+    pub fn read<'o>(
+        name: &Ident,
+        data: &sqlparser::ast::DataType,
+        options: impl Iterator<Item = &'o ColumnOption>,
+    ) -> Result<(Self, Vec<ColumnKey>), MysqlError> {
+        let (mut column, mut keys) = match same(&data.to_string(), "SERIAL") {
+            true => (Self::serial(&name.value), vec![(KeyKind::Unique, None)]),
+            false => (Self::new(&name.value, ColumnType::read(data)?), Vec::new()),
+        };
         for option in options {
             match option {
                 ColumnOption::PrimaryKey(_) => keys.push((KeyKind::Primary, None)),
@@ -119,7 +141,7 @@ impl ColumnDefinition {
             ColumnOption::Check(check) if asks_for_json(&check.expr, &self.name) => {
                 self.checks_json = true;
             }
-            ColumnOption::Check(_) => return Err(MysqlError::unsupported("CHECK")),
+            ColumnOption::Check(check) => self.checks.push(Check::read(check)?),
             ColumnOption::Invisible => return Err(MysqlError::unsupported("INVISIBLE")),
             _ => return Err(MysqlError::unsupported("this option of a column")),
         }

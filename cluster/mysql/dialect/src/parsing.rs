@@ -1,0 +1,228 @@
+//! From a shape to the parser's tree. Forms that the parser does not know are respelled as forms that it does.
+
+use sqlparser::ast::Statement;
+use sqlparser::keywords::Keyword;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
+use tidegate_mysql_schema::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
+use tidegate_mysql_schema::limits;
+use tidegate_mysql_schema::types::{Modes, MysqlError};
+
+/// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.
+pub fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {
+    let mut tokens = Vec::new();
+    let mut given = 0_usize;
+    Tokenizer::new(GRAMMAR, shape)
+        .tokenize_with_location_into_buf_with_mapper(&mut tokens, |mut token| {
+            if matches!(token.token, Token::Placeholder(_)) {
+                token.token = Token::Placeholder(format!("?{given}"));
+                given += 1;
+            }
+            token
+        })
+        .map_err(|error| syntax(&ParserError::TokenizerError(error.to_string())))?;
+    tokens.retain(|token| !matches!(token.token, Token::Whitespace(_)));
+    tokens.shrink_to_fit();
+    Ok(tokens)
+}
+
+pub fn parser(tokens: Vec<TokenWithSpan>, modes: Modes) -> Parser<'static> {
+    let grammar = match modes.pipes_as_concat {
+        true => GRAMMAR_WITH_PIPES,
+        false => GRAMMAR,
+    };
+    Parser::new(grammar)
+        .with_recursion_limit(limits::DEPTH_MAX)
+        .with_tokens_with_locations(tokens)
+}
+
+pub fn without_locations(tokens: Vec<Token>) -> Vec<TokenWithSpan> {
+    tokens.into_iter().map(TokenWithSpan::wrap).collect()
+}
+
+pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, MysqlError> {
+    respell_share_locks(&mut tokens);
+    casts_without_charset(&mut tokens)?;
+    joined_in_brackets(&mut tokens);
+    select_in_brackets(&mut tokens);
+    without_modifiers(&mut tokens)?;
+    joined_update(&mut tokens);
+    let statements = parser(tokens, modes)
+        .parse_statements()
+        .map_err(|error| syntax(&error))?;
+    match <[Statement; 1]>::try_from(statements) {
+        Ok([statement]) => Ok(statement),
+        Err(several) if several.is_empty() => {
+            Err(MysqlError::new(1065, "42000", "Query was empty"))
+        }
+        Err(_) => Err(MysqlError::unsupported("several statements in one")),
+    }
+}
+
+/// The parser takes the modifiers of UPDATE and DELETE for tables. It knows IGNORE as SQLite's `OR IGNORE`.
+fn without_modifiers(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlError> {
+    let is_delete = is(tokens, 0, "DELETE");
+    if !is_delete && !is(tokens, 0, "UPDATE") {
+        return Ok(());
+    }
+    if is(tokens, 1, "LOW_PRIORITY") {
+        tokens.remove(1);
+    }
+    if is_delete && is(tokens, 1, "QUICK") {
+        tokens.remove(1);
+    }
+    // `DELETE t.* FROM …`
+    while is_delete && let Some(at) = starred_target(tokens) {
+        tokens.drain(at..at + 2);
+    }
+    match (is(tokens, 1, "IGNORE"), is_delete) {
+        (true, true) => return Err(MysqlError::unsupported("DELETE IGNORE")),
+        (true, false) => tokens.insert(1, TokenWithSpan::wrap(Token::make_keyword("OR"))),
+        _ if is(tokens, 1, "OR") => return Err(MysqlError::unsupported("this form of UPDATE")),
+        _ => {}
+    }
+    Ok(())
+}
+
+/// `UPDATE a, b SET …` is a join, which the parser takes with its own word only.
+fn joined_update(tokens: &mut [TokenWithSpan]) {
+    let is_word =
+        |token: &Token, keyword| matches!(token, Token::Word(word) if word.keyword == keyword);
+    if !tokens
+        .first()
+        .is_some_and(|first| is_word(&first.token, Keyword::UPDATE))
+    {
+        return;
+    }
+    let mut depth = 0_usize;
+    for token in tokens {
+        match &token.token {
+            Token::LParen => depth += 1,
+            Token::RParen => depth = depth.saturating_sub(1),
+            Token::Comma if depth == 0 => token.token = Token::make_keyword("JOIN"),
+            word if depth == 0 && is_word(word, Keyword::SET) => break,
+            _ => {}
+        }
+    }
+}
+
+fn starred_target(tokens: &[TokenWithSpan]) -> Option<usize> {
+    /// MySQL joins 61 tables at most.
+    const TARGET_TOKENS_MAX: usize = 400;
+    let is_name = |at: &usize| {
+        matches!(
+            tokens[*at].token,
+            Token::Word(_) | Token::Period | Token::Comma | Token::Mul
+        )
+    };
+    let mut head = (1..tokens.len().min(TARGET_TOKENS_MAX)).take_while(is_name);
+    head.find(|at| tokens[at - 1].token == Token::Period && tokens[*at].token == Token::Mul)
+        .map(|at| at - 1)
+}
+
+/// True when this word stands there, without quotes.
+pub fn is(tokens: &[TokenWithSpan], at: usize, text: &str) -> bool {
+    let token = tokens.get(at).map(|token| &token.token);
+    matches!(token, Some(Token::Word(word)) if word.quote_style.is_none() && word.value.eq_ignore_ascii_case(text))
+}
+
+fn keyword(text: &str) -> TokenWithSpan {
+    TokenWithSpan::wrap(Token::make_keyword(text))
+}
+
+/// The parser knows `LOCK IN SHARE MODE` only as `FOR SHARE`.
+fn respell_share_locks(tokens: &mut Vec<TokenWithSpan>) {
+    let mut kept: Vec<TokenWithSpan> = Vec::with_capacity(tokens.len());
+    for token in tokens.drain(..) {
+        kept.push(token);
+        let at = kept.len().saturating_sub(4);
+        if (at..)
+            .zip(["LOCK", "IN", "SHARE", "MODE"])
+            .all(|(at, word)| is(&kept, at, word))
+        {
+            kept.truncate(at);
+            kept.extend(["FOR", "SHARE"].map(keyword));
+        }
+    }
+    *tokens = kept;
+}
+
+/// `CAST(x AS CHAR CHARACTER SET utf8)`: all text is UTF-8.
+fn casts_without_charset(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlError> {
+    let mut dropped = Vec::new();
+    for at in (1..tokens.len()).filter(|at| is(tokens, *at, "CHAR") && is(tokens, at - 1, "AS")) {
+        let has_size = tokens
+            .get(at + 1)
+            .is_some_and(|next| next.token == Token::LParen);
+        let clause = at + if has_size { 4 } else { 1 };
+        let name = match () {
+            () if is(tokens, clause, "CHARSET") => clause + 1,
+            () if is(tokens, clause, "CHARACTER") && is(tokens, clause + 1, "SET") => clause + 2,
+            () => continue,
+        };
+        if !["utf8", "utf8mb3", "utf8mb4"]
+            .iter()
+            .any(|utf8| is(tokens, name, utf8))
+        {
+            return Err(MysqlError::unsupported(
+                "CAST to a character set other than UTF-8",
+            ));
+        }
+        dropped.extend(clause..=name);
+    }
+    if !dropped.is_empty() {
+        let mut places = 0..;
+        tokens.retain(|_| {
+            places
+                .next()
+                .is_some_and(|at| dropped.binary_search(&at).is_err())
+        });
+    }
+    Ok(())
+}
+
+/// `FROM (a, b)` is a join.
+fn joined_in_brackets(tokens: &mut [TokenWithSpan]) {
+    let mut are_tables = Vec::new();
+    for at in 1..tokens.len() {
+        match tokens[at].token {
+            Token::LParen => are_tables.push(
+                (is(tokens, at - 1, "FROM") || is(tokens, at - 1, "JOIN"))
+                    && matches!(
+                        tokens.get(at + 1).map(|next| &next.token),
+                        Some(Token::Word(_))
+                    )
+                    && !["SELECT", "WITH", "VALUES"]
+                        .iter()
+                        .any(|query| is(tokens, at + 1, query)),
+            ),
+            Token::RParen => drop(are_tables.pop()),
+            Token::Comma if are_tables.last() == Some(&true) => tokens[at] = keyword("JOIN"),
+            _ => {}
+        }
+    }
+}
+
+/// `CREATE TABLE t (SELECT …)`
+fn select_in_brackets(tokens: &mut Vec<TokenWithSpan>) {
+    if is(tokens, 0, "CREATE")
+        && let Some(at) = tokens.iter().position(|token| token.token == Token::LParen)
+        && is(tokens, at + 1, "SELECT")
+        && !(0..at).any(|at| is(tokens, at, "AS") || is(tokens, at, "SELECT"))
+    {
+        tokens.insert(at, keyword("AS"));
+    }
+}
+
+/// For an EXPLAIN of a statement: where that begins, and whether it has `FORMAT=TREE`.
+pub fn explained_statement(tokens: &[TokenWithSpan]) -> Option<(usize, bool)> {
+    let is_any = |at: usize, words: &[&str]| words.iter().any(|word| is(tokens, at, word));
+    let has_format = is(tokens, 1, "FORMAT") && is_any(3, &["TRADITIONAL", "TREE"]);
+    let start = if has_format { 4 } else { 1 };
+    let is_explained = is_any(0, &["EXPLAIN", "DESCRIBE", "DESC"])
+        && is_any(
+            start,
+            &["SELECT", "WITH", "INSERT", "REPLACE", "UPDATE", "DELETE"],
+        );
+    is_explained.then(|| (start, has_format && is(tokens, 3, "TREE")))
+}

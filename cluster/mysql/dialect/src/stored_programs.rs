@@ -1,0 +1,88 @@
+//! Statements about views, routines, triggers and events. They share a header that the parser reads only in part.
+
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_schema::types::{Context, MysqlError, Plan};
+
+use super::parsing::is;
+use super::translate;
+
+const OBJECTS: [&str; 5] = ["VIEW", "PROCEDURE", "FUNCTION", "TRIGGER", "EVENT"];
+/// How the options in front of those words begin.
+const OPTIONS: [&str; 4] = ["ALGORITHM", "DEFINER", "SQL", "AGGREGATE"];
+const OPTION_TOKENS_MAX: usize = 20;
+
+/// `None` for another statement.
+pub(super) fn plan(
+    shape: &str,
+    tokens: &[TokenWithSpan],
+    context: &Context<'_>,
+) -> Option<Result<Plan, MysqlError>> {
+    let verb = ["CREATE", "ALTER", "DROP", "CALL"]
+        .into_iter()
+        .find(|verb| is(tokens, 0, verb))?;
+    if verb == "CALL" {
+        return Some(Err(unsupported("PROCEDURE", name_at(tokens, 1))));
+    }
+    let replaces = is(tokens, 1, "OR") && is(tokens, 2, "REPLACE");
+    let first = if replaces { 3 } else { 1 };
+    let has_options = OPTIONS.iter().any(|option| is(tokens, first, option));
+    let last = first + if has_options { OPTION_TOKENS_MAX } else { 0 };
+    let object_at = |at| {
+        Some((
+            at,
+            OBJECTS.into_iter().find(|object| is(tokens, at, object))?,
+        ))
+    };
+    let (at, object) = (first..=last).find_map(object_at)?;
+    let is_conditional = is(tokens, at + 1, "IF");
+    let name = name_at(
+        tokens,
+        at + match (is_conditional, verb) {
+            (false, _) => 1,
+            (true, "CREATE") => 4,
+            (true, _) => 3,
+        },
+    );
+    Some(match (verb, object) {
+        ("DROP", "VIEW") => return None,
+        (_, "VIEW") => translate::define_view(
+            shape,
+            &tokens[at + 1..],
+            (verb == "ALTER", replaces),
+            context,
+        ),
+        // A trigger in SQLite's language may have this name.
+        ("DROP", "TRIGGER") if context.definitions.has_triggers() => Err(unsupported(object, name)),
+        ("DROP", _) if is_conditional => Ok(Plan::Nothing),
+        ("DROP", "TRIGGER") => Err(MysqlError::new(1360, "HY000", "Trigger does not exist")),
+        ("DROP", "EVENT") => Err(MysqlError::new(
+            1539,
+            "HY000",
+            format!("Unknown event '{name}'"),
+        )),
+        ("DROP", _) => {
+            let message = format!("{object} {}.{name} does not exist", context.database);
+            Err(MysqlError::new(1305, "42000", message))
+        }
+        _ => Err(unsupported(object, name)),
+    })
+}
+
+/// Without its database.
+fn name_at(tokens: &[TokenWithSpan], at: usize) -> &str {
+    let token = |at: usize| tokens.get(at).map(|token| &token.token);
+    match token(if token(at + 1) == Some(&Token::Period) {
+        at + 2
+    } else {
+        at
+    }) {
+        Some(Token::Word(name)) => &name.value,
+        _ => "",
+    }
+}
+
+fn unsupported(object: &str, name: &str) -> MysqlError {
+    MysqlError::unsupported(&format!(
+        "stored programs in MySQL's language: {object} {name:.64}"
+    ))
+}

@@ -1,0 +1,290 @@
+//! Views. The catalogue keeps their queries in MySQL's SQL, and each is translated where a statement names it.
+
+use sqlparser::ast::ObjectName;
+use sqlparser::ast::{Query, SelectItem, SetExpr, Statement};
+use sqlparser::keywords::Keyword;
+use sqlparser::parser::{IsOptional, ParserError};
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_schema::column_type::quote_name;
+use tidegate_mysql_schema::definition::{Charset, Table};
+use tidegate_mysql_schema::definitions::View;
+use tidegate_mysql_schema::grammar::syntax;
+use tidegate_mysql_schema::limits;
+use tidegate_mysql_schema::spelling::names as texts;
+use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan, flags, unknown_table};
+use tidegate_sql::names;
+
+use super::Translator;
+use super::budget::too_complex;
+use super::create::{check_name, check_names, row_steps};
+use super::scope::Field;
+use super::select::field;
+use super::sets::{column_at, numbered};
+use super::typed::Output;
+use crate::{parsing, titles};
+
+/// Views within each other. A view that names itself ends here too.
+const NESTING_MAX: usize = 16;
+/// What expanding a view costs beside its text: it takes a thread for its stack.
+const EXPANSION: usize = 64 << 10;
+
+/// `[IF NOT EXISTS] name [(columns)] AS`
+struct Head {
+    if_not_exists: bool,
+    name: ObjectName,
+    columns: Vec<String>,
+    /// In tokens.
+    length: usize,
+}
+
+/// CREATE VIEW and ALTER VIEW. `tokens` are those behind VIEW.
+pub fn define_view(
+    shape: &str,
+    tokens: &[TokenWithSpan],
+    (alters, replaces): (bool, bool),
+    context: &Context<'_>,
+) -> Result<Plan, MysqlError> {
+    let head = Head::read(tokens).map_err(|error| syntax(&error))?;
+    let mut translator = Translator::new(context, Vec::new());
+    let name = translator.table_name(&head.name)?;
+    check_name(&name)?;
+    let known = context.definitions.view(&name);
+    match context.definitions.is_taken(&name) {
+        true if head.if_not_exists => return Ok(Plan::Nothing),
+        true if !alters && !replaces => {
+            return Err(MysqlError::new(
+                1050,
+                "42S01",
+                format!("Table '{name}' already exists"),
+            ));
+        }
+        true if known.is_none() => return Err(not_a_view(context, &name)),
+        false if alters => return Err(unknown_table(context.database, &name)),
+        _ => {}
+    }
+    let tokens = &tokens[head.length..];
+    check_storable(tokens)?;
+    let query = titles::text_of(shape, tokens);
+    let (_, outputs, has_star) = translator.query_of_view(query)?;
+    let mut columns = translator.columns_of_result(outputs, Vec::new());
+    if !head.columns.is_empty() && head.columns.len() != columns.len() {
+        let message = "View's SELECT and view's field list have different column counts";
+        return Err(MysqlError::new(1353, "HY000", message));
+    }
+    for (column, name) in columns.iter_mut().zip(head.columns) {
+        if has_star && !names::same(&column.name, &name) {
+            return Err(MysqlError::unsupported(
+                "a view that renames the columns of SELECT *",
+            ));
+        }
+        column.name = name;
+    }
+    let (charset, collation) = Charset::default().resolved();
+    let name = known.map_or(name, |known| known.table.name.clone());
+    let mut table = Table {
+        name,
+        charset,
+        collation,
+        engine: "InnoDB".into(),
+        ..Table::default()
+    };
+    table.add_selected(columns)?;
+    check_names(&table)?;
+    let view = View {
+        table,
+        query: query.to_owned(),
+    };
+    Ok(Plan::Run(row_steps(
+        &view.table.name,
+        Some(view.stored_text()),
+    )))
+}
+
+impl Head {
+    fn read(tokens: &[TokenWithSpan]) -> Result<Self, ParserError> {
+        let mut parser = parsing::parser(tokens.to_vec(), Modes::DEFAULT);
+        let if_not_exists = parser.parse_keywords(&[Keyword::IF, Keyword::NOT, Keyword::EXISTS]);
+        let name = parser.parse_object_name(false)?;
+        let columns = parser.parse_parenthesized_column_list(IsOptional::Optional, false)?;
+        parser.expect_keyword_is(Keyword::AS)?;
+        Ok(Self {
+            if_not_exists,
+            name,
+            columns: texts(&columns),
+            length: parser.index(),
+        })
+    }
+}
+
+/// The query must mean the same in every session.
+fn check_storable(tokens: &[TokenWithSpan]) -> Result<(), MysqlError> {
+    let has = |is_it: fn(&Token) -> bool| tokens.iter().any(|token| is_it(&token.token));
+    if has(|token| matches!(token, Token::Placeholder(_))) {
+        return Err(MysqlError::new(
+            1351,
+            "HY000",
+            "View's SELECT contains a variable or parameter",
+        ));
+    }
+    if has(|token| *token == Token::StringConcat) {
+        return Err(MysqlError::unsupported("|| in a view (use CONCAT)"));
+    }
+    let before_last = tokens.len().saturating_sub(2);
+    match parsing::is(tokens, before_last, "CHECK") {
+        true => Err(MysqlError::unsupported("WITH CHECK OPTION")),
+        false => Ok(()),
+    }
+}
+
+fn not_a_view(context: &Context<'_>, name: &str) -> MysqlError {
+    MysqlError::new(
+        1347,
+        "HY000",
+        format!("'{}.{name}' is not VIEW", context.database),
+    )
+}
+
+impl<'a> Translator<'a> {
+    pub(super) fn drop_views(
+        &self,
+        dropped: &[ObjectName],
+        if_exists: bool,
+    ) -> Result<Plan, MysqlError> {
+        let mut steps = Vec::new();
+        for name in dropped {
+            let name = self.table_name(name)?;
+            match self.context.definitions.view(&name) {
+                Some(view) => steps.extend(row_steps(&view.table.name, None)),
+                None if if_exists => {}
+                None if self.context.definitions.is_taken(&name) => {
+                    return Err(not_a_view(self.context, &name));
+                }
+                None => {
+                    let message = format!("Unknown table '{}.{name}'", self.context.database);
+                    return Err(MysqlError::new(1051, "42S02", message));
+                }
+            }
+        }
+        Ok(if steps.is_empty() {
+            Plan::Nothing
+        } else {
+            Plan::Run(steps)
+        })
+    }
+
+    /// The SELECT that stands for a view, with its columns.
+    pub(super) fn expand(&mut self, view: &'a View) -> Result<(String, Vec<Field>), MysqlError> {
+        let name = &view.table.name;
+        let invalid = || {
+            let name = quote_name(name);
+            let message =
+                format!("View {name} references invalid table(s) or column(s) or function(s)");
+            MysqlError::new(1356, "HY000", message)
+        };
+        let (sql, outputs, has_star) =
+            self.query_of_view(&view.query)
+                .map_err(|error| match error.number {
+                    1054 | 1146 => invalid(),
+                    _ => error,
+                })?;
+        if !has_star && outputs.len() != view.table.columns.len() {
+            return Err(invalid());
+        }
+        let (mut items, mut fields) = (Vec::new(), Vec::new());
+        for (at, column) in view.table.columns.iter().enumerate() {
+            // `*` means the columns that there were when the view was made.
+            let at = match has_star {
+                true => outputs
+                    .iter()
+                    .position(|(name, _)| names::same(name, &column.name))
+                    .ok_or_else(invalid)?,
+                false => at,
+            };
+            items.push(format!(
+                "{} AS {}",
+                column_at(at),
+                names::quote(&column.name)
+            ));
+            let typed = &outputs[at].1;
+            let has_members = typed.kind.flags & (flags::ENUM | flags::SET) != 0;
+            let origin = typed
+                .origin
+                .clone()
+                .filter(|[_, table, _]| has_members && !table.is_empty());
+            fields.push(Field {
+                origin: origin.map(|[_, table, column]| [table, column]),
+                ..field((column.name.clone(), typed.clone()))
+            });
+        }
+        Ok((
+            format!(
+                "SELECT {} FROM ({})",
+                items.join(", "),
+                numbered(&sql, outputs.len())
+            ),
+            fields,
+        ))
+    }
+
+    /// Translates a query that sees nothing of the statement around it. The flag says that its columns go by name.
+    fn query_of_view(&mut self, text: &'a str) -> Result<(String, Vec<Output>, bool), MysqlError> {
+        if self.views >= NESTING_MAX {
+            return Err(too_complex(&format!(
+                "it has more than {NESTING_MAX} views in each other, or one that names itself"
+            )));
+        }
+        self.spend(EXPANSION + 32 * text.len())?;
+        let tokens = parsing::tokens(text)?;
+        // The engine would read the WITH table in the place of the view's table.
+        let is_hidden = |token: &TokenWithSpan| matches!(&token.token, Token::Word(word) if self.with.iter().any(|(name, _)| names::same(name, &word.value)));
+        if tokens.iter().any(is_hidden) {
+            return Err(MysqlError::unsupported(
+                "a WITH table with a name that a view of the statement uses",
+            ));
+        }
+        let around = (
+            std::mem::take(&mut self.scopes),
+            std::mem::replace(&mut self.shape, text),
+            std::mem::replace(&mut self.clause, "field list"),
+            self.row_alias.take(),
+        );
+        self.views += 1;
+        let done = limits::depth(&tokens).and_then(|depth| {
+            limits::with_new_stack(depth, || {
+                let titles = titles::of(text, &tokens);
+                let Statement::Query(query) = parsing::parse(tokens, Modes::DEFAULT)? else {
+                    return Err(MysqlError::new(
+                        1064,
+                        "42000",
+                        "You have an error in your SQL syntax: a view needs a SELECT",
+                    ));
+                };
+                let (sql, mut outputs) = self.query(&query, true)?;
+                for (at, title) in titles::placed(titles, outputs.len()) {
+                    outputs[at].0 = title;
+                }
+                Ok((sql, outputs, has_star(&query)))
+            })
+        });
+        self.views -= 1;
+        (self.scopes, self.shape, self.clause, self.row_alias) = around;
+        done
+    }
+}
+
+/// True for a SELECT with `*` whose rows stay the same when a table gains a column.
+fn has_star(query: &Query) -> bool {
+    let is_star = |item: &SelectItem| {
+        matches!(
+            item,
+            SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..)
+        )
+    };
+    match query.body.as_ref() {
+        SetExpr::Select(select) => {
+            select.distinct.is_none() && select.projection.iter().any(is_star)
+        }
+        SetExpr::Query(inner) => has_star(inner),
+        _ => false,
+    }
+}

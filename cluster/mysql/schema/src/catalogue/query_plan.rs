@@ -1,0 +1,150 @@
+//! EXPLAIN: the engine's query plan in MySQL's columns. Estimates are NULL, because the engine reports none.
+
+use tidegate_sql::value::Value;
+
+use super::{Listing, number, some};
+use crate::types::Column;
+
+/// The columns of an EXPLAIN, or of one with `FORMAT=TREE`.
+pub fn columns(as_tree: bool) -> Vec<Column> {
+    if as_tree {
+        return Listing::new("EXPLAIN").wire_columns();
+    }
+    let names =
+        "#id select_type table partitions type possible_keys key key_len ref #rows filtered Extra";
+    Listing::new(names).wire_columns()
+}
+
+/// One read of a table.
+#[derive(Default)]
+struct Access<'p> {
+    /// The id of the line that it belongs to.
+    parent: i64,
+    table: Option<&'p str>,
+    kind: Option<&'static str>,
+    key: Option<&'p str>,
+    extra: Vec<&'p str>,
+}
+
+/// The rows for those of `EXPLAIN QUERY PLAN`: id, parent, an unused one, and a sentence.
+pub fn rows(plan: &[Vec<Value>], columns: &[Column]) -> Vec<Vec<Value>> {
+    let lines = Vec::from_iter(plan.iter().filter_map(|row| match row.as_slice() {
+        [id, parent, _, detail] => {
+            Some((id.as_integer()?, parent.as_integer()?, detail.as_text()?))
+        }
+        _ => None,
+    }));
+    if columns.len() == 1 {
+        return vec![vec![tree(&lines).into()]];
+    }
+    let mut accesses: Vec<Access<'_>> = Vec::new();
+    for &(id, parent, detail) in &lines {
+        let first = accesses.iter_mut().find(|known| known.parent == parent);
+        match (Access::read(parent, detail), first) {
+            (Some(access), _) => accesses.push(access),
+            _ if lines.iter().any(|line| line.1 == id) => {}
+            (None, Some(first)) => first.extra.push(remark(detail)),
+            (None, None) => accesses.push(Access {
+                parent,
+                extra: vec![remark(detail)],
+                ..Access::default()
+            }),
+        }
+    }
+    if accesses.is_empty() {
+        accesses.push(Access::default());
+    }
+    accesses.sort_by_key(|access| access.parent);
+    let mut selects = Vec::from_iter(accesses.iter().map(|access| access.parent));
+    selects.dedup();
+    let row = |access: &Access<'_>| {
+        let at = selects.partition_point(|select| *select < access.parent);
+        let around = lines.iter().find(|line| line.0 == access.parent);
+        let role = match around.map_or("", |line| line.2) {
+            _ if selects.len() == 1 => "SIMPLE",
+            _ if at == 0 => "PRIMARY",
+            around if around.starts_with("CORRELATED") => "DEPENDENT SUBQUERY",
+            around if around.starts_with("UNION") => "UNION",
+            around if around.contains("SUBQUERY") => "SUBQUERY",
+            _ => "DERIVED",
+        };
+        access.row(at + 1, role)
+    };
+    accesses.iter().map(row).collect()
+}
+
+impl<'p> Access<'p> {
+    /// `SCAN t AS a`, `SEARCH a USING COVERING INDEX t.k (n=?)`
+    fn read(parent: i64, detail: &'p str) -> Option<Self> {
+        let (verb, rest) = detail.split_once(' ')?;
+        if !matches!(verb, "SCAN" | "SEARCH") || rest == "CONSTANT ROW" {
+            return None;
+        }
+        let rest = rest.trim_end_matches(" LEFT-JOIN");
+        let (table, using) = rest.split_once(" USING ").unwrap_or((rest, ""));
+        let (index, bounds) = using.rsplit_once(" (").unwrap_or((using, ""));
+        let key = match index.split_once("INDEX ").map(|(_, name)| name) {
+            None => (!index.is_empty()).then_some("PRIMARY"),
+            Some(name) if name.starts_with("sqlite_autoindex_") => Some("PRIMARY"),
+            Some(name) if name.starts_with("ephemeral_") => Some("<auto_key>"),
+            Some(name) => Some(name.split_once('.').map_or(name, |(_, key)| key)),
+        };
+        let kind = match verb {
+            "SCAN" if key.is_none() => "ALL",
+            "SCAN" => "index",
+            _ if bounds.contains(['<', '>']) => "range",
+            _ => "ref",
+        };
+        Some(Self {
+            parent,
+            table: table.rsplit(" AS ").next(),
+            kind: Some(kind),
+            key,
+            extra: Vec::from_iter(index.starts_with("COVERING").then_some("Using index")),
+        })
+    }
+
+    fn row(&self, id: usize, role: &str) -> Vec<Value> {
+        let extra = self.extra.join("; ");
+        let extra = Some(extra.as_str()).filter(|extra| !extra.is_empty());
+        let texts = [
+            Some(role),
+            self.table,
+            None,
+            self.kind,
+            self.key,
+            self.key,
+            None,
+            None,
+            None,
+            None,
+            extra,
+        ];
+        std::iter::once(number(id)).chain(texts.map(some)).collect()
+    }
+}
+
+/// MySQL's words for a line that reads no table, or the engine's.
+fn remark(detail: &str) -> &str {
+    match detail {
+        "SCAN CONSTANT ROW" => "No tables used",
+        _ if detail.starts_with("USE SORTER") => "Using filesort",
+        _ if detail.starts_with("USE ") => "Using temporary",
+        _ => detail,
+    }
+}
+
+/// The engine's sentences, each indented below its parent.
+fn tree(lines: &[(i64, i64, &str)]) -> String {
+    let (mut text, mut open) = (String::new(), Vec::new());
+    for (id, parent, detail) in lines {
+        open.truncate(
+            open.iter()
+                .position(|known| known == parent)
+                .map_or(0, |at| at + 1),
+        );
+        text += &format!("{}-> {detail}\n", "    ".repeat(open.len()));
+        open.push(*id);
+    }
+    text
+}

@@ -1,0 +1,25 @@
+//! `sql_select_limit`: the LIMIT of a query that has none.
+
+use super::words::words;
+
+/// The shape with this LIMIT. `None` for a query with its own, and for any other statement.
+pub fn with_select_limit(shape: &str, limit: i64) -> Option<String> {
+    let is_query = |first: &str| words(shape, 1).iter().any(|word| word.is(first));
+    if !["SELECT", "WITH", "("].into_iter().any(is_query) {
+        return None;
+    }
+    let (mut depth, mut end) = (0_i32, shape.len());
+    let all = words(shape, usize::MAX);
+    for (at, word) in all.iter().enumerate() {
+        depth += i32::from(word.is("(")) - i32::from(word.is(")"));
+        let is_next = |text| all.get(at + 1).is_some_and(|next| next.is(text));
+        let locks = (word.is("FOR") && (is_next("UPDATE") || is_next("SHARE")))
+            || (word.is("LOCK") && is_next("IN"));
+        match depth {
+            0 if word.is("LIMIT") => return None,
+            0 if locks => end = end.min(word.at),
+            _ => {}
+        }
+    }
+    Some(format!("{} LIMIT {limit} {}", &shape[..end], &shape[end..]))
+}
