@@ -1,11 +1,11 @@
 //! What `RESULTS.md` shows as curves.
 
-use crate::bars::{median, select};
 use crate::lane::LaneKind;
 use crate::plot::{Chart, Series};
 use crate::results::LANES;
 use crate::shape::Shape;
 use crate::suite::{CLIENTS, Results, Sample};
+use crate::targets::{median, select};
 
 /// All of them, by the names of their files.
 pub fn charts(results: &Results) -> Vec<(&'static str, Chart)> {

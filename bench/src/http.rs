@@ -26,7 +26,7 @@ pub const ANSWER_LIMIT: Duration = Duration::from_secs(30);
 
 /// Where a node of this machine takes clients, and how.
 #[derive(Clone, Copy)]
-pub struct Door {
+pub struct Endpoint {
     /// Its port.
     pub port: u16,
     /// Speaks TLS there; plain HTTP if none. Kept for the life of the process.
@@ -39,13 +39,13 @@ pub struct Connection {
     host: String,
 }
 
-impl From<u16> for Door {
+impl From<u16> for Endpoint {
     fn from(port: u16) -> Self {
         Self { port, tls: None }
     }
 }
 
-impl Door {
+impl Endpoint {
     /// One with a certificate that this authority signed.
     pub fn secured(port: u16, authority: &Path) -> Result<Self> {
         let mut roots = RootCertStore::empty();
@@ -64,14 +64,14 @@ impl Door {
 
 impl Connection {
     /// Connects to a node of this machine.
-    pub async fn open(door: impl Into<Door>) -> Result<Self> {
-        let door = door.into();
-        let host = format!("127.0.0.1:{}", door.port);
+    pub async fn open(endpoint: impl Into<Endpoint>) -> Result<Self> {
+        let endpoint = endpoint.into();
+        let host = format!("127.0.0.1:{}", endpoint.port);
         let stream = TcpStream::connect(&host)
             .await
             .with_context(|| format!("connecting to {host}"))?;
         stream.set_nodelay(true)?;
-        let sender = match door.tls {
+        let sender = match endpoint.tls {
             Some(tls) => {
                 let name = ServerName::try_from("127.0.0.1")?;
                 converse(tls.connect(name, stream).await?).await?
@@ -161,3 +161,7 @@ pub fn pipeline(statements: &[(&str, String)]) -> Bytes {
     body.push_str("{\"type\":\"close\"}]}");
     Bytes::from(body)
 }
+
+// Released name.
+#[doc(hidden)]
+pub use Endpoint as Door;

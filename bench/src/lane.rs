@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use crate::http::{Connection, Door};
+use crate::http::{Connection, Endpoint};
 use crate::process::{Process, Usage, free_port, signal, tidegate};
 use crate::shape;
 
@@ -50,7 +50,7 @@ pub struct Lane {
     /// Its kind.
     pub kind: LaneKind,
     /// What takes the load.
-    pub door: Door,
+    pub door: Endpoint,
     /// Client port of the replica.
     pub replica_port: Option<u16>,
     /// Health ports of the nodes, the primary's first.
@@ -212,7 +212,7 @@ impl Lane {
         ];
         self.start_node("n1", None, base, placement, &certificate)
             .await?;
-        self.door = Door::secured(self.door.port, &directory.path().join("ca.crt"))?;
+        self.door = Endpoint::secured(self.door.port, &directory.path().join("ca.crt"))?;
         self.directories.push(directory);
         Ok(())
     }

@@ -7,13 +7,13 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 
-use crate::bars::median;
 use crate::http::Connection;
 use crate::lane::{Lane, LaneKind, Placement};
 use crate::load::{self, Plan};
 use crate::process::tidegate;
 use crate::shape::Shape;
 use crate::suite::converge;
+use crate::targets::median;
 
 /// Which hundredth of the rows an UPDATE changes, and how; `N` is their number.
 const UPDATES: [(&str, &str); 3] = [

@@ -6,10 +6,9 @@
 //! interleaved, as medians of several rounds.
 
 pub mod bare;
-pub mod bars;
 pub mod changes;
 pub mod charts;
-pub mod doors;
+pub mod client_latency;
 pub mod growth;
 pub mod http;
 pub mod lag;
@@ -22,5 +21,10 @@ pub mod results;
 pub mod shape;
 pub mod socket;
 pub mod suite;
+pub mod targets;
 pub mod turns;
 pub mod visits;
+
+// Released names.
+#[doc(hidden)]
+pub use {client_latency as doors, targets as bars};

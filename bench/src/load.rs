@@ -12,7 +12,7 @@ use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 
-use crate::http::{Connection, Door};
+use crate::http::{Connection, Endpoint};
 use crate::shape::{self, Shape};
 
 /// Longest latency that is told from a longer one.
@@ -39,7 +39,7 @@ const ERRORS_NAMED_MAX: usize = 3;
 #[derive(Clone, Copy)]
 pub struct Plan {
     /// Where clients are taken.
-    pub door: Door,
+    pub door: Endpoint,
     /// What is asked.
     pub shape: Shape,
     /// Clients, each with a connection of its own.
@@ -108,7 +108,7 @@ struct Times {
 
 impl Plan {
     /// A closed loop without warming up, under a number of its own.
-    pub fn closed(door: Door, shape: Shape, clients: u64, seconds: f64) -> Self {
+    pub fn closed(door: Endpoint, shape: Shape, clients: u64, seconds: f64) -> Self {
         Self {
             door,
             shape,
@@ -148,7 +148,7 @@ pub async fn run(plan: Plan) -> Result<Measurement> {
 
 /// Clients that stay connected from one run to the next.
 pub struct Crowd {
-    door: Door,
+    door: Endpoint,
     connections: Vec<Connection>,
     /// How many rows of each run must be there. An insert that was answered with an error or not at all may be or not.
     owed: Vec<(u64, RangeInclusive<u64>)>,
@@ -156,7 +156,7 @@ pub struct Crowd {
 
 impl Crowd {
     /// Connects so many.
-    pub async fn open(door: Door, clients: u64) -> Result<Self> {
+    pub async fn open(door: Endpoint, clients: u64) -> Result<Self> {
         let mut connections = Vec::new();
         for _ in 0..clients {
             connections.push(Connection::open(door).await?);

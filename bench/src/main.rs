@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::{Parser, Subcommand};
-use tidegate_bench::http::{Connection, Door};
+use tidegate_bench::http::{Connection, Endpoint};
 use tidegate_bench::load::{self, Plan};
 use tidegate_bench::shape::{self, Shape};
-use tidegate_bench::{doors, lag, results, suite, turns};
+use tidegate_bench::{client_latency, lag, results, suite, turns};
 
 #[derive(Parser)]
 #[command(about = "Measures nodes over HTTP; prints JSON")]
@@ -128,7 +128,7 @@ enum Command {
 async fn main() -> Result<()> {
     match Arguments::parse().command {
         Command::Prepare { node } => {
-            shape::prepare(&mut Connection::open(node.door()?).await?).await
+            shape::prepare(&mut Connection::open(node.endpoint()?).await?).await
         }
         Command::Run {
             node,
@@ -139,7 +139,7 @@ async fn main() -> Result<()> {
             run,
         } => {
             let plan = Plan {
-                door: node.door()?,
+                door: node.endpoint()?,
                 shape,
                 clients,
                 seconds,
@@ -156,16 +156,20 @@ async fn main() -> Result<()> {
             clients,
             turns,
         } => {
-            let mut doors = Vec::new();
+            let mut endpoints = Vec::new();
             for port in ports {
-                doors.push(port.into());
-                doors.extend(ca.as_ref().map(|ca| Door::secured(port, ca)).transpose()?);
+                endpoints.push(port.into());
+                endpoints.extend(
+                    ca.as_ref()
+                        .map(|ca| Endpoint::secured(port, ca))
+                        .transpose()?,
+                );
             }
-            print(&turns::take(&doors, (shape, clients), turns, |_, _| Ok(())).await?)
+            print(&turns::take(&endpoints, (shape, clients), turns, |_, _| Ok(())).await?)
         }
         Command::Verify { node, run, rows } => {
             let stored =
-                shape::stored_rows(&mut Connection::open(node.door()?).await?, run).await?;
+                shape::stored_rows(&mut Connection::open(node.endpoint()?).await?, run).await?;
             ensure!(stored == rows, "{stored} rows are stored, not {rows}");
             Ok(())
         }
@@ -182,7 +186,7 @@ async fn main() -> Result<()> {
             visits,
             data_dir,
         } => {
-            print!("{}", doors::run(&data_dir, seconds, visits).await?);
+            print!("{}", client_latency::run(&data_dir, seconds, visits).await?);
             Ok(())
         }
         Command::Suite { out, options } if options.only.is_empty() => {
@@ -207,9 +211,9 @@ async fn renew(options: &suite::Options, out: &Path) -> Result<()> {
 }
 
 impl Node {
-    fn door(&self) -> Result<Door> {
+    fn endpoint(&self) -> Result<Endpoint> {
         match &self.ca {
-            Some(authority) => Door::secured(self.port, authority),
+            Some(authority) => Endpoint::secured(self.port, authority),
             None => Ok(self.port.into()),
         }
     }

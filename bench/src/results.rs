@@ -5,12 +5,12 @@ use std::path::Path;
 
 use anyhow::Result;
 
-use crate::bars::{bars, floor, median, select};
 use crate::charts::charts;
 use crate::lag::{Lag, Percentiles};
 use crate::lane::LaneKind;
 use crate::shape::Shape;
 use crate::suite::{CLIENTS, Results, Sample, WARMUP_SECONDS};
+use crate::targets::{floor, median, select, targets};
 use crate::{changes, growth, large};
 
 pub(crate) const LANES: [LaneKind; 4] = [
@@ -63,7 +63,7 @@ fn markdown(results: &Results) -> Result<String> {
         floor(&results.fsync_us).unwrap_or(0.0),
         floor(&results.fsync_rested_us).unwrap_or(0.0),
     )?;
-    bars(&mut out, results)?;
+    targets(&mut out, results)?;
     for shape in [
         Shape::Insert,
         Shape::Read,

@@ -2,8 +2,8 @@
 //!
 //! Two lanes that differ in one thing take short turns under the same 16 writers, so that both meet the same moods. The
 //! one that waits is frozen: what it does in the background falls into its own turns. A lane also has luck of its own,
-//! such as the place of its files, so the two meet several times, fresh each time, and the doubt comes from how much the
-//! meetings differ.
+//! such as the place of its files, so the two meet several times, fresh each time, and the doubt comes from how much
+//! the meetings differ.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,7 +11,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
 
-use crate::http::Door;
+use crate::http::Endpoint;
 use crate::lane::{Lane, LaneKind, Placement};
 use crate::load::{Crowd, Plan};
 use crate::shape::Shape;
@@ -129,21 +129,21 @@ async fn meet(cost: Cost<'_>, data_dir: &Path) -> Result<[f64; 2]> {
 
 /// Requests per second behind each protocol, over so many turns. `rest` hears whose turn begins, and ends.
 pub async fn take(
-    doors: &[Door],
+    endpoints: &[Endpoint],
     (shape, clients): (Shape, u64),
     turns: usize,
     rest: impl Fn(usize, bool) -> Result<()>,
 ) -> Result<Vec<f64>> {
-    let mut sums = vec![(0.0, 0.0); doors.len()];
+    let mut sums = vec![(0.0, 0.0); endpoints.len()];
     let mut crowds = Vec::new();
-    for (at, door) in doors.iter().enumerate() {
-        crowds.push(Crowd::open(*door, clients).await?);
+    for (at, endpoint) in endpoints.iter().enumerate() {
+        crowds.push(Crowd::open(*endpoint, clients).await?);
         rest(at, true)?;
     }
-    for at in (0..turns).flat_map(|_| 0..doors.len()) {
+    for at in (0..turns).flat_map(|_| 0..endpoints.len()) {
         rest(at, false)?;
         let load = crowds[at]
-            .drive(Plan::closed(doors[at], shape, clients, TURN_SECONDS))
+            .drive(Plan::closed(endpoints[at], shape, clients, TURN_SECONDS))
             .await?;
         rest(at, true)?;
         ensure!(load.errors == 0, "{load:?}");

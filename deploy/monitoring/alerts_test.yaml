@@ -186,7 +186,7 @@ tests:
               summary: n2 has diverged from the primary
               runbook: docs/monitoring.md#tidegatediverged
 
-  - name: what must never happen is told at once, and a disk while there is room
+  - name: what must never happen is told at once, and a disk while there is space
     interval: 30s
     input_series:
       - series: tidegate_uncaptured_writes_total{job="db", instance="n1"}

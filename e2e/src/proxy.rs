@@ -217,8 +217,8 @@ async fn forward(
     let mut buffer = vec![0; PIECE_BYTES_MAX];
     let mut free_at = Instant::now();
     loop {
-        let room = conditions.borrow().piece_bytes();
-        let Ok(len @ 1..) = from.read(&mut buffer[..room]).await else {
+        let most = conditions.borrow().piece_bytes();
+        let Ok(len @ 1..) = from.read(&mut buffer[..most]).await else {
             break;
         };
         let now = *conditions.borrow();

@@ -140,7 +140,8 @@ async fn new_certificates_are_taken_while_the_nodes_run() -> Result<()> {
 type TakenOut = Arc<RwLock<Option<usize>>>;
 
 /// Writes one row after the other through the nodes in turn, and gives their number. None is sent twice, except
-/// `doubts` writes that were answered as indeterminate: a primary of the first release leaves one so when it hands over.
+/// `doubts` writes that were answered as indeterminate: a primary of the first release leaves one so when it hands
+/// over.
 async fn write_on(
     clients: Vec<Client>,
     out: TakenOut,
@@ -408,7 +409,7 @@ async fn an_authority_is_exchanged_under_load_and_a_thief_is_cut_off_without_a_r
     let deadline = Instant::now() + CUT_LIMIT;
     for client in &mut stolen {
         while client.describe(dial::request(asking("n2"))).await.is_ok() {
-            ensure!(Instant::now() < deadline, "he still hears what he asks for");
+            ensure!(Instant::now() < deadline, "the peer is still answered");
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     }

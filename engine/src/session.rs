@@ -537,7 +537,7 @@ impl Session {
             let seconds = &shared.counters.ack_wait_seconds;
             seconds.observe_time(started.elapsed());
         }
-        shared.vouch()?;
+        shared.confirm_commit()?;
         if shared.options.ack_missing > 0 {
             let answered = &shared.counters.answered_alone;
             answered.fetch_add(1, Ordering::Relaxed);

@@ -9,7 +9,7 @@
 //!    └── close ◄─────────────┘              receive, close, install, open
 //! ```
 //!
-//! Changes that only this node has are set aside first, and giving them up needs less than a
+//! Changes that only this node has are quarantined first, and giving them up needs less than a
 //! snapshot: see `forked`.
 //!
 //! The follower owns the opening and closing of its database, because a snapshot replaces the
@@ -142,7 +142,7 @@ enum Next {
     Snapshot,
     /// The source's side, because an operator wants it.
     Repair,
-    /// What this node has changed since this position is set aside and has to go.
+    /// What this node has changed since this position is quarantined and has to go.
     Rejoin(Seq),
     /// Nothing, until the process stops.
     Rest,
@@ -221,7 +221,7 @@ impl Follower {
                 Next::Snapshot | Next::Rejoin(_) | Next::Repair => {
                     let done = match next {
                         Next::Rejoin(fork) => self.rejoin(&mut open, fork, &stop).await,
-                        Next::Repair => self.mend(&mut open, &stop).await,
+                        Next::Repair => self.repair_fork(&mut open, &stop).await,
                         _ => self.take_snapshot(&mut open, &stop).await,
                     };
                     if let Err(error) = done {
@@ -400,7 +400,7 @@ impl Follower {
                 Next::Wait
             }
             Ended::SnapshotRequired(SnapshotReason::Forked { fork }, text) => {
-                // Where they begin is not known, so they cannot be set aside.
+                // Where they begin is not known, so they cannot be quarantined.
                 tracing::error!(
                     ?fork,
                     text,

@@ -502,8 +502,8 @@ impl Run {
     }
 
     fn name_rows(&mut self, compared: &Compared) {
-        let room = NAMED_MAX - self.differences.len();
-        let named = compared.differences.iter().take(room);
+        let most = NAMED_MAX - self.differences.len();
+        let named = compared.differences.iter().take(most);
         self.differences.extend(named.map(|row| Difference {
             table: compared.table.clone(),
             row: *row,

@@ -257,9 +257,9 @@ mod tests {
         let content: Vec<u8> = (0..PIECE_BYTES + 5).map(|at| (at >> 7) as u8).collect();
         let pack = |before: &str| {
             let mut packer = Packer::new(&destination, before.to_owned());
-            packer.copy(&content[..]).expect("room");
+            packer.copy(&content[..]).expect("space");
             assert!(packer.small().is_none());
-            let hashes = packer.finish().expect("room");
+            let hashes = packer.finish().expect("space");
             (packer, hashes)
         };
         let (packer, hashes) = pack("a/kept-");

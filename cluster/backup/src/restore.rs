@@ -23,7 +23,7 @@ pub use crate::released::{replay, run};
 
 /// Of the memory that this process may use, for changed pages. A commit takes as much again, and it may be a node that
 /// serves.
-const ROOM_SHARE: u64 = 16;
+const CACHE_SHARE: u64 = 16;
 
 /// What is to become of it.
 #[derive(Debug, Clone)]
@@ -89,8 +89,8 @@ fn fetch_base(plan: &Plan, dir: &Path) -> Result<Restoring, Error> {
 
 fn follow_segments(folder: &Folder, plan: &Plan, restoring: &Restoring) -> Result<Proven, Error> {
     let base = &plan.base.base;
-    let room_bytes = Limits::read().memory / ROOM_SHARE;
-    let mut copy = Replay::begin(restoring.store(), room_bytes).map_err(of_engine)?;
+    let cache_bytes = Limits::read().memory / CACHE_SHARE;
+    let mut copy = Replay::begin(restoring.store(), cache_bytes).map_err(of_engine)?;
     let last = last_proof(plan);
     // A later proof would cover it.
     if last.is_none() {

@@ -83,7 +83,7 @@ pub struct NodeStatus {
     pub probes: Probes,
     /// Space of the data directory's file system.
     pub disk: Disk,
-    /// What only this node held and was set aside.
+    /// What only this node held and was quarantined.
     pub quarantine: Quarantine,
     /// TLS between nodes, if they speak it.
     pub tls: Option<TlsStatus>,

@@ -80,10 +80,10 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
     let differs = exit_of(&verdicts, expected) == Exit::Failure;
     if args.repair && differs && !args.dry_run {
         report(&verdicts, output, "");
-        for mended in repair(&node, deadline, output).await? {
-            match verdicts.iter_mut().find(|v| v["node"] == mended["node"]) {
-                Some(before) => *before = mended,
-                None => verdicts.push(mended),
+        for repaired in repair(&node, deadline, output).await? {
+            match verdicts.iter_mut().find(|v| v["node"] == repaired["node"]) {
+                Some(before) => *before = repaired,
+                None => verdicts.push(repaired),
             }
         }
     } else if args.dry_run {

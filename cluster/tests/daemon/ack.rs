@@ -9,7 +9,7 @@ use tidegate_engine::Seq;
 use crate::support::{Node, execute, integer, websocket};
 
 /// Everything that a client can write through.
-const DOORS: [&str; 10] = [
+const ROUTES: [&str; 10] = [
     "pipeline v2",
     "pipeline v3",
     "batch",
@@ -40,13 +40,13 @@ fn attach(node: &Node, positions: &[u64]) {
 }
 
 /// Writes a row through a protocol: the answer as text.
-async fn write(node: &Node, door: &str) -> String {
+async fn write(node: &Node, route: &str) -> String {
     let sql = "INSERT INTO t VALUES (1)";
     let step = json!({"steps": [{"stmt": {"sql": sql}}]});
     let batch = json!({"type": "batch", "batch": step});
     let sequence = |sql: &str| json!({"type": "sequence", "sql": sql});
     let body = |request: Value| json!({"baton": null, "requests": [request, {"type": "close"}]});
-    let (path, body) = match door {
+    let (path, body) = match route {
         "pipeline v2" => ("/v2/pipeline", body(execute(sql))),
         "pipeline v3" => ("/v3/pipeline", body(execute(sql))),
         "batch" => ("/v3/pipeline", body(batch)),
@@ -63,7 +63,7 @@ async fn write(node: &Node, door: &str) -> String {
         "v1 execute" => ("/v1/execute", json!({"stmt": {"sql": sql}})),
         "v1 batch" => ("/v1/batch", json!({"batch": step})),
         "websocket" => return websocket_answer(node, sql).await,
-        other => panic!("no door {other}"),
+        other => panic!("no route {other}"),
     };
     node.post(path, body).await.2
 }
@@ -75,31 +75,31 @@ async fn rows(node: &Node) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_listener_answers_a_write_before_a_replica_holds_it() {
     let node = node().await;
-    for door in DOORS {
+    for route in ROUTES {
         attach(&node, &[]);
         let before = rows(&node).await;
-        let answer = write(&node, door).await;
+        let answer = write(&node, route).await;
         assert!(
             answer.contains("TIDEGATE_NOT_ENOUGH_REPLICAS"),
-            "{door}: {answer}"
+            "{route}: {answer}"
         );
-        assert_eq!(rows(&node).await, before, "{door}: nothing was run");
+        assert_eq!(rows(&node).await, before, "{route}: nothing was run");
     }
     let mut stored = 0;
-    for door in DOORS {
+    for route in ROUTES {
         attach(&node, &[1]);
-        let answer = write(&node, door).await;
+        let answer = write(&node, route).await;
         assert!(
             answer.contains("TIDEGATE_INDETERMINATE"),
-            "{door}: {answer}"
+            "{route}: {answer}"
         );
         stored += 1;
-        assert_eq!(rows(&node).await, integer(stored), "{door}: it was run");
+        assert_eq!(rows(&node).await, integer(stored), "{route}: it was run");
     }
     attach(&node, &[u64::MAX - 1]);
-    for door in DOORS {
-        let answer = write(&node, door).await;
-        assert!(!answer.contains("TIDEGATE_"), "{door}: {answer}");
+    for route in ROUTES {
+        let answer = write(&node, route).await;
+        assert!(!answer.contains("TIDEGATE_"), "{route}: {answer}");
     }
 }
 

@@ -24,7 +24,7 @@ async fn connect(node: &Node) -> TcpStream {
 }
 
 /// Waits until the query runs, lets its client vanish and waits until it has stopped.
-async fn vanish(node: &Node, client: TcpStream, door: &str) {
+async fn vanish(node: &Node, client: TcpStream, route: &str) {
     let until_running = async |reads: u64| {
         while node.engine.upgrade().expect("open").stats().open_reads != reads {
             tokio::time::sleep(Duration::from_millis(2)).await;
@@ -33,7 +33,7 @@ async fn vanish(node: &Node, client: TcpStream, door: &str) {
     until_running(1).await;
     drop(client);
     let stopped = tokio::time::timeout(PROMPT, until_running(0)).await;
-    assert!(stopped.is_ok(), "{door}: the query goes on for nobody");
+    assert!(stopped.is_ok(), "{route}: the query goes on for nobody");
 }
 
 #[tokio::test(flavor = "multi_thread")]

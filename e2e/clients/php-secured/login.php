@@ -1,5 +1,5 @@
 <?php
-// Who gets in, and what he may do there. Ends with 1 where something else happened.
+// Who can log in, and with which rights. Ends with 1 where something else happened.
 mysqli_report(MYSQLI_REPORT_ERROR | MYSQLI_REPORT_STRICT);
 
 $failed = 0;
@@ -39,7 +39,7 @@ expect('the owner of a token', 1, function () use ($app, $count) {
 expect('a reader', 1, fn() => (int) login('viewer', $viewer)->query($count)->fetchColumn());
 expect('a reader who writes', 42000, fn() => login('viewer', $viewer)->exec('INSERT INTO secrets VALUES (2)'));
 expect('a wrong token', 1045, fn() => login('app', 'wrong'));
-expect("somebody else's token", 1045, fn() => login('viewer', $app));
+expect("another user's token", 1045, fn() => login('viewer', $app));
 expect('no token', 1045, fn() => login('app', ''));
 expect('no TLS', 3159, fn() => login('app', $app, false));
 expect('another user on the same connection', ['viewer@127.0.0.1', 1045], function () use ($app, $viewer) {

@@ -36,7 +36,7 @@ pub fn run(data: &[u8]) {
         let mut names: Vec<_> = entries.iter().map(|entry| &entry.name).collect();
         names.sort();
         names.dedup();
-        assert_eq!(names.len(), entries.len(), "somebody has two tokens");
+        assert_eq!(names.len(), entries.len(), "a name has two tokens");
     }
     // Keys that a text gives let nobody in who did not sign with them.
     if let Ok(keys) = Keys::parse(text) {

@@ -177,8 +177,8 @@ impl Stage {
             let left_alone = Duration::from_millis(self.rng.below(LEFT_ALONE_MAX_MS));
             tokio::time::sleep(left_alone).await;
         }
-        self.cluster.mend(self.machines.as_mut(), fault, lost)?;
-        let mended = Instant::now();
+        self.cluster.heal(self.machines.as_mut(), fault, lost)?;
+        let healed = Instant::now();
         self.cluster.wait_ready().await?;
         if self.goes_on {
             // Or the one that is lost next holds what nobody else does.
@@ -188,8 +188,8 @@ impl Stage {
         }
         self.clock.wait_for(1).await?;
         let writing = self.clock.longest_pause(began);
-        self.row.fault_seconds += (mended - began).as_secs_f64();
-        self.row.ready_again = self.row.ready_again.max(mended.elapsed().as_secs_f64());
+        self.row.fault_seconds += (healed - began).as_secs_f64();
+        self.row.ready_again = self.row.ready_again.max(healed.elapsed().as_secs_f64());
         self.gaps.add(fault, Gap { leading, writing });
         Ok(())
     }
@@ -211,7 +211,7 @@ impl Stage {
         let with_rows = &self.cluster.nodes[..self.cluster.with_rows];
         if let Some(losses) = &self.losses {
             let lost = losses.excuse(with_rows, self.load.ledgers())?;
-            println!("{lost} answered inserts were lost, and are all set aside");
+            println!("{lost} answered inserts were lost, and are all quarantined");
             ensure!(lost > 0, "nothing was lost, so nothing was shown");
         }
         self.row.judge(with_rows, self.load.ledgers())?;

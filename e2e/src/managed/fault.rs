@@ -119,7 +119,7 @@ impl Managed {
     }
 
     /// It is over.
-    pub(super) fn mend(
+    pub(super) fn heal(
         &mut self,
         machines: Option<&mut Machines>,
         fault: Fault,

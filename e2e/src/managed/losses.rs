@@ -44,7 +44,7 @@ impl Losses {
         }
     }
 
-    /// Takes back what clients were told of inserts that were set aside: those may be anywhere.
+    /// Takes back what clients were told of inserts that were quarantined: those may be anywhere.
     /// Gives their number, and fails if one was lost at a time at which none may be.
     pub(super) fn excuse(&self, nodes: &[Node], ledgers: &Ledgers) -> Result<usize> {
         let mut aside = BTreeSet::new();

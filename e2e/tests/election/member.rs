@@ -161,7 +161,7 @@ impl Member {
         })
     }
 
-    /// Takes over what the primary has: its own tail, if it has one, is set aside.
+    /// Takes over what the primary has: its own tail, if it has one, is quarantined.
     pub fn take(&mut self, rows: &[Row]) {
         let shared = self
             .rows

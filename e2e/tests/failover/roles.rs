@@ -305,7 +305,7 @@ async fn a_drained_node_is_not_ready_and_serves_on() -> Result<()> {
     Ok(())
 }
 
-/// What a node says that it has set aside; checks that the one file is whole.
+/// What a node says that it has quarantined; checks that the one file is whole.
 async fn set_aside(node: &mut Node) -> Result<(u64, String)> {
     let files = quarantine::list(&node.options().data_dir)?;
     let [file] = &files[..] else {
@@ -367,7 +367,7 @@ async fn the_tail_of_a_former_primary_is_quarantined_and_it_rejoins() -> Result<
     for words in ["'only on n1'", "'changed on n1'", "DELETE FROM \"t\""] {
         ensure!(text.contains(words), "{text}");
     }
-    // What is set aside stays, and is counted once.
+    // What is quarantined stays, and is counted once.
     first.stop()?;
     first.spawn()?;
     first.wait_ready(READY_LIMIT).await?;

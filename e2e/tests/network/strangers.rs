@@ -48,7 +48,7 @@ fn of_two_primaries_that_meet_the_replaced_one_stops_and_follows() -> Result<()>
         scene.nodes[0].spawn()?;
         scene.fault_ends().await?;
         let kept = std::fs::read_dir(scene.nodes[0].options().data_dir.join("quarantine"))?;
-        ensure!(kept.count() == 1, "what only n1 held is set aside");
+        ensure!(kept.count() == 1, "what only n1 held is quarantined");
         scene.load.start(3);
         scene.hold().await
     })

@@ -45,7 +45,7 @@ fn every_second_of_an_archive_is_what_was_live_in_it() {
         all.killed += tally.killed;
     }
     println!(
-        "{rounds} archives, {} failovers, {} times whoever wrote was killed: {} seconds restored, {} proven",
+        "{rounds} archives, {} failovers, {} times the archiving node was killed: {} seconds restored, {} proven",
         all.failovers, all.killed, all.restored, all.proven
     );
     assert!(all.restored > 0 && all.proven > 0);

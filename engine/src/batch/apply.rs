@@ -28,7 +28,7 @@ pub struct Applier {
     position: Seq,
     turn: Arc<Mutex<()>>,
     bytes_max: u64,
-    room: CacheBudget,
+    cache_budget: CacheBudget,
     /// What the batches need that share the open transaction, if there is one.
     shared: Option<Need>,
 }
@@ -56,7 +56,7 @@ impl Applier {
         })?;
         let position = read_head(&mut connection)?;
         Ok(Self {
-            room: CacheBudget::of(&connection),
+            cache_budget: CacheBudget::of(&connection),
             connection,
             database: store.database().clone(),
             position,
@@ -72,9 +72,9 @@ impl Applier {
         Self { bytes_max, ..self }.with_room(bytes_max / 2)
     }
 
-    /// With up to so many bytes of pages in memory while a transaction needs them: see `batch::room`.
+    /// With up to so many bytes of pages in memory while a transaction needs them: see `batch::cache_budget`.
     pub fn with_room(mut self, bytes_max: u64) -> Self {
-        self.room.bytes_max = bytes_max;
+        self.cache_budget.bytes_max = bytes_max;
         self
     }
 
@@ -92,23 +92,23 @@ impl Applier {
     pub fn apply(&mut self, batch: &mut Spool) -> Result<Applied> {
         self.commit()?;
         if let Some(need) = self.fitting(batch)? {
-            self.room.make(&mut self.connection, need);
+            self.cache_budget.make(&mut self.connection, need);
         }
         let applied = self.run(batch);
-        self.room.give_back(&mut self.connection);
+        self.cache_budget.give_back(&mut self.connection);
         applied
     }
 
     /// Applies one batch like [`Self::apply`], in one transaction with as many others as fit: a page that
-    /// each of them changes is written once. The last ones wait for [`Self::commit`]. For a copy that nobody serves, and
-    /// that is thrown away after an error.
+    /// each of them changes is written once. The last ones wait for [`Self::commit`]. For a copy that nobody serves,
+    /// and that is thrown away after an error.
     pub fn apply_shared(&mut self, batch: &mut Spool) -> Result<Applied> {
         let Some(mut need) = self.fitting(batch)? else {
             self.commit()?;
             return self.run(batch);
         };
         let all = self.shared.map(|before| before.and(need));
-        if let Some(all) = all.filter(|all| self.room.fits(*all)) {
+        if let Some(all) = all.filter(|all| self.cache_budget.fits(*all)) {
             need = all;
         } else {
             self.commit()?;
@@ -116,7 +116,7 @@ impl Applier {
             self.connection.execute("BEGIN IMMEDIATE", &[])?;
         }
         self.shared = Some(need);
-        self.room.make(&mut self.connection, need);
+        self.cache_budget.make(&mut self.connection, need);
         let begun = self.connection.watermark()?;
         let applied = self.run(batch)?;
         // It needed more than it seemed to. COMMIT reads back what has left the memory.
@@ -129,12 +129,12 @@ impl Applier {
     /// Commits what shares a transaction, if there is something.
     pub fn commit(&mut self) -> Result<()> {
         if self.shared.take().is_some() {
-            match self.room.bytes() {
+            match self.cache_budget.bytes() {
                 0 => self.connection.execute("COMMIT", &[]).map(drop)?,
                 // Now the pages go to the file from memory; later they would be read from the log.
                 _ => self.database.commit_to_file(&mut self.connection)?,
             }
-            self.room.give_back(&mut self.connection);
+            self.cache_budget.give_back(&mut self.connection);
         }
         Ok(())
     }
@@ -147,7 +147,7 @@ impl Applier {
     /// What a batch needs, if the budget allows it.
     fn fitting(&mut self, batch: &Spool) -> Result<Option<Need>> {
         let need = Need::of(&mut self.connection, batch)?;
-        Ok(need.filter(|need| self.room.fits(*need)))
+        Ok(need.filter(|need| self.cache_budget.fits(*need)))
     }
 
     fn run(&mut self, batch: &Spool) -> Result<Applied> {
@@ -169,7 +169,7 @@ impl Applier {
             Some(_) => work(&mut self.connection)?,
             None => in_transaction(
                 &mut self.connection,
-                (self.bytes_max, self.room.bytes()),
+                (self.bytes_max, self.cache_budget.bytes()),
                 work,
             )?,
         };
@@ -233,17 +233,19 @@ pub(crate) fn exchange_tail(
 /// Runs `work` in a transaction; rolls back when it fails, or has changed too much. This much of it fits in memory.
 fn in_transaction<T>(
     connection: &mut Connection,
-    (bytes_max, room): (u64, u64),
+    (bytes_max, cache_budget): (u64, u64),
     work: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
     connection.in_transaction(|connection| {
         let begun = connection.watermark()?;
         let done = work(connection)?;
         check_open(connection)?;
-        if let Some(bytes) = connection.spilled_over(begun, bytes_max.saturating_sub(room))? {
+        if let Some(bytes) =
+            connection.spilled_over(begun, bytes_max.saturating_sub(cache_budget))?
+        {
             return Err(Error::SnapshotRequired(format!(
                 "a batch changes {} MiB, more than the {} MiB that this node has memory for",
-                (bytes + room) >> 20,
+                (bytes + cache_budget) >> 20,
                 bytes_max >> 20
             )));
         }

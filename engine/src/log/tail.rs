@@ -152,8 +152,8 @@ mod tests {
             added(vec![], &tail).unwrap(),
             [interval(10, 20, tail.clone())]
         );
-        let no_room = added(vec![statement(11)], &tail);
-        assert!(matches!(no_room, Err(Error::SnapshotRequired(_))));
+        let too_large = added(vec![statement(11)], &tail);
+        assert!(matches!(too_large, Err(Error::SnapshotRequired(_))));
         let local = added(vec![], &keys(names::META_TABLE, &[1]));
         assert!(matches!(local, Err(Error::Format(_))));
     }

@@ -185,21 +185,21 @@ fn repair(path: &Path) -> Result<()> {
     let stored = stored(&rows)?;
     let used = plan::pages_in_use(&pages, &stored)?;
     let wanted = plan::plan(&stored, &used).map_err(|error| beyond_repair(path, &error))?;
-    let mut mended = Vec::with_capacity(rows.len());
+    let mut repaired = Vec::with_capacity(rows.len());
     for ((rowid, record), wanted) in rows.iter().zip(&wanted) {
         if let Some(wanted) = wanted {
             let texts = [(1, wanted.name.as_str()), (2, wanted.table.as_str())];
-            mended.push((*rowid, Record::parse(record)?.with_texts(&texts)));
+            repaired.push((*rowid, Record::parse(record)?.with_texts(&texts)));
         }
     }
-    let gone = rows.len() - mended.len();
+    let gone = rows.len() - repaired.len();
     if gone > 0 {
         tracing::warn!(
             objects = gone,
             "removed leftovers of dropped objects from the schema"
         );
     }
-    rewrite::replace(&mut pages, SCHEMA_ROOT, &mended)?;
+    rewrite::replace(&mut pages, SCHEMA_ROOT, &repaired)?;
     pages.commit()
 }
 

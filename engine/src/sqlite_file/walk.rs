@@ -107,7 +107,7 @@ impl<F: FnMut(Cell<'_>) -> Result<()>> Walk<'_, F> {
         if page.is_leaf() && *self.leaf_depth.get_or_insert(depth) != depth {
             return Err(malformed());
         }
-        self.check_room(&page)?;
+        self.check_space(&page)?;
         for index in 0..page.cells {
             let at = page.cell(index)?;
             match page.is_leaf() {
@@ -183,7 +183,7 @@ impl<F: FnMut(Cell<'_>) -> Result<()>> Walk<'_, F> {
     }
 
     /// Cells and free blocks lie apart, and the header knows how many bytes between them are lost.
-    fn check_room(&mut self, page: &Page) -> Result<()> {
+    fn check_space(&mut self, page: &Page) -> Result<()> {
         let usable = self.pages.usable_bytes();
         self.places.clear();
         for index in 0..page.cells {
@@ -303,7 +303,7 @@ mod tests {
             let place = pair[1] as u64 * 1024;
             file.write_all_at(bytes(pair[0]), place).expect("damaged");
             assert!(read(&path).is_err(), "page {} twice", pair[0]);
-            file.write_all_at(bytes(pair[1]), place).expect("mended");
+            file.write_all_at(bytes(pair[1]), place).expect("repaired");
         }
         assert!(read(&path).is_ok());
     }

@@ -137,7 +137,7 @@ mod tests {
         let (open, [database, log]) = open(dir.path());
         database.set_len(9_000).expect("it grows");
         log.set_len(0).expect("it is emptied");
-        fs::write(dir.path().join("other"), "").expect("somebody else's file");
+        fs::write(dir.path().join("other"), "").expect("another program's file");
         assert_eq!(look(&open), None);
     }
 

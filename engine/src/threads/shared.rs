@@ -196,7 +196,7 @@ impl Shared {
 
     /// The last thing before a commit is answered: a promise that another primary may already
     /// have made void is not given.
-    pub(crate) fn vouch(&self) -> Result<()> {
+    pub(crate) fn confirm_commit(&self) -> Result<()> {
         if let Some(why) = self.files.lost() {
             return Err(Error::Indeterminate(format!(
                 "committed on this node, but {why}. Check before you send it again"

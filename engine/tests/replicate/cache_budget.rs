@@ -7,7 +7,7 @@ use crate::Bench;
 /// Some 25 MB, two rows in a page.
 const LARGE: &str = "INSERT INTO t SELECT value, randomblob(1900) FROM generate_series(1, 12000)";
 
-fn with_room(bytes_max: u64) -> Bench {
+fn with_budget(bytes_max: u64) -> Bench {
     let mut bench = Bench::with("CREATE TABLE t (id INTEGER PRIMARY KEY, v)");
     bench.pair.replica.applier = bench.pair.replica.applier.with_bytes_max(bytes_max);
     bench
@@ -16,7 +16,7 @@ fn with_room(bytes_max: u64) -> Bench {
 #[test]
 fn a_large_batch_logs_each_page_once_within_the_cache_budget() {
     let logged = |bytes_max| {
-        let mut bench = with_room(bytes_max);
+        let mut bench = with_budget(bytes_max);
         bench.run(LARGE);
         bench.equal();
         bench.pair.replica.store.log_bytes() / 1_000_000
@@ -27,14 +27,14 @@ fn a_large_batch_logs_each_page_once_within_the_cache_budget() {
 
 #[test]
 fn a_batch_beyond_the_bound_still_asks_for_a_snapshot() {
-    let mut bench = with_room(8 << 20);
+    let mut bench = with_budget(8 << 20);
     bench.run(LARGE);
     assert!(matches!(bench.pair.ship(), Err(Error::SnapshotRequired(_))));
 }
 
 #[test]
 fn batches_share_a_transaction_until_the_cache_budget_is_used_or_the_schema_changes() {
-    let mut bench = with_room(2 << 20);
+    let mut bench = with_budget(2 << 20);
     let row = "INSERT INTO t (v) VALUES (randomblob(400000))";
     let mut reached = vec![bench.pair.replica.applier.position()];
     for (sql, committed) in [

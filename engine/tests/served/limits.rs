@@ -209,7 +209,7 @@ async fn a_transaction_whose_client_is_gone_in_mid_statement_is_rolled_back() {
     busy.abort();
     let mut other = node.session();
     promptly(
-        "the permit is back",
+        "the write lock is back",
         ok(&mut other, "INSERT INTO t VALUES (1)"),
     )
     .await;

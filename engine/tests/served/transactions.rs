@@ -128,7 +128,7 @@ async fn a_client_that_vanishes_releases_the_write_lock() {
     drop(session);
     let mut other = node.session();
     promptly(
-        "the permit comes back",
+        "the write lock comes back",
         ok(&mut other, "INSERT INTO t VALUES (2)"),
     )
     .await;
@@ -336,7 +336,7 @@ async fn too_many_open_transactions_are_refused_at_once() {
     assert_eq!(code(&refused), "TIDEGATE_OVERLOADED");
     assert!(third.is_autocommit());
     drop(open);
-    eventually("there is room again", || {
+    eventually("there is capacity again", || {
         node.engine.stats().open_transactions == 0
     })
     .await;

@@ -1,7 +1,7 @@
 //! From state to state in a copy that nobody serves: as a replica applies what it is sent.
 //!
-//! A replica commits each batch, because its position counts. Here only the last one does, and an archive has one for each
-//! second: so they share transactions, as large as the memory for pages.
+//! A replica commits each batch, because its position counts. Here only the last one does, and an archive has one for
+//! each second: so they share transactions, as large as the memory for pages.
 
 use tidegate_engine::checks::fingerprint::{Fingerprint, Proof};
 use tidegate_engine::{Applier, Result, Seq, Spool, Store};
@@ -17,11 +17,12 @@ pub struct Replay<'s> {
 }
 
 impl<'s> Replay<'s> {
-    /// Begins with the state that the copy has, with up to so many bytes of pages in memory. Its triggers sleep from now on.
-    pub fn begin(store: &'s Store, room_bytes: u64) -> Result<Self> {
+    /// Begins with the state that the copy has, with up to so many bytes of pages in memory. Its triggers sleep from
+    /// now on.
+    pub fn begin(store: &'s Store, cache_bytes: u64) -> Result<Self> {
         Ok(Self {
             store,
-            applier: Applier::open(store)?.with_room(room_bytes),
+            applier: Applier::open(store)?.with_room(cache_bytes),
             proof: None,
         })
     }
@@ -41,8 +42,8 @@ impl<'s> Replay<'s> {
         Ok(applied.to)
     }
 
-    /// Compares the state that it has reached with digests of live rows, beside the batches that follow. A difference is an
-    /// error of a later call, of [`Self::end`] at the latest.
+    /// Compares the state that it has reached with digests of live rows, beside the batches that follow. A difference
+    /// is an error of a later call, of [`Self::end`] at the latest.
     pub fn prove(&mut self, holds: &Fingerprint) -> Result<()> {
         self.settle()?;
         self.proof = Some(Proof::begin(self.store, holds)?);

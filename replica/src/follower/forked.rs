@@ -71,7 +71,7 @@ impl Follower {
         }
     }
 
-    /// Gives up what was set aside: by rows, or else by a snapshot.
+    /// Gives up what was quarantined: by rows, or else by a snapshot.
     pub(super) async fn rejoin(
         &mut self,
         open: &mut Option<Open>,
@@ -111,7 +111,7 @@ impl Follower {
 
     /// Takes over the source's side: the rows that differ, if all of them are known, or else
     /// everything.
-    pub(super) async fn mend(
+    pub(super) async fn repair_fork(
         &mut self,
         open: &mut Option<Open>,
         stop: &CancellationToken,
@@ -123,8 +123,8 @@ impl Follower {
         }
         let opened = self.ensure_open(open).await;
         let own = match opened.map(|node| node.engine.clone()) {
-            Ok(engine) => self.set_own_aside(engine, stop).await?,
-            // It holds nothing that could be set aside, or repaired by rows.
+            Ok(engine) => self.quarantine_own(engine, stop).await?,
+            // It holds nothing that could be quarantined, or repaired by rows.
             Err(error) => {
                 tracing::warn!(%error, "the database to repair cannot be opened");
                 None
@@ -185,8 +185,8 @@ impl Follower {
     }
 
     /// An operator may want the source's side before this node has heard that changes of its own are
-    /// cut off: they are set aside all the same. `None` if it holds nothing alone.
-    async fn set_own_aside(
+    /// cut off: they are quarantined all the same. `None` if it holds nothing alone.
+    async fn quarantine_own(
         &mut self,
         engine: Arc<Engine>,
         stop: &CancellationToken,
@@ -375,8 +375,8 @@ mod tests {
         // As an exchange leaves it that failed after the database was closed.
         let mut open = None;
         let stop = CancellationToken::new();
-        let mended = follower.mend(&mut open, &stop).await;
-        assert!(matches!(mended, Err(Error::Network(_))), "{mended:?}");
+        let repaired = follower.repair_fork(&mut open, &stop).await;
+        assert!(matches!(repaired, Err(Error::Network(_))), "{repaired:?}");
         follower.close(&mut open).await;
     }
 }

@@ -468,8 +468,8 @@ impl Pass {
     }
 
     fn note_rows(&mut self, table: &str, rows: &[RowDifference]) {
-        let room = DIFFERENCES_MAX - self.differences.len().min(DIFFERENCES_MAX);
-        let named = rows.iter().take(room).map(|row| Difference {
+        let most = DIFFERENCES_MAX - self.differences.len().min(DIFFERENCES_MAX);
+        let named = rows.iter().take(most).map(|row| Difference {
             table: table.to_owned(),
             row: *row,
         });

@@ -274,7 +274,7 @@ async fn a_batch_too_large_for_the_memory_of_a_replica_is_replaced_by_a_snapshot
     let primary = Primary::start(&dir.path().join("n1")).await;
     let rows = "INSERT INTO t SELECT zeroblob(1000000) FROM generate_series(1, 10)";
     primary.run(&["CREATE TABLE t (v)", rows]).await;
-    let replica = Replica::with_room_for(4 << 20, &dir.path().join("n2"), &primary.url());
+    let replica = Replica::with_transaction_limit(4 << 20, &dir.path().join("n2"), &primary.url());
     assert_eq!(replica.until_level(&primary).await.snapshots, 1);
     primary.run(&["INSERT INTO t VALUES (1)"]).await;
     assert_eq!(replica.until_level(&primary).await.snapshots, 1);

@@ -21,8 +21,8 @@ pub(super) fn low_disk_move(state: &State, free: &BTreeMap<MemberId, u64>) -> Op
         return None;
     }
     let others = state.in_sync.iter().filter(|member| **member != primary);
-    let with_room = others.filter_map(|member| Some((*free.get(member)?, *member)));
-    let (most, member) = with_room.max()?;
+    let by_free_space = others.filter_map(|member| Some((*free.get(member)?, *member)));
+    let (most, member) = by_free_space.max()?;
     (most >= ENOUGH).then_some(member)
 }
 

@@ -1,7 +1,8 @@
 //! Doing what the members decided: see [`Assignment`].
 //!
-//! Here nobody is asked and nothing is weighed. Charges come in the order in which things were agreed on, but a question
-//! may be late; so each names its epoch, and a node that has begun to serve in an epoch does not rest for it any more.
+//! Here nobody is asked and nothing is weighed. Charges come in the order in which things were agreed on, but a
+//! question may be late; so each names its epoch, and a node that has begun to serve in an epoch does not rest for it
+//! any more.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use crate::control::ballot::Holding;
 use crate::roles::peer_conflicts::Verdict;
 
 /// A replica that is asked how far it is gets so long to apply what it has received. What it
-/// applies later does no harm, but may have to be set aside.
+/// applies later does no harm, but may have to be quarantined.
 const REST_MAX: Duration = Duration::from_secs(1);
 /// The next primary must be level within this time after writes have ended.
 const LEVEL_MAX: Duration = Duration::from_secs(5);

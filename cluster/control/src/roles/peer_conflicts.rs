@@ -35,7 +35,7 @@ pub enum Verdict {
     Free,
     /// A later epoch was opened: this node was replaced.
     Fenced(Objection),
-    /// Two nodes lead in one epoch.
+    /// Split brain: two primaries in one epoch.
     Conflict(Objection),
     /// Others hold what this node has lost.
     RolledBack(Objection),

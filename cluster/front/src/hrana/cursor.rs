@@ -236,15 +236,15 @@ impl Producer {
             if self.reply.out.len() >= PIECE_BYTES {
                 let leaves = self.leaves.take();
                 let piece = self.take_piece(leaves);
-                let room = tokio::select! {
-                    room = pieces.reserve() => room,
+                let permit = tokio::select! {
+                    permit = pieces.reserve() => permit,
                     () = engine.closed() => {
                         drop(stream);
                         return self.break_off(piece).await;
                     }
                 };
-                match room {
-                    Ok(room) => room.send(piece),
+                match permit {
+                    Ok(permit) => permit.send(piece),
                     Err(_) => return,
                 }
             }

@@ -95,7 +95,7 @@ impl Reply {
 
     /// Refuses to run more once the reply is full. Earlier results are in its bytes by now, so only
     /// those stay reserved.
-    fn check_room(&mut self) -> Result<(), WireError> {
+    fn check_size(&mut self) -> Result<(), WireError> {
         let bytes = self.out.len();
         let counted = if bytes > UNCOUNTED_BYTES { bytes } else { 0 };
         if !self.memory.try_resize(counted) {
@@ -273,7 +273,7 @@ impl Stream {
         statement: Statement,
         reply: &mut Reply,
     ) -> Result<ResultSet, WireError> {
-        reply.check_room()?;
+        reply.check_size()?;
         let sql = self.stored.resolve(&statement.sql)?;
         if self.forgot_values && asks_for_values(sql) {
             return Err(WireError::new(
@@ -371,7 +371,7 @@ impl Stream {
                 && step
                     .condition
                     .is_none_or(|c| c.holds(&succeeded, self.is_autocommit()));
-            if runs && ahead.is_empty() && reply.check_room().is_ok() {
+            if runs && ahead.is_empty() && reply.check_size().is_ok() {
                 let run = self.run_from(index, &step.statement, &steps);
                 ahead = self.session.execute_ahead(run).await.into();
             }
@@ -432,7 +432,7 @@ impl Stream {
                 response::write_ok(&mut reply.out, "sequence", |_| ());
             }
             Request::Describe(sql) => {
-                reply.check_room()?;
+                reply.check_size()?;
                 let described = self.describe(&sql).await?;
                 response::write_ok(&mut reply.out, "describe", |out| {
                     out.extend_from_slice(br#","result":"#);
@@ -472,7 +472,7 @@ mod tests {
     #[test]
     fn stored_texts_are_found_replaced_forgotten_and_bounded() {
         let mut stored = StoredSql::default();
-        stored.store(1, "SELECT 1".into()).expect("room");
+        stored.store(1, "SELECT 1".into()).expect("space");
         stored.store(1, "SELECT 2".into()).expect("replaces");
         let found = stored.resolve(&Sql::Stored(1)).map(|sql| &**sql);
         assert_eq!(found, Ok("SELECT 2"));

@@ -177,7 +177,7 @@ fn write_base64(out: &mut Vec<u8>, bytes: &[u8]) {
     out.resize(start + length, 0);
     BASE64
         .encode_slice(bytes, &mut out[start..])
-        .expect("the room was made for it");
+        .expect("space was reserved for it");
 }
 
 #[cfg(test)]

@@ -130,7 +130,7 @@ impl Connection {
     async fn serve(&mut self) -> Result<(), Broken> {
         let mut held: Vec<Held> = Vec::new();
         let bodies = &self.server.front.bodies;
-        let room = |bytes: usize| {
+        let reserve = |bytes: usize| {
             if bytes > COUNTED_BYTES {
                 let share = bodies.hold(bytes);
                 let full =
@@ -139,7 +139,7 @@ impl Connection {
             }
             Ok(())
         };
-        let reading = self.wire.packet(self.server.config.packet_max, room);
+        let reading = self.wire.packet(self.server.config.packet_max, reserve);
         let read = tokio::time::timeout(self.server.front.config.body_timeout, reading).await;
         let packet = read.unwrap_or(Err(Broken::Gone))?;
         let command = Command::read(&packet);

@@ -325,11 +325,11 @@ impl Wire {
         self.packet(LOGIN_BYTES_MAX, |_| Ok(())).await
     }
 
-    /// Reads a packet with its continuations. `room` is asked for memory before each piece.
+    /// Reads a packet with its continuations. `reserve` is asked for memory before each piece.
     pub async fn packet(
         &mut self,
         max: usize,
-        mut room: impl FnMut(usize) -> Result<(), MysqlError>,
+        mut reserve: impl FnMut(usize) -> Result<(), MysqlError>,
     ) -> Result<Vec<u8>, Broken> {
         let mut packet = Vec::new();
         loop {
@@ -343,7 +343,7 @@ impl Wire {
                     format!("Got a packet bigger than 'max_allowed_packet' bytes ({max})");
                 return Err(MysqlError::new(1153, "08S01", message).into());
             }
-            room(length)?;
+            reserve(length)?;
             COUNTS
                 .bytes_received
                 .fetch_add(length as u64 + 4, Ordering::Relaxed);

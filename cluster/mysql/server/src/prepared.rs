@@ -192,7 +192,7 @@ mod tests {
     fn statements_are_kept_run_and_forgotten_and_not_too_many() {
         let budget = BodyBudget::new(1 << 20, 1 << 20, std::time::Duration::ZERO);
         let mut prepared = Prepared::new(budget.retained());
-        let id = prepared.add(statement("SELECT 'a', ?")).expect("room");
+        let id = prepared.add(statement("SELECT 'a', ?")).expect("space");
         prepared.add_long(id, 0, b"lo", 4);
         prepared.add_long(id, 0, b"ng", 4);
         let (_, values) = prepared.run(id, &[0, 1, 252, 0]).expect("runs");
@@ -208,7 +208,7 @@ mod tests {
         prepared.close(id);
         assert_eq!(prepared.run(id, &[0, 0]).expect_err("closed").number, 1243);
         for _ in 0..STATEMENTS_MAX {
-            prepared.add(statement("SELECT 1")).expect("room");
+            prepared.add(statement("SELECT 1")).expect("space");
         }
         assert_eq!(
             prepared

@@ -341,18 +341,18 @@ impl Config {
         let mut clients = [Some(self.listen.client), self.mysql.address]
             .into_iter()
             .flatten();
-        clients.any(|address| is_outside(&address)) && !self.is_client_door_closed()
-            || is_outside(&self.listen.peer) && !self.is_peer_door_closed()
+        clients.any(|address| is_outside(&address)) && !self.is_client_listener_secured()
+            || is_outside(&self.listen.peer) && !self.is_peer_listener_secured()
     }
 
-    fn is_client_door_closed(&self) -> bool {
+    fn is_client_listener_secured(&self) -> bool {
         let clients = self.tls.clients.as_ref();
         clients.is_some_and(|tls| tls.mode == Enforcement::Require)
             && self.auth.sources.is_some()
             && self.auth.mode == Enforcement::Require
     }
 
-    fn is_peer_door_closed(&self) -> bool {
+    fn is_peer_listener_secured(&self) -> bool {
         let peers = self.tls.peers.as_ref();
         peers.is_some_and(|tls| tls.mode == Enforcement::Require)
     }

@@ -54,7 +54,7 @@ impl Node {
         let (status, receiver) = watch::channel(status);
         let tasks = Tasks::new();
         let http = config.http;
-        let door = Arc::new(Frontend {
+        let frontend = Arc::new(Frontend {
             engine: EngineSlot::new(shown.subscribe()),
             forwarder: None,
             streams: Streams::new("n1", http.streams_max, http.stream_idle),
@@ -70,7 +70,7 @@ impl Node {
             connections_max: 64,
             keep_alive: Duration::from_secs(60),
         };
-        let routes = front::router(door.clone(), axum::Router::new());
+        let routes = front::router(frontend.clone(), axum::Router::new());
         let serve = listener::serve(socket, routes, limits, tasks.clone());
         tasks.spawn("listener", serve);
         Self {
@@ -90,7 +90,7 @@ impl Node {
         self.shown.send_replace(None);
         let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
         while self.engine.strong_count() > 0 {
-            assert!(tokio::time::Instant::now() < deadline, "somebody holds it");
+            assert!(tokio::time::Instant::now() < deadline, "it is still held");
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }

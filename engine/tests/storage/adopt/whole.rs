@@ -187,11 +187,11 @@ fn rows_that_break_a_rule_of_their_table_are_an_objection() {
         let dir = tempfile::tempdir().unwrap();
         let path = file(dir.path(), &sql);
         let sqlite = Connection::open(&path).unwrap();
-        let mend = format!(
+        let repair = format!(
             "INSERT INTO t VALUES ({row}); PRAGMA writable_schema = ON;
              UPDATE sqlite_schema SET sql = 'CREATE TABLE {table}'"
         );
-        sqlite.execute_batch(&mend).unwrap();
+        sqlite.execute_batch(&repair).unwrap();
         drop(sqlite);
         let report = adopt::inspect(&path).unwrap();
         let messages: Vec<&str> = report

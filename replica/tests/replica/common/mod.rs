@@ -279,7 +279,7 @@ impl Replica {
     }
 
     /// One that may change no more than this at once.
-    pub fn with_room_for(transaction_bytes_max: u64, dir: &Path, source: &str) -> Self {
+    pub fn with_transaction_limit(transaction_bytes_max: u64, dir: &Path, source: &str) -> Self {
         let options = Options {
             transaction_bytes_max,
             ..options(dir)

@@ -99,8 +99,8 @@ impl StreamTask {
                 answer = self.answer(request_id, kind, held) => answer,
                 () = gone.closed() => return,
             };
-            let room = tokio::select! {
-                room = gone.reserve() => room,
+            let permit = tokio::select! {
+                permit = gone.reserve() => permit,
                 // A client that reads slowly must not keep a database from being closed.
                 () = engine.closed() => {
                     if !self.stream.let_go() {
@@ -111,8 +111,8 @@ impl StreamTask {
                     gone.reserve().await
                 }
             };
-            match room {
-                Ok(room) => room.send(answer),
+            match permit {
+                Ok(permit) => permit.send(answer),
                 Err(_) => return,
             }
         }

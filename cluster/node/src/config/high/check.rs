@@ -68,24 +68,24 @@ impl Config {
             (Some(_), None) => "set auth.tokens_file (`tidegate token create` creates it)",
         };
         let of_mysql = self.mysql.address.map(|address| {
-            let is_closed = self.is_client_door_closed();
+            let is_closed = self.is_client_listener_secured();
             ("listen.mysql", address, is_closed, of_clients)
         });
-        let doors = [
+        let listeners = [
             (
                 "listen.client",
                 self.listen.client,
-                self.is_client_door_closed(),
+                self.is_client_listener_secured(),
                 of_clients,
             ),
             (
                 "listen.peer",
                 self.listen.peer,
-                self.is_peer_door_closed(),
+                self.is_peer_listener_secured(),
                 of_peers,
             ),
         ];
-        for (path, address, is_closed, way) in doors.into_iter().chain(of_mysql) {
+        for (path, address, is_closed, way) in listeners.into_iter().chain(of_mysql) {
             if !address.ip().is_loopback() && !self.listen.insecure && !is_closed {
                 read.problem(
                     path,

@@ -13,8 +13,8 @@ use crate::socket::Socket;
 use crate::suite::{CLIENTS, Idle, Pass, Results, Sample};
 use crate::turns::Meetings;
 
-/// The bars that this suite can judge.
-pub(crate) fn bars(out: &mut String, results: &Results) -> Result<()> {
+/// The targets that this suite can judge.
+pub(crate) fn targets(out: &mut String, results: &Results) -> Result<()> {
     out.push_str("## Targets\n\n| benchmark | target | measured | |\n|---|---|---|---|\n");
     let costs = &results.costs;
     let verdicts = [
@@ -39,28 +39,28 @@ pub(crate) fn bars(out: &mut String, results: &Results) -> Result<()> {
         against_sqlite(results, 64, 6.0),
         longest_wait(results),
         plateau(results),
-        lag_bar(results),
-        lone_bar(results),
+        lag_target(results),
+        lone_target(results),
         read_latency(results),
         read_rate(results),
         beside_sqlite(results, Shape::Read, [1.0, 1.2, 1.4]),
         beside_sqlite(results, Shape::Read10, [1.0; 3]),
         lone_insert(results),
-        socket_bar(results),
+        socket_target(results),
         results.pass.as_ref().map(pass_rate),
         results.pass.as_ref().map(pass_cost),
-        results.idle.as_ref().map(idle_bar),
+        results.idle.as_ref().map(idle_target),
     ];
     let mut verdicts: Vec<_> = verdicts.into_iter().flatten().collect();
-    verdicts.extend(results.bare.iter().flat_map(bare_bars));
-    verdicts.extend(results.large.last().into_iter().flat_map(large_bars));
+    verdicts.extend(results.bare.iter().flat_map(bare_targets));
+    verdicts.extend(results.large.last().into_iter().flat_map(large_targets));
     verdicts.sort_by_key(Verdict::number);
     for verdict in verdicts {
         let mark = if verdict.met { "met" } else { "**missed**" };
         writeln!(
             out,
             "| {} | {} | {} | {mark} |",
-            verdict.bar, verdict.wanted, verdict.measured
+            verdict.target, verdict.wanted, verdict.measured
         )?;
     }
     out.push('\n');
@@ -71,28 +71,28 @@ pub(crate) fn bars(out: &mut String, results: &Results) -> Result<()> {
 }
 
 struct Verdict {
-    bar: &'static str,
+    target: &'static str,
     wanted: String,
     measured: String,
     met: bool,
 }
 
 impl Verdict {
-    fn at_least(bar: &'static str, measured: &[f64], wanted: f64, unit: &str) -> Self {
+    fn at_least(target: &'static str, measured: &[f64], wanted: f64, unit: &str) -> Self {
         let met = measured.iter().all(|figure| *figure >= wanted);
-        Self::new(bar, measured, format!("≥ {wanted} {unit}"), met)
+        Self::new(target, measured, format!("≥ {wanted} {unit}"), met)
     }
 
-    fn at_most(bar: &'static str, measured: &[f64], wanted: f64, unit: &str) -> Self {
+    fn at_most(target: &'static str, measured: &[f64], wanted: f64, unit: &str) -> Self {
         let met = measured.iter().all(|figure| *figure <= wanted);
-        Self::new(bar, measured, format!("≤ {wanted} {unit}"), met)
+        Self::new(target, measured, format!("≤ {wanted} {unit}"), met)
     }
 
-    fn new(bar: &'static str, measured: &[f64], wanted: String, met: bool) -> Self {
+    fn new(target: &'static str, measured: &[f64], wanted: String, met: bool) -> Self {
         let told = |figure: &f64| format!("{figure:.*}", if *figure < 10.0 { 2 } else { 0 });
         let measured = measured.iter().map(told).collect::<Vec<_>>().join(" / ");
         Self {
-            bar,
+            target,
             wanted,
             measured,
             met,
@@ -102,7 +102,7 @@ impl Verdict {
     /// Those without one come last.
     fn number(&self) -> u32 {
         let digits = self
-            .bar
+            .target
             .split(' ')
             .next()
             .and_then(|word| word.strip_prefix('P'));
@@ -112,16 +112,16 @@ impl Verdict {
     }
 }
 
-fn cost(bar: &'static str, meetings: &Option<Meetings>, percent: u8) -> Option<Verdict> {
+fn cost(target: &'static str, meetings: &Option<Meetings>, percent: u8) -> Option<Verdict> {
     meetings.as_ref().map(|meetings| Verdict {
-        bar,
+        target,
         wanted: format!("≥ {percent} % of those without"),
         measured: meetings.to_string(),
         met: 100.0 * meetings.share().0 >= f64::from(percent),
     })
 }
 
-fn bare_bars(bare: &Bare) -> [Verdict; 4] {
+fn bare_targets(bare: &Bare) -> [Verdict; 4] {
     let (applied, written) = (
         bare.applied / bare.applied_bare,
         bare.written / bare.written_bare,
@@ -145,7 +145,7 @@ fn bare_bars(bare: &Bare) -> [Verdict; 4] {
     ]
 }
 
-fn large_bars(large: &Large) -> [Verdict; 7] {
+fn large_targets(large: &Large) -> [Verdict; 7] {
     let updates = large.updates.iter();
     let updates: Vec<_> = updates
         .map(|[answered, applied]| applied / answered)
@@ -155,10 +155,15 @@ fn large_bars(large: &Large) -> [Verdict; 7] {
     let replayed: Vec<_> = replayed
         .map(|(rows, took)| *rows as f64 / took.max(1.0))
         .collect();
-    let copies = |bar, took: f64| {
-        Verdict::at_most(bar, &[took / large.copied], 2.0, "× a copy with its sync")
+    let copies = |target, took: f64| {
+        Verdict::at_most(
+            target,
+            &[took / large.copied],
+            2.0,
+            "× a copy with its sync",
+        )
     };
-    let memory = |bar, mib, wanted| Verdict::at_most(bar, &[mib], wanted, "MB over idle");
+    let memory = |target, mib, wanted| Verdict::at_most(target, &[mib], wanted, "MB over idle");
     [
         copies("P8 a new replica, until verified", large.joined),
         copies("P8 `import`", large.imported),
@@ -188,7 +193,7 @@ fn against_sqlite(results: &Results, clients: u64, factor: f64) -> Option<Verdic
     let rate = |lane| median(rates(&results.throughput, lane, Shape::Insert, clients));
     let (ours, sqlite) = (rate(LaneKind::Single)?, rate(LaneKind::Sqlite)?);
     Some(Verdict {
-        bar: if clients == 16 {
+        target: if clients == 16 {
             "P2 durable INSERTs, 16 clients"
         } else {
             "P2 durable INSERTs, 64 clients"
@@ -211,7 +216,7 @@ fn longest_wait(results: &Results) -> Option<Verdict> {
     };
     let (sixteen, sixty_four) = (slowest(16)?, slowest(64)?);
     Some(Verdict {
-        bar: "P2 slowest INSERT, 16 and 64 clients",
+        target: "P2 slowest INSERT, 16 and 64 clients",
         wanted: "≤ 100 ms".into(),
         measured: format!("{sixteen:.1} ms, {sixty_four:.1} ms"),
         met: sixteen.max(sixty_four) <= 100.0,
@@ -232,7 +237,7 @@ fn plateau(results: &Results) -> Option<Verdict> {
     let own = select(&results.throughput, LaneKind::Single, Shape::Insert, 256);
     let errors: u64 = own.map(|s| s.load.errors).sum();
     Some(Verdict {
-        bar: "P3 INSERTs at 256 clients",
+        target: "P3 INSERTs at 256 clients",
         wanted: "≥ 95 % of the best rate, 0 errors".into(),
         measured: format!(
             "{:.0} % ({last:.0}/s), {errors} errors",
@@ -246,7 +251,7 @@ pub(crate) fn floor(rounds: &[u64]) -> Option<f64> {
     median(rounds.iter().map(|&us| us as f64))
 }
 
-fn lag_bar(results: &Results) -> Option<Verdict> {
+fn lag_target(results: &Results) -> Option<Verdict> {
     let floor = floor(&results.fsync_us)?;
     let of = |lags: &[Lag], pick: fn(&Percentiles) -> u64| {
         let picked = lags.iter().map(|lag| pick(&lag.acknowledged_to_applied));
@@ -260,19 +265,19 @@ fn lag_bar(results: &Results) -> Option<Verdict> {
     });
     let above = |us: f64| (us - floor).max(0.0) / 1e3;
     Some(Verdict {
-        bar: "P4 commit to applied, 16 clients, over the fsync floor",
+        target: "P4 commit to applied, 16 clients, over the fsync floor",
         wanted: "p50 ≤ 2 ms, p99 ≤ 8 ms".into(),
         measured: format!("p50 {:.2} ms, p99 {:.2} ms{apart}", above(p50), above(p99)),
         met: above(p50) <= 2.0 && above(p99) <= 8.0,
     })
 }
 
-fn lone_bar(results: &Results) -> Option<Verdict> {
+fn lone_target(results: &Results) -> Option<Verdict> {
     let floor = floor(&results.fsync_rested_us)?;
     let sent = results.lag_lone.iter();
     let p50 = median(sent.map(|lag| lag.sent_to_applied.p50_us as f64))?;
     Some(Verdict {
-        bar: "P4 a lone write, sent to applied",
+        target: "P4 a lone write, sent to applied",
         wanted: "≤ 2 fsyncs + 1 ms".into(),
         measured: format!("p50 {:.2} ms (fsync {:.2} ms)", p50 / 1e3, floor / 1e3),
         met: p50 <= 2.0 * floor + 1_000.0,
@@ -286,7 +291,7 @@ fn read_latency(results: &Results) -> Option<Verdict> {
     };
     let (read, empty) = (p50(Shape::Read)?, p50(Shape::Empty)?);
     Some(Verdict {
-        bar: "P5 point SELECT, 1 client, p50",
+        target: "P5 point SELECT, 1 client, p50",
         wanted: "≤ 1.5 × an empty reply".into(),
         measured: format!("{:.2} × ({read} µs against {empty} µs)", read / empty),
         met: read <= 1.5 * empty,
@@ -297,7 +302,7 @@ fn read_rate(results: &Results) -> Option<Verdict> {
     let rate = |shape| median(rates(&results.throughput, LaneKind::Single, shape, 16));
     let (read, empty) = (rate(Shape::Read)?, rate(Shape::Empty)?);
     Some(Verdict {
-        bar: "P5 point SELECT, 16 clients",
+        target: "P5 point SELECT, 16 clients",
         wanted: "≥ 70 % of the rate of an empty reply".into(),
         measured: format!(
             "{:.0} % ({read:.0}/s of {empty:.0}/s)",
@@ -319,7 +324,7 @@ fn beside_sqlite(results: &Results, shape: Shape, wanted: [f64; 3]) -> Option<Ve
         each.join(" / ")
     };
     Some(Verdict {
-        bar: match shape {
+        target: match shape {
             Shape::Read => "P13 one SELECT by key a request, 1 / 16 / 64 clients",
             _ => "P13 ten SELECTs by key a request, 1 / 16 / 64 clients",
         },
@@ -339,18 +344,18 @@ fn lone_insert(results: &Results) -> Option<Verdict> {
     };
     let (ours, sqlite) = (p50(LaneKind::Single)?, p50(LaneKind::Sqlite)?);
     Some(Verdict {
-        bar: "P14 a lone durable INSERT, p50",
+        target: "P14 a lone durable INSERT, p50",
         wanted: "≤ 1.3 × SQLite's".into(),
         measured: format!("{:.2} × ({ours} µs against {sqlite} µs)", ours / sqlite),
         met: ours <= 1.3 * sqlite,
     })
 }
 
-fn socket_bar(results: &Results) -> Option<Verdict> {
+fn socket_target(results: &Results) -> Option<Verdict> {
     let of = |pick: fn(&Socket) -> u64| median(results.socket.iter().map(|s| pick(s) as f64));
     let (read, empty) = (of(|s| s.read_us)?, of(|s| s.empty_us)?);
     Some(Verdict {
-        bar: "P15 point SELECT on an open WebSocket, p50",
+        target: "P15 point SELECT on an open WebSocket, p50",
         wanted: "≤ 1.5 × an empty reply there".into(),
         measured: format!("{:.2} × ({read} µs against {empty} µs)", read / empty),
         met: read <= 1.5 * empty,
@@ -360,7 +365,7 @@ fn socket_bar(results: &Results) -> Option<Verdict> {
 fn pass_rate(pass: &Pass) -> Verdict {
     let rate = pass.rows as f64 / pass.seconds;
     Verdict {
-        bar: "P7 consistency check",
+        target: "P7 consistency check",
         wanted: "≥ 1.5 M rows/s".into(),
         measured: format!("{:.2} M rows/s ({} rows)", rate / 1e6, pass.rows),
         met: rate >= 1.5e6,
@@ -370,14 +375,14 @@ fn pass_rate(pass: &Pass) -> Verdict {
 fn pass_cost(pass: &Pass) -> Verdict {
     let share = pass.writes_beside / pass.writes_without;
     Verdict {
-        bar: "P7 writes during consistency checks, 16 clients",
+        target: "P7 writes during consistency checks, 16 clients",
         wanted: "lose ≤ 10 %".into(),
         measured: format!("lose {:.0} %", 100.0 * (1.0 - share)),
         met: share >= 0.9,
     }
 }
 
-fn idle_bar(idle: &Idle) -> Verdict {
+fn idle_target(idle: &Idle) -> Verdict {
     let share = |cpu: f64| 100.0 * cpu / idle.seconds;
     let each: Vec<_> = idle
         .usage
@@ -386,7 +391,7 @@ fn idle_bar(idle: &Idle) -> Verdict {
         .collect();
     let connects = idle.connects.map_or("unknown".into(), |n| n.to_string());
     Verdict {
-        bar: "P9 idle pair",
+        target: "P9 idle pair",
         wanted: "1 connect, ≤ 1 % of a core, ≤ 80 MB a node".into(),
         measured: format!("{connects} connects; {}", each.join("; ")),
         met: idle.connects == Some(1)
