@@ -8,8 +8,8 @@
 //! the health listener goes last. A second signal exits at once; the database is safe then too, it
 //! only has to recover at the next start.
 
-mod feed;
 mod empty;
+mod feed;
 mod mysql;
 mod stopping;
 
