@@ -13,12 +13,12 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::bars::median;
 use crate::http::{ANSWER_LIMIT, Connection};
 use crate::lag;
 use crate::lane::{Lane, LaneKind, Placement};
 use crate::load::{self, Plan};
 use crate::shape::Shape;
+use crate::targets::median;
 
 const WRITERS: u64 = 16;
 const SUBSCRIBERS: usize = 1_000;
