@@ -243,6 +243,7 @@ fn a_change_of_the_catalogue_alone_copies_no_row() {
         ),
         ("ALTER views DROP DEFAULT", false),
         ("ALTER views SET DEFAULT 1", true),
+        ("ALTER body SET DEFAULT ''", true),
     ] {
         let sql = sql(&format!("ALTER TABLE posts {change}"));
         assert_eq!(sql.contains("DROP TABLE"), copies, "{change}");

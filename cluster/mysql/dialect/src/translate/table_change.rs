@@ -155,11 +155,11 @@ impl Change {
     fn drop_checks_of(&mut self, column: &str) -> Result<(), MysqlError> {
         self.new.settle_checks()?;
         let is_other = |word: &String| !names::same(word, column) && self.new.find(word).is_some();
-        let mut checks = self.new.checks().filter(|check| check.uses(column));
-        if let Some(shared) = checks.find(|check| check.words().iter().any(is_other)) {
-            return Err(used_by_check(shared, column));
+        for check in self.new.checks() {
+            if check.uses(column) && check.words().iter().any(is_other) {
+                return Err(used_by_check(check, column));
+            }
         }
-        drop(checks);
         self.rebuild |= self.new.retain_checks(|check| !check.uses(column));
         Ok(())
     }
@@ -306,6 +306,8 @@ impl Change {
         let [before, after] = [&old, &self.new.columns[at]]
             .map(|column| is_plain(column).then(|| column_sql(&self.new, column)));
         self.rebuild |= before != after || before.is_none_or(|sql| sql.contains("CAST("));
+        // Another client's NOT NULL column has no default in the engine either.
+        self.rebuild |= old.default.is_none();
         Ok(())
     }
 }
