@@ -19,6 +19,7 @@ use tidegate_engine::ddl::fold;
 use tidegate_engine::log::meta;
 use tidegate_engine::{ReadView, Result, Seq};
 
+use crate::blocks::Blocks;
 use crate::events::Reset;
 use crate::filter::Filter;
 use crate::rows::{Rows, Section};
@@ -85,7 +86,12 @@ impl Cursor {
         self.copies.insert(table.to_owned(), None);
     }
 
-    pub(crate) fn step(&self, view: &mut ReadView<'_>, filter: &Filter) -> Result<Step> {
+    pub(crate) fn step(
+        &self,
+        view: &mut ReadView<'_>,
+        blocks: &Blocks,
+        filter: &Filter,
+    ) -> Result<Step> {
         let is_trimmed = self.log_at < meta::floor(view)?;
         let reset = self.reset.or(is_trimmed.then_some(Reset::Trimmed));
         let mut step = Step {
@@ -101,7 +107,7 @@ impl Cursor {
         step.cursor.note_schema_changes(view, filter)?;
         step.send_keys(view, filter)?;
         if !step.cursor.has_keys() && step.cursor.log_at < view.head() {
-            step.cursor.read_page(view, filter)?;
+            step.cursor.read_page(view, blocks, filter)?;
             step.send_keys(view, filter)?;
         }
         // The log goes first, so that it need not be retained for as long as a large table takes.
@@ -140,7 +146,12 @@ impl Cursor {
         self.next_key.0 < self.keys.len()
     }
 
-    fn read_page(&mut self, view: &mut ReadView<'_>, filter: &Filter) -> Result<()> {
+    fn read_page(
+        &mut self,
+        view: &mut ReadView<'_>,
+        blocks: &Blocks,
+        filter: &Filter,
+    ) -> Result<()> {
         let (end, first) = match self.long_page.take() {
             Some(page) => (page.end, page.next),
             None => {
@@ -148,9 +159,9 @@ impl Cursor {
                 (end.min(view.head()), (String::new(), i64::MIN))
             }
         };
-        let touched = view.touched(self.log_at, end)?.split_off(&first.0);
+        let mut touched = blocks.touched(view, self.log_at, end, filter)?;
         let (mut taken, mut room) = (Vec::new(), PAGE);
-        for (table, keys) in touched.into_iter().filter(|(table, _)| filter.has(table)) {
+        for (table, keys) in touched.split_off(&first.0) {
             let keys = match table == first.0 {
                 true => &keys[keys.partition_point(|key| *key < first.1)..],
                 false => &keys[..],

@@ -14,6 +14,7 @@ use tidegate_front::error::WireError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{sleep, sleep_until};
 
+use crate::blocks::Blocks;
 use crate::cursor::{Cursor, Step};
 use crate::filter::Filter;
 use crate::health::{self, Ending};
@@ -120,10 +121,10 @@ impl Hub {
     ) -> Result<Infallible, WireError> {
         loop {
             subscriber.outbox.emptied().await;
-            let filter = subscriber.filter.clone();
+            let (filter, blocks) = (subscriber.filter.clone(), self.reader.blocks.clone());
             let read = self
                 .reader
-                .read_in_turn(move |view, _| cursor.step(view, &filter));
+                .read_in_turn(move |view, _| cursor.step(view, &blocks, &filter));
             let (step, position) = read.await?;
             self.held.wait(&self.reader.engine, position.seq).await?;
             subscriber.deliver(&step, &Reached::new(position));
@@ -204,9 +205,10 @@ impl Shared {
                 )
             })
             .collect();
+        let blocks = self.reader.blocks.clone();
         let read = self
             .reader
-            .read(move |view, _| read_steps(view, own.as_ref(), &joining));
+            .read(move |view, _| read_steps(view, &blocks, own.as_ref(), &joining));
         let ((own, joining), position) = read.await?;
         self.held.wait(&self.reader.engine, position.seq).await?;
         let reached = Reached::new(position);
@@ -270,15 +272,16 @@ impl Shared {
 /// The members' step and, if that is complete, those of the first joiners.
 fn read_steps(
     view: &mut ReadView<'_>,
+    blocks: &Blocks,
     own: Option<&(Cursor, Arc<Filter>)>,
     joining: &[(Cursor, Arc<Filter>)],
 ) -> Result<(Option<Step>, Vec<Step>)> {
-    let own = own.map(|(cursor, filter)| cursor.step(view, filter));
+    let own = own.map(|(cursor, filter)| cursor.step(view, blocks, filter));
     let own = own.transpose()?;
     let (mut steps, began) = (Vec::new(), Instant::now());
     if own.as_ref().is_none_or(|step| step.is_complete) {
         for (cursor, filter) in joining {
-            steps.push(cursor.step(view, filter)?);
+            steps.push(cursor.step(view, blocks, filter)?);
             if began.elapsed() > JOINING_MAX {
                 break;
             }

@@ -9,7 +9,7 @@
 //! |---|---|
 //! | `route`, `request`, `filter` | the HTTP route, its parameters, and the tables that a subscriber wants |
 //! | `position`, `start` | positions, and where a stream begins on this node's history |
-//! | `cursor`, `rows`, `events` | one step: from the log to rows, and from rows to events |
+//! | `cursor`, `blocks`, `rows`, `events` | one step: from the log to rows, and from rows to events |
 //! | `reader`, `held`, `health` | read views; when a state may be sent; when this node may send at all |
 //! | `subscriber`, `outbox`, `hub` | one stream, its buffer, and the shared reader of streams that are caught up |
 //! | `retention` | keeping the log for subscribers that are away |
@@ -17,6 +17,7 @@
 //!
 //! Internal to Tidegate.
 
+mod blocks;
 pub mod counts;
 mod cursor;
 mod events;

@@ -9,6 +9,7 @@ use tidegate_engine::{Engine, Error, ReadView, Result, ValueRef, names};
 use tidegate_node::blocking::blocking;
 use tokio::sync::Semaphore;
 
+use crate::blocks::Blocks;
 use crate::position::{Position, short_nonce};
 
 /// Reads at a time for subscribers that start or catch up, however many there are.
@@ -21,6 +22,7 @@ const MEMORY_WAIT: Duration = Duration::from_millis(250);
 pub(crate) struct Reader {
     idle: Mutex<Vec<Connection>>,
     own_reads: Semaphore,
+    pub(crate) blocks: Arc<Blocks>,
     pub(crate) engine: Arc<Engine>,
 }
 
@@ -29,6 +31,7 @@ impl Reader {
         Self {
             idle: Mutex::default(),
             own_reads: Semaphore::new(OWN_READS_MAX),
+            blocks: Arc::default(),
             engine,
         }
     }
