@@ -6,6 +6,9 @@ use tidegate_engine::names;
 use tidegate_mysql_schema::mark::Mark;
 use tidegate_sql::builtins::DEFINITIONS_TABLE;
 
+/// Tidegate's own tables without a reserved prefix. The last two exist only while an ALTER TABLE copies rows.
+const HIDDEN: [&str; 3] = [DEFINITIONS_TABLE, "mysql_rebuilt", "tidegate_rebuild"];
+
 /// What one subscriber wants, or several together.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Filter {
@@ -54,5 +57,5 @@ impl Tables {
 
 /// False for the tables of Tidegate and of the engine, and for temporary tables of MySQL clients.
 pub(crate) fn is_public(table: &str) -> bool {
-    names::is_user(table) && table != DEFINITIONS_TABLE && Mark::read(table).is_none()
+    names::is_user(table) && !HIDDEN.contains(&table) && Mark::read(table).is_none()
 }

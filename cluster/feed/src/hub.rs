@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{ReadView, Result};
+use tidegate_engine::{Error, ReadView, Result};
 use tidegate_front::error::WireError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{sleep, sleep_until};
@@ -209,7 +209,12 @@ impl Shared {
         let read = self
             .reader
             .read(move |view, _| read_steps(view, &blocks, own.as_ref(), &joining));
-        let ((own, joining), position) = read.await?;
+        let outcome = read.await;
+        if matches!(outcome, Err(Error::Overloaded(_))) {
+            self.dismiss_all();
+            return Ok(Some(GATHER));
+        }
+        let ((own, joining), position) = outcome?;
         self.held.wait(&self.reader.engine, position.seq).await?;
         let reached = Reached::new(position);
         let mut receivers = 0;
@@ -258,6 +263,17 @@ impl Shared {
             }
             self.filter = Arc::new(filter);
         }
+    }
+
+    /// A row does not fit into memory. Those that want it wait alone, and the others join again at once.
+    fn dismiss_all(&mut self) {
+        for member in self.members.drain(..) {
+            member.leave(self.cursor.clone());
+        }
+        for joiner in self.joiners.drain(..) {
+            joiner.member.leave(joiner.cursor);
+        }
+        self.filter = Arc::default();
     }
 
     fn end_all(&mut self, error: &WireError) {

@@ -36,17 +36,29 @@ impl Reader {
         }
     }
 
-    /// [`Self::read`] for a single subscriber, when it is its turn.
+    /// [`Self::read`] for a single subscriber, when it is its turn. While it waits for memory, others take theirs.
     pub(crate) async fn read_in_turn<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl Fn(&mut ReadView<'_>, Position) -> Result<T> + Send + Sync + 'static,
     ) -> Result<(T, Position)> {
-        let _turn = self.own_reads.acquire().await;
-        self.read(work).await
+        let (work, began) = (Arc::new(work), Instant::now());
+        loop {
+            let work = work.clone();
+            let turn = self.own_reads.acquire().await;
+            let outcome = self
+                .read(move |view, position| (*work)(view, position))
+                .await;
+            drop(turn);
+            let lacks_memory = matches!(outcome, Err(Error::Overloaded(_)));
+            if !lacks_memory || began.elapsed() > RETRY_MAX {
+                return outcome;
+            }
+            tokio::time::sleep(MEMORY_WAIT).await;
+        }
     }
 
     /// Runs `work` in a view, and returns the view's position as well. It is repeated when a schema change spoils
-    /// the view, or memory is short.
+    /// the view.
     pub(crate) async fn read<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl Fn(&mut ReadView<'_>, Position) -> Result<T> + Send + Sync + 'static,
@@ -56,7 +68,6 @@ impl Reader {
             let (reader, work) = (self.clone(), work.clone());
             match blocking(move || reader.read_here(&*work)).await {
                 Err(error) if began.elapsed() > RETRY_MAX => return Err(error),
-                Err(Error::Overloaded(_)) => tokio::time::sleep(MEMORY_WAIT).await,
                 Err(error) if error.is_schema_change() => {}
                 outcome => return outcome,
             }

@@ -136,7 +136,7 @@ impl Consumer {
 
     async fn deliver(&mut self, batch: &Batch) -> Result<(), Failure> {
         if batch.has_changes {
-            self.checkpoint.begin(&batch.position, batch.has_reset)?;
+            self.checkpoint.begin(batch)?;
         }
         if batch.has_changes || self.webhook.is_none() {
             let mut piece = String::new();

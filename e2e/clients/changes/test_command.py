@@ -44,3 +44,16 @@ class Command(unittest.TestCase):
         wait_for("the receiver's copy", lambda: hook.tables() == expected)
         self.assertEqual({request[:2] for request in hook.requests}, {("/hook/?key=1", "Bearer secret")})
         self.assertLessEqual(max(size for *_, size in hook.requests), 1 << 20)
+
+    def test_a_first_run_without_a_position_that_is_killed_while_it_posts_loses_nothing(self):
+        node, hook = self.enterContext(single_node()), self.enterContext(receiver())
+        hook.status = 503
+        arguments = [url(node), "--rows", "--tables=t", f"--post={hook.url}", f"--position-file={node.directory}/p"]
+        post = Program(node.directory / "post", os.environ["TIDEGATE_BIN"], "changes", *arguments)
+        self.addCleanup(post.close)
+        wait_for("the event that there is no such table", lambda: hook.requests)
+        post.close()
+        sql(node, "CREATE TABLE t (a)", "INSERT INTO t VALUES (1)")
+        hook.status = 200
+        post.start()
+        wait_for("the receiver's copy", lambda: hook.tables() == {"t": {1: {"a": "1"}}})

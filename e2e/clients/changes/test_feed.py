@@ -88,6 +88,7 @@ class Feeds(unittest.TestCase):
                 "CREATE TABLE Items (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(9), price DECIMAL(6, 2))",
                 "CREATE TEMPORARY TABLE scratch (a INT)",
                 "INSERT INTO scratch VALUES (1)",
+                "ALTER TABLE Items MODIFY name VARCHAR(20) NOT NULL",
                 "INSERT INTO Items (name, price) VALUES ('rope', 1.5)",
             ):
                 mysql.cursor().execute(statement)

@@ -12,6 +12,8 @@ use tidegate_access::files;
 use tidegate_feed::START;
 use tidegate_shell::Failure;
 
+use super::stream::Batch;
+
 pub(super) struct Checkpoint {
     state: State,
     /// The position file, and the lock that keeps a second command away from it.
@@ -73,13 +75,15 @@ impl Checkpoint {
         path
     }
 
-    /// Before the events up to `position` are delivered.
-    pub(super) fn begin(&mut self, position: &str, has_reset: bool) -> Result<(), Failure> {
+    /// Before a batch is delivered.
+    pub(super) fn begin(&mut self, batch: &Batch) -> Result<(), Failure> {
         let mut state = self.state.clone();
-        if has_reset {
+        if batch.has_reset {
             (state.since, state.seen) = (Some(START.to_owned()), None);
-        } else if state.since.is_some() {
-            state.seen = Some(position.to_owned());
+        } else {
+            // Without --since the feed begins at its first position, and so must the next run.
+            state.since = state.since.or_else(|| batch.first_position.clone());
+            state.seen = Some(batch.position.clone());
         }
         self.store(state)
     }

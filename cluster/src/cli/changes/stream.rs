@@ -29,6 +29,8 @@ pub(super) struct Batch {
     /// JSON lines; the last is the position.
     pub(super) lines: Spool,
     pub(super) position: String,
+    /// The first of its positions.
+    pub(super) first_position: Option<String>,
     /// It has other events than positions.
     pub(super) has_changes: bool,
     pub(super) has_reset: bool,
@@ -74,6 +76,7 @@ impl Stream {
         let mut batch = Batch {
             lines: Spool::new(&dir, BATCH_MEMORY_BYTES),
             position: String::new(),
+            first_position: None,
             has_changes: false,
             has_reset: false,
         };
@@ -98,8 +101,13 @@ impl Stream {
             if self.event != b"position" {
                 batch.has_changes = true;
                 batch.has_reset |= self.event == b"reset";
-            } else if !self.has_position() {
-                batch.position = field(data, "position");
+                continue;
+            }
+            batch.position = field(data, "position");
+            if batch.first_position.is_none() {
+                batch.first_position = Some(batch.position.clone());
+            }
+            if !self.has_position() {
                 return Ok(Ok(batch));
             }
         }
