@@ -54,13 +54,35 @@ pub struct Definitions {
 /// A view that a MySQL client made.
 #[derive(Debug, Clone)]
 pub struct View {
-    /// Its name, and its columns as they were when it was made.
+    /// Its name, and its columns as they were when it was made. The comment is that of [`View::freeze`].
     pub table: Table,
     /// In MySQL's SQL, as a shape has it.
     pub query: String,
 }
 
 impl View {
+    /// The names that these tables and their columns have now. No name holds a NUL.
+    pub fn freeze(tables: &[&Table]) -> String {
+        let mut text = String::new();
+        for table in tables {
+            text.push_str(&table.name);
+            for column in &table.columns {
+                text.push('\0');
+                text.push_str(&column.name);
+            }
+            text.push_str("\0\0");
+        }
+        text
+    }
+
+    /// The columns that a table had when the view was made. It sees no others.
+    pub fn columns_of(&self, table: &str) -> Option<Vec<&str>> {
+        self.table.comment.split("\0\0").find_map(|record| {
+            let (name, columns) = record.split_once('\0')?;
+            names::same(name, table).then(|| columns.split('\0').collect())
+        })
+    }
+
     /// Its row's text.
     pub fn stored_text(&self) -> String {
         let statement = format!("{}{}", Self::head(&self.table.name), self.query);

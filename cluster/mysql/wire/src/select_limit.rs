@@ -10,16 +10,23 @@ pub fn with_select_limit(shape: &str, limit: i64) -> Option<String> {
     }
     let (mut depth, mut end) = (0_i32, shape.len());
     let all = words(shape, usize::MAX);
+    // `(SELECT … LIMIT 3)` has its own.
+    let (mut has_inner_limit, mut is_bracketed) = (false, true);
     for (at, word) in all.iter().enumerate() {
         depth += i32::from(word.is("(")) - i32::from(word.is(")"));
         let is_next = |text| all.get(at + 1).is_some_and(|next| next.is(text));
         let locks = (word.is("FOR") && (is_next("UPDATE") || is_next("SHARE")))
             || (word.is("LOCK") && is_next("IN"));
+        has_inner_limit |= depth == 1 && word.is("LIMIT");
+        is_bracketed &= depth > 0 || word.is(")");
         match depth {
             0 if word.is("LIMIT") => return None,
             0 if locks => end = end.min(word.at),
             _ => {}
         }
+    }
+    if is_bracketed && has_inner_limit {
+        return None;
     }
     Some(format!("{} LIMIT {limit} {}", &shape[..end], &shape[end..]))
 }

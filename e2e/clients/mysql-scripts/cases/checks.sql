@@ -93,3 +93,11 @@ CREATE TABLE h (s TEXT CHECK (s > 0))
 CREATE TABLE i (d DATE CHECK (d < NOW()))
 => error 1901
 =! error 1235
+-- DROP CHECK drops no other constraint. MariaDB lacks the form.
+CREATE TABLE z (a INT, CONSTRAINT k UNIQUE (a))
+=> ok
+ALTER TABLE z DROP CHECK k
+=> error 1064
+=! error 3821
+INSERT INTO z VALUES (1), (1)
+=> error 1062

@@ -234,3 +234,9 @@ SELECT t.id, l.tag, name, o.s FROM t LEFT JOIN (link l JOIN tag ON tag.id = l.ta
 => '3' | NULL | NULL | NULL
 SELECT COUNT(*) FROM t LEFT JOIN (link JOIN tag ON tag.id = link.tag) ON t.id = link.t WHERE tag.id IS NULL
 => '2'
+SET sql_select_limit = 2
+=> ok
+(SELECT id FROM t ORDER BY id LIMIT 3)
+=> '1'
+=> '2'
+=> '3'

@@ -170,3 +170,52 @@ CREATE TABLE again (s VARCHAR(9) UNIQUE)
 => ok
 INSERT INTO again VALUES ('b'), ('B')
 => error 1062
+
+-- A view does not see columns that are added later.
+CREATE TABLE a (id INT, n INT)
+=> ok
+CREATE TABLE b (k INT)
+=> ok
+INSERT INTO a VALUES (1, 5), (2, 4)
+=> 2 affected
+INSERT INTO b VALUES (1)
+=> 1 affected
+CREATE VIEW starred AS SELECT *, n + 1 AS m FROM a ORDER BY 2 LIMIT 1
+=> ok
+CREATE VIEW correlated AS SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE k = id)
+=> ok
+ALTER TABLE a ADD m INT DEFAULT 77 FIRST
+=> ok
+ALTER TABLE b ADD id INT
+=> ok
+SELECT * FROM starred
+=> '2' | '4' | '5'
+SELECT * FROM correlated
+=> '1'
+
+CREATE TABLE numbered (no INT AUTO_INCREMENT PRIMARY KEY) AUTO_INCREMENT = 40 SELECT n FROM a
+=> ok
+SELECT LAST_INSERT_ID()
+=> '40'
+CREATE TABLE zero SELECT 1 / 0 AS q
+=> error 1365
+CREATE TABLE fractions SELECT SEC_TO_TIME(1.5) AS t
+=> ok
+SELECT MICROSECOND(t) FROM fractions
+=> '500000'
+
+-- A subquery of the updated table reads the rows as they were.
+CREATE TABLE running (id INT PRIMARY KEY, n INT, s VARCHAR(9))
+=> ok
+INSERT INTO running VALUES (1, 4, 'a'), (2, 4, 'b'), (3, 4, 'c')
+=> 3 affected
+CREATE VIEW seen AS SELECT id, n FROM running
+=> ok
+UPDATE running SET n = (SELECT SUM(n) FROM seen WHERE seen.id <= running.id)
+=> 2 affected
+UPDATE running r SET n = n + (SELECT SUM(x.n) FROM running x WHERE x.id < r.id), s = CONCAT(s, '!') WHERE id > 1
+=> 2 affected
+SELECT * FROM running ORDER BY id
+=> '1' | '4' | 'a'
+=> '2' | '12' | 'b!'
+=> '3' | '24' | 'c!'

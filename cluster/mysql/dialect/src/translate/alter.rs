@@ -35,6 +35,7 @@ impl Translator<'_> {
             match clause {
                 Clause::Operation(operation) => self.alter(&mut change, operation)?,
                 Clause::RenameKey(from, to) => self.rename_key(&mut change, from, to)?,
+                Clause::DropCheck(name) => change.drop_check(name)?,
             }
         }
         change.convert(&alter.options);

@@ -53,6 +53,8 @@ pub(super) enum Clause {
     Operation(Box<Op>),
     /// `RENAME INDEX a TO b`
     RenameKey(String, String),
+    /// `DROP CHECK name`
+    DropCheck(String),
 }
 
 /// An ALTER DATABASE.
@@ -187,11 +189,7 @@ impl Reader {
         } else if self.take(&["DROP", "KEY"]) {
             Op::DropIndex { name: self.name()? }
         } else if self.take(&["DROP", "CHECK"]) {
-            Op::DropConstraint {
-                if_exists: false,
-                name: self.name()?,
-                drop_behavior: None,
-            }
+            return Ok(vec![Clause::DropCheck(self.name()?.value)]);
         } else if self.take(&["ADD", "("]) || self.take(&["ADD", "COLUMN", "("]) {
             return self.added_columns();
         } else if self.is_short_rename() {

@@ -60,6 +60,23 @@ impl Translator<'_> {
             };
             Ok((this.sets(table, alias, &update.assignments)?, condition))
         })?;
+        // The engine would run a correlated subquery of this table on rows that are changed already.
+        let (read, outer) = (names::quote(&table.name) + " AS ", names::quote(alias));
+        let reads_own_rows = sets
+            .iter()
+            .filter_map(|set| set.value.as_deref())
+            .any(|value| {
+                value.contains(&read)
+                    && value.contains(&format!("{outer}."))
+                    && !value.contains(&format!("{read}{outer}"))
+            });
+        if reads_own_rows
+            && update.limit.is_none()
+            && update.order_by.is_empty()
+            && self.chosen_id.is_none()
+        {
+            return self.update_joined(update);
+        }
         let sets = self.assignments(table, alias, &sets)?;
         let target = aliased(&table.name, alias);
         let mut chosen = None;

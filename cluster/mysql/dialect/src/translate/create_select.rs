@@ -8,6 +8,7 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::create::{check_names, create_steps};
+use super::insert_ids::Insertion;
 use super::typed::{Output, Shape, Typed};
 use crate::{parsing, titles};
 
@@ -22,6 +23,7 @@ impl Translator<'_> {
                 "CREATE TEMPORARY TABLE … SELECT (create it, then INSERT … SELECT)",
             ));
         }
+        self.refuses_zero = self.context.modes.strict && self.context.modes.division_errors;
         let tokens = parsing::tokens(self.shape)?;
         let start = (0..tokens.len()).find(|at| {
             ["SELECT", "WITH"]
@@ -39,18 +41,27 @@ impl Translator<'_> {
             .iter_mut()
             .try_for_each(ColumnDefinition::settle_default)?;
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
-        let (rows, _) = self.selected(&table, &columns, query, false)?;
-        let fill = self.counted(format!(
+        let (rows, ids) = self.selected(&table, &columns, query, false)?;
+        let sql = format!(
             "INSERT INTO {} ({}) {}",
             names::quote(&table.name),
             rows.names.join(", "),
             rows.source
-        ));
+        );
+        let fill = self.insert_steps(
+            &table,
+            Insertion {
+                sql,
+                ids,
+                updates: false,
+                skips: false,
+            },
+        );
         let mut steps = create_steps(&table)?;
-        steps.push(Step {
+        steps.extend(fill.into_iter().map(|step| Step {
             is_ddl: true,
-            ..fill
-        });
+            ..step
+        }));
         Ok(Plan::Run(steps))
     }
 
@@ -107,7 +118,14 @@ impl Translator<'_> {
 
 fn widest_type(typed: &Typed) -> ColumnType {
     let digits = u64::from(typed.kind.decimals);
-    let fraction = (1..=6).contains(&digits).then_some(digits);
+    // These give a fraction when their argument has one, which their type does not tell.
+    let calls = ["mysql_from_unix(", "mysql_addtime(", "mysql_convert_tz("];
+    let may_have_more = typed.shape == Shape::Made
+        && (typed.class == Class::Time || calls.iter().any(|call| typed.sql.contains(*call)));
+    let fraction = match may_have_more {
+        true => Some(6),
+        false => (1..=6).contains(&digits).then_some(digits),
+    };
     let (word, size, scale) = match typed.class {
         Class::Integer => ("bigint", None, None),
         Class::Decimal => ("decimal", Some(65), Some(digits.min(30))),

@@ -308,7 +308,15 @@ impl Translator<'_> {
         }
         let table = table.ok_or_else(|| unknown_table(self.context.database, &own))?;
         let sql = format!("{} AS {}", names::quote(&table.name), names::quote(alias));
-        self.see(Source::of_table(table, alias))?;
+        let mut source = Source::of_table(table, alias);
+        if let Some(known) = self.view.and_then(|view| view.columns_of(&table.name)) {
+            let fields = std::mem::take(&mut source.fields);
+            for name in known {
+                let field = fields.iter().find(|field| names::same(&field.name, name));
+                source.fields.extend(field.cloned());
+            }
+        }
+        self.see(source)?;
         Ok(sql)
     }
 

@@ -63,6 +63,7 @@ use sqlparser::ast::{ObjectName, Statement};
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
+use tidegate_mysql_schema::definitions::View;
 use tidegate_mysql_schema::types::{
     Answers, Content, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database,
     unknown_table,
@@ -133,6 +134,8 @@ pub struct Translator<'a> {
     id_column: Option<String>,
     /// The statement, or the query of the view that is being expanded.
     shape: &'a str,
+    /// The innermost view that is being expanded.
+    view: Option<&'a View>,
     /// Views around what is being written.
     views: usize,
     /// The text goes into the engine's schema, where it has only SQLite's functions.
@@ -190,6 +193,7 @@ impl<'a> Translator<'a> {
             chosen_id: None,
             id_column: None,
             shape: "",
+            view: None,
             views: 0,
             is_in_schema: false,
             work: Cell::new(0),

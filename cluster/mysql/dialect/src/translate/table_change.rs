@@ -164,6 +164,19 @@ impl Change {
         Ok(())
     }
 
+    /// DROP CHECK, which drops no other kind of constraint.
+    pub fn drop_check(&mut self, name: &str) -> Result<(), MysqlError> {
+        if !self
+            .new
+            .retain_checks(|check| !names::same(&check.name, name))
+        {
+            let message = format!("Check constraint '{name}' is not found in the table.");
+            return Err(MysqlError::new(3821, "HY000", message));
+        }
+        self.rebuild = true;
+        Ok(())
+    }
+
     /// DROP CONSTRAINT of a CHECK or a unique key.
     pub fn drop_constraint(&mut self, name: &str, if_exists: bool) -> Result<(), MysqlError> {
         let is_it = |key: &Key| key.kind == KeyKind::Unique && names::same(&key.name, name);

@@ -67,6 +67,17 @@ pub fn define_view(
     let query = titles::text_of(shape, tokens);
     let (_, outputs, has_star) = translator.query_of_view(query)?;
     let mut columns = translator.columns_of_result(outputs, Vec::new());
+    if has_star && !head.columns.is_empty() && head.columns.len() < columns.len() {
+        // A dump of a view whose table has gained columns since.
+        let all = std::mem::take(&mut columns);
+        for name in &head.columns {
+            columns.extend(
+                all.iter()
+                    .filter(|column| names::same(&column.name, name))
+                    .cloned(),
+            );
+        }
+    }
     if !head.columns.is_empty() && head.columns.len() != columns.len() {
         let message = "View's SELECT and view's field list have different column counts";
         return Err(MysqlError::new(1353, "HY000", message));
@@ -89,6 +100,16 @@ pub fn define_view(
         ..Table::default()
     };
     table.add_selected(columns)?;
+    let mut read: Vec<&Table> = Vec::new();
+    for token in tokens {
+        if let Token::Word(word) = &token.token
+            && let Some(named) = context.definitions.lasting(&word.value)
+            && read.iter().all(|known| known.name != named.name)
+        {
+            read.push(named);
+        }
+    }
+    table.comment = View::freeze(&read);
     check_names(&table)?;
     let view = View {
         table,
@@ -181,12 +202,13 @@ impl<'a> Translator<'a> {
                 format!("View {name} references invalid table(s) or column(s) or function(s)");
             MysqlError::new(1356, "HY000", message)
         };
-        let (sql, outputs, has_star) =
-            self.query_of_view(&view.query)
-                .map_err(|error| match error.number {
-                    1054 | 1146 => invalid(),
-                    _ => error,
-                })?;
+        let outer = self.view.replace(view);
+        let done = self.query_of_view(&view.query);
+        self.view = outer;
+        let (sql, outputs, has_star) = done.map_err(|error| match error.number {
+            1054 | 1146 => invalid(),
+            _ => error,
+        })?;
         if !has_star && outputs.len() != view.table.columns.len() {
             return Err(invalid());
         }
