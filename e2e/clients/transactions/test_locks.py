@@ -3,7 +3,7 @@
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from servers import CONCURRENT, PATIENT, mariadb, pair, single_node
+from servers import CONCURRENT, PATIENT, mariadb, pair, single_node, wait_for
 from sessions import DEADLOCK, LOCK_WAIT_TIMEOUT, Hrana, MySql, SqlError
 
 
@@ -129,6 +129,23 @@ class Locks:
         self.assertEqual(self.b.value("SELECT RELEASE_LOCK('report')"), 1)
         self.assertIsNone(self.b.value("SELECT RELEASE_LOCK('report')"))
 
+    def test_foreign_keys_switched_on_in_a_transaction_see_its_earlier_writes(self):
+        self.a.script(
+            "CREATE TABLE part (item INT, FOREIGN KEY (item) REFERENCES item (id) ON DELETE CASCADE)",
+            "INSERT INTO part VALUES (1)",
+        )
+        self.addCleanup(self.a.run, "DROP TABLE part")
+        self.b.script("BEGIN", "UPDATE item SET value = 21 WHERE id = 2")
+        self.a.script("SET foreign_key_checks = 0", "BEGIN", "INSERT INTO item (id, value) VALUES (9, 90)")
+        self.a.run("SET foreign_key_checks = 1")
+        for sql in "INSERT INTO part VALUES (9)", "DELETE FROM item WHERE id = 1":
+            self.c.run("UPDATE item SET value = value + 1 WHERE id = 3")
+            self.a.run(sql)
+        self.assertEqual(self.a.run("SELECT item FROM part"), [(9,)])
+        self.a.run("COMMIT")
+        self.b.run("COMMIT")
+        self.assertEqual(self.c.run("SELECT item FROM part"), [(9,)])
+
     def test_lock_tables_keeps_other_writers_out(self):
         self.a.script("LOCK TABLES item WRITE", "UPDATE item SET value = 11 WHERE id = 1")
         self.b.run("SET innodb_lock_wait_timeout = 1000, lock_wait_timeout = 1")
@@ -150,6 +167,17 @@ class OnPrimary(Locks, Sessions):
     @classmethod
     def setUpClass(cls):
         cls.primary = cls.server = cls.enterClassContext(single_node(*CONCURRENT, *PATIENT))
+
+    def test_a_kill_does_not_stop_the_replay_of_a_commit(self):
+        connection = self.a.value("SELECT CONNECTION_ID()")
+        self.a.script("BEGIN", "UPDATE item SET value = 11 WHERE id = 1")
+        with Hrana(self.primary.client_port) as holder:
+            holder.run("BEGIN EXCLUSIVE")
+            commit = self.a.start("COMMIT")
+            wait_for("the COMMIT", lambda: "tidegate_write_queue_depth 1" in self.primary.health("/metrics"))
+            self.b.run(f"KILL QUERY {connection}")
+        commit.result()
+        self.assertEqual(self.values(), [11, 20, 30])
 
 
 class ThroughReplica(Locks, Sessions):

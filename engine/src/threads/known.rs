@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::adapter::Interval;
+use crate::foreign_key_switch::foreign_keys_of;
 use crate::statement_gate::Inspected;
 use crate::threads::access::{Access, ReservingInsert};
 
@@ -32,6 +33,8 @@ pub(crate) struct Known {
     pub(crate) access: [OnceLock<Arc<Access>>; 2],
     /// Its form with reserved row ids, if it has one.
     pub(super) insert: OnceLock<Option<ReservingInsert>>,
+    /// Its text switches foreign keys on or off for itself.
+    pub(super) foreign_keys: Option<bool>,
     /// The class of its last read on a reader thread.
     class: AtomicU8,
 }
@@ -68,7 +71,16 @@ impl Known {
             interval: OnceLock::new(),
             access: Default::default(),
             insert: OnceLock::new(),
+            foreign_keys: None,
             class: AtomicU8::new(Class::Long as u8),
+        }
+    }
+
+    /// The same with what the client's own text says beside the statement.
+    pub(crate) fn of_text(inspected: Inspected, sql: &str) -> Self {
+        Self {
+            foreign_keys: foreign_keys_of(sql),
+            ..Self::new(inspected)
         }
     }
 

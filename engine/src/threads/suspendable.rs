@@ -4,8 +4,8 @@
 //! replay the journal; it goes on only if nothing differs. So what commits is one real execution under the write lock.
 //! A transaction that cannot be replayed is **pinned**: it keeps the write lock and never waits for another lock.
 //!
-//! A statement that needs a lock which another transaction holds is undone, by suspending the transaction without it. It is
-//! answered with [`Error::Busy`], and its session waits for the lock and sends it again.
+//! A statement that needs a lock which another transaction holds is undone, by suspending the transaction without it.
+//! It is answered with [`Error::Busy`], and its session waits for the lock and sends it again.
 //!
 //! Under READ COMMITTED a statement may be run after a **partial** replay, of only the writes that it can see. The
 //! transaction is then suspended again at once: it is never pinned or committed in that state.
@@ -27,6 +27,7 @@ use crate::locking::table::{Claim, TURN, Yields};
 use crate::locking::{CONFLICT, Isolation, LOCK_TIMEOUT};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin};
+use crate::threads::cancel::Cancel;
 use crate::threads::journal::{Effect, Entry, Journal, Recorded, digest_of};
 use crate::threads::known::Known;
 use crate::threads::replay::Replay;
@@ -169,12 +170,20 @@ impl<'a> Suspendable<'a> {
         time_left: Duration,
     ) -> Result<Reply, Stop> {
         if self.journal.is_suspended {
-            self.resume(Replay {
-                cancel: &request.cancel,
+            let limits = &self.shared.options.limits;
+            let known = self.shared.facts.get().inspect(&request.sql, limits);
+            let settles = known.is_ok_and(|known| is_settling(&known.kind));
+            let cancel = match settles {
+                true => Arc::default(),
+                false => request.cancel.clone(),
+            };
+            let replay = Replay {
+                cancel: &cancel,
                 time_left,
                 chosen,
                 from: None,
-            })?;
+            };
+            self.resume(replay, &request.cancel, settles)?;
         }
         match self.journal.isolation {
             Isolation::Serial => self.run_serial(request, time_left),
@@ -196,7 +205,8 @@ impl<'a> Suspendable<'a> {
         self.shared.locks.note_suspended(self.holder, has_written);
     }
 
-    fn resume(&mut self, replay: Replay<'_>) -> Result<(), Stop> {
+    /// `cancel` is that of the new statement, and `settles` is [`is_settling`] for it.
+    fn resume(&mut self, replay: Replay<'_>, cancel: &Cancel, settles: bool) -> Result<(), Stop> {
         let locks = &self.shared.locks;
         self.journal.is_suspended = false;
         if locks.resume(self.holder)? {
@@ -213,24 +223,29 @@ impl<'a> Suspendable<'a> {
         }
         let begun = self
             .transaction
-            .resume(replay.cancel, self.journal.opened_by_savepoint);
+            .resume(cancel, self.journal.opened_by_savepoint);
         self.is_partial = replay.chosen.is_some();
         match begun.and_then(|()| self.journal.replay(&mut self.transaction, replay)) {
             Ok(true) => Ok(()),
             Ok(false) => Err(self.conflict().into()),
-            Err(error) => Err(self.replay_failed(error).into()),
+            Err(error) => Err(self.replay_failed(error, settles).into()),
         }
     }
 
-    fn replay_failed(&mut self, error: Error) -> Error {
+    fn replay_failed(&mut self, error: Error, settles: bool) -> Error {
         self.end();
+        let is_interrupt = error.code() == "SQLITE_INTERRUPT";
+        let is_transient = is_interrupt || matches!(error, Error::Overloaded(_));
         match error {
+            _ if settles && is_transient => {
+                Error::TransactionTimeout(format!("it could not be resumed: {error}"))
+            }
             // These say nothing about the data: the new statement has not run, and the transaction stands.
             Error::Overloaded(_) => {
                 self.stay_suspended();
                 error
             }
-            _ if error.code() == "SQLITE_INTERRUPT" => {
+            _ if is_interrupt => {
                 self.stay_suspended();
                 Error::Interrupted
             }
@@ -354,6 +369,15 @@ impl<'a> Suspendable<'a> {
         }
         ran.outcome
     }
+}
+
+/// True for a statement that keeps or undoes earlier ones. A kill does not stop its replay, and a replay that fails
+/// ends the transaction: a client does not expect to find it as it was.
+fn is_settling(kind: &Kind) -> bool {
+    matches!(
+        kind,
+        Kind::Commit | Kind::Rollback | Kind::Release(_) | Kind::RollbackTo(_)
+    )
 }
 
 fn is_write(kind: &Kind) -> bool {

@@ -357,7 +357,14 @@ impl Session {
     async fn close_frame(&mut self, frame: Frame, keeps: bool) -> Result<(), MysqlError> {
         match (frame, keeps) {
             (Frame::None, _) => Ok(()),
-            (Frame::Transaction | Frame::Concurrent, keeps) => self.end(keeps).await,
+            (Frame::Transaction | Frame::Concurrent, keeps) => {
+                let ended = self.end(keeps).await;
+                if ended.is_err() {
+                    // The client began no transaction, and its next statements must not run in this one.
+                    self.forget_transaction().await;
+                }
+                ended
+            }
             (Frame::Savepoint, true) => self.run(&format!("RELEASE {SAVEPOINT}")).await,
             (Frame::Savepoint, false) => {
                 // Where the transaction is gone there is nothing to go back to.

@@ -1,4 +1,4 @@
-//! Reads from the engine's programs and schema what a statement can reach. Each answer is kept until the schema changes.
+//! Reads from the engine's programs and schema what a statement can reach. Answers last as long as the schema.
 
 use std::collections::HashMap;
 use std::sync::{Arc, PoisonError};
@@ -36,7 +36,8 @@ impl Access {
         known: &Known,
         sql: &str,
     ) -> Result<Arc<Self>> {
-        let kept = &known.access[usize::from(connection.has_foreign_keys())];
+        let usual = connection.has_foreign_keys();
+        let kept = &known.access[usize::from(usual)];
         if let Some(access) = kept.get() {
             return Ok(access.clone());
         }
@@ -45,6 +46,13 @@ impl Access {
                 pin: Some(Pin::Catalog),
                 ..Self::default()
             },
+            // Checks and actions of foreign keys reach further tables.
+            Kind::Write(_) if known.foreign_keys == Some(!usual) => {
+                connection.enforce_foreign_keys(!usual);
+                let access = Self::of_program(connection, facts, sql);
+                connection.enforce_foreign_keys(usual);
+                access?
+            }
             Kind::Read | Kind::Write(_) => Self::of_program(connection, facts, sql)?,
             Kind::Ddl(_) | Kind::HeaderPragma { .. } => Self::of_schema_change(facts, sql),
             _ => Self::default(),
