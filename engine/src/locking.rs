@@ -99,7 +99,8 @@ pub enum LockCommand {
     },
     /// Releases all named locks. Answers how often they had been taken.
     ReleaseAll,
-    /// Answers the [owner](crate::Session::lock_owner) of a named lock, or NULL.
+    /// Answers the session id of the holder of a named lock, or NULL. For a session without an activity it is its
+    /// [owner number](crate::Session::lock_owner).
     Holder {
         /// The lock.
         name: String,

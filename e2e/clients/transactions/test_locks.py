@@ -146,6 +146,17 @@ class Locks:
         self.b.run("COMMIT")
         self.assertEqual(self.c.run("SELECT item FROM part"), [(9,)])
 
+    def test_an_update_that_changes_nothing_and_a_locking_subquery_hold_their_rows(self):
+        self.a.script("CREATE TABLE pick (id INT PRIMARY KEY)", "INSERT INTO pick VALUES (1)")
+        self.addCleanup(self.a.run, "DROP TABLE pick")
+        for sql in (
+            "UPDATE item SET value = value WHERE id = 1",
+            "SELECT * FROM pick WHERE id IN (SELECT id FROM item FOR UPDATE) LIMIT 1",
+        ):
+            self.a.script("BEGIN", sql)
+            self.fails(LOCK_WAIT_TIMEOUT, self.c, "SELECT * FROM item WHERE id = 1 FOR UPDATE NOWAIT")
+            self.a.run("COMMIT")
+
     def test_lock_tables_keeps_other_writers_out(self):
         self.a.script("LOCK TABLES item WRITE", "UPDATE item SET value = 11 WHERE id = 1")
         self.b.run("SET innodb_lock_wait_timeout = 1000, lock_wait_timeout = 1")
@@ -167,6 +178,34 @@ class OnPrimary(Locks, Sessions):
     @classmethod
     def setUpClass(cls):
         cls.primary = cls.server = cls.enterClassContext(single_node(*CONCURRENT, *PATIENT))
+
+    def test_two_transactions_that_found_no_row_with_limit_do_not_both_insert_it(self):
+        for session in self.a, self.b:
+            session.script("BEGIN", "SELECT id FROM item WHERE value = 40 LIMIT 1 FOR UPDATE")
+        for session in self.a, self.b:
+            session.run("INSERT INTO item (value) VALUES (40)")
+        self.a.run("COMMIT")
+        self.fails(DEADLOCK, self.b, "COMMIT")
+        self.assertEqual(self.values(), [10, 20, 30, 40])
+
+    def test_a_trigger_takes_no_id_that_is_reserved_for_a_later_row(self):
+        with Hrana(self.primary.client_port) as stream:
+            stream.script(
+                "CREATE TABLE tree (id INTEGER PRIMARY KEY, depth)",
+                "CREATE TRIGGER grow AFTER INSERT ON tree WHEN new.depth = 0 "
+                "BEGIN INSERT INTO tree (depth) VALUES (1); END",
+                "BEGIN IMMEDIATE",
+                "INSERT OR IGNORE INTO tree (depth) VALUES (0), (0)",
+                "COMMIT",
+            )
+            self.assertEqual(stream.run("SELECT * FROM tree"), [(1, 0), (2, 1), (3, 0), (4, 1)])
+
+    def test_a_locked_view_locks_its_table_and_a_named_lock_names_its_holder(self):
+        self.a.script("CREATE VIEW shown AS SELECT * FROM item", "LOCK TABLES shown WRITE", "DO GET_LOCK('mine', 0)")
+        self.b.run("SET lock_wait_timeout = 0")
+        self.fails(LOCK_WAIT_TIMEOUT, self.b, "DELETE FROM item")
+        self.assertEqual(self.b.value("SELECT IS_USED_LOCK('mine')"), self.a.value("SELECT CONNECTION_ID()"))
+        self.a.script("UNLOCK TABLES", "DROP VIEW shown")
 
     def test_a_kill_does_not_stop_the_replay_of_a_commit(self):
         connection = self.a.value("SELECT CONNECTION_ID()")
@@ -208,6 +247,20 @@ class DefaultSetting(Sessions):
             request.run("COMMIT")
             self.assertEqual(self.connect(primary).run(f"SELECT * FROM {page}"), written)
         primary.converge()
+
+    def test_a_trigger_that_counts_changes_causes_no_conflict(self):
+        node = self.enterContext(single_node(*PATIENT))
+        first, second = self.enterContext(Hrana(node.client_port)), self.enterContext(Hrana(node.client_port))
+        first.script(
+            *(f"CREATE TABLE {name} (value)" for name in ("item", "log", "other")),
+            "CREATE TRIGGER logged AFTER INSERT ON item BEGIN INSERT INTO log VALUES (total_changes()); END",
+            "BEGIN IMMEDIATE",
+            "INSERT INTO item VALUES (1)",
+        )
+        passing = second.start("INSERT INTO other VALUES (1)")
+        wait_for("the other write", lambda: passing.done() or "write_queue_depth 1" in node.health("/metrics"))
+        first.run("COMMIT")
+        passing.result()
 
     def test_writes_under_lock_tables_survive_a_crash(self):
         node = self.enterContext(single_node(*PATIENT))

@@ -154,6 +154,8 @@ impl Scan {
                 }
             }
             ["VOpen", "cursor_id", ..] => program.opens_virtual_table = true,
+            // In a trigger it counts the rows of the connection, which a replay does not restore.
+            ["TotalChanges", ..] => program.is_volatile = true,
             ["External", name, ..] => program.is_volatile |= VOLATILE_FUNCTIONS.contains(name),
             _ => {}
         }

@@ -387,13 +387,15 @@ impl Locks {
         blockers.find_map(|owner| state.activities.get(&owner).map(Activity::id))
     }
 
-    /// The session that holds a named lock.
+    /// The session that holds a named lock, by the number under which operators see it, if it has one.
     pub(crate) fn holder_of(&self, name: Name) -> Option<Owner> {
         /// No session has this number.
         const NOBODY: Owner = 0;
         let claim = Resource::Named(name).claim(Mode::Exclusive);
-        let holders = self.lock().table.holders(NOBODY, &claim);
-        holders.first().map(|(owner, _)| *owner)
+        let state = self.lock();
+        let (owner, _) = *state.table.holders(NOBODY, &claim).first()?;
+        let activity = state.activities.get(&owner);
+        Some(activity.map_or(owner, |activity| u64::from(activity.id())))
     }
 
     /// How errors name a session.

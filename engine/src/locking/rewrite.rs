@@ -18,7 +18,6 @@ pub(crate) struct SimpleSelect<'s> {
     sql: &'s str,
     /// The name behind FROM.
     pub(crate) table: String,
-    pub(crate) has_limit: bool,
     columns_end: usize,
     /// The condition behind WHERE; empty where one would stand.
     condition: Range<usize>,
@@ -171,7 +170,6 @@ impl<'s> SimpleSelect<'s> {
         Some(Self {
             sql,
             table: unquoted(&sql[words[from + 1].1.clone()]),
-            has_limit: kinds.contains(&T::TK_LIMIT),
             columns_end: words[from - 1].1.end,
             condition: if has_where {
                 words[source_end].1.end

@@ -92,6 +92,11 @@ impl Access {
         self.pin.is_none() && !self.is_open_ended
     }
 
+    /// False when a trigger of an INSERT chooses row ids too: it could take one that is reserved for a later row.
+    pub(crate) fn may_reserve_ids(&self) -> bool {
+        self.trigger_ids.is_empty()
+    }
+
     /// For a serial transaction or a schema statement, which lock whole tables.
     pub(crate) fn table_claims(&self) -> Vec<Claim> {
         self.claims(Mode::Shared, Mode::Exclusive)

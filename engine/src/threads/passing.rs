@@ -45,11 +45,13 @@ pub(crate) fn run(
         })
     };
     let reserving = above_locked_rows(shared, connection, job)?;
+    let planned = reserving.as_ref().map_or(&job.statement, |found| &found.0);
+    let access = Access::of(connection, facts, known, planned.sql())?;
+    let reserving = reserving.filter(|_| access.may_reserve_ids());
     let (statement, first_id) = match &reserving {
         Some((statement, first_id)) => (statement, *first_id),
         None => (&job.statement, None),
     };
-    let access = Access::of(connection, facts, known, statement.sql())?;
     if matches!(access.pin, Some(Pin::Schema | Pin::Catalog)) {
         check(&[TURN])?;
     }

@@ -102,7 +102,7 @@ impl Session {
         }
         let definitions = self.local_schema().await?.definitions;
         let definitions = definitions.with_temporary(&self.temporary_names());
-        let stored = tables.iter().filter_map(|(written, writes)| {
+        let named = tables.iter().filter_map(|(written, writes)| {
             let last = words(written, usize::MAX).pop()?;
             let name = match last.text.rsplit_once('.') {
                 Some((_, name)) if !last.text.starts_with('`') => name.to_owned(),
@@ -113,13 +113,18 @@ impl Session {
             } else {
                 LockMode::Shared
             };
-            match definitions.table_or_view(&name) {
-                Some(table) => (!table.is_view).then(|| (table.name.clone(), mode)),
-                None => Some((name, mode)),
-            }
+            Some(match definitions.table_or_view(&name) {
+                // Which tables a view reads is not known here, so all are locked.
+                Some(table) if table.is_view => {
+                    let all = definitions.tables();
+                    all.map(|table| (table.name.clone(), mode)).collect()
+                }
+                Some(table) => vec![(table.name.clone(), mode)],
+                None => vec![(name, mode)],
+            })
         });
         let command = LockCommand::LockTables {
-            tables: stored.collect(),
+            tables: named.flatten().collect(),
             serial: !is_concurrent,
         };
         let limit = wait_s

@@ -26,7 +26,7 @@ struct RowRead {
     sql: String,
     table: Arc<Table>,
     access: Arc<Access>,
-    /// Another run could choose other rows without anything having changed in these.
+    /// It skips locked rows, so another run could choose others without anything having changed in these.
     may_choose: bool,
 }
 
@@ -137,7 +137,9 @@ impl Suspendable<'_> {
         let sql = insert
             .as_ref()
             .map_or(known.sql.as_str(), |insert| &insert.sql);
-        Ok((self.access(known, sql)?, insert))
+        let access = self.access(known, sql)?;
+        let insert = insert.filter(|_| access.may_reserve_ids());
+        Ok((access, insert))
     }
 
     /// Locks what a write has changed. Gives the digest of those rows if it belongs in the journal.
@@ -192,11 +194,13 @@ impl Suspendable<'_> {
             Err(error) if is_repeatable(&error) => return Ok(None),
             access => access?,
         };
-        Ok((!access.aggregates).then_some(RowRead {
+        // The rows that a subquery reads of another table have no locks of their own.
+        let locks_tables = access.aggregates || (access.read.len() > 1 && !skips);
+        Ok((!locks_tables).then_some(RowRead {
             sql,
             table,
             access,
-            may_choose: skips || select.has_limit,
+            may_choose: skips,
         }))
     }
 

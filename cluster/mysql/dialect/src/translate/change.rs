@@ -5,7 +5,7 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::mark::called;
-use tidegate_mysql_schema::types::{MysqlError, Plan};
+use tidegate_mysql_schema::types::{Answers, MysqlError, Plan};
 use tidegate_sql::names;
 
 use super::Translator;
@@ -106,6 +106,12 @@ impl Translator<'_> {
     ) -> Plan {
         let changed = match (sets.changed, self.context.found_rows) {
             (_, true) => None,
+            // `SET v = v` changes nothing, but locks its rows: the server makes a locking read of this step.
+            (None, false) if from.is_empty() => {
+                let condition = condition.as_deref().unwrap_or("1");
+                let sql = format!("SELECT 1 FROM {target} WHERE {condition}");
+                return Plan::Run(vec![self.step(sql, Answers::Keep)]);
+            }
             (None, false) => return Plan::Nothing,
             (changed, false) => changed,
         };
