@@ -60,16 +60,13 @@ impl Translator<'_> {
             };
             Ok((this.sets(table, alias, &update.assignments)?, condition))
         })?;
-        // The engine would run a correlated subquery of this table on rows that are changed already.
+        // The engine would run a correlated subquery of this table on rows that are changed already. A view may read it
+        // under its own name, so any subquery of it counts.
         let (read, outer) = (names::quote(&table.name) + " AS ", names::quote(alias));
         let reads_own_rows = sets
             .iter()
             .filter_map(|set| set.value.as_deref())
-            .any(|value| {
-                value.contains(&read)
-                    && value.contains(&format!("{outer}."))
-                    && !value.contains(&format!("{read}{outer}"))
-            });
+            .any(|value| value.contains(&read) && value.contains(&format!("{outer}.")));
         if reads_own_rows
             && update.limit.is_none()
             && update.order_by.is_empty()
