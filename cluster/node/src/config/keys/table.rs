@@ -499,13 +499,6 @@ pub const KEYS: &[Key] = &[
         "true",
         "Serves the dashboard at `/ui/` of the client listener, and answers the dashboards of other nodes.",
     ),
-    cluster(
-        "mysql.database",
-        "mysql-database",
-        Kind::Text,
-        "\"tidegate\"",
-        "Name under which MySQL clients see the database.",
-    ),
     node(
         "changes.retention",
         "changes-retention",
@@ -521,6 +514,13 @@ pub const KEYS: &[Key] = &[
         "2000",
         "Maximum number of open streams of the change feed; another fails with `TIDEGATE_OVERLOADED`. Keep it below \
          `http.connections_max`.",
+    ),
+    cluster(
+        "mysql.database",
+        "mysql-database",
+        Kind::Text,
+        "\"tidegate\"",
+        "Name under which MySQL clients see the database.",
     ),
     node(
         "mysql.connections_max",
