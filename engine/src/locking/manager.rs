@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use crate::activity::Activity;
 use crate::error::{Error, Result};
-use crate::locking::table::{Claim, LockTable, Mode, Name, Owner, Resource, Scope, Wake, Yields};
+use crate::locking::table::{Claim, LockTable, Mode, Name, Owner, Resource, Scope, Wake, YieldsTo};
 use crate::locking::{Isolation, LockWait, TransactionStats};
 use crate::memory;
 use crate::options::Options;
@@ -202,7 +202,7 @@ impl Locks {
         &self,
         holder: Holder,
         claims: &[Claim],
-        yields: Yields,
+        yields: YieldsTo,
     ) -> Result<(), Claim> {
         self.with_state(|state| match state.open(holder) {
             Some(_) => (state.table).acquire(holder.owner, claims, Scope::Transaction, yields),
@@ -320,7 +320,7 @@ impl Locks {
                 || (state.waiting_bytes > 0
                     && state.waiting_bytes + bytes > options.queue_bytes_max);
             let claims = std::slice::from_ref(&claim);
-            let must_wait = state.table.check(owner, claims, Yields::ToAll).is_err();
+            let must_wait = state.table.check(owner, claims, YieldsTo::All).is_err();
             if must_wait && is_full {
                 return None;
             }

@@ -59,13 +59,13 @@ pub(crate) struct Claim {
 
 /// Whom a claim gives way to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Yields {
+pub(crate) enum YieldsTo {
     /// Holders and waiters.
-    ToAll,
+    All,
     /// Transactions and sessions. For a statement that ran before anybody waited.
-    ToHolders,
+    Holders,
     /// Sessions. For a pinned transaction, which cannot wait.
-    ToSessions,
+    Sessions,
 }
 
 /// How a wait ends.
@@ -157,7 +157,7 @@ impl Queue {
         self.holds.iter().any(|hold| hold.owner == owner)
     }
 
-    fn blocks(&self, owner: Owner, mode: Mode, yields: Yields) -> bool {
+    fn blocks(&self, owner: Owner, mode: Mode, yields: YieldsTo) -> bool {
         let has_it = |hold: &Hold| {
             hold.owner == owner && hold.scope != Scope::Statement && hold.mode.covers(mode)
         };
@@ -166,13 +166,13 @@ impl Queue {
         }
         let mut scopes = self.opponents(owner, mode).map(|hold| hold.scope);
         match yields {
-            Yields::ToAll => {
+            YieldsTo::All => {
                 let is_ahead = |(_, wanted): &(Owner, Mode)| !wanted.allows(mode);
                 scopes.next().is_some()
                     || (self.waiters.iter().any(is_ahead) && !self.is_held_by(owner))
             }
-            Yields::ToHolders => scopes.any(|scope| scope != Scope::Statement),
-            Yields::ToSessions => scopes.any(|scope| scope == Scope::Session),
+            YieldsTo::Holders => scopes.any(|scope| scope != Scope::Statement),
+            YieldsTo::Sessions => scopes.any(|scope| scope == Scope::Session),
         }
     }
 }
@@ -183,7 +183,7 @@ impl LockTable {
         &self,
         owner: Owner,
         claims: &[Claim],
-        yields: Yields,
+        yields: YieldsTo,
     ) -> Result<(), Claim> {
         let is_blocked = |claim: &&Claim| {
             let queue = self.queues.get(&claim.resource);
@@ -198,7 +198,7 @@ impl LockTable {
         owner: Owner,
         claims: &[Claim],
         scope: Scope,
-        yields: Yields,
+        yields: YieldsTo,
     ) -> Result<(), Claim> {
         self.check(owner, claims, yields)?;
         for claim in claims {
@@ -214,7 +214,7 @@ impl LockTable {
         // A grant that did not suffice is no claim to the front of the queue.
         self.release_where(owner, Scope::Statement, |held| *held == claim.resource);
         let queue = self.queues.entry(claim.resource.clone()).or_default();
-        if !queue.blocks(owner, claim.mode, Yields::ToAll) {
+        if !queue.blocks(owner, claim.mode, YieldsTo::All) {
             self.hold(owner, &claim, Scope::Statement);
             return self.woken.push((owner, Wake::Retry));
         }
@@ -320,7 +320,7 @@ impl LockTable {
     /// The rows of a table that an owner would have to wait for, in order.
     pub(crate) fn locked_rows(&self, owner: Owner, table: &Name, mode: Mode) -> Vec<i64> {
         let rows = self.rows_of(table);
-        let locked = rows.filter(|(_, queue)| queue.blocks(owner, mode, Yields::ToAll));
+        let locked = rows.filter(|(_, queue)| queue.blocks(owner, mode, YieldsTo::All));
         locked.map(|(id, _)| id).collect()
     }
 
@@ -459,7 +459,7 @@ mod tests {
     }
 
     fn take(table: &mut LockTable, owner: Owner, claim: Claim) -> bool {
-        let taken = table.acquire(owner, &[claim], Scope::Transaction, Yields::ToAll);
+        let taken = table.acquire(owner, &[claim], Scope::Transaction, YieldsTo::All);
         taken.is_ok()
     }
 

@@ -15,7 +15,7 @@ use crate::adapter::Connection;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::locking::manager::{Charge, LOCK_BYTES, new_owner};
-use crate::locking::table::{Claim, Mode, Name, Owner, Resource, Scope, TURN, Wake, Yields};
+use crate::locking::table::{Claim, Mode, Name, Owner, Resource, Scope, TURN, Wake, YieldsTo};
 use crate::locking::{DEADLOCK, LOCK_TIMEOUT, LockCommand, LockMode};
 use crate::result::{Params, ResultSet};
 use crate::rights::Rights;
@@ -185,7 +185,7 @@ impl Session {
         let locks = &self.shared().locks;
         locks.with_table(|table| {
             table
-                .acquire(owner, claims, Scope::Statement, Yields::ToAll)
+                .acquire(owner, claims, Scope::Statement, YieldsTo::All)
                 .is_ok()
         })
     }
@@ -446,7 +446,7 @@ impl Session {
 }
 
 fn acquire(shared: &Shared, owner: Owner, claims: &[Claim]) -> Result<(), Claim> {
-    (shared.locks).with_table(|table| table.acquire(owner, claims, Scope::Session, Yields::ToAll))
+    (shared.locks).with_table(|table| table.acquire(owner, claims, Scope::Session, YieldsTo::All))
 }
 
 fn name_of(name: &str) -> Result<Name> {

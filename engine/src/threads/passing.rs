@@ -7,7 +7,7 @@ use crate::adapter::Connection;
 use crate::adapter::recording::Recording;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
-use crate::locking::table::{Claim, Mode, Name, TURN, Yields};
+use crate::locking::table::{Claim, Mode, Name, TURN, YieldsTo};
 use crate::log::logged::{self, Ledger};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin, Table};
@@ -38,7 +38,7 @@ pub(crate) fn run(
     }
     let check = |claims: &[Claim]| {
         let checked =
-            (shared.locks).with_table(|table| table.check(job.owner, claims, Yields::ToAll));
+            (shared.locks).with_table(|table| table.check(job.owner, claims, YieldsTo::All));
         checked.map_err(|claim| {
             (job.statement.cancel).note_blocked(claim, job.statement.params.clone());
             Error::Busy

@@ -23,7 +23,7 @@ use crate::adapter::{Connection, Description};
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::locking::manager::{Holder, LOCK_BYTES};
-use crate::locking::table::{Claim, TURN, Yields};
+use crate::locking::table::{Claim, TURN, YieldsTo};
 use crate::locking::{CONFLICT, Isolation, LOCK_TIMEOUT};
 use crate::statement_gate::Kind;
 use crate::threads::access::{Access, Pin};
@@ -213,7 +213,7 @@ impl<'a> Suspendable<'a> {
             (self.journal.locked, self.journal.began) = (0, Instant::now());
         }
         if self.journal.isolation == Isolation::Serial
-            && let Err(claim) = locks.acquire(self.holder, &[TURN], Yields::ToAll)
+            && let Err(claim) = locks.acquire(self.holder, &[TURN], YieldsTo::All)
         {
             self.stay_suspended();
             return Err(Stop::Blocked(claim));
@@ -281,9 +281,9 @@ impl<'a> Suspendable<'a> {
     fn acquire(&mut self, claims: &[Claim]) -> Result<(), Stop> {
         let (locks, owner) = (&self.shared.locks, self.holder.owner);
         if self.journal.pin.is_none() {
-            return (locks.acquire(self.holder, claims, Yields::ToAll)).map_err(Stop::Blocked);
+            return (locks.acquire(self.holder, claims, YieldsTo::All)).map_err(Stop::Blocked);
         }
-        let checked = locks.with_table(|table| table.check(owner, claims, Yields::ToSessions));
+        let checked = locks.with_table(|table| table.check(owner, claims, YieldsTo::Sessions));
         checked.map_err(|claim| {
             Stop::Failed(Error::Sql {
                 code: LOCK_TIMEOUT,

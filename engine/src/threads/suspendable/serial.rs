@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::{Stop, Suspendable, is_write};
 use crate::adapter::recording::Recording;
 use crate::error::{Error, Result};
-use crate::locking::table::{Claim, TURN, Yields};
+use crate::locking::table::{Claim, TURN, YieldsTo};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::access::{Access, Pin};
 use crate::threads::journal::{Entry, digest_of, is_repeatable};
@@ -65,7 +65,7 @@ impl Suspendable<'_> {
         let taken = self
             .shared
             .locks
-            .acquire(self.holder, &[TURN], Yields::ToAll);
+            .acquire(self.holder, &[TURN], YieldsTo::All);
         taken.map(|()| true).map_err(Stop::Blocked)
     }
 
@@ -159,7 +159,7 @@ impl Suspendable<'_> {
         let locked = self
             .shared
             .locks
-            .acquire(self.holder, &claims, Yields::ToHolders);
+            .acquire(self.holder, &claims, YieldsTo::Holders);
         Ok(locked.map(|()| self.journal.locked = self.journal.entries.len()))
     }
 }
