@@ -100,3 +100,30 @@ UPDATE st JOIN s ON s.id = st.id SET st.a = 4
 SELECT id, stamp > '2002-01-01' FROM st ORDER BY id
 => '1' | '1'
 => '3' | '0'
+CREATE TABLE running (id INT PRIMARY KEY, a INT);
+=> ok
+INSERT INTO running VALUES (1, 4), (2, 4), (3, 4), (4, 4);
+=> 4 affected
+UPDATE running SET a = (SELECT sum(a) FROM running x WHERE x.id <= running.id) ORDER BY id LIMIT 3;
+=> 2 affected
+SELECT * FROM running ORDER BY id;
+=> '1' | '4'
+=> '2' | '8'
+=> '3' | '12'
+=> '4' | '4'
+UPDATE running r SET a = (SELECT sum(a) FROM running x WHERE x.id <= r.id) WHERE a > 4 OR id = 4 ORDER BY id;
+=> 3 affected
+SELECT * FROM running ORDER BY id;
+=> '1' | '4'
+=> '2' | '12'
+=> '3' | '24'
+=> '4' | '28'
+UPDATE running SET a = (SELECT max(a) FROM running) + a WHERE id < 4 ORDER BY a DESC LIMIT 2;
+=> 2 affected
+SELECT * FROM running ORDER BY id;
+=> '1' | '4'
+=> '2' | '40'
+=> '3' | '52'
+=> '4' | '28'
+DROP TABLE running;
+=> ok

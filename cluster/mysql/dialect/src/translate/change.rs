@@ -38,6 +38,11 @@ impl Translator<'_> {
                     .map_or(called(&table.name), |alias| &alias.name.value);
                 self.update_one(&table, alias, update)
             }
+            _ if update.limit.is_some() || !update.order_by.is_empty() => Err(MysqlError::new(
+                1221,
+                "HY000",
+                "Incorrect usage of UPDATE and LIMIT",
+            )),
             _ => self.update_joined(update),
         }
     }
@@ -67,11 +72,12 @@ impl Translator<'_> {
             .iter()
             .filter_map(|set| set.value.as_deref())
             .any(|value| value.contains(&read) && value.contains(&format!("{outer}.")));
-        if reads_own_rows
-            && update.limit.is_none()
-            && update.order_by.is_empty()
-            && self.chosen_id.is_none()
-        {
+        if reads_own_rows {
+            if self.chosen_id.is_some() {
+                return Err(MysqlError::unsupported(
+                    "LAST_INSERT_ID(x) beside a subquery of the updated table",
+                ));
+            }
             return self.update_joined(update);
         }
         let sets = self.assignments(table, alias, &sets)?;
@@ -164,13 +170,6 @@ impl Translator<'_> {
 
     /// The join gives row numbers and new values, and the update takes them from there.
     fn update_joined(&mut self, update: &Update) -> Result<Plan, MysqlError> {
-        if update.limit.is_some() || !update.order_by.is_empty() {
-            return Err(MysqlError::new(
-                1221,
-                "HY000",
-                "Incorrect usage of UPDATE and LIMIT",
-            ));
-        }
         self.scopes.push(Scope::default());
         let done = self.update_from_join(update);
         self.scopes.pop();
@@ -193,6 +192,12 @@ impl Translator<'_> {
         let table = table
             .ok_or_else(|| MysqlError::unsupported("UPDATE of a subquery"))?
             .clone();
+        let condition = match &update.limit {
+            Some(limit) => {
+                Some(self.limited(&table, &alias, condition, &update.order_by, limit)?)
+            }
+            None => condition.map(|condition| condition.sql),
+        };
         let mut sets = self.sets(&table, &alias, &update.assignments)?;
         let id = row_id(&table);
         let mut items = vec![format!("{}.{id} AS \"id\"", names::quote(&alias))];
@@ -206,7 +211,7 @@ impl Translator<'_> {
         }
         let mut sql = format!("SELECT {} FROM {from}", items.join(", "));
         if let Some(condition) = condition {
-            sql.push_str(&format!(" WHERE {}", condition.sql));
+            sql.push_str(&format!(" WHERE {condition}"));
         }
         // A row that is joined several times is changed once.
         sql.push_str(" GROUP BY 1");
