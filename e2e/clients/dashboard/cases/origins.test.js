@@ -1,4 +1,5 @@
 // Nodes without tokens, and pages whose name resolves to such a node. Chromium is told that `*.test` is the node.
+// A node that is still busy with the previous copy answers 503, so such a request is repeated.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -30,7 +31,8 @@ after(() => Promise.all([browser?.close(), cluster.remove()]));
 /** Unlike `fetch`, it sends these headers and no others. */
 async function statusOf(method, url, headers) {
   const [response] = await once(request(url, { method, headers }).end(), "response");
-  return response.resume().statusCode;
+  await once(response.resume(), "end");
+  return response.statusCode === 503 ? statusOf(method, url, headers) : response.statusCode;
 }
 
 test("a page under a name that the node does not know reads nothing", async (t) => {
@@ -39,11 +41,20 @@ test("a page under a name that the node does not know reads nothing", async (t) 
     return page.evaluate(async () => {
       const disguise = { "user-agent": "curl/8", "accept-language": "", range: "bytes=0-" };
       const asked = ["/admin/v1/copy", "/admin/v1/activity", "/status"].flatMap((path) => [
-        fetch(path),
-        fetch(path, { headers: disguise, referrerPolicy: "no-referrer", cache: "no-store" }),
+        [path, {}],
+        [path, { headers: disguise, referrerPolicy: "no-referrer", cache: "no-store" }],
       ]);
-      asked.push(fetch("/v2/pipeline", { method: "POST", body: '{"requests": []}' }));
-      return [...new Set((await Promise.all(asked)).map(({ status }) => status))];
+      asked.push(["/v2/pipeline", { method: "POST", body: '{"requests": []}' }]);
+      const found = new Set();
+      for (const [path, options] of asked) {
+        let response;
+        do {
+          response = await fetch(path, options);
+          await response.arrayBuffer();
+        } while (response.status === 503);
+        found.add(response.status);
+      }
+      return [...found];
     });
   };
   assert.deepEqual(await statuses("rebound.test"), [403]);
