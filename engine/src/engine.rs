@@ -351,6 +351,17 @@ impl Engine {
         self.shared.facts.get().version()
     }
 
+    /// A feature of the schema that a node of version 0.1.0 cannot use.
+    pub fn new_schema_feature(&self) -> Option<&'static str> {
+        self.shared.facts.get().of_gate().new_form()
+    }
+
+    /// The replicas of this node that may run version 0.1.0. Blocks.
+    pub fn older_members(&self) -> Result<Vec<String>> {
+        let _pass = self.store().gate().enter();
+        crate::threads::members::older(&mut self.store().reader()?)
+    }
+
     /// The data directory and its connections.
     pub fn store(&self) -> &Store {
         &self.shared.store

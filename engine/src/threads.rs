@@ -18,6 +18,7 @@ pub(crate) mod journal;
 pub(crate) mod keeper;
 mod keys;
 pub(crate) mod known;
+pub(crate) mod members;
 mod passing;
 pub(crate) mod queue;
 pub(crate) mod read_queue;

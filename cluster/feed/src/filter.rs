@@ -57,5 +57,8 @@ impl Tables {
 
 /// False for the tables of Tidegate and of the engine, and for temporary tables of MySQL clients.
 pub(crate) fn is_public(table: &str) -> bool {
-    names::is_user(table) && !HIDDEN.contains(&table) && Mark::read(table).is_none()
+    names::is_user(table)
+        && !names::is_auxiliary(table)
+        && !HIDDEN.contains(&table)
+        && Mark::read(table).is_none()
 }

@@ -38,7 +38,7 @@ impl Refusal {
 
 /// All refusals, in the order of the documentation.
 pub fn all() -> &'static [Refusal] {
-    &ALL
+    ALL
 }
 
 pub(crate) const UPDATE_OR_REPLACE: Refusal = Refusal {
@@ -127,6 +127,13 @@ pub(crate) const GENERATED_COLUMN: Refusal = Refusal {
     what: "generated columns",
     why: "replicas write every column of a row, and a generated one takes no value",
     instead: "compute the value in a view, in an expression index, or when writing",
+};
+
+pub(crate) const OLDER_MEMBER: Refusal = Refusal {
+    reason: "older_member",
+    what: "the first schema object of a kind that version 0.1.0 lacks, while a replica may run that version",
+    why: "the replica runs a version without this feature, or has not connected since it was upgraded",
+    instead: "upgrade and start it, or remove it with `tidegate forget`",
 };
 
 pub(crate) const VIRTUAL_TABLE: Refusal = Refusal {
@@ -411,7 +418,7 @@ pub(crate) const STATEMENT: Refusal = Refusal {
     instead: "see docs/sql.md for what runs",
 };
 
-static ALL: [Refusal; 49] = [
+static ALL: &[Refusal] = &[
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
     REPLACE_FIRES_UPDATE,
@@ -423,6 +430,7 @@ static ALL: [Refusal; 49] = [
     ANALYZE,
     WITHOUT_ROWID,
     GENERATED_COLUMN,
+    OLDER_MEMBER,
     VIRTUAL_TABLE,
     MATERIALIZED_VIEW,
     CUSTOM_TYPE,

@@ -34,7 +34,7 @@ impl SchemaFacts {
     pub fn from_texts(texts: impl IntoIterator<Item = (String, String)>) -> Self {
         let mut facts = Self::default();
         for (name, sql) in texts {
-            if let Err(error) = facts.add_stored(&sql) {
+            if let Err(error) = facts.add_stored(&name, &sql) {
                 facts.object(&name, &error);
             }
         }
@@ -49,6 +49,7 @@ impl SchemaFacts {
     /// The schema as it would be after this statement. Names that do not exist are passed
     /// over: whether the statement succeeds is the engine's to say.
     pub(super) fn apply(&mut self, statement: &Stmt) {
+        self.note_form(statement);
         match statement {
             Stmt::CreateTable { tbl_name, body, .. } => {
                 let table = table_facts(tbl_name.name.as_str(), body);
@@ -111,9 +112,12 @@ impl SchemaFacts {
         super::reach::unsafe_bodies(self)
     }
 
-    fn add_stored(&mut self, sql: &str) -> Result<()> {
+    fn add_stored(&mut self, name: &str, sql: &str) -> Result<()> {
         let mut statement = parse(sql)?;
         self.apply(&statement);
+        if names::is_auxiliary(name) {
+            return Ok(());
+        }
         match ddl::check(&mut statement, self, Place::Stored)? {
             Some(_) => Ok(()),
             // A virtual table, a materialised view: never let through, so not in a file.

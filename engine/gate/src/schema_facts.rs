@@ -24,6 +24,8 @@ pub struct SchemaFacts {
     pub(super) triggers: BTreeMap<String, TriggerFacts>,
     pub(super) indexes: BTreeMap<String, IndexFacts>,
     pub(super) objections: Vec<Objection>,
+    /// A feature in use that version 0.1.0 lacks.
+    pub(super) new_form: Option<&'static str>,
     /// Some view is written out, or may be.
     pub(super) writes_out: bool,
     /// Some foreign key may be of a form that the engine cannot enforce.

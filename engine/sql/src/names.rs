@@ -2,7 +2,7 @@
 //!
 //! Clients neither see nor name internal objects. Three internal tables are replicated as ordinary
 //! rows ([`DDL_TABLE`], [`HISTORY_TABLE`], [`ANSWERS_TABLE`]); every other one is local to its
-//! node.
+//! node, except for [`AUXILIARY`] objects.
 
 /// The engine's change-capture table, made lazily by the engine itself.
 pub const CAPTURE_TABLE: &str = "turso_cdc";
@@ -27,6 +27,10 @@ pub const SLOTS_TABLE: &str = "_tidegate_slots";
 /// Names with capitals as they were declared, by the folded ones that the engine stores. Local to
 /// the node.
 pub const NAMES_TABLE: &str = "_tidegate_names";
+
+/// The prefix of tables, indexes and triggers that implement a feature of a user's schema. They are replicated,
+/// compared and backed up as part of that schema, but clients neither see nor name them.
+pub const AUXILIARY: &str = "_tidegate_aux_";
 
 /// The planner's statistics. Only an imported file has them.
 pub const STATISTICS_TABLE: &str = "sqlite_stat1";
@@ -65,6 +69,12 @@ pub fn is_internal(name: &str) -> bool {
     has_prefix(name, "_tidegate_") || has_prefix(name, "turso_cdc") || has_prefix(name, "__turso_")
 }
 
+/// True for an [`AUXILIARY`] object.
+#[inline]
+pub fn is_auxiliary(name: &str) -> bool {
+    has_prefix(name, AUXILIARY)
+}
+
 /// True for names that the engine keeps for its own catalogue.
 #[inline]
 pub fn is_reserved(name: &str) -> bool {
@@ -74,14 +84,13 @@ pub fn is_reserved(name: &str) -> bool {
 /// True for tables whose rows a batch carries: a user's table or a replicated internal one.
 #[inline]
 pub fn is_replicated(name: &str) -> bool {
-    !(is_internal(name) || is_reserved(name))
-        || [DDL_TABLE, HISTORY_TABLE, ANSWERS_TABLE].contains(&name)
+    is_user(name) || [DDL_TABLE, HISTORY_TABLE, ANSWERS_TABLE].contains(&name)
 }
 
-/// True for a user's own table.
+/// True for an object of the user's schema: its own, or an [`AUXILIARY`] one.
 #[inline]
 pub fn is_user(name: &str) -> bool {
-    !is_internal(name) && !is_reserved(name)
+    (!is_internal(name) && !is_reserved(name)) || is_auxiliary(name)
 }
 
 /// Names compare without regard to ASCII case, as in SQLite.

@@ -25,6 +25,8 @@ const STEPPED_DOWN: &str = "stepped_down";
 const FOLLOWED: &str = "followed";
 const RESTORED_FROM: &str = "restored_from";
 const DEFAULTS_FILLED: &str = "defaults_filled";
+/// With the name of a replica behind it.
+const UPGRADED: &str = "upgraded:";
 
 /// A cluster's identity: made once, at the first opening of its history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -154,6 +156,20 @@ pub(crate) fn defaults_filled(source: &mut impl Reads) -> Result<Option<i64>> {
 /// Notes that mark.
 pub(crate) fn set_defaults_filled(connection: &mut Connection, mark: i64) -> Result<()> {
     write(connection, DEFAULTS_FILLED, &Value::Integer(mark))
+}
+
+/// True when this replica supported the schema features of version 0.2.0 the last time that it connected.
+pub fn is_upgraded(source: &mut impl Reads, node: &str) -> Result<bool> {
+    Ok(read(source, &format!("{UPGRADED}{node}"))?.is_some())
+}
+
+/// Notes whether it does.
+pub fn set_upgraded(connection: &mut Connection, node: &str, is_upgraded: bool) -> Result<()> {
+    let key = format!("{UPGRADED}{node}");
+    match is_upgraded {
+        true => write(connection, &key, &Value::Integer(1)),
+        false => remove(connection, &key),
+    }
 }
 
 pub(crate) fn fill_random(bytes: &mut [u8]) -> Result<()> {

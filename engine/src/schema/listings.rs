@@ -154,7 +154,7 @@ fn schema(inside: &mut Inside) -> Rows {
         "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema WHERE type <> 'trigger'";
     inside.read(sql, &[], |row| {
         let (kind, name, table) = (row.text(0)?, row.text(1)?, row.text(2)?);
-        if is_visible(table, is_counting) {
+        if is_visible(table, is_counting) && !names::is_auxiliary(name) {
             let stored = row.get(4).as_text();
             let text = stored.map(|stored| texts.shown(kind, name, stored, &names));
             let name = match kind {
@@ -172,7 +172,8 @@ fn schema(inside: &mut Inside) -> Rows {
         Ok(())
     })?;
     let triggers = triggers::trigger_set(inside)?;
-    rows.extend(triggers.iter().map(trigger_row));
+    let visible = triggers.iter().filter(|t| !names::is_auxiliary(&t.name));
+    rows.extend(visible.map(trigger_row));
     Ok(rows)
 }
 
@@ -194,7 +195,7 @@ fn sequence(inside: &mut Inside) -> Rows {
     let mut rows = Vec::new();
     inside.read("SELECT name, seq FROM sqlite_sequence", &[], |row| {
         let name = row.text(0)?;
-        if names::is_user(name) {
+        if !names::is_internal(name) {
             rows.push(vec![names.table(name).into(), row.value(1)?]);
         }
         Ok(())
@@ -230,6 +231,7 @@ fn table_columns(inside: &mut Inside, which: &str, table: &str) -> Rows {
 fn index_list(inside: &mut Inside, table: &str) -> Rows {
     let (names, table) = (inside.names()?, fold(table));
     let mut rows = pragma(inside, "index_list", Some(&table))?;
+    rows.retain(|row| !row[1].as_text().is_some_and(names::is_auxiliary));
     for row in &mut rows {
         row[1] = names
             .index(row[1].as_text().unwrap_or_default(), &table)

@@ -23,6 +23,7 @@ use crate::threads::dependents::Dependents;
 use crate::threads::drop_column::KeyColumn;
 use crate::threads::facts::Facts;
 use crate::threads::keys;
+use crate::threads::members;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
 
 /// The savepoint in which a connection is primed. Clients cannot name it.
@@ -137,6 +138,7 @@ fn run_schema_statement(
     let sql = statement.sql();
     let run = |connection: &mut Connection, _| logged::run_ddl(connection, sql).map(drop);
     let parsed = ddl::parse_one(sql)?;
+    members::check_statement(connection, gate.facts.of_gate(), &parsed)?;
     connection.supervise(Interval::Usual);
     if let Stmt::DropTable { .. } = parsed {
         let schema = gate.facts.of_gate();

@@ -150,7 +150,7 @@ pub struct Hello {
     /// Position the follower has durably applied.
     #[prost(uint64, tag = "5")]
     pub applied_seq: u64,
-    /// Names of optional behaviour. Version 1 defines none; unknown ones are ignored.
+    /// Names of optional behaviour. Followers send "schema-2"; unknown ones are ignored.
     #[prost(string, repeated, tag = "6")]
     pub capabilities: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// 16 random bytes, made at each start of the process: tells a node that reconnects from

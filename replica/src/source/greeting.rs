@@ -51,9 +51,9 @@ pub struct Incoming {
 impl Incoming {
     /// Reads the first message, starts the source's thread, and passes on what follows.
     pub async fn run(mut self) {
-        let hello = match self.hello().await {
-            Ok(hello) => match self.caller.check(hello.node.as_str()) {
-                Ok(()) => hello,
+        let (hello, is_upgraded) = match self.hello().await {
+            Ok((hello, is_upgraded)) => match self.caller.check(hello.node.as_str()) {
+                Ok(()) => (hello, is_upgraded),
                 Err(status) => return drop(self.outbound.send(Err(status)).await),
             },
             Err(error) => {
@@ -69,7 +69,7 @@ impl Incoming {
         let stop = self.stop.clone();
         self.watch_engine();
         let heard_ms = Arc::new(AtomicU64::new(0));
-        if let Err(error) = self.spawn(hello, inbound, heard_ms.clone()) {
+        if let Err(error) = self.spawn(hello, is_upgraded, inbound, heard_ms.clone()) {
             tracing::error!(%error, "cannot start a thread for a replica");
             return;
         }
@@ -80,12 +80,14 @@ impl Incoming {
         }
     }
 
-    async fn hello(&mut self) -> Result<Hello> {
+    /// With whether the follower supports the schema features of version 0.2.0.
+    async fn hello(&mut self) -> Result<(Hello, bool)> {
         let deadline = self.peer.settings.dial_deadline;
         let first = tokio::time::timeout(deadline, self.messages.message()).await;
         let first = first.map_err(|_| Error::network("no Hello in time"))??;
+        let is_upgraded = first.as_ref().is_some_and(Hello::is_of_upgraded);
         match first.map(FromFollower::decode).transpose()? {
-            Some(FromFollower::Hello(hello)) => Ok(hello),
+            Some(FromFollower::Hello(hello)) => Ok((hello, is_upgraded)),
             _ => Err(Error::protocol("the first message is not Hello")),
         }
     }
@@ -107,13 +109,20 @@ impl Incoming {
         });
     }
 
-    fn spawn(&self, hello: Hello, inbound: Inbound, heard_ms: Arc<AtomicU64>) -> Result<()> {
+    fn spawn(
+        &self,
+        hello: Hello,
+        is_upgraded: bool,
+        inbound: Inbound,
+        heard_ms: Arc<AtomicU64>,
+    ) -> Result<()> {
         let serving = Serving {
             peer: self.peer.clone(),
             engine: self.engine.clone(),
             outbound: self.outbound.clone(),
             stop: self.stop.clone(),
             heard_ms,
+            is_upgraded,
             runtime: Handle::current(),
         };
         std::thread::Builder::new()
@@ -157,6 +166,8 @@ struct Serving {
     outbound: Outbound,
     stop: CancellationToken,
     heard_ms: Arc<AtomicU64>,
+    /// The follower supports the schema features of version 0.2.0.
+    is_upgraded: bool,
     runtime: Handle,
 }
 
@@ -209,7 +220,13 @@ impl Serving {
             // Its word belongs to a later primary already.
             Admission::Refused(Refusal::Fenced)
         } else {
-            admit(&ours, facts, &hello.standing)
+            match admit(&ours, facts, &hello.standing) {
+                refused @ Admission::Refused(_) => refused,
+                _ if !self.is_upgraded && self.engine.new_schema_feature().is_some() => {
+                    Admission::Refused(Refusal::Protocol)
+                }
+                admission => admission,
+            }
         };
         let (greeting, attached) = match (verdict, ours.cluster) {
             (Admission::Accepted, Some(cluster)) => match self.attach(hello)? {
@@ -245,6 +262,7 @@ impl Serving {
         let followers = &self.peer.followers;
         match followers.attach_member(hello, &self.stop) {
             Ok(attached) => {
+                slots::note_version(&self.engine, &hello.node, self.is_upgraded)?;
                 slots::save(&self.engine, followers, &hello.node)?;
                 Ok(Ok(attached))
             }
@@ -302,6 +320,10 @@ impl Serving {
             ),
             Refusal::Itself => {
                 "a node cannot replicate from itself, or from a node of the same name".to_owned()
+            }
+            Refusal::Protocol if hello.protocol_version == PROTOCOL_VERSION => {
+                let feature = self.engine.new_schema_feature().unwrap_or("a feature");
+                format!("the database uses {feature}, which your version does not support; upgrade")
             }
             Refusal::Protocol => format!("this node uses protocol version {PROTOCOL_VERSION}"),
             Refusal::Invalid => "the handshake is not valid".to_owned(),

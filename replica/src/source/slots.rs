@@ -12,6 +12,7 @@
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use tidegate_engine::adapter::Connection;
 use tidegate_engine::log::meta;
 use tidegate_engine::log::openings;
 use tidegate_engine::log::slots::{self, SLOTS_MAX, slots};
@@ -338,6 +339,24 @@ pub fn save(engine: &Engine, followers: &Arc<Followers>, node: &NodeId) -> Resul
         followers.save_with(&node, |slots| slots::store(connection, slots))
     });
     Ok(saved?)
+}
+
+/// Records whether a node supports the schema features of version 0.2.0, if that has changed. Blocks.
+pub(crate) fn note_version(engine: &Engine, node: &NodeId, is_upgraded: bool) -> Result<()> {
+    let pass = engine.store().gate().enter();
+    let was_upgraded = meta::is_upgraded(&mut engine.store().reader()?, node.as_str())?;
+    drop(pass);
+    if was_upgraded == is_upgraded {
+        return Ok(());
+    }
+    let name = node.to_string();
+    let note =
+        move |connection: &mut Connection| meta::set_upgraded(connection, &name, is_upgraded);
+    match engine.with_permit(move |connection| connection.in_transaction(note)) {
+        // A full disk must not stop replication. Without the record, those features are refused.
+        Err(EngineError::NoSpace(_)) if is_upgraded => Ok(()),
+        noted => Ok(noted?),
+    }
 }
 
 /// Holds the log for a node that is about to be given a copy, so that the node that receives it can be

@@ -8,6 +8,9 @@ use crate::error::{Error, Result};
 use crate::history::{History, Refusal, SnapshotReason, Standing};
 use crate::ids::{BootId, ClusterId, Epoch, NodeId};
 
+/// The capability of a follower that can apply and serve the schema features of version 0.2.0.
+const SCHEMA_FEATURES: &str = "schema-2";
+
 /// A follower introduces itself.
 #[derive(Debug, Clone)]
 pub struct Hello {
@@ -69,6 +72,12 @@ pub struct Refused {
 }
 
 impl Hello {
+    /// True for the first message of a follower that supports the schema features of version 0.2.0.
+    pub(crate) fn is_of_upgraded(message: &pb::FollowerMessage) -> bool {
+        matches!(&message.kind, Some(pb::follower_message::Kind::Hello(hello))
+            if hello.capabilities.iter().any(|name| name == SCHEMA_FEATURES))
+    }
+
     pub(super) fn decode(hello: pb::Hello) -> Result<Self> {
         let cluster = cluster(&hello.cluster_id)?;
         let history = history(hello.history)?;
@@ -107,7 +116,7 @@ impl Hello {
             node_id: self.node.to_string(),
             history: put_history(&self.standing.history),
             applied_seq: self.standing.seq.get(),
-            capabilities: Vec::new(),
+            capabilities: vec![SCHEMA_FEATURES.to_owned()],
             boot_id: self.boot.bytes().to_vec(),
             promised_epoch: self.promised.get(),
             member_id: self.member,

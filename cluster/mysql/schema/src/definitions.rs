@@ -159,7 +159,8 @@ impl Definitions {
         let [schema, definitions] = answers;
         for row in schema {
             let (kind, name, sql) = (text(row.first()), text(row.get(1)), text(row.get(3)));
-            let hidden = !names::is_user(&name) || names::same(&name, TABLE);
+            let hidden =
+                !names::is_user(&name) || names::is_auxiliary(&name) || names::same(&name, TABLE);
             found.is_kept |= kind == "table" && names::same(&name, TABLE);
             if kind == "trigger" && !hidden {
                 found.triggers.push((text(row.get(2)), sql));

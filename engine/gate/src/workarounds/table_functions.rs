@@ -155,7 +155,7 @@ fn is_call(source: &SelectTable) -> bool {
         SelectTable::TableCall(..) => true,
         SelectTable::Table(name, ..) => {
             let name = name.name.as_str();
-            names::is_internal(name) || names::is_reserved(name)
+            !names::is_user(name)
         }
         _ => false,
     }

@@ -55,6 +55,13 @@ fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
     finals::write_sequences(connection, &sequences)?;
     let counter = [names::CAPTURE_TABLE.into()];
     connection.execute("DELETE FROM sqlite_sequence WHERE name = ?", &counter)?;
+    let sql = "SELECT type, name FROM sqlite_schema WHERE type IN ('index', 'trigger')";
+    for row in connection.query_all(sql, &[])? {
+        let [kind, name] = [0, 1].map(|at| row[at].as_text().unwrap_or_default());
+        if names::is_auxiliary(name) {
+            connection.execute(&format!("DROP {kind} {}", names::quote(name)), &[])?;
+        }
+    }
     let sql = "SELECT name FROM sqlite_schema WHERE type = 'table'";
     for row in connection.query_all(sql, &[])? {
         let name = row[0].as_text().unwrap_or_default();

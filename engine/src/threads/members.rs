@@ -1,0 +1,40 @@
+//! Features that wait until every replica supports them (ADR 225).
+
+use turso_parser::ast::Stmt;
+
+use crate::adapter::Connection;
+use crate::error::Result;
+use crate::log::meta;
+use crate::log::slots::{self, SlotState};
+use crate::statement_gate::{SchemaFacts, unsupported_by};
+
+/// The replicas with an active replication slot that may run version 0.1.0.
+pub(crate) fn older(connection: &mut Connection) -> Result<Vec<String>> {
+    let mut older = Vec::new();
+    for slot in slots::slots(connection)? {
+        if slot.state == SlotState::Active && !meta::is_upgraded(connection, &slot.node)? {
+            older.push(slot.node);
+        }
+    }
+    Ok(older)
+}
+
+/// Refuses a feature while there is such a replica.
+pub(crate) fn check(connection: &mut Connection, feature: &str) -> Result<()> {
+    match older(connection)?.as_slice() {
+        [] => Ok(()),
+        older => Err(unsupported_by(feature, older)),
+    }
+}
+
+/// The same for the first schema statement with such a feature. After it, those replicas cannot connect.
+pub(crate) fn check_statement(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    statement: &Stmt,
+) -> Result<()> {
+    match (facts.new_form(), facts.new_form_after(statement)) {
+        (None, Some(feature)) => check(connection, feature),
+        _ => Ok(()),
+    }
+}
