@@ -29,6 +29,7 @@ mod spared;
 mod spilled;
 mod statements;
 mod supervised;
+mod text_children;
 mod translate;
 
 use std::num::NonZeroUsize;

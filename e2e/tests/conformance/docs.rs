@@ -55,8 +55,9 @@ statement (EXPLAIN shows how) or rejects it.
 - Foreign keys are enforced unless the session or the configuration disables them. As in SQLite, NO ACTION
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
   it orphans a row under a deferred key, and treats RESTRICT as NO ACTION.
-- Give a child column a type. If it has none and holds a number as text, such as `'1'`, the engine can miss that row
-  when its numeric parent is deleted or changed, and leave an orphan.
+- Give a child column a numeric type if its parent is numeric. Otherwise it can hold the key as text, such as `'1'`.
+  Deleting a parent then scans the child table, as in SQLite, and REPLACE and DROP TABLE fail with a foreign key
+  violation where SQLite would apply the ON DELETE action to such a row.
 - The check of deferred keys at COMMIT has its own timeout: `sql.statement_timeout`, or `sql.write_timeout`
   outside a transaction. On timeout, the transaction is rolled back with `SQLITE_INTERRUPT`.
   If the transaction also creates, alters or drops a table of such a key, the check can read the whole child table.

@@ -5,8 +5,11 @@
 //! gate asks each foreign key of the schema itself. The same queries decide where the engine miscounts
 //! violations (`threads/keys.rs`).
 
+use turso_parser::ast::RefAct;
+
 use super::schema_facts::{ForeignKey, SchemaFacts, TableFacts};
 use super::syntax::sql_error;
+use super::types::Affinity;
 use crate::error::Result;
 use crate::names;
 
@@ -28,6 +31,14 @@ impl SchemaFacts {
     /// Every foreign key.
     pub fn references(&self) -> impl Iterator<Item = Reference<'_>> {
         self.tables().flat_map(|child| self.references_of(child))
+    }
+
+    /// The tables that a [mixed](Reference::is_mixed) key refers to.
+    pub fn parents_of_mixed_keys(&self) -> &[String] {
+        self.parents_of_mixed_keys.get_or_init(|| {
+            let mixed = self.references().filter(Reference::is_mixed);
+            mixed.map(|mixed| mixed.key.parent.clone()).collect()
+        })
     }
 
     /// Released versions could drop a column and leave its key behind. Such a key means nothing.
@@ -52,6 +63,13 @@ impl TableFacts {
         names.iter().all(is_known)
     }
 
+    fn is_numeric(&self, column: &str) -> bool {
+        let mut columns = self.columns.iter().zip(&self.types);
+        let found = columns.find(|(name, _)| names::same(name, column));
+        // Any other name is the row id.
+        found.is_none_or(|(_, declared)| declared.affinity == Affinity::Number)
+    }
+
     /// True when a key names several columns of its parent, whose order may matter to the engine.
     pub(super) fn has_irregular_key(&self) -> bool {
         let mut keys = self.foreign_keys.iter();
@@ -71,6 +89,41 @@ impl<'f> Reference<'f> {
     /// True when the key refers to the row id, which no UPDATE changes without deleting the row.
     pub fn is_to_row_id(&self) -> bool {
         matches!(self.parent(), Some((parent, [column])) if parent.is_row_id(column))
+    }
+
+    /// True when a child column can keep as text what its parent holds as a number, so that `'1'` and `'01'` refer
+    /// to 1. The engine can miss such children.
+    pub fn is_mixed(&self) -> bool {
+        self.mixed_columns().next().is_some()
+    }
+
+    /// True when SQLite applies an action of this key to children that the engine misses. It does so only for row
+    /// ids, and otherwise reports a violation.
+    pub fn acts_on_text(&self) -> bool {
+        let acts = |action| !matches!(action, RefAct::NoAction | RefAct::Restrict);
+        let has_action = acts(self.key.on_delete) || acts(self.key.on_update);
+        has_action && self.is_to_row_id() && self.is_mixed()
+    }
+
+    /// For each mixed column, a query that has a row if the column holds text. An index answers it at once.
+    pub fn text_probes(&self) -> impl Iterator<Item = String> {
+        let child = names::quote(&self.child.name);
+        self.mixed_columns().map(move |column| {
+            let column = names::quote(column);
+            format!("SELECT 1 FROM {child} WHERE {column} >= '' AND {column} < x'' LIMIT 1")
+        })
+    }
+
+    fn mixed_columns(&self) -> impl Iterator<Item = &'f String> {
+        let (child, key) = (self.child, self.key);
+        self.parent()
+            .into_iter()
+            .flat_map(move |(parent, columns)| {
+                let pairs = columns.iter().zip(&key.columns);
+                pairs.filter_map(move |(p, c)| {
+                    (parent.is_numeric(p) && !child.is_numeric(c)).then_some(c)
+                })
+            })
     }
 
     /// The row id and the key of each orphan.

@@ -50,6 +50,7 @@ impl SchemaFacts {
     /// over: whether the statement succeeds is the engine's to say.
     pub(super) fn apply(&mut self, statement: &Stmt) {
         self.note_form(statement);
+        self.parents_of_mixed_keys.take();
         match statement {
             Stmt::CreateTable { tbl_name, body, .. } => {
                 let table = table_facts(tbl_name.name.as_str(), body);

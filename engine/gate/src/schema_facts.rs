@@ -8,6 +8,7 @@
 //! script is judged without an engine.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use turso_parser::ast::*;
 
@@ -30,6 +31,8 @@ pub struct SchemaFacts {
     pub(super) writes_out: bool,
     /// Some foreign key may be of a form that the engine cannot enforce.
     pub(super) has_irregular_keys: bool,
+    /// See [`SchemaFacts::parents_of_mixed_keys`].
+    pub(super) parents_of_mixed_keys: OnceLock<Vec<String>>,
 }
 
 /// Something in an existing file that would not replicate.

@@ -3,7 +3,8 @@
 //! The engine counts a violation when a row loses its parent, and does not take that back when the row is deleted
 //! or changed later in the statement; each trigger and each action is judged by itself. So a statement that it
 //! refuses may leave no orphan. Such a statement runs again with the count ignored, and [`orphans`] decides.
-//! Statements that the engine accepts cost nothing more, but for FAIL and the REPLACE of a parent.
+//! Statements that the engine accepts cost nothing more, but for FAIL, the REPLACE of a parent, and the parents of
+//! children that can hold their key as text.
 //!
 //! Its count for deferred keys errs in both directions, so [`deferred`] checks them at COMMIT.
 //! Decision 120 has the reasons.
@@ -22,7 +23,7 @@ use crate::error::{Error, Result};
 use crate::log::logged;
 use crate::names;
 use crate::statement_gate::{
-    Kind, Reference, SchemaFacts, may_fire_triggers, replaced_by_triggers,
+    Kind, Reference, SchemaFacts, can_reach, may_fire_triggers, replaced_by_triggers,
 };
 use crate::stored_text;
 use crate::threads::statement::Statement;
@@ -34,6 +35,17 @@ pub(crate) use deferred::commit;
 /// The savepoint around a statement that may have to be undone. Clients cannot name it.
 const SAVEPOINT: &str = "\"_tidegate_keys\"";
 const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
+
+/// What must be checked when the engine accepts a statement.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Check {
+    /// Whether its count of violations can be trusted.
+    Count,
+    /// Also that it missed no child that holds its key as text.
+    Children,
+    /// Also under deferred keys, if their actions apply to such children.
+    Actions,
+}
 
 /// Runs a statement that writes rows or drops a table. `attempt` runs it once within a time, and may be called
 /// several times; only the last call leaves anything behind.
@@ -48,13 +60,30 @@ pub(crate) fn run<T>(
         return attempt(connection, time_max);
     }
     let mut has_kept_rows = false;
-    let attempt = |connection: &mut Connection, time_max| {
+    let mut attempt = |connection: &mut Connection, time_max| {
         let outcome = attempt(connection, time_max);
         has_kept_rows = connection.has_kept_rows();
         outcome
     };
+    let limit = (Instant::now(), time_max);
     let outcome = with_regular(connection, facts, |connection| {
-        run_checked(connection, facts, statement, time_max, attempt)
+        let misses = may_miss_children(statement, facts);
+        let is_write = matches!(statement.inspected.kind, Kind::Write(_));
+        let check = match misses {
+            true if is_write && facts.references().any(|r| r.acts_on_text()) => Check::Actions,
+            true => Check::Children,
+            false => Check::Count,
+        };
+        let mut run = |connection: &mut Connection, check| {
+            run_checked(connection, facts, statement, limit, check, &mut attempt)
+        };
+        let outcome = run(connection, check);
+        let is_violation = outcome.as_ref().is_err_and(|e| e.code() == VIOLATION);
+        let stands = !connection.is_broken() && !connection.is_autocommit();
+        match check == Check::Actions && is_violation && stands {
+            true => connection.with_actions_on_text(|connection| run(connection, Check::Children)),
+            false => outcome,
+        }
     });
     // The statements that checked it have overwritten this.
     connection.set_kept_rows(has_kept_rows && outcome.as_ref().is_err_and(is_constraint));
@@ -65,17 +94,21 @@ fn run_checked<T>(
     connection: &mut Connection,
     facts: &SchemaFacts,
     statement: &Statement,
-    time_max: Duration,
+    (started, time_max): (Instant, Duration),
+    check: Check,
     mut attempt: impl FnMut(&mut Connection, Duration) -> Result<T>,
 ) -> Result<T> {
-    let started = Instant::now();
     let search = |connection: &mut Connection| {
-        let search = search_for(statement, facts, logged::head(connection)?);
+        let search = search_for(statement, facts, check, logged::head(connection)?);
         search.map(|search| search.limited(started, time_max))
     };
     let keeps_rows = may_keep_rows(statement, facts);
-    let outcome = if may_cancel_violations(statement, facts) {
-        let search = search(connection)?;
+    let cancels = may_cancel_violations(statement, facts);
+    let outcome = if cancels || check != Check::Count {
+        let search = match cancels {
+            true => search(connection)?,
+            false => search(connection)?.for_missed_children(),
+        };
         let run = |c: &mut Connection| in_time_left(&search, |left| attempt(c, left));
         undone_on_error(connection, |connection| judge(connection, &search, run))
     } else if keeps_rows {
@@ -196,7 +229,12 @@ fn judge<T>(
 }
 
 /// Deferred keys wait for COMMIT, but not for a parent that is dropped: the engine's count knows nothing of that.
-fn search_for<'f>(statement: &Statement, facts: &'f SchemaFacts, from: Seq) -> Result<Search<'f>> {
+fn search_for<'f>(
+    statement: &Statement,
+    facts: &'f SchemaFacts,
+    check: Check,
+    from: Seq,
+) -> Result<Search<'f>> {
     let dropped = match statement.inspected.kind {
         Kind::Ddl(_) => match DdlEffect::of(statement.sql())? {
             DdlEffect::DropTable(table) => Some(table),
@@ -206,7 +244,9 @@ fn search_for<'f>(statement: &Statement, facts: &'f SchemaFacts, from: Seq) -> R
     };
     let is_due = |reference: &Reference<'_>| {
         let is_its_parent = |table: &str| names::same(table, &reference.key.parent);
-        !reference.key.deferred || dropped.as_deref().is_some_and(is_its_parent)
+        !reference.key.deferred
+            || dropped.as_deref().is_some_and(is_its_parent)
+            || check == Check::Actions && reference.acts_on_text()
     };
     let references = facts.references().filter(is_due).collect();
     // A schema statement is supervised as a whole.
@@ -234,6 +274,18 @@ fn may_cancel_violations(statement: &Statement, facts: &SchemaFacts) -> bool {
         || info.sets_off_more
             && (replaced_by_triggers(facts, &info.table, replaces).iter())
                 .any(|table| is_parent(table, facts))
+}
+
+/// The engine looks for the children of a parent by the type of the child's column, where SQLite compares numbers.
+fn may_miss_children(statement: &Statement, facts: &SchemaFacts) -> bool {
+    let mut parents = facts.parents_of_mixed_keys().iter();
+    let Kind::Write(info) = &statement.inspected.kind else {
+        return parents.next().is_some();
+    };
+    parents.any(|parent| {
+        names::same(parent, &info.table) && !write::only_adds_rows(statement.sql())
+            || info.sets_off_more && can_reach(facts, &info.table, parent)
+    })
 }
 
 /// FAIL keeps the rows before its error, and the engine then forgets their violations.

@@ -52,6 +52,22 @@ fn keys_switched_off_in_a_running_statement_keep_their_actions_and_lose_their_co
 }
 
 #[test]
+fn a_child_that_holds_its_key_as_text_is_missed() {
+    let bed = Bed::new();
+    let statements = [
+        "CREATE TABLE p(id INTEGER PRIMARY KEY)",
+        "CREATE TABLE cascading(p REFERENCES p ON DELETE CASCADE)",
+        "CREATE TABLE indexed_child(p TEXT UNIQUE REFERENCES p)",
+        "INSERT INTO p VALUES (1)",
+        "INSERT INTO cascading VALUES ('1')",
+        "INSERT INTO indexed_child VALUES ('01')",
+        "DELETE FROM p",
+    ];
+    let mut connection = enforcing(&bed, &statements);
+    assert_eq!(texts(&mut connection, "SELECT p FROM cascading"), ["1"]);
+}
+
+#[test]
 fn a_deferred_key_counts_one_violation_for_all_children_in_an_index() {
     let bed = Bed::new();
     let statements = [

@@ -213,6 +213,52 @@ async fn old_orphans_stop_nothing_and_excuse_no_new_one() {
 }
 
 #[tokio::test]
+async fn a_child_that_holds_its_key_as_text_keeps_its_parent() {
+    let setup = "CREATE TABLE p(id INTEGER PRIMARY KEY, n INT UNIQUE)
+        CREATE TABLE untyped(p UNIQUE REFERENCES p)
+        CREATE TABLE padded(p TEXT UNIQUE REFERENCES p)
+        CREATE TABLE by_number(n REFERENCES p(n) ON DELETE CASCADE)
+        CREATE TABLE requests(p)
+        CREATE TRIGGER removal AFTER INSERT ON requests BEGIN DELETE FROM p WHERE id = NEW.p; END
+        INSERT INTO p VALUES (1, 10), (2, 20), (3, 30), (4, 40)
+        INSERT INTO untyped VALUES ('1')
+        INSERT INTO padded VALUES ('02')
+        INSERT INTO by_number VALUES ('30')";
+    let script = "!DELETE FROM p WHERE id = 1
+        !UPDATE p SET id = 9 WHERE id = 2
+        !DELETE FROM p WHERE id = 3
+        !INSERT INTO requests VALUES (1)
+        !REPLACE INTO p VALUES (9, 20)
+        !DROP TABLE p
+        UPDATE p SET n = 11 WHERE id = 1
+        INSERT INTO requests VALUES (4)";
+    as_sqlite(setup, script).await;
+}
+
+#[tokio::test]
+async fn actions_apply_to_children_that_hold_a_row_id_as_text() {
+    for when in ["", "DEFERRABLE INITIALLY DEFERRED"] {
+        let setup = format!(
+            "CREATE TABLE p(id INTEGER PRIMARY KEY)
+            CREATE TABLE a(id INTEGER PRIMARY KEY, p REFERENCES p ON DELETE CASCADE ON UPDATE CASCADE {when})
+            CREATE TABLE b(p TEXT DEFAULT 3 REFERENCES p ON DELETE SET NULL ON UPDATE SET DEFAULT {when})
+            CREATE TABLE below(a BLOB REFERENCES a ON DELETE CASCADE)
+            CREATE INDEX b_p ON b(p)
+            INSERT INTO p VALUES (1), (2), (3)
+            INSERT INTO a VALUES (1, '1'), (2, 1), (3, '2'), (4, '3')
+            INSERT INTO b VALUES ('01'), ('1'), ('2.0')
+            INSERT INTO below VALUES ('1'), (2), ('4')"
+        );
+        let script = "DELETE FROM p WHERE id = 1 RETURNING id
+            SELECT changes()
+            UPDATE p SET id = 7 WHERE id = 2
+            CREATE TABLE later(x)
+            SELECT count(*) FROM sqlite_schema WHERE type = 'trigger'";
+        as_sqlite(&setup, script).await;
+    }
+}
+
+#[tokio::test]
 async fn or_fail_keeps_no_orphan() {
     as_sqlite(
         "CREATE TABLE p(id INTEGER PRIMARY KEY)

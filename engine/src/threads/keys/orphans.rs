@@ -42,6 +42,8 @@ pub(super) struct Search<'f> {
     time_max: Duration,
     /// Of the write that it checks. A COMMIT cannot be killed.
     kill: Option<Arc<Cancel>>,
+    /// The engine's count of violations is right, but for children that hold a number as text.
+    trusts_count: bool,
 }
 
 /// What the change did to the tables of one key.
@@ -88,12 +90,20 @@ impl<'f> Search<'f> {
             started: Instant::now(),
             time_max: Duration::ZERO,
             kill: None,
+            trusts_count: false,
         }
     }
 
     /// Ends the search when this statement is killed. It must not be supervised already.
     pub(super) fn killed_by(self, kill: Option<Arc<Cancel>>) -> Self {
         Self { kill, ..self }
+    }
+
+    /// Looks only for children that the engine misses because they hold a number as text.
+    pub(super) fn for_missed_children(mut self) -> Self {
+        self.references.retain(Reference::is_mixed);
+        self.trusts_count = true;
+        self
     }
 
     /// Ends the search so long after a moment.
@@ -162,6 +172,9 @@ impl<'f> Search<'f> {
         effects: &[Effect],
     ) -> Result<bool> {
         for effect in effects {
+            if self.trusts_count && !(effect.has_parents() && self.has_text(connection, effect)?) {
+                continue;
+            }
             // A row id that exists again, as after REPLACE, is the same key.
             let is_to_row_id = self.references[effect.at].is_to_row_id();
             let is_back = |key: &Vec<Value>| is_to_row_id && !key.is_empty();
@@ -352,6 +365,15 @@ impl<'f> Search<'f> {
             },
         )?;
         Ok(found)
+    }
+
+    fn has_text(&self, connection: &mut Connection, effect: &Effect) -> Result<bool> {
+        for probe in self.references[effect.at].text_probes() {
+            if self.read(connection, &probe, None, |_| Ok(ControlFlow::Break(())))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn has_more_rows(
