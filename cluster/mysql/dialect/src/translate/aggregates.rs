@@ -12,8 +12,10 @@ use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
 use super::calls::{arguments, clauses, is_distinct};
+use super::sql::{Joined, Sql, compose};
 use super::strings::{Strings, concatenated};
-use super::typed::{Typed, merged};
+use super::typed::Typed;
+use super::value_type::Type;
 
 impl Translator<'_> {
     /// `None` for a name that is no aggregate. `over` is its window clause, if it has one.
@@ -21,7 +23,7 @@ impl Translator<'_> {
         &mut self,
         name: &str,
         list: &FunctionArgumentList,
-        over: &str,
+        over: &Sql,
     ) -> Result<Option<Typed>, MysqlError> {
         if name == "count" {
             return self.count(list, over).map(Some);
@@ -57,7 +59,12 @@ impl Translator<'_> {
         };
         let arg = self.expression(arg)?;
         let distinct = if is_distinct(list) { "DISTINCT " } else { "" };
-        let of = |function: &str, value: String| format!("{function}({distinct}{value}){over}");
+        let of = |function: &str, value: Sql| {
+            compose(
+                "{function}({distinct}{value}){over}",
+                &[&function, &distinct, &value, &over],
+            )
+        };
         let scale = if arg.class == Class::Decimal {
             arg.kind.decimals
         } else {
@@ -75,23 +82,18 @@ impl Translator<'_> {
             // As texts, 101 hours would come before 12.
             "min" | "max" if arg.class == Class::Time => {
                 let number = of(name, arg.number());
-                Typed::new(format!("mysql_time({number})"), Class::Time)
+                Typed::new(compose("mysql_time({number})", &[&number]), Class::Time)
             }
             "min" | "max" | "any_value" => {
                 let function = if name == "max" { name } else { "min" };
                 let sql = match arg.class {
-                    Class::Bytes => format!("mysql_text({})", of(function, arg.blob())),
+                    Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
                     _ if name != "any_value" && arg.needs_folding() => {
                         self.extreme_text(&arg, |text| of(function, text))
                     }
                     _ => of(function, arg.collated()),
                 };
-                let (class, kind, binary) = merged(&[&arg]);
-                Typed {
-                    kind,
-                    binary,
-                    ..Typed::new(sql, class)
-                }
+                Typed::of(sql, Type::merged([&arg.ty]))
             }
             "sum" if exact => {
                 Typed::new(of("sum", arg.number()), Class::Decimal).with_decimals(scale)
@@ -108,7 +110,7 @@ impl Translator<'_> {
             }
             "stddev_samp" => Typed::new(of("stddev", arg.number()), Class::Double),
             "json_arrayagg" => Typed::new(
-                format!("mysql_json(json_group_array({}){over})", arg.sql),
+                compose("mysql_json(json_group_array({}){over})", &[&arg.sql, &over]),
                 Class::Json,
             ),
             _ => {
@@ -124,26 +126,29 @@ impl Translator<'_> {
         }))
     }
 
-    fn count(&mut self, list: &FunctionArgumentList, over: &str) -> Result<Typed, MysqlError> {
+    fn count(&mut self, list: &FunctionArgumentList, over: &Sql) -> Result<Typed, MysqlError> {
         let sql = match list.args.as_slice() {
             [
                 FunctionArg::Unnamed(
                     FunctionArgExpr::Wildcard | FunctionArgExpr::WildcardWithOptions(_),
                 ),
-            ] => "count(*)".to_owned(),
+            ] => Sql::fixed("count(*)"),
             _ => {
                 let args = self.expressions(arguments(list)?)?;
                 match args.as_slice() {
-                    [only] if !is_distinct(list) => format!("count({})", only.sql),
-                    [only] => format!("count(DISTINCT {})", only.identity()),
+                    [only] if !is_distinct(list) => compose("count({})", &[&only.sql]),
+                    [only] => compose("count(DISTINCT {})", &[&only.identity()]),
                     several if is_distinct(list) => {
-                        let set: Vec<String> = several
+                        let set: Vec<Sql> = several
                             .iter()
-                            .map(|arg| format!("{} IS NOT NULL", arg.operand()))
+                            .map(|arg| compose("{} IS NOT NULL", &[&arg.operand()]))
                             .collect();
-                        let all: Vec<String> = several.iter().map(as_json_key).collect();
-                        let (set, all) = (set.join(" AND "), all.join(", "));
-                        format!("count(DISTINCT CASE WHEN {set} THEN json_array({all}) END)")
+                        let all: Vec<Sql> = several.iter().map(as_json_key).collect();
+                        let (set, all) = (set.joined(" AND "), all.joined(", "));
+                        compose(
+                            "count(DISTINCT CASE WHEN {set} THEN json_array({all}) END)",
+                            &[&set, &all],
+                        )
                     }
                     _ => return Err(MysqlError::new(1064, "42000", "COUNT takes one argument")),
                 }
@@ -151,12 +156,12 @@ impl Translator<'_> {
         };
         Ok(Typed {
             aggregate: true,
-            ..Typed::new(sql + over, Class::Integer)
+            ..Typed::new(sql + over.clone(), Class::Integer)
         })
     }
 
     fn group_concat(&mut self, list: &FunctionArgumentList) -> Result<Typed, MysqlError> {
-        let mut separator = "','".to_owned();
+        let mut separator = Sql::fixed("','");
         let mut order: &[OrderByExpr] = &[];
         for clause in clauses(list) {
             match clause {
@@ -178,11 +183,11 @@ impl Translator<'_> {
         // Neither the engine's aggregate nor JSON takes bytes, and `mysql_joined` ignores case.
         let in_hex = strings.may_be_blob || (strings.counts_case && is_distinct(list));
         if in_hex {
-            value = format!("mysql_hex({value})");
-            separator = format!("mysql_hex({separator})");
+            value = compose("mysql_hex({value})", &[&value]);
+            separator = compose("mysql_hex({separator})", &[&separator]);
         }
         let sql = if order.is_empty() && !is_distinct(list) {
-            format!("group_concat({value}, {separator})")
+            compose("group_concat({value}, {separator})", &[&value, &separator])
         } else {
             let mut row = vec![value];
             let mut directions = String::from(if is_distinct(list) { "d" } else { "a" });
@@ -198,11 +203,14 @@ impl Translator<'_> {
                 row.push(key);
                 directions.push(if is_descending(by) { '-' } else { '+' });
             }
-            let rows = format!("json_group_array(json_array({}))", row.join(", "));
-            format!("mysql_joined({rows}, {separator}, '{directions}')")
+            let rows = compose("json_group_array(json_array({}))", &[&row.joined(", ")]);
+            compose(
+                "mysql_joined({rows}, {separator}, '{directions}')",
+                &[&rows, &separator, &directions],
+            )
         };
         let sql = if in_hex {
-            format!("mysql_unhex({sql})")
+            compose("mysql_unhex({sql})", &[&sql])
         } else {
             sql
         };
@@ -214,12 +222,12 @@ impl Translator<'_> {
 }
 
 /// A value that JSON can hold, and that is equal and ordered as this one.
-fn as_json_key(typed: &Typed) -> String {
+fn as_json_key(typed: &Typed) -> Sql {
     match typed.class {
         _ if typed.members.is_some() => typed.number(),
         Class::Time => typed.number(),
-        _ if Strings::of([typed]).counts_case => format!("mysql_hex({})", typed.blob()),
-        Class::Text => format!("lower({})", typed.sql),
+        _ if Strings::of([typed]).counts_case => compose("mysql_hex({})", &[&typed.blob()]),
+        Class::Text => compose("lower({})", &[&typed.sql]),
         _ => typed.identity(),
     }
 }

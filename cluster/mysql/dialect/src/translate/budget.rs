@@ -7,6 +7,7 @@ use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
 use super::scope::Source;
+use super::sql::Sql;
 
 /// In bytes written; a part counts again in each expression around it. The longest statements that the engine
 /// takes by default need about half.
@@ -49,10 +50,9 @@ impl Translator<'_> {
     /// Counts writing out all columns of a table.
     pub(super) fn spend_on_columns(&self, source: &Source) -> Result<(), MysqlError> {
         let each = STRUCTURE + 2 * source.alias.len();
-        let columns = source
-            .fields
-            .iter()
-            .map(|field| each + 3 * field.name.len());
+        let columns = source.fields.iter().map(|field| {
+            each + 3 * field.name.len() + field.ty.members.as_ref().map_or(0, Sql::len) / 8
+        });
         self.spend(each + columns.sum::<usize>())
     }
 }

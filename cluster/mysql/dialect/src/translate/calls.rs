@@ -8,9 +8,11 @@ use sqlparser::ast::{
 use super::Translator;
 use super::call_table::CALLS;
 use super::decimals::shortened;
+use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::{char_length, concatenated, replaced, string_arguments};
-use super::typed::{Shape, Typed, merged};
+use super::typed::{Shape, Typed};
 use super::value_calls::{counting_case, field};
+use super::value_type::Collation;
 
 use Class::{Decimal, Double, Integer, Json, Text};
 use tidegate_mysql_schema::column_type::Class;
@@ -48,7 +50,7 @@ impl Translator<'_> {
         if let Some(over) = &function.over {
             return self.window(&name, list, over);
         }
-        if let Some(aggregate) = self.aggregate(&name, list, "")? {
+        if let Some(aggregate) = self.aggregate(&name, list, &Sql::EMPTY)? {
             return Ok(match name.as_str() {
                 "sum" if aggregate.digits().is_none() => aggregate.exact(),
                 _ => aggregate,
@@ -101,7 +103,7 @@ impl Translator<'_> {
             ("timestampdiff", [unit, from, to]) => {
                 let unit = unit_name(unit)?;
                 let (from, to) = (self.expression(from)?, self.expression(to)?);
-                let sql = format!("mysql_diff('{unit}', {}, {})", from.sql, to.sql);
+                let sql = compose("mysql_diff('{unit}', {}, {})", &[&unit, &from.sql, &to.sql]);
                 Typed::new(sql, Integer).over([&from, &to])
             }
             ("timestampadd", [unit, amount, day]) => {
@@ -113,7 +115,7 @@ impl Translator<'_> {
                 let inner = self.expression(given)?;
                 let places = match args.get(1) {
                     Some(places) => self.expression(places)?.number(),
-                    None => "0".to_owned(),
+                    None => Sql::number(0),
                 };
                 let digits = if args.len() == 1 { Some(0) } else { digits(1) };
                 rounded(name, &inner, &places, digits)
@@ -152,43 +154,42 @@ impl Translator<'_> {
             ("replace", [text, old, new]) => replaced([text, old, new]),
             // C SQLite has `octet_length` only since 3.43.
             ("length" | "octet_length", [a]) if self.is_in_schema => {
-                Typed::new(format!("length({})", a.blob()), Integer)
+                Typed::new(compose("length({})", &[&a.blob()]), Integer)
             }
             ("char_length" | "character_length", [a]) => char_length(a),
-            ("timestamp", [a]) if a.class == Class::Moment => {
-                self.of_several(&[a], |_| a.operand())
-            }
+            ("timestamp", [a]) if a.class == Class::Moment => self.one_of(&[a], |_| a.operand()),
             ("char", [_, ..]) => self.char_call(args),
             ("replace" | "char_length" | "character_length", _) => return Err(wrong_count(name)),
-            ("if", [test, yes, no]) => self.of_several(&[yes, no], |both| {
-                format!(
+            ("if", [test, yes, no]) => self.one_of(&[yes, no], |both| {
+                compose(
                     "CASE WHEN {} THEN {} ELSE {} END",
-                    truth(test),
-                    both[0],
-                    both[1]
+                    &[&truth(test), &both[0], &both[1]],
                 )
             }),
-            ("coalesce", [only]) => self.of_several(&[only], |all| all.concat()),
+            ("coalesce", [only]) => self.one_of(&[only], |all| all.joined("")),
             ("ifnull", [_, _]) | ("coalesce", [_, ..]) => {
                 let parts: Vec<&Typed> = args.iter().collect();
-                self.of_several(&parts, |all| format!("coalesce({})", all.join(", ")))
+                self.one_of(&parts, |all| compose("coalesce({})", &[&all.joined(", ")]))
             }
             ("nullif", [a, b]) => {
                 let sql = self.null_if(a, b)?;
-                self.of_several(&[a], |value| match a.digits() {
-                    Some(_) => format!("CASE WHEN {sql} IS NOT NULL THEN {} END", value[0]),
+                self.one_of(&[a], |value| match a.digits() {
+                    Some(_) => compose(
+                        "CASE WHEN {sql} IS NOT NULL THEN {} END",
+                        &[&sql, &value[0]],
+                    ),
                     None => sql,
                 })
             }
             ("ceil" | "ceiling", [a]) => whole("ceil", a),
             ("floor", [a]) => whole("floor", a),
-            ("isnull", [a]) => Typed::new(format!("({} IS NULL)", a.operand()), Integer),
+            ("isnull", [a]) => Typed::new(compose("({} IS NULL)", &[&a.operand()]), Integer),
             ("greatest" | "least", [_, _, ..]) => self.extreme(name, args),
             ("abs", [a]) => {
                 if let Some(exact) = Self::signed_exactly("abs", a) {
                     return Ok(exact);
                 }
-                let made = self.of_several(&[a], |_| format!("abs({})", a.number()));
+                let made = self.one_of(&[a], |_| compose("abs({})", &[&a.number()]));
                 if a.class.is_number() {
                     made
                 } else {
@@ -196,9 +197,9 @@ impl Translator<'_> {
                 }
             }
             ("mod", [a, b]) => self.computed(a, &BinaryOperator::Modulo, b)?,
-            ("log", [a]) => Typed::new(format!("ln({})", a.number()), Double),
+            ("log", [a]) => Typed::new(compose("ln({})", &[&a.number()]), Double),
             ("log", [base, a]) => Typed::new(
-                format!("(ln({}) / ln({}))", a.number(), base.number()),
+                compose("(ln({}) / ln({}))", &[&a.number(), &base.number()]),
                 Double,
             ),
             ("field", [wanted, all @ ..]) if !all.is_empty() => field(wanted, all),
@@ -210,17 +211,6 @@ impl Translator<'_> {
             _ => self.by_table(name, args)?,
         };
         Ok(made.over(args))
-    }
-
-    /// A call whose value is one of these parts; `write` gets them as the type that they make together.
-    fn of_several(&self, parts: &[&Typed], write: impl FnOnce(Vec<String>) -> String) -> Typed {
-        let (class, kind, binary) = merged(parts);
-        let sql = self.one_of(parts, (class, &kind), write);
-        Typed {
-            kind,
-            binary,
-            ..Typed::new(sql, class)
-        }
     }
 
     fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
@@ -238,10 +228,14 @@ impl Translator<'_> {
         let Some((_, _, _, template, class)) = row else {
             return Err(wrong_count(name));
         };
-        let sql = fill(template, args);
+        let sql = match name {
+            "unhex" | "from_base64" => fill(template, args).marked(Trait::Decodes),
+            "addtime" | "timestamp" | "convert_tz" => fill(template, args).marked(Trait::Fraction),
+            _ => fill(template, args),
+        };
         let made = Typed::new(sql, *class);
         let keeps_case = args.first().is_some_and(|arg| match class {
-            Text => arg.binary && arg.class == Text,
+            Text => arg.is_binary() && arg.class == Text,
             // Bytes that are made of a constant yield to the collation of a column.
             Class::Bytes => matches!(arg.shape, Shape::Column),
             _ => false,
@@ -250,14 +244,7 @@ impl Translator<'_> {
         if name == "pi" {
             return Ok(made.with_decimals(6));
         }
-        Ok(if *class == Decimal {
-            made
-        } else {
-            Typed {
-                binary: keeps_case,
-                ..made
-            }
-        })
+        Ok(made.with_collation(Collation::counting_case(keeps_case)))
     }
 
     fn session_call(&mut self, name: &str, args: &[Typed]) -> Option<Typed> {
@@ -302,11 +289,14 @@ pub(super) fn whole(function: &str, inner: &Typed) -> Typed {
     } else {
         Integer
     };
-    let sql = format!("CAST({function}({}) AS INTEGER)", inner.number());
+    let sql = compose(
+        "CAST({function}({}) AS INTEGER)",
+        &[&function, &inner.number()],
+    );
     Typed::new(sql, class).over([inner])
 }
 
-fn truth(test: &Typed) -> String {
+fn truth(test: &Typed) -> Sql {
     if test.is_string() || test.class == Json {
         test.number()
     } else {
@@ -314,7 +304,7 @@ fn truth(test: &Typed) -> String {
     }
 }
 
-fn rounded(name: &str, inner: &Typed, places: &str, digits: Option<i64>) -> Typed {
+fn rounded(name: &str, inner: &Typed, places: &Sql, digits: Option<i64>) -> Typed {
     let class = match inner.class_as_number() {
         exact @ (Integer | Decimal) => exact,
         _ => Double,
@@ -325,7 +315,7 @@ fn rounded(name: &str, inner: &Typed, places: &str, digits: Option<i64>) -> Type
         _ => 31,
     });
     if let Some(exact) = shortened(name, inner, places) {
-        return Typed::of_digits(&exact, digits).over([inner]);
+        return Typed::of_digits(exact, digits).over([inner]);
     }
     // Halves of doubles go to the even neighbour, those of decimals away from zero.
     let how = if class == Double && name == "round" {
@@ -333,7 +323,10 @@ fn rounded(name: &str, inner: &Typed, places: &str, digits: Option<i64>) -> Type
     } else {
         ""
     };
-    let sql = format!("mysql_{name}({}, {places}{how})", inner.number());
+    let sql = compose(
+        "mysql_{name}({}, {places}{how})",
+        &[&name, &inner.number(), &places, &how],
+    );
     let made = Typed::new(sql, class).over([inner]);
     match class {
         Integer => made,
@@ -341,30 +334,30 @@ fn rounded(name: &str, inner: &Typed, places: &str, digits: Option<i64>) -> Type
     }
 }
 
-fn fill(template: &str, args: &[Typed]) -> String {
-    let mut sql = String::new();
-    let mut letters = template.chars().peekable();
-    while let Some(letter) = letters.next() {
-        let at = letters.peek().and_then(|next| next.to_digit(10));
-        let arg = at.and_then(|at| args.get((at as usize).checked_sub(1)?));
-        match (letter, arg) {
-            ('*', _) if template.ends_with("(*)") => {
-                let all: Vec<String> = args.iter().map(Typed::text).collect();
-                sql.push_str(&all.join(", "));
-            }
-            ('$' | '#' | '&' | '@', Some(arg)) => {
-                letters.next();
-                sql.push_str(&match letter {
-                    '$' => arg.sql.clone(),
-                    '@' => arg.clock(),
-                    '#' => arg.number(),
-                    _ => arg.text(),
-                });
-            }
-            _ => sql.push(letter),
-        }
+fn fill(template: &'static str, args: &[Typed]) -> Sql {
+    if let Some(name) = template.strip_suffix("(*)") {
+        return compose(
+            "{name}({})",
+            &[
+                &name,
+                &Vec::from_iter(args.iter().map(Typed::text)).joined(", "),
+            ],
+        );
     }
-    sql
+    let (mut parts, mut rest) = (Vec::new(), template);
+    while let Some(at) = rest.find(['$', '#', '&', '@']) {
+        let [letter, digit] = [rest.as_bytes()[at], rest.as_bytes()[at + 1]];
+        let arg = &args[usize::from(digit - b'1')];
+        parts.push(Sql::fixed(&rest[..at]));
+        parts.push(match letter {
+            b'$' => arg.sql.clone(),
+            b'@' => arg.clock(),
+            b'#' => arg.number(),
+            _ => arg.text(),
+        });
+        rest = &rest[at + 2..];
+    }
+    parts.into_iter().chain([Sql::fixed(rest)]).collect()
 }
 
 fn unit_name(unit: &Expr) -> Result<String, MysqlError> {

@@ -11,8 +11,9 @@ use tidegate_sql::names;
 use super::Translator;
 use super::aggregates::is_descending;
 use super::scope::{Scope, row_id};
+use super::sql::{Joined, Sql, compose};
 use super::typed::{Bond, Typed};
-use super::upsert::Assignments;
+use super::upsert::{Assignments, Set};
 
 impl Translator<'_> {
     pub(super) fn plan_update(&mut self, update: &Update) -> Result<Plan, MysqlError> {
@@ -67,31 +68,41 @@ impl Translator<'_> {
         })?;
         // The engine would run a correlated subquery of this table on rows that are changed already. A view may read it
         // under its own name, so any subquery of it counts.
-        let (read, outer) = (names::quote(&table.name) + " AS ", names::quote(alias));
-        let reads_own_rows = sets
-            .iter()
-            .filter_map(|set| set.value.as_deref())
-            .any(|value| value.contains(&read) && value.contains(&format!("{outer}.")));
-        if reads_own_rows {
+        let mut values = sets.iter().filter_map(|set| set.value.as_ref());
+        if values.any(|value| value.reads_table(&table.name) && value.reads_column_of(alias)) {
             if self.chosen_id.is_some() {
                 return Err(MysqlError::unsupported(
                     "LAST_INSERT_ID(x) beside a subquery of the updated table",
                 ));
             }
-            return self.update_joined(update);
+            return self.update_from_rows(
+                table,
+                alias,
+                sets,
+                &Sql::table(&table.name, alias),
+                condition,
+            );
         }
         let sets = self.assignments(table, alias, &sets)?;
         let target = aliased(&table.name, alias);
         let mut chosen = None;
         if self.chosen_id.is_some() {
             // The sum keeps the engine from reading the table in this order instead of using an index.
-            let last = format!("{}.{} + 0 DESC LIMIT 1", names::quote(alias), row_id(table));
-            let condition = condition.as_deref().unwrap_or("1");
-            chosen =
-                self.chosen_id_step(&format!(" FROM {target} WHERE {condition} ORDER BY {last}"))?;
+            let last = compose(
+                "{}.{} + 0 DESC LIMIT 1",
+                &[&names::quote(alias), &row_id(table)],
+            );
+            let condition = condition.clone().unwrap_or_else(|| Sql::number(1));
+            chosen = self.chosen_id_step(&compose(
+                " FROM {target} WHERE {condition} ORDER BY {last}",
+                &[&target, &condition, &last],
+            ))?;
         }
         Ok(
-            match (chosen, self.plan_sets(&target, sets, "", condition)) {
+            match (
+                chosen,
+                self.plan_sets(&target, sets, &Sql::EMPTY, condition),
+            ) {
                 (None, plan) => plan,
                 (Some(first), Plan::Run(steps)) => Plan::Run([vec![first], steps].concat()),
                 (Some(only), _) => Plan::Run(vec![only]),
@@ -104,29 +115,35 @@ impl Translator<'_> {
         &mut self,
         target: &str,
         sets: Assignments,
-        from: &str,
-        condition: Option<String>,
+        from: &Sql,
+        condition: Option<Sql>,
     ) -> Plan {
         let changed = match (sets.changed, self.context.found_rows) {
             (_, true) => None,
             // `SET v = v` changes nothing, but locks its rows: the server makes a locking read of this step.
             (None, false) if from.is_empty() => {
-                let condition = condition.as_deref().unwrap_or("1");
-                let sql = format!("SELECT 1 FROM {target} WHERE {condition}");
+                let condition = condition.clone().unwrap_or_else(|| Sql::number(1));
+                let sql = compose(
+                    "SELECT 1 FROM {target} WHERE {condition}",
+                    &[&target, &condition],
+                );
                 return Plan::Run(vec![self.step(sql, Answers::Keep)]);
             }
             (None, false) => return Plan::Nothing,
             (changed, false) => changed,
         };
-        let conditions: Vec<String> = condition.into_iter().chain(changed).collect();
+        let conditions: Vec<Sql> = condition.into_iter().chain(changed).collect();
         let or = if self.is_update_ignore {
             " OR IGNORE"
         } else {
             ""
         };
-        let mut sql = format!("UPDATE{or} {target} SET {}{from}", sets.list);
+        let mut sql = compose(
+            "UPDATE{or} {target} SET {}{from}",
+            &[&or, &target, &sets.list, &from],
+        );
         if !conditions.is_empty() {
-            sql.push_str(&format!(" WHERE {}", conditions.join(" AND ")));
+            sql += compose(" WHERE {}", &[&conditions.joined(" AND ")]);
         }
         Plan::Run(vec![self.counted(sql)])
     }
@@ -139,7 +156,7 @@ impl Translator<'_> {
         condition: Option<Typed>,
         order: &[OrderByExpr],
         limit: &Expr,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let mut terms = Vec::with_capacity(order.len());
         for term in order {
             let typed = self.in_clause("order clause", |this| this.expression(&term.expr))?;
@@ -147,13 +164,16 @@ impl Translator<'_> {
         }
         let id = row_id(table);
         let quoted = names::quote(alias);
-        let mut sql = format!(
+        let mut sql = compose(
             "SELECT {quoted}.{id} FROM {} AS {quoted}",
-            names::quote(&table.name)
+            &[&quoted, &id, &names::quote(&table.name)],
         );
         let count = self.row_count(limit)?;
         let condition = match self.first_of_each_form(&sql, condition.as_ref(), &terms, &count) {
-            Some(first) => Some(format!("{quoted}.{id} IN ({first})")),
+            Some(first) => Some(compose(
+                "{quoted}.{id} IN ({first})",
+                &[&quoted, &id, &first],
+            )),
             None => condition.map(|condition| condition.within(Bond::And)),
         };
         let (order, expected) = self.order_clause(&terms);
@@ -163,9 +183,12 @@ impl Translator<'_> {
                 .chain(expected.into_iter().map(|c| c.sql)),
         );
         if !conditions.is_empty() {
-            sql.push_str(&format!(" WHERE {}", conditions.join(" AND ")));
+            sql += compose(" WHERE {}", &[&conditions.joined(" AND ")]);
         }
-        Ok(format!("{quoted}.{id} IN ({sql}{order} LIMIT {count})"))
+        Ok(compose(
+            "{quoted}.{id} IN ({sql}{order} LIMIT {count})",
+            &[&quoted, &id, &sql, &order, &count],
+        ))
     }
 
     /// The join gives row numbers and new values, and the update takes them from there.
@@ -192,33 +215,45 @@ impl Translator<'_> {
         let table = table
             .ok_or_else(|| MysqlError::unsupported("UPDATE of a subquery"))?
             .clone();
-        let condition = match &update.limit {
-            Some(limit) => {
-                Some(self.limited(&table, &alias, condition, &update.order_by, limit)?)
-            }
-            None => condition.map(|condition| condition.sql),
-        };
-        let mut sets = self.sets(&table, &alias, &update.assignments)?;
-        let id = row_id(&table);
-        let mut items = vec![format!("{}.{id} AS \"id\"", names::quote(&alias))];
+        let sets = self.sets(&table, &alias, &update.assignments)?;
+        self.update_from_rows(
+            &table,
+            &alias,
+            sets,
+            &from,
+            condition.map(|condition| condition.sql),
+        )
+    }
+
+    /// Computes the new values of all rows before it changes one.
+    fn update_from_rows(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        mut sets: Vec<Set>,
+        from: &Sql,
+        condition: Option<Sql>,
+    ) -> Result<Plan, MysqlError> {
+        let id = row_id(table);
+        let mut items = vec![compose("{}.{id} AS \"id\"", &[&names::quote(alias), &id])];
         for (at, value) in sets
             .iter_mut()
             .filter_map(|set| set.value.as_mut())
             .enumerate()
         {
-            items.push(format!("{value} AS \"v{at}\""));
-            *value = format!("\"mysql_new\".\"v{at}\"");
+            items.push(compose("{value} AS \"v{at}\"", &[&*value, &at]));
+            *value = compose("\"mysql_new\".\"v{at}\"", &[&at]);
         }
-        let mut sql = format!("SELECT {} FROM {from}", items.join(", "));
+        let mut sql = compose("SELECT {} FROM {from}", &[&items.joined(", "), &from]);
         if let Some(condition) = condition {
-            sql.push_str(&format!(" WHERE {condition}"));
+            sql += compose(" WHERE {condition}", &[&condition]);
         }
         // A row that is joined several times is changed once.
-        sql.push_str(" GROUP BY 1");
+        sql += " GROUP BY 1";
         let name = names::quote(&table.name);
-        let sets = self.assignments(&table, &table.name, &sets)?;
-        let from = format!(" FROM ({sql}) AS \"mysql_new\"");
-        let condition = format!("{name}.{id} = \"mysql_new\".\"id\"");
+        let sets = self.assignments(table, &table.name, &sets)?;
+        let from = compose(" FROM ({sql}) AS \"mysql_new\"", &[&sql]);
+        let condition = compose("{name}.{id} = \"mysql_new\".\"id\"", &[&name, &id]);
         Ok(self.plan_sets(&name, sets, &from, Some(condition)))
     }
 
@@ -243,10 +278,7 @@ impl Translator<'_> {
                     let typed =
                         scope.map_or(Ok(None), |scope| scope.find(&column, "field list"))?;
                     let typed = typed.ok_or_else(|| self.unknown_column(&column))?;
-                    typed
-                        .origin
-                        .map(|origin| origin[0].clone())
-                        .unwrap_or_default()
+                    typed.origin.map(|origin| origin.alias).unwrap_or_default()
                 }
             };
             match &found {

@@ -4,8 +4,7 @@
 //! column that it assigns x to. That is right for one call that is evaluated for each row. Any other is refused.
 
 use sqlparser::ast::{
-    Assignment, BinaryOperator as Op, DataType, Expr, Function, FunctionArguments, Query,
-    SelectItem, SetExpr,
+    Assignment, BinaryOperator as Op, Expr, Function, FunctionArguments, Query, SelectItem, SetExpr,
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Table, bare};
@@ -14,7 +13,9 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::insert::target;
-use super::typed::{Typed, is_random};
+use super::sql::{Sql, Trait};
+use super::typed::Typed;
+use super::value_type::Type;
 
 impl Translator<'_> {
     /// Lets the first call among these values be translated.
@@ -61,14 +62,14 @@ impl Translator<'_> {
         }
         let mut value = self.expression(x)?;
         if value.class != Class::Integer {
-            value = self.cast(x, &DataType::Signed)?;
+            value = self.cast_value(&value, Type::of(Class::Integer));
         }
         self.chosen_id = Some(value.sql.clone());
         Ok(value)
     }
 
     /// The step for the call that was translated, if there was one. `rows` follows its select list.
-    pub(super) fn chosen_id_step(&mut self, rows: &str) -> Result<Option<Step>, MysqlError> {
+    pub(super) fn chosen_id_step(&mut self, rows: &Sql) -> Result<Option<Step>, MysqlError> {
         let Some(x) = self.chosen_id.take() else {
             return Ok(None);
         };
@@ -77,7 +78,8 @@ impl Translator<'_> {
             self.parameters.clone(),
         );
         let step = self.step(sql, Answers::Keep);
-        if is_random(&step.sql)
+        if x.has(Trait::Random)
+            || rows.has(Trait::Random)
             || step.parameters.contains(&Parameter::Uuid)
             || parameters.contains(&Parameter::LastId)
         {

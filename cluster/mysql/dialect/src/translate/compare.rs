@@ -4,15 +4,17 @@
 //! a parameter it is converted before it is bound, and the column stays bare, so that its index serves.
 
 use sqlparser::ast::Expr;
-use tidegate_mysql_functions::fit::Fit;
+
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
+use tidegate_mysql_schema::types::{Content, MysqlError};
 
 use super::budget::too_complex;
+use super::convert::{Purpose, compared_as};
 use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
 use super::sets::{column_at, with_further_columns};
+use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::Strings;
-use super::typed::{Bond, Shape, Typed, is_random};
+use super::typed::{Bond, Shape, Typed};
 use super::{Translator, Variant};
 
 /// The longest operand of BETWEEN that holds another one. The engine's work doubles with each such level.
@@ -56,25 +58,34 @@ impl Translator<'_> {
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
         ];
-        let before: Vec<String> = before.into_iter().flatten().collect();
+        let before: Vec<Sql> = before.into_iter().flatten().collect();
         let sql = if !before.is_empty() {
-            format!("({} AND {a} {operator} {b})", before.join(" AND "))
+            compose(
+                "({} AND {a} {operator} {b})",
+                &[&before.joined(" AND "), &a, &operator, &b],
+            )
         } else if let Some(near) = within_scale(left, operator, right) {
             near
         } else if may_differ_behind_nul(left, right) && (is_equality || operator == "<>") {
-            let exact = format!("{} {operator} {}", left.folded(), right.folded());
+            let exact = compose(
+                "{} {operator} {}",
+                &[&left.folded(), &operator, &right.folded()],
+            );
             if is_equality && is_repeatable && (is_column(left) || is_column(right)) {
                 // The first test is for an index, also one that the engine builds for a join.
                 let (a, b) = collated(left, right);
-                format!("({a} {operator} {b} AND {exact})")
+                compose(
+                    "({a} {operator} {b} AND {exact})",
+                    &[&a, &operator, &b, &exact],
+                )
             } else {
                 exact
             }
         } else if operator.starts_with(['<', '>']) && operator != "<>" && is_repeatable {
             let sought = self.range_of_bytes(left, operator, right);
-            sought.unwrap_or_else(|| format!("{a} {operator} {b}"))
+            sought.unwrap_or_else(|| compose("{a} {operator} {b}", &[&a, &operator, &b]))
         } else {
-            format!("{a} {operator} {b}")
+            compose("{a} {operator} {b}", &[&a, &operator, &b])
         };
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
@@ -82,19 +93,12 @@ impl Translator<'_> {
     }
 
     /// Both sides as one kind of value, with the collation that holds between them.
-    fn harmonized(&mut self, left: &Typed, right: &Typed) -> Result<(String, String), MysqlError> {
+    fn harmonized(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
         self.spend(left.size() + right.size())?;
-        if (left.is_year() && right.is_day()) || (left.is_day() && right.is_year()) {
-            return Err(MysqlError::unsupported("comparing a YEAR with a date"));
-        }
-        if are_moments(left, right) {
-            return Ok((
-                self.moment_beside(left, right),
-                self.moment_beside(right, left),
-            ));
-        }
         if !left.is_string() || !right.is_string() {
-            return Ok((self.beside(left, right)?, self.beside(right, left)?));
+            let common = compared_as(left, right)?;
+            let a = self.convert(left, &common, Purpose::Compare(right));
+            return Ok((a, self.convert(right, &common, Purpose::Compare(left))));
         }
         if !may_differ_behind_nul(left, right) {
             return Ok(collated(left, right));
@@ -114,7 +118,7 @@ impl Translator<'_> {
         &mut self,
         left: &Typed,
         right: &Typed,
-    ) -> Result<(String, String), MysqlError> {
+    ) -> Result<(Sql, Sql), MysqlError> {
         let harmonized = self.harmonized(left, right)?;
         Ok(match are_ordered_as_blobs(left, right) {
             true => (left.blob(), right.blob()),
@@ -123,7 +127,7 @@ impl Translator<'_> {
     }
 
     /// A binary column with an index below or above a value, as two ranges: one of its texts, one of its blobs.
-    fn range_of_bytes(&self, left: &Typed, operator: &str, right: &Typed) -> Option<String> {
+    fn range_of_bytes(&self, left: &Typed, operator: &str, right: &Typed) -> Option<Sql> {
         if left.class != Class::Bytes
             || !are_ordered_as_blobs(left, right)
             || !self.is_indexed(left)
@@ -132,15 +136,25 @@ impl Translator<'_> {
         }
         let (column, bound) = (&left.sql, right.blob());
         let texts = match right.may_be_blob() {
-            true => format!("{} {operator} {bound}", left.blob()),
-            false => format!("{column} {operator} {}", collated(left, right).1),
+            true => compose("{} {operator} {bound}", &[&left.blob(), &operator, &bound]),
+            false => compose(
+                "{column} {operator} {}",
+                &[&column, &operator, &collated(left, right).1],
+            ),
         };
         Some(match operator.starts_with('<') {
-            true if !right.may_be_blob() => {
-                format!("({texts} OR {column} >= x'' AND {column} {operator} {bound})")
-            }
-            true => format!("({column} {operator} {bound} AND {texts})"),
-            false => format!("({column} < x'' AND {texts} OR {column} {operator} {bound})"),
+            true if !right.may_be_blob() => compose(
+                "({texts} OR {column} >= x'' AND {column} {operator} {bound})",
+                &[&texts, &column, &operator, &bound],
+            ),
+            true => compose(
+                "({column} {operator} {bound} AND {texts})",
+                &[&column, &operator, &bound, &texts],
+            ),
+            false => compose(
+                "({column} < x'' AND {texts} OR {column} {operator} {bound})",
+                &[&column, &texts, &operator, &bound],
+            ),
         })
     }
 
@@ -149,8 +163,8 @@ impl Translator<'_> {
         &mut self,
         operand: &Typed,
         values: &[Typed],
-    ) -> Result<Option<(String, Vec<String>)>, MysqlError> {
-        let mut left: Option<String> = None;
+    ) -> Result<Option<(Sql, Vec<Sql>)>, MysqlError> {
+        let mut left: Option<Sql> = None;
         let mut texts = Vec::with_capacity(values.len());
         for value in values {
             let (side, text) = self.harmonized(operand, value)?;
@@ -162,11 +176,7 @@ impl Translator<'_> {
         Ok(Some((left.unwrap_or_else(|| operand.operand()), texts)))
     }
 
-    fn equal_to_each(
-        &mut self,
-        operand: &Typed,
-        values: &[Typed],
-    ) -> Result<Vec<String>, MysqlError> {
+    fn equal_to_each(&mut self, operand: &Typed, values: &[Typed]) -> Result<Vec<Sql>, MysqlError> {
         let tests = values
             .iter()
             .map(|value| Ok(self.compare(operand, "=", value)?.sql));
@@ -178,82 +188,29 @@ impl Translator<'_> {
         &mut self,
         operand: &Typed,
         values: &[Typed],
-    ) -> Result<(String, Vec<String>), MysqlError> {
+    ) -> Result<(Sql, Vec<Sql>), MysqlError> {
         if !operand.is_repeatable()
             && let Some((operand, values)) = self.against_all(operand, values)?
         {
-            return Ok((format!("CASE {operand}"), values));
+            return Ok((compose("CASE {operand}", &[&operand]), values));
         }
         Ok(("CASE".into(), self.equal_to_each(operand, values)?))
     }
 
     /// `NULLIF(value, other)`
-    pub(super) fn null_if(&mut self, value: &Typed, other: &Typed) -> Result<String, MysqlError> {
+    pub(super) fn null_if(&mut self, value: &Typed, other: &Typed) -> Result<Sql, MysqlError> {
         if !value.is_repeatable() {
             let (a, b) = self.harmonized(value, other)?;
-            if a.strip_suffix(Strings::of([value, other]).collation())
-                .unwrap_or(&a)
-                == value.operand()
-            {
-                return Ok(format!("nullif({a}, {b})"));
+            let bare = value.operand();
+            if a == bare || a == bare + Strings::of([value, other]).collation() {
+                return Ok(compose("nullif({a}, {b})", &[&a, &b]));
             }
         }
         let same = self.compare(value, "=", other)?;
-        Ok(format!(
+        Ok(compose(
             "CASE WHEN {} THEN NULL ELSE {} END",
-            same.sql, value.sql
+            &[&same.sql, &value.sql],
         ))
-    }
-
-    /// A constant beside a YEAR: one or two digits are the year that would be stored for them.
-    fn with_century(&mut self, constant: &Typed) -> String {
-        let (number, rule) = (constant.number(), self.bind_text(&Fit::of_year().print()));
-        format!(
-            "(CASE WHEN {number} >= 0 AND {number} < 99.5 THEN mysql_fit({}, {rule}) ELSE {number} END)",
-            constant.sql
-        )
-    }
-
-    /// One side, as the other one asks for it.
-    fn beside(&mut self, side: &Typed, other: &Typed) -> Result<String, MysqlError> {
-        use Class as C;
-        Ok(match (side.class, other.class) {
-            // Names are in quotes, so this side is a constant.
-            (class, _)
-                if other.is_year()
-                    && (class.is_number() || side.is_string())
-                    && side.is_repeatable()
-                    && !side.sql.contains('"') =>
-            {
-                self.with_century(side)
-            }
-            (C::Text | C::Bytes, class) if class.is_number() => match side.shape {
-                Shape::Given(given) if !side.is_hex => self.bind(Parameter::Number(given)),
-                _ => side.number(),
-            },
-            (C::Json, C::Integer) if matches!(other.shape, Shape::Truth(_)) => side.operand(),
-            (C::Integer, C::Json) => match side.shape {
-                Shape::Truth(on) => format!("'{on}'"),
-                _ => side.operand(),
-            },
-            (C::Json, class) if class.is_number() => side.number(),
-            (C::Json, C::Text | C::Bytes) => format!("mysql_json_unquote({})", side.sql),
-            // As texts, 101 hours would come before 12.
-            (C::Time, C::Time | C::Text | C::Bytes) => side.number(),
-            (C::Text | C::Bytes, C::Time) => match side.shape {
-                Shape::Given(given) => {
-                    format!("mysql_as_number({})", self.bind(Parameter::Span(given)))
-                }
-                _ => format!("mysql_as_number(mysql_time({}))", side.sql),
-            },
-            (C::Time, C::Date | C::Moment) | (C::Date | C::Moment, C::Time) => {
-                return Err(MysqlError::unsupported(
-                    "comparing a time of day with a day",
-                ));
-            }
-            (C::Time, other) if other.is_number() => side.number(),
-            _ => side.operand(),
-        })
     }
 
     pub(super) fn between(
@@ -268,7 +225,7 @@ impl Translator<'_> {
             self.expression(low)?,
             self.expression(high)?,
         );
-        let is_nested = expr.sql.contains(" BETWEEN ");
+        let is_nested = expr.sql.has(Trait::Between);
         if is_nested && expr.sql.len() > NESTED_BETWEEN_BYTES_MAX {
             return Err(too_complex("BETWEEN is nested too deeply"));
         }
@@ -280,13 +237,17 @@ impl Translator<'_> {
             || may_lack_fraction(&expr)
             || (self.time_checks != TimeChecks::None && expr.class.is_time());
         let sql = if left == again && !is_nested && !has_ranges {
-            format!("{left} {not}BETWEEN {from} AND {to}")
+            compose(
+                "{left} {not}BETWEEN {from} AND {to}",
+                &[&left, &not, &from, &to],
+            )
+            .marked(Trait::Between)
         } else {
             let (from, to) = (
                 self.compare(&expr, ">=", &low)?,
                 self.compare(&expr, "<=", &high)?,
             );
-            format!("{not}({} AND {})", from.sql, to.sql)
+            compose("{not}({} AND {})", &[&not, &from.sql, &to.sql])
         };
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
@@ -330,12 +291,20 @@ impl Translator<'_> {
         let sql = match together {
             // The first test is for an index.
             Some((left, members)) if is_sought => {
-                let short: Vec<String> = members.iter().map(|text| whole_seconds(text)).collect();
-                let (short, long) = (short.join(", "), members.join(", "));
-                format!("({} IN ({short}, {long}) AND {left} IN ({long}))", expr.sql)
+                let short: Vec<Sql> = members.iter().map(|text| whole_seconds(text)).collect();
+                let (short, long) = (short.joined(", "), members.joined(", "));
+                compose(
+                    "({} IN ({short}, {long}) AND {left} IN ({long}))",
+                    &[&expr.sql, &short, &long, &left],
+                )
             }
-            Some((left, members)) => format!("{left} {not}IN ({})", members.join(", ")),
-            None => format!("{not}({})", self.equal_to_each(&expr, &all)?.join(" OR ")),
+            Some((left, members)) => {
+                compose("{left} {not}IN ({})", &[&left, &not, &members.joined(", ")])
+            }
+            None => compose(
+                "{not}({})",
+                &[&not, &self.equal_to_each(&expr, &all)?.joined(" OR ")],
+            ),
         };
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
@@ -359,19 +328,15 @@ impl Translator<'_> {
                     format!("Operand should contain {} column(s)", parts.len()),
                 ));
             };
-            rows.push(format!("({})", self.rows_equal(parts, values)?));
+            rows.push(compose("({})", &[&self.rows_equal(parts, values)?]));
         }
         let not = if negated { "NOT " } else { "" };
-        let sql = format!("{not}({})", rows.join(" OR "));
+        let sql = compose("{not}({})", &[&not, &rows.joined(" OR ")]);
         Ok(Typed::new(sql, Class::Integer).bound(Bond::Operator))
     }
 
     /// `a = 1 AND b = 2`
-    pub(super) fn rows_equal(
-        &mut self,
-        left: &[Expr],
-        right: &[Expr],
-    ) -> Result<String, MysqlError> {
+    pub(super) fn rows_equal(&mut self, left: &[Expr], right: &[Expr]) -> Result<Sql, MysqlError> {
         if left.len() != right.len() {
             let message = format!("Operand should contain {} column(s)", left.len());
             return Err(MysqlError::new(1241, "21000", message));
@@ -381,7 +346,7 @@ impl Translator<'_> {
             let (a, b) = (self.expression(a)?, self.expression(b)?);
             tests.push(self.compare(&a, "=", &b)?.sql);
         }
-        Ok(tests.join(" AND "))
+        Ok(tests.joined(" AND "))
     }
 
     pub(super) fn in_subquery(
@@ -396,31 +361,33 @@ impl Translator<'_> {
         }
         let mut left = self.expression(expr)?;
         let (sql, field) = self.subquery_of_one(query)?;
-        if left.binary && left.is_string() && field.class == Class::Text && !field.binary {
+        if left.is_binary()
+            && left.is_string()
+            && field.ty.class == Class::Text
+            && !field.ty.is_binary()
+        {
             // A COLLATE in the subquery would override that of a column.
             left.shape = Shape::Made;
         }
-        let column = tidegate_sql::names::quote(&field.name);
-        let right = Typed {
-            kind: field.kind,
-            binary: field.binary,
-            ..Typed::new(column.clone(), field.class)
-        };
+        let right = field.unqualified();
         let (a, b) = self.harmonized(&left, &right)?;
-        let among = |a: &str, b: &str| match b == column {
-            true => format!("{a} {not}IN ({sql})"),
-            false => format!("{a} {not}IN (SELECT {b} FROM ({sql}))"),
+        let among = |a: &Sql, b: &Sql| match *b == right.sql {
+            true => compose("{a} {not}IN ({sql})", &[&a, &not, &sql]),
+            false => compose(
+                "{a} {not}IN (SELECT {b} FROM ({sql}))",
+                &[&a, &not, &b, &sql],
+            ),
         };
         let both_forms = self.in_both_forms(&left, &b, &sql);
         let sql = if let Some(query) = both_forms.filter(|_| are_moments(&left, &right)) {
-            format!("{} {not}IN ({query})", left.sql)
+            compose("{} {not}IN ({query})", &[&left.sql, &not, &query])
         } else if may_differ_behind_nul(&left, &right) {
             let exact = among(&left.folded(), &right.folded());
             // The first test is for an index.
             match !negated && self.is_indexed(&left) && can_repeat(&sql) {
                 true => {
                     let (a, b) = collated(&left, &right);
-                    format!("({} AND {exact})", among(&a, &b))
+                    compose("({} AND {exact})", &[&among(&a, &b), &exact])
                 }
                 false => exact,
             }
@@ -449,16 +416,11 @@ impl Translator<'_> {
         let (mut exact, mut further) = (Vec::new(), Vec::new());
         for (at, (part, field)) in parts.iter().zip(&fields).enumerate() {
             let mut left = self.expression(part)?;
-            if left.class == field.class && left.is_day() {
+            if left.class == field.ty.class && left.is_day() {
                 // The subquery's rows may hold the same unconverted default, and cannot be converted here.
                 left.origin = None;
             }
-            let right = Typed::new("v", field.class).shaped(Shape::Column);
-            let right = Typed {
-                kind: field.kind,
-                binary: field.binary,
-                ..right
-            };
+            let right = Typed::of("v", field.ty.clone()).shaped(Shape::Column);
             if left.is_string() && right.is_string() {
                 row.push(collated(&left, &right).0);
                 if may_differ_behind_nul(&left, &right) && left.is_repeatable() {
@@ -477,23 +439,23 @@ impl Translator<'_> {
         }
         let sql = with_further_columns(sql, fields.len(), &further);
         row.append(&mut exact);
-        let sql = format!("({}) {not}IN ({sql})", row.join(", "));
+        let sql = compose("({}) {not}IN ({sql})", &[&row.joined(", "), &not, &sql]);
         Ok(Typed::new(sql, Class::Integer).bound(Bond::Operator))
     }
 }
 
-fn can_repeat(query: &str) -> bool {
-    query.len() <= SOUGHT_QUERY_BYTES_MAX && !is_random(query)
+fn can_repeat(query: &Sql) -> bool {
+    query.len() <= SOUGHT_QUERY_BYTES_MAX && !query.has(Trait::Random)
 }
 
 /// Two numbers with declared scales, of which one is a FLOAT or a DOUBLE, are equal within half of the last digit.
-fn within_scale(left: &Typed, operator: &str, right: &Typed) -> Option<String> {
+fn within_scale(left: &Typed, operator: &str, right: &Typed) -> Option<Sql> {
     let scale = |side: &Typed| match side.class {
         Class::Integer => Some(0),
         Class::Decimal | Class::Double => Some(side.kind.decimals).filter(|scale| *scale < 31),
         _ => None,
     };
-    let half = format!("5e-{}", scale(left)?.max(scale(right)?) + 1);
+    let half = compose("5e-{}", &[&(scale(left)?.max(scale(right)?) + 1)]);
     let are_alike = left.has_collation()
         && right.has_collation()
         && (left.kind.wire, left.kind.decimals) == (right.kind.wire, right.kind.decimals);
@@ -503,16 +465,28 @@ fn within_scale(left: &Typed, operator: &str, right: &Typed) -> Option<String> {
     }
     let (a, b) = (left.operand(), right.operand());
     // The ranges are for an index. The differences decide: added to a large number, the half is lost.
-    let (low, high) = (format!("{b} - {half}"), format!("{b} + {half}"));
-    let equal = format!("{a} >= {low} AND {a} <= {high} AND abs({a} - {b}) < {half}");
+    let (low, high) = (
+        compose("{b} - {half}", &[&b, &half]),
+        compose("{b} + {half}", &[&b, &half]),
+    );
+    let equal = compose(
+        "{a} >= {low} AND {a} <= {high} AND abs({a} - {b}) < {half}",
+        &[&a, &low, &high, &b, &half],
+    );
     Some(match operator {
-        "=" => format!("({equal})"),
-        "<>" => format!("(NOT ({equal}))"),
-        "<" => format!("({a} <= {b} AND {a} - {b} <= -{half})"),
-        "<=" => format!("({a} <= {high} AND {a} - {b} < {half})"),
-        ">" => format!("({a} >= {b} AND {a} - {b} >= {half})"),
-        ">=" => format!("({a} >= {low} AND {a} - {b} > -{half})"),
-        _ => format!("coalesce({equal}, {a} IS {b})"),
+        "=" => compose("({equal})", &[&equal]),
+        "<>" => compose("(NOT ({equal}))", &[&equal]),
+        "<" => compose("({a} <= {b} AND {a} - {b} <= -{half})", &[&a, &b, &half]),
+        "<=" => compose(
+            "({a} <= {high} AND {a} - {b} < {half})",
+            &[&a, &high, &b, &half],
+        ),
+        ">" => compose("({a} >= {b} AND {a} - {b} >= {half})", &[&a, &b, &half]),
+        ">=" => compose(
+            "({a} >= {low} AND {a} - {b} > -{half})",
+            &[&a, &low, &b, &half],
+        ),
+        _ => compose("coalesce({equal}, {a} IS {b})", &[&equal, &a, &b]),
     })
 }
 
@@ -529,17 +503,17 @@ fn are_ordered_as_blobs(left: &Typed, right: &Typed) -> bool {
 
 /// Two strings with their collation. The engine takes that of the left column, unless COLLATE stands anywhere in a
 /// side. A column with COLLATE behind it is not sought in its index.
-fn collated(left: &Typed, right: &Typed) -> (String, String) {
+fn collated(left: &Typed, right: &Typed) -> (Sql, Sql) {
     let strings = Strings::of([left, right]);
-    let has_it = |side: &Typed| side.has_collation() && side.binary == strings.counts_case;
+    let has_it = |side: &Typed| side.has_collation() && side.is_binary() == strings.counts_case;
     let (mut a, mut b) = (left.operand(), right.operand());
     // A derived column has the collation of what it was made of.
     let is_known =
-        has_it(left) || (left.is_derived() && has_it(right) && left.binary == right.binary);
+        has_it(left) || (left.is_derived() && has_it(right) && left.collation == right.collation);
     if !is_known {
-        a.push_str(strings.collation());
-    } else if b.contains(" COLLATE ") {
-        b.push_str(strings.collation());
+        a += strings.collation();
+    } else if b.has(Trait::Collate) {
+        b += strings.collation();
     }
     (a, b)
 }

@@ -9,7 +9,8 @@ use tidegate_sql::names;
 use super::Translator;
 use super::create::{check_names, create_steps};
 use super::insert_ids::Insertion;
-use super::typed::{Output, Shape, Typed};
+use super::sql::{Trait, compose};
+use super::typed::{Origin, Output, Shape, Typed};
 use crate::{parsing, titles};
 
 impl Translator<'_> {
@@ -42,11 +43,13 @@ impl Translator<'_> {
             .try_for_each(ColumnDefinition::settle_default)?;
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
         let (rows, ids) = self.selected(&table, &columns, query, false)?;
-        let sql = format!(
+        let sql = compose(
             "INSERT INTO {} ({}) {}",
-            names::quote(&table.name),
-            rows.names.join(", "),
-            rows.source
+            &[
+                &names::quote(&table.name),
+                &rows.names.join(", "),
+                &rows.source,
+            ],
         );
         let fill = self.insert_steps(
             &table,
@@ -78,7 +81,7 @@ impl Translator<'_> {
             let made = self
                 .copy_of_column(name, typed)
                 .unwrap_or_else(|| ColumnDefinition {
-                    collation: (typed.class == Class::Text).then(|| match typed.binary {
+                    collation: (typed.class == Class::Text).then(|| match typed.is_binary() {
                         true => "utf8mb4_bin".into(),
                         false => "utf8mb4_0900_ai_ci".into(),
                     }),
@@ -93,7 +96,7 @@ impl Translator<'_> {
     }
 
     fn copy_of_column(&self, name: &str, typed: &Typed) -> Option<ColumnDefinition> {
-        let [_, table, column] = typed
+        let Origin { table, column, .. } = typed
             .origin
             .as_ref()
             .filter(|_| typed.shape == Shape::Column)?;
@@ -118,10 +121,9 @@ impl Translator<'_> {
 
 fn widest_type(typed: &Typed) -> ColumnType {
     let digits = u64::from(typed.kind.decimals);
-    // These give a fraction when their argument has one, which their type does not tell.
-    let calls = ["mysql_from_unix(", "mysql_addtime(", "mysql_convert_tz("];
+
     let may_have_more = typed.shape == Shape::Made
-        && (typed.class == Class::Time || calls.iter().any(|call| typed.sql.contains(*call)));
+        && (typed.class == Class::Time || typed.sql.has(Trait::Fraction));
     let fraction = match may_have_more {
         true => Some(6),
         false => (1..=6).contains(&digits).then_some(digits),

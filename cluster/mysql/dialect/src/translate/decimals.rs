@@ -9,12 +9,13 @@
 
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::ColumnKind;
 
-use super::typed::{Bond, Shape, Typed, as_merged, number_value};
+use super::convert::Purpose;
+use super::sql::{Sql, Trait, compose};
+use super::typed::{Bond, Shape, Typed};
+use super::value_type::Type;
 use super::{Translator, Variant};
 
-const AS_NUMBER: &str = "mysql_decimal_number(";
 /// With more digits behind the point, ordinary amounts leave the 15 digits of a double.
 const NARROW_SCALE_MAX: u8 = 6;
 /// A longer constant may have digits that a double does not keep.
@@ -24,30 +25,30 @@ const CHOICES_MAX: usize = 16;
 
 impl Typed {
     /// A DECIMAL from an expression that gives its digits.
-    pub fn of_digits(digits: &str, scale: u8) -> Self {
-        Self::new(format!("{AS_NUMBER}{digits})"), Class::Decimal).with_decimals(scale)
+    pub fn of_digits(digits: Sql, scale: u8) -> Self {
+        Self::new(Sql::of_digits(digits), Class::Decimal).with_decimals(scale)
     }
 
     /// The expression that gives all digits, if it was computed exactly.
-    pub fn digits(&self) -> Option<&str> {
-        let is_one_call = self.class == Class::Decimal && self.bond == Bond::Whole;
-        let inner = self.sql.strip_prefix(AS_NUMBER).filter(|_| is_one_call)?;
-        inner.strip_suffix(')')
+    pub fn digits(&self) -> Option<&Sql> {
+        self.sql
+            .as_digits()
+            .filter(|_| self.class == Class::Decimal)
     }
 
     /// As a number or as a text, whichever has all digits.
-    pub fn with_all_digits(&self) -> String {
+    pub fn with_all_digits(&self) -> Sql {
         match self.digits() {
             Some(digits) => digits.to_owned(),
-            None if self.is_long_constant() => format!("'{}'", self.sql),
+            None if self.is_long_constant() => compose("'{}'", &[&self.sql]),
             None => self.number(),
         }
     }
 
     /// This column of a subquery, read as `source`. `has_digits` is what `query_with_digits` said.
-    pub fn read_from(&self, source: String, has_digits: bool) -> String {
+    pub fn read_from(&self, source: Sql, has_digits: bool) -> Sql {
         match has_digits && self.digits().is_some() {
-            true => format!("{AS_NUMBER}{source})"),
+            true => Sql::of_digits(source),
             false => source,
         }
     }
@@ -58,7 +59,7 @@ impl Typed {
     }
 
     /// As a text with its own scale.
-    fn as_digits(&self) -> String {
+    fn as_digits(&self) -> Sql {
         match self.digits() {
             Some(digits) => digits.to_owned(),
             None => unary("same", self),
@@ -70,11 +71,12 @@ impl Typed {
         self.class == Class::Decimal && self.kind.decimals > NARROW_SCALE_MAX
     }
 
-    fn is_long_constant(&self) -> bool {
+    /// True for a constant with digits that a double may not keep.
+    pub fn is_long_constant(&self) -> bool {
         self.class == Class::Decimal
             && self.shape == Shape::Constant
             && self.sql.len() > SHORT_CONSTANT_BYTES_MAX
-            && number_value(&self.sql).is_some()
+            && self.sql.as_number().is_some()
     }
 
     fn needs_digits(&self) -> bool {
@@ -113,34 +115,32 @@ impl Translator<'_> {
     /// A choice among `parts`, as by CASE, that keeps their digits. `write` gets them as the type that they make
     /// together.
     pub(super) fn one_of(
-        &self,
+        &mut self,
         parts: &[&Typed],
-        (class, kind): (Class, &ColumnKind),
-        write: impl FnOnce(Vec<String>) -> String,
-    ) -> String {
-        if !self.chooses_digits(parts, class) {
-            return write(Vec::from_iter(
-                parts.iter().map(|part| as_merged(part, class, kind)),
-            ));
-        }
-        let sql = write(parts.iter().map(|part| part.as_digits()).collect());
-        format!("{AS_NUMBER}{sql})")
+        write: impl FnOnce(Vec<Sql>) -> Sql,
+    ) -> Typed {
+        let ty = Type::merged(parts.iter().map(|part| &part.ty));
+        let sql = match self.chooses_digits(parts, ty.class) {
+            true => Sql::of_digits(write(parts.iter().map(|part| part.as_digits()).collect())),
+            false => write(
+                parts
+                    .iter()
+                    .map(|part| self.convert(part, &ty, Purpose::Merge))
+                    .collect(),
+            ),
+        };
+        Typed::of(sql, ty)
     }
 
     /// GREATEST or LEAST, if it has digits to keep.
-    pub(super) fn extreme_exactly(
-        &self,
-        name: &str,
-        args: &[Typed],
-        class: Class,
-    ) -> Option<String> {
+    pub(super) fn extreme_exactly(&self, name: &str, args: &[Typed], class: Class) -> Option<Sql> {
         let parts = Vec::from_iter(args);
         if parts.len() > CHOICES_MAX || !self.chooses_digits(&parts, class) {
             return None;
         }
         let all = parts.iter().map(|part| part.as_digits());
         let found = all.reduce(|a, b| operation(&a, 0, name, &b, 0))?;
-        Some(format!("{AS_NUMBER}{found})"))
+        Some(Sql::of_digits(found))
     }
 
     /// `a op b` of two exact numbers, unless floating point will do.
@@ -169,7 +169,7 @@ impl Translator<'_> {
             return None;
         }
         let right = match divides && self.refuses_zero {
-            true => format!("mysql_divisor({})", b.with_all_digits()),
+            true => compose("mysql_divisor({})", &[&b.with_all_digits()]),
             false => b.with_all_digits(),
         };
         let digits = operation(
@@ -181,10 +181,10 @@ impl Translator<'_> {
         );
         let made = match op {
             Op::MyIntegerDivide => {
-                let whole = operation(&digits, 0, "truncate", "0", 0);
-                Typed::new(format!("{AS_NUMBER}{whole})"), Class::Integer)
+                let whole = operation(&digits, 0, "truncate", &Sql::number(0), 0);
+                Typed::new(Sql::of_digits(whole), Class::Integer)
             }
-            _ => Typed::of_digits(&digits, scale.min(30)),
+            _ => Typed::of_digits(digits, scale.min(30)),
         };
         Some(made.over([a, b]))
     }
@@ -200,9 +200,9 @@ impl Translator<'_> {
             other.class == Class::Decimal && other.is_repeatable() && self.computes_stored_value();
         match self.exactly(a, op, b, Class::Decimal).filter(|_| is_needed) {
             Some(exact) => Typed {
-                sql: format!(
+                sql: compose(
                     "CASE WHEN typeof({}) = 'integer' THEN {} ELSE {} END",
-                    bound.sql, exact.sql, double.sql
+                    &[&bound.sql, &exact.sql, &double.sql],
                 ),
                 bond: Bond::Whole,
                 ..double
@@ -214,7 +214,7 @@ impl Translator<'_> {
     /// `negate` or `abs` of a value, if it has digits to keep.
     pub(super) fn signed_exactly(how: &str, inner: &Typed) -> Option<Typed> {
         inner.digits()?;
-        Some(Typed::of_digits(&unary(how, inner), inner.scale()).over([inner]))
+        Some(Typed::of_digits(unary(how, inner), inner.scale()).over([inner]))
     }
 
     /// SUM or AVG that is stored, unless floating point will do. `of` writes an aggregate of the same rows.
@@ -222,20 +222,25 @@ impl Translator<'_> {
         &self,
         name: &str,
         arg: &Typed,
-        of: impl Fn(&str, String) -> String,
+        of: impl Fn(&str, Sql) -> Sql,
     ) -> Option<Typed> {
         if !self.is_write || self.variant == Variant::EarlierPrimary {
             return None;
         }
         let scale = arg.scale();
-        let has_quotient = arg.digits().is_some_and(|digits| digits.contains("'/'"));
+        let has_quotient = arg
+            .digits()
+            .is_some_and(|digits| digits.has(Trait::Quotient));
         let is_mean_of_digits = name == "avg" && arg.digits().is_some();
         let (sum, least_scale) = if arg.is_wide() || has_quotient || is_mean_of_digits {
             let terms = of("group_concat", arg.as_digits());
-            (format!("mysql_decimal_sum({terms})"), 0)
+            (compose("mysql_decimal_sum({terms})", &[&terms]), 0)
         } else if name == "avg" {
             (
-                format!("mysql_exact({}, {scale})", of("sum", arg.number())),
+                compose(
+                    "mysql_exact({}, {scale})",
+                    &[&of("sum", arg.number()), &scale],
+                ),
                 scale,
             )
         } else {
@@ -244,22 +249,36 @@ impl Translator<'_> {
         Some(match name {
             "avg" => {
                 let mean = operation(&sum, least_scale, "/", &of("count", arg.number()), 0);
-                Typed::of_digits(&mean, (scale + 4).min(30))
+                Typed::of_digits(mean, (scale + 4).min(30))
             }
-            _ => Typed::of_digits(&sum, scale),
+            _ => Typed::of_digits(sum, scale),
         })
     }
 }
 
 /// ROUND or TRUNCATE of a value that has digits to keep.
-pub(super) fn shortened(name: &str, inner: &Typed, places: &str) -> Option<String> {
+pub(super) fn shortened(name: &str, inner: &Typed, places: &Sql) -> Option<Sql> {
     Some(operation(inner.digits()?, inner.scale(), name, places, 0))
 }
 
-fn unary(how: &str, value: &Typed) -> String {
-    operation(&value.with_all_digits(), value.least_scale(), how, "0", 0)
+fn unary(how: &str, value: &Typed) -> Sql {
+    operation(
+        &value.with_all_digits(),
+        value.least_scale(),
+        how,
+        &Sql::number(0),
+        0,
+    )
 }
 
-fn operation(a: &str, scale_a: u8, sign: &str, b: &str, scale_b: u8) -> String {
-    format!("mysql_decimal({a}, {scale_a}, '{sign}', {b}, {scale_b})")
+fn operation(a: &Sql, scale_a: u8, sign: &str, b: &Sql, scale_b: u8) -> Sql {
+    let call = compose(
+        "mysql_decimal({a}, {scale_a}, '{sign}', {b}, {scale_b})",
+        &[&a, &scale_a, &sign, &b, &scale_b],
+    );
+    if sign == "/" {
+        call.marked(Trait::Quotient)
+    } else {
+        call
+    }
 }

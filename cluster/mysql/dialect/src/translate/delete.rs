@@ -8,6 +8,7 @@ use tidegate_sql::names;
 
 use super::change::aliased;
 use super::scope::{Scope, row_id};
+use super::sql::{Joined, Sql, compose};
 use super::typed::Bond;
 use super::{Translator, ddl};
 
@@ -60,8 +61,13 @@ impl Translator<'_> {
                     .map(Some),
             }
         })?;
-        let filter = condition.map_or(String::new(), |condition| format!(" WHERE {condition}"));
-        let sql = format!("DELETE FROM {}{filter}", aliased(&table.name, alias));
+        let filter = condition.map_or(Sql::EMPTY, |condition| {
+            compose(" WHERE {condition}", &[&condition])
+        });
+        let sql = compose(
+            "DELETE FROM {}{filter}",
+            &[&aliased(&table.name, alias), &filter],
+        );
         Ok(Plan::Run(vec![self.counted(sql)]))
     }
 
@@ -82,7 +88,7 @@ impl Translator<'_> {
         let scope = self.scopes.pop().unwrap_or_default();
         let (from, condition) = done?;
         // The same table may be there twice.
-        let mut by_table: Vec<(Table, Vec<String>)> = Vec::new();
+        let mut by_table: Vec<(Table, Vec<Sql>)> = Vec::new();
         for target in targets {
             let source = scope
                 .sources
@@ -94,9 +100,9 @@ impl Translator<'_> {
                 return Err(MysqlError::new(1109, "42S02", message));
             };
             let id = row_id(table);
-            let rows = format!(
+            let rows = compose(
                 "SELECT {}.{id} AS \"id\" FROM {from}{condition}",
-                names::quote(&source.alias)
+                &[&names::quote(&source.alias), &id, &from, &condition],
             );
             match by_table
                 .iter_mut()
@@ -109,21 +115,24 @@ impl Translator<'_> {
         let parameters = std::mem::take(&mut self.parameters);
         if let [(table, rows)] = by_table.as_slice() {
             self.parameters = parameters;
-            let sql = delete_rows(table, &rows.join(" UNION "));
+            let sql = delete_rows(table, &rows.joined(" UNION "));
             return Ok(Plan::Run(vec![self.counted(sql)]));
         }
         let mut steps: Vec<Step> = Vec::new();
         for (_, rows) in &by_table {
             self.parameters.clone_from(&parameters);
-            let sql = format!(
+            let sql = compose(
                 "SELECT json_group_array(\"id\") FROM ({})",
-                rows.join(" UNION ")
+                &[&rows.joined(" UNION ")],
             );
             steps.push(self.step(sql, Answers::Keep));
         }
         for (at, (table, _)) in by_table.iter().enumerate() {
             let kept = self.bind(Parameter::Kept(at));
-            let sql = delete_rows(table, &format!("SELECT value FROM json_each({kept})"));
+            let sql = delete_rows(
+                table,
+                &compose("SELECT value FROM json_each({kept})", &[&kept]),
+            );
             steps.push(self.step(sql, Answers::Count));
         }
         Ok(Plan::Run(steps))
@@ -133,11 +142,11 @@ impl Translator<'_> {
         &mut self,
         from: &[TableWithJoins],
         delete: &Delete,
-    ) -> Result<(String, String), MysqlError> {
+    ) -> Result<(Sql, Sql), MysqlError> {
         let from = self.from(from)?;
         let condition = self.filter("where clause", delete.selection.as_ref())?;
         let condition =
-            condition.map_or(String::new(), |c| format!(" WHERE {}", c.within(Bond::Or)));
+            condition.map_or(Sql::EMPTY, |c| compose(" WHERE {}", &[&c.within(Bond::Or)]));
         Ok((from, condition))
     }
 
@@ -170,11 +179,10 @@ impl Translator<'_> {
     }
 }
 
-fn delete_rows(table: &Table, rows: &str) -> String {
-    format!(
+fn delete_rows(table: &Table, rows: &Sql) -> Sql {
+    compose(
         "DELETE FROM {} WHERE {} IN ({rows})",
-        names::quote(&table.name),
-        row_id(table)
+        &[&names::quote(&table.name), &row_id(table), &rows],
     )
 }
 

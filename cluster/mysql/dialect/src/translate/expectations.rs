@@ -15,7 +15,9 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::moments::may_lack_fraction;
+use super::sql::{Sql, compose};
 use super::typed::{Bond, Shape, Typed};
+use super::value_type::Collation;
 
 /// The length of a datetime with one digit behind the second.
 const WITH_FRACTION_BYTES: usize = 21;
@@ -70,7 +72,7 @@ impl Translator<'_> {
             true => WITH_FRACTION_BYTES,
             false => column.needs_folding().then_some(0)?,
         };
-        let sql = format!("typeof(mysql_expect({}, {least})) <> ''", column.sql);
+        let sql = compose("typeof(mysql_expect({}, {})) <> ''", &[&column.sql, &least]);
         let condition = Typed::new(sql, Class::Integer).bound(Bond::Operator);
         (self.variant == Variant::Usual).then_some(condition)
     }
@@ -81,7 +83,7 @@ impl Translator<'_> {
             return text.clone();
         }
         Typed {
-            sql: format!("mysql_expect({}, 0)", text.sql),
+            sql: compose("mysql_expect({}, 0)", &[&text.sql]),
             shape: Shape::Made,
             bond: Bond::Whole,
             origin: None,
@@ -90,17 +92,17 @@ impl Translator<'_> {
     }
 
     /// MIN or MAX of case-insensitive text. NOCASE is right unless what it finds holds a NUL.
-    pub(super) fn extreme_text(&self, text: &Typed, of: impl Fn(String) -> String) -> String {
+    pub(super) fn extreme_text(&self, text: &Typed, of: impl Fn(Sql) -> Sql) -> Sql {
         if self.variant != Variant::Exact {
             let found = Typed::new(of(text.collated()), Class::Text);
             return self.without_nul(&found).sql;
         }
         // Two pairs that sort as these characters do take their place.
-        let replace = |text: &str, old: &str, new: &str| {
-            format!("mysql_replace({text}, char({old}), char({new}))")
+        let replace = |text: &Sql, old: &str, new: &str| {
+            compose("mysql_replace({}, char({}), char({}))", &[text, &old, &new])
         };
         let escaped = replace(&replace(&text.sql, "1", "1, 2"), "0", "1, 1");
-        let found = of(format!("{escaped} COLLATE NOCASE"));
+        let found = of(escaped + Collation::Nocase.clause());
         replace(&replace(&found, "1, 1", "0"), "1, 2", "1")
     }
 
@@ -135,12 +137,7 @@ impl Translator<'_> {
     }
 
     /// The value for a column, stopped at a NUL that would mislead a key. `sql` is `value` as the column takes it.
-    pub(super) fn for_keys(
-        &mut self,
-        column: &ColumnDefinition,
-        value: &Typed,
-        sql: String,
-    ) -> String {
+    pub(super) fn for_keys(&mut self, column: &ColumnDefinition, value: &Typed, sql: Sql) -> Sql {
         if !value.is_string() || value.content == Some(Content::Plain) {
             return sql;
         }

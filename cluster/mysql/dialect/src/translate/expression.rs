@@ -2,14 +2,16 @@
 
 use sqlparser::ast::{Expr, Ident, InTarget, Value as Literal};
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags, wire};
+use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, wire};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
 use super::Translator;
 use super::budget::{EXPRESSION, NESTING_MAX, too_complex};
 use super::select::not_one_column;
-use super::typed::{Bond, Shape, Typed, merged};
+use super::sql::{Sql, compose};
+use super::typed::{Bond, Shape, Typed};
+use super::value_type::Collation;
 
 impl Translator<'_> {
     /// Any expression.
@@ -96,7 +98,11 @@ impl Translator<'_> {
                 } else {
                     Bond::Whole
                 };
-                Ok(Typed::new(format!("{not}EXISTS ({sql})"), Class::Integer).bound(bond))
+                Ok(Typed::new(
+                    compose("{not}EXISTS ({sql})", &[&not, &sql]),
+                    Class::Integer,
+                )
+                .bound(bond))
             }
             Expr::Subquery(query) => self.scalar_subquery(query),
             Expr::Collate { expr, collation } => {
@@ -141,7 +147,7 @@ impl Translator<'_> {
         self.spend_on_search()?;
         for scope in self.scopes.iter().rev() {
             if let Some(typed) = scope.find(&name.value, self.clause)? {
-                return Ok(self.with_members(typed));
+                return Ok(typed);
             }
         }
         Err(self.unknown_column(&name.value))
@@ -175,28 +181,7 @@ impl Translator<'_> {
             .rev()
             .find_map(|scope| scope.find_in(table, name));
         let found = found.ok_or_else(|| self.unknown_column(&format!("{table}.{name}")))?;
-        Ok(self.with_members(found))
-    }
-
-    /// A column of an ENUM or a SET knows what it may hold: as a number it is the place of its value.
-    pub(super) fn with_members(&self, typed: Typed) -> Typed {
-        if typed.kind.flags & (flags::ENUM | flags::SET) == 0 {
-            return typed;
-        }
-        let column = typed.origin.as_ref().and_then(|[_, table, column]| {
-            let table = self.context.definitions.table(table)?;
-            table.find(column)
-        });
-        let members = column.map(|column| {
-            let is_set = u8::from(column.kind.word == "set");
-            let all = column
-                .kind
-                .members
-                .iter()
-                .map(|member| names::literal(member));
-            format!("{is_set}, {}", all.collect::<Vec<_>>().join(", "))
-        });
-        Typed { members, ..typed }
+        Ok(found)
     }
 
     /// A column of the row that an INSERT could not add.
@@ -208,9 +193,9 @@ impl Translator<'_> {
         let own = column
             .origin
             .as_ref()
-            .map_or(name, |origin| origin[2].as_str());
+            .map_or(name, |origin| origin.column.as_str());
         Ok(Typed {
-            sql: format!("excluded.{}", tidegate_sql::names::quote(own)),
+            sql: compose("excluded.{}", &[&Sql::column("", own)]),
             ..column
         })
     }
@@ -224,9 +209,9 @@ impl Translator<'_> {
         Ok(match value {
             Literal::Number(text, _) => number(text)?,
             Literal::Placeholder(place) => return self.placeholder(place),
-            Literal::Null => Typed::new("NULL", Class::Null).shaped(Shape::Constant),
+            Literal::Null => Typed::new(Sql::null(), Class::Null).shaped(Shape::Constant),
             Literal::Boolean(on) => {
-                let sql = if *on { "1" } else { "0" };
+                let sql = Sql::number(u8::from(*on));
                 Typed::new(sql, Class::Integer).shaped(Shape::Truth(*on))
             }
             Literal::SingleQuotedString(text)
@@ -235,15 +220,14 @@ impl Translator<'_> {
             Literal::HexStringLiteral(_) => {
                 let bytes = tidegate_mysql_schema::definition::hex_bytes(value);
                 let bytes = bytes.ok_or_else(|| MysqlError::unsupported("this constant"))?;
-                Typed {
-                    is_hex: true,
-                    ..self.bytes_constant(bytes)
-                }
+                let mut typed = self.bytes_constant(bytes);
+                typed.is_hex = true;
+                typed
             }
             Literal::SingleQuotedByteStringLiteral(bits) => {
                 let number = i64::from_str_radix(bits, 2);
                 let number = number.map_err(|_| MysqlError::unsupported("this constant"))?;
-                let mut typed = Typed::new(number.to_string(), Class::Integer);
+                let mut typed = Typed::new(Sql::number(number), Class::Integer);
                 typed.kind.wire = wire::BIT;
                 typed.kind.length = bits.len().min(64) as u32;
                 typed.shaped(Shape::Constant)
@@ -286,7 +270,7 @@ impl Translator<'_> {
         let inner = self.expression(inner)?;
         // A zero date counts as NULL in a NOT NULL column: old MySQL code asks so.
         let test = if wanted { "IS NULL" } else { "IS NOT NULL" };
-        let sql = format!("{} {test}", inner.operand());
+        let sql = compose("{} {test}", &[&inner.operand(), &test]);
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
             .over([&inner]))
@@ -295,7 +279,10 @@ impl Translator<'_> {
     fn is_truth(&mut self, inner: &Expr, test: &str, negated: bool) -> Result<Typed, MysqlError> {
         let inner = self.condition(inner)?;
         let not = if negated { "NOT " } else { "" };
-        let sql = format!("({not}coalesce({} {test}, 0))", inner.operand());
+        let sql = compose(
+            "({not}coalesce({} {test}, 0))",
+            &[&not, &inner.operand(), &test],
+        );
         Ok(Typed::new(sql, Class::Integer).over([&inner]))
     }
 
@@ -321,34 +308,29 @@ impl Translator<'_> {
             results.push(self.expression(otherwise)?);
         }
         let parts: Vec<&Typed> = results.iter().collect();
-        let (class, kind, binary) = merged(&parts);
+
         let (mut sql, whens) = match &operand {
             None => (
-                "CASE".to_owned(),
+                Sql::fixed("CASE"),
                 tests.iter().map(|test| test.sql.clone()).collect(),
             ),
             Some(operand) => self.case_of(operand, &tests)?,
         };
-        let write = |values: Vec<String>| {
+        let write = |values: Vec<Sql>| {
             let mut values = values.into_iter();
             for (when, value) in whens.iter().zip(&mut values) {
-                sql.push_str(&format!(" WHEN {when} THEN {value}"));
+                sql += compose(" WHEN {when} THEN {value}", &[&when, &value]);
             }
             if let Some(last) = values.next() {
-                sql.push_str(&format!(" ELSE {last}"));
+                sql += compose(" ELSE {last}", &[&last]);
             }
             sql + " END"
         };
-        let sql = self.one_of(&parts, (class, &kind), write);
-        let made = Typed::new(sql, class)
+        Ok(self
+            .one_of(&parts, write)
             .over(&operand)
             .over(&tests)
-            .over(&results);
-        Ok(Typed {
-            kind,
-            binary,
-            ..made
-        })
+            .over(&results))
     }
 
     fn scalar_subquery(&mut self, query: &sqlparser::ast::Query) -> Result<Typed, MysqlError> {
@@ -356,11 +338,10 @@ impl Translator<'_> {
         let [(_, value)] = outputs.as_slice() else {
             return Err(not_one_column());
         };
-        Ok(Typed {
-            kind: value.kind,
-            binary: value.binary,
-            ..Typed::new(value.read_from(format!("({sql})"), has_digits), value.class)
-        })
+        Ok(Typed::of(
+            value.read_from(compose("({sql})", &[&sql]), has_digits),
+            value.computed(),
+        ))
     }
 
     /// The value of a constant, where one is needed: LIMIT, the digits of ROUND.
@@ -371,7 +352,7 @@ impl Translator<'_> {
     }
 
     /// A constant text that the client wrote where no parameter can stand.
-    pub(super) fn bind_text(&mut self, text: &str) -> String {
+    pub(super) fn bind_text(&mut self, text: &str) -> Sql {
         self.bind(Parameter::Value(Value::from(text)))
     }
 }
@@ -383,18 +364,18 @@ fn collated(inner: Typed, name: &str) -> Typed {
     let counts_case =
         !name.contains("_ci") && words.any(|word| matches!(word, "bin" | "binary" | "cs"));
     Typed {
-        binary: counts_case,
+        ty: inner.computed(),
         is_collated: true,
         shape: Shape::Made,
-        members: None,
         origin: None,
         ..inner
     }
+    .with_collation(Collation::counting_case(counts_case))
 }
 
 fn number(text: &str) -> Result<Typed, MysqlError> {
     let text = text.trim_start_matches('+');
-    let constant = |text: &str, class| Typed::new(text, class).shaped(Shape::Constant);
+    let constant = |text: &str, class| Typed::new(Sql::number(text), class).shaped(Shape::Constant);
     if text.contains(['e', 'E']) {
         return Ok(constant(text, Class::Double));
     }

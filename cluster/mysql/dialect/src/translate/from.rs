@@ -10,21 +10,23 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::scope::{Field, Scope, Source};
+use super::sql::{Joined, Sql, compose};
+use super::typed::Bond;
 
 impl Translator<'_> {
     /// Writes FROM, and lets the innermost scope see what is in it.
-    pub(super) fn from(&mut self, from: &[TableWithJoins]) -> Result<String, MysqlError> {
-        let mut sql = String::new();
+    pub(super) fn from(&mut self, from: &[TableWithJoins]) -> Result<Sql, MysqlError> {
+        let mut sql = Sql::EMPTY;
         for (at, tables) in from.iter().enumerate() {
             // A comma binds as a join does here, and MySQL's binds less: ON cannot see what is before it,
             // so all is well as long as MySQL takes the statement at all.
-            sql.push_str(if at > 0 { ", " } else { "" });
-            sql.push_str(&self.joined(tables)?);
+            sql += if at > 0 { ", " } else { "" };
+            sql += self.joined(tables)?;
         }
         Ok(sql)
     }
 
-    fn joined(&mut self, tables: &TableWithJoins) -> Result<String, MysqlError> {
+    fn joined(&mut self, tables: &TableWithJoins) -> Result<Sql, MysqlError> {
         let mut sql = match &tables.relation {
             // What stands first in brackets needs none.
             TableFactor::NestedJoin {
@@ -34,12 +36,12 @@ impl Translator<'_> {
             other => self.factor(other)?,
         };
         for join in &tables.joins {
-            sql.push_str(&self.join(join)?);
+            sql += self.join(join)?;
         }
         Ok(sql)
     }
 
-    fn join(&mut self, join: &Join) -> Result<String, MysqlError> {
+    fn join(&mut self, join: &Join) -> Result<Sql, MysqlError> {
         use JoinOperator as J;
         let (word, constraint) = match &join.join_operator {
             J::Join(on) | J::Inner(on) | J::StraightJoin(on) | J::CrossJoin(on) => ("JOIN", on),
@@ -56,8 +58,10 @@ impl Translator<'_> {
         }
         let table = self.factor(&join.relation)?;
         self.note_outer(word);
-        let on = self.constraint(word, constraint)?;
-        Ok(format!(" {word} {table}{on}"))
+        Ok(match self.constraint(word, constraint)? {
+            Some(on) => compose(" {word} {table} ON {on}", &[&word, &table, &on]),
+            None => compose(" {word} {table}", &[&word, &table]),
+        })
     }
 
     /// The columns on the optional side of an outer join may be NULL. Its right table is the last one.
@@ -69,7 +73,7 @@ impl Translator<'_> {
             _ => return,
         };
         for field in optional.iter_mut().flat_map(|source| &mut source.fields) {
-            field.kind.flags &= !flags::NOT_NULL;
+            field.ty.kind.flags &= !flags::NOT_NULL;
         }
     }
 
@@ -79,7 +83,7 @@ impl Translator<'_> {
         word: &str,
         inner: &TableWithJoins,
         constraint: &JoinConstraint,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let is_inner = |join: &Join| {
             matches!(
                 join.join_operator,
@@ -95,44 +99,43 @@ impl Translator<'_> {
             return self.left_join_of_several(inner, constraint);
         }
         let tables = self.joined(inner)?;
-        let on = self.constraint(word, constraint)?;
         // The last ON may name all of them, so it goes to the end.
-        match (on.strip_prefix(" ON "), inner.joins.is_empty()) {
-            (None, _) | (_, true) => Ok(format!(" JOIN {tables}{on}")),
-            (Some(condition), false) if tables.contains(" ON ") => {
-                Ok(format!(" JOIN {tables} AND ({condition})"))
+        Ok(match self.constraint(word, constraint)? {
+            None => compose(" JOIN {tables}", &[&tables]),
+            Some(on) if ends_with_condition(inner) => {
+                compose(" JOIN {tables} AND {on}", &[&tables, &on])
             }
-            (Some(condition), false) => Ok(format!(" JOIN {tables} ON {condition}")),
-        }
+            Some(on) => compose(" JOIN {tables} ON {on}", &[&tables, &on]),
+        })
     }
 
     fn constraint(
         &mut self,
         word: &str,
         constraint: &JoinConstraint,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Option<Sql>, MysqlError> {
         match constraint {
-            JoinConstraint::None => Ok(String::new()),
+            JoinConstraint::None => Ok(None),
             JoinConstraint::On(condition) => {
                 let condition = self.in_clause("on clause", |this| this.condition(condition))?;
-                Ok(format!(" ON {}", condition.sql))
+                Ok(Some(condition.within(Bond::And)))
             }
             JoinConstraint::Using(columns) => {
                 let columns: Vec<String> = columns.iter().map(bare).collect();
-                self.using(word, &columns)
+                self.using(word, &columns).map(Some)
             }
             JoinConstraint::Natural => {
                 let own = self.sources().last().map_or(0, |last| last.fields.len());
                 self.spend(self.spend_on_search()?.saturating_mul(own))?;
                 let columns = self.common_columns();
-                self.using(word, &columns)
+                self.using(word, &columns).map(Some)
             }
             JoinConstraint::UsingAlias(..) => Err(MysqlError::unsupported("USING … AS")),
         }
     }
 
     /// USING as ON; the column is then shown once.
-    fn using(&mut self, word: &str, columns: &[String]) -> Result<String, MysqlError> {
+    fn using(&mut self, word: &str, columns: &[String]) -> Result<Sql, MysqlError> {
         if word == "RIGHT JOIN" {
             return Err(MysqlError::unsupported("RIGHT JOIN with USING"));
         }
@@ -166,9 +169,9 @@ impl Translator<'_> {
             }
         }
         if tests.is_empty() {
-            return Ok(String::new());
+            return Ok(Sql::number(1));
         }
-        Ok(format!(" ON {}", tests.join(" AND ")))
+        Ok(tests.joined(" AND "))
     }
 
     fn common_columns(&self) -> Vec<String> {
@@ -192,7 +195,7 @@ impl Translator<'_> {
             .map_or(&[], |scope| scope.sources.as_slice())
     }
 
-    pub(super) fn factor(&mut self, factor: &TableFactor) -> Result<String, MysqlError> {
+    pub(super) fn factor(&mut self, factor: &TableFactor) -> Result<Sql, MysqlError> {
         match factor {
             TableFactor::Table {
                 name,
@@ -219,10 +222,13 @@ impl Translator<'_> {
                 let sql = if alias.columns.is_empty() {
                     sql
                 } else {
-                    let names: Vec<String> = fields.iter().map(|f| names::quote(&f.name)).collect();
-                    format!(
+                    let names: Vec<Sql> = fields
+                        .iter()
+                        .map(|f| names::quote(&f.name).into())
+                        .collect();
+                    compose(
                         "WITH \"_\"({}) AS ({sql}) SELECT * FROM \"_\"",
-                        names.join(", ")
+                        &[&names.joined(", "), &sql],
                     )
                 };
                 let name = &alias.name.value;
@@ -231,7 +237,7 @@ impl Translator<'_> {
                     table: String::new(),
                     fields,
                 })?;
-                Ok(format!("({sql}) AS {}", names::quote(name)))
+                Ok(compose("({sql}) AS {}", &[&sql, &names::quote(name)]))
             }
             TableFactor::Derived { lateral: true, .. } => Err(MysqlError::unsupported("LATERAL")),
             TableFactor::Derived { alias: None, .. } => {
@@ -256,11 +262,7 @@ impl Translator<'_> {
         done
     }
 
-    fn named(
-        &mut self,
-        name: &ObjectName,
-        alias: Option<&TableAlias>,
-    ) -> Result<String, MysqlError> {
+    fn named(&mut self, name: &ObjectName, alias: Option<&TableAlias>) -> Result<Sql, MysqlError> {
         let own = bare(name);
         let alias = alias.map_or(own.as_str(), |alias| alias.name.value.as_str());
         if let Some((sql, fields)) = self.information_schema(name)? {
@@ -269,7 +271,7 @@ impl Translator<'_> {
                 table: own.to_lowercase(),
                 fields,
             })?;
-            return Ok(format!("({sql}) AS {}", names::quote(alias)));
+            return Ok(compose("({sql}) AS {}", &[&sql, &names::quote(alias)]));
         }
         let with = self
             .with
@@ -282,10 +284,9 @@ impl Translator<'_> {
                 table: String::new(),
                 fields,
             })?;
-            return Ok(format!(
+            return Ok(compose(
                 "{} AS {}",
-                names::quote(&with),
-                names::quote(alias)
+                &[&names::quote(&with), &names::quote(alias)],
             ));
         }
         if own.eq_ignore_ascii_case("dual") && name.0.len() == 1 {
@@ -304,10 +305,10 @@ impl Translator<'_> {
                 table: String::new(),
                 fields,
             })?;
-            return Ok(format!("({sql}) AS {}", names::quote(alias)));
+            return Ok(compose("({sql}) AS {}", &[&sql, &names::quote(alias)]));
         }
         let table = table.ok_or_else(|| unknown_table(self.context.database, &own))?;
-        let sql = format!("{} AS {}", names::quote(&table.name), names::quote(alias));
+        let sql = Sql::table(&table.name, alias);
         let mut source = Source::of_table(table, alias);
         if let Some(known) = self.view.and_then(|view| view.columns_of(&table.name)) {
             let fields = std::mem::take(&mut source.fields);
@@ -357,5 +358,21 @@ impl Translator<'_> {
 fn rename(fields: &mut [Field], alias: &TableAlias) {
     for (field, name) in fields.iter_mut().zip(&alias.columns) {
         field.name.clone_from(&name.name.value);
+    }
+}
+
+/// True if the last thing written for these tables is the condition of a join.
+fn ends_with_condition(tables: &TableWithJoins) -> bool {
+    use JoinOperator as J;
+    let is_nested = |factor: &TableFactor| matches!(factor, TableFactor::NestedJoin { table_with_joins, .. } if ends_with_condition(table_with_joins));
+    match tables.joins.last() {
+        None => is_nested(&tables.relation),
+        Some(join) => match &join.join_operator {
+            J::Join(JoinConstraint::None)
+            | J::Inner(JoinConstraint::None)
+            | J::CrossJoin(JoinConstraint::None)
+            | J::StraightJoin(JoinConstraint::None) => is_nested(&join.relation),
+            _ => true,
+        },
     }
 }

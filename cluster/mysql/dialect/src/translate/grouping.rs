@@ -12,7 +12,9 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::budget::EXPRESSION;
-use super::typed::{Output, Shape, Typed};
+use super::scope::Field;
+use super::sql::ColumnId;
+use super::typed::{Origin, Output, Shape, Typed};
 
 impl Translator<'_> {
     /// Remembers `a = b` for the innermost SELECT.
@@ -21,7 +23,12 @@ impl Translator<'_> {
         let Some(scope) = self.scopes.last_mut().filter(|_| is_enforced) else {
             return;
         };
-        let column = |side: &Typed| (side.shape == Shape::Column).then(|| side.sql.clone());
+        let column = |side: &Typed| {
+            side.sql
+                .as_column()
+                .filter(|_| side.shape == Shape::Column)
+                .cloned()
+        };
         for (side, other) in [(a, b), (b, a)] {
             let equality = column(side).map(|side| (side, column(other)));
             scope.equalities.extend(equality);
@@ -40,10 +47,16 @@ impl Translator<'_> {
         }
         let open = self.undetermined(groups)?;
         let mut outputs = outputs.iter().map(|(_, typed)| typed).enumerate();
-        let Some((at, typed)) = outputs.find(|(_, typed)| open.contains(&typed.sql)) else {
+        let Some((at, typed)) =
+            outputs.find(|(_, typed)| typed.sql.as_column().is_some_and(|id| open.contains(id)))
+        else {
             return Ok(());
         };
-        let [table, _, column] = typed.origin.clone().unwrap_or_default();
+        let Origin {
+            alias: table,
+            column,
+            ..
+        } = typed.origin.clone().unwrap_or_default();
         let (at, name) = (
             at + 1,
             format!("{}.{table}.{column}", self.context.database),
@@ -60,7 +73,7 @@ impl Translator<'_> {
     }
 
     /// The columns of the innermost SELECT's tables that its groups do not determine.
-    fn undetermined(&self, groups: &[Typed]) -> Result<HashSet<String>, MysqlError> {
+    fn undetermined(&self, groups: &[Typed]) -> Result<HashSet<ColumnId>, MysqlError> {
         let Some(scope) = self.scopes.last() else {
             return Ok(HashSet::new());
         };
@@ -71,22 +84,26 @@ impl Translator<'_> {
                 continue;
             };
             self.spend_on_columns(source)?;
-            let sql_of = |name: &str| {
+            let id = |field: &Field| ColumnId {
+                alias: source.alias.clone(),
+                name: field.name.clone(),
+            };
+            let id_of = |name: &str| {
                 let field = source.fields.iter().find(|f| names::same(&f.name, name));
-                field.map(|field| source.typed(field).sql)
+                field.map(id)
             };
             let unique = |kind| matches!(kind, KeyKind::Primary | KeyKind::Unique);
             let keys = table.keys.iter().filter(|key| unique(key.kind));
-            let keys = keys.map(|key| key.parts.iter().filter_map(|(name, _)| sql_of(name)));
-            let columns = source.fields.iter().map(|field| source.typed(field).sql);
+            let keys = keys.map(|key| key.parts.iter().filter_map(|(name, _)| id_of(name)));
+            let columns = source.fields.iter().map(id);
             tables.push((
                 Vec::from_iter(columns),
                 Vec::from_iter(keys.map(Vec::from_iter)),
             ));
         }
-        let mut open: HashSet<String> = tables.iter().flat_map(|(all, _)| all.clone()).collect();
-        for group in groups {
-            open.remove(&group.sql);
+        let mut open: HashSet<ColumnId> = tables.iter().flat_map(|(all, _)| all.clone()).collect();
+        for group in groups.iter().filter_map(|group| group.sql.as_column()) {
+            open.remove(group);
         }
         loop {
             let before = open.len();

@@ -12,6 +12,8 @@ use super::change::aliased;
 use super::insert_checks::Rows;
 use super::insert_ids::{Ids, Insertion};
 use super::scope::{Scope, Source, row_id};
+use super::sql::{Joined, Sql, compose};
+
 use super::stored::Manner;
 use super::typed::{Bond, Shape, Typed};
 use super::upsert::DO_NOTHING;
@@ -57,7 +59,7 @@ impl Translator<'_> {
         rows: Rows,
         ids: Ids,
     ) -> Result<Plan, MysqlError> {
-        let chosen = self.chosen_id_step("")?;
+        let chosen = self.chosen_id_step(&Sql::EMPTY)?;
         let rows = match insert.ignore && insert.on.is_none() && self.context.foreign_key_checks {
             true => self.without_orphans(table, rows)?,
             false => rows,
@@ -66,8 +68,8 @@ impl Translator<'_> {
             true => self.false_duplicates(table, &rows)?,
             false => None,
         };
-        let upsert = match &insert.on {
-            None => String::new(),
+        let update = match &insert.on {
+            None => None,
             Some(OnInsert::DuplicateKeyUpdate(sets)) => {
                 self.row_alias = insert.insert_alias.as_ref().map(|alias| {
                     let columns = alias.col_aliases.iter().flatten();
@@ -80,7 +82,12 @@ impl Translator<'_> {
             }
             Some(_) => return Err(MysqlError::unsupported("ON CONFLICT")),
         };
-        let updates = !upsert.is_empty() && upsert != DO_NOTHING;
+        let updates = update.is_some();
+        let upsert = update.unwrap_or(Sql::fixed(if insert.on.is_some() {
+            DO_NOTHING
+        } else {
+            ""
+        }));
         // Behind OR IGNORE the engine would drop the update.
         let verb = match (insert.replace_into, insert.ignore && !updates) {
             (true, _) => "INSERT OR REPLACE",
@@ -89,14 +96,13 @@ impl Translator<'_> {
         };
         let into = aliased(&table.name, called(&table.name));
         let insertion = Insertion {
-            sql: format!(
+            sql: compose(
                 "{verb} INTO {into} ({}) {}{upsert}",
-                rows.names.join(", "),
-                rows.source
+                &[&verb, &into, &rows.names.join(", "), &rows.source, &upsert],
             ),
             ids,
             updates,
-            skips: insert.ignore || !upsert.is_empty(),
+            skips: insert.ignore || insert.on.is_some(),
         };
         let steps = match self.id_column.take() {
             Some(column) => vec![self.upsert_with_chosen_id(table, &insertion, &column)?],
@@ -149,7 +155,7 @@ impl Translator<'_> {
         table: &Table,
         columns: &[ColumnDefinition],
         strict: bool,
-    ) -> Result<Vec<(String, String)>, MysqlError> {
+    ) -> Result<Vec<(String, Sql)>, MysqlError> {
         let mut more = Vec::new();
         for column in &table.columns {
             let is_named = columns.iter().any(|known| known.name == column.name);
@@ -175,7 +181,7 @@ impl Translator<'_> {
         let mut more = self.left_out(table, columns, strict)?;
         if columns.is_empty() && more.is_empty() {
             // DEFAULT VALUES is one row, and takes no ON CONFLICT.
-            more.push((row_id(table).into(), "NULL".into()));
+            more.push((row_id(table).into(), Sql::null()));
         }
         let names = columns.iter().map(|column| names::quote(&column.name));
         let names: Vec<String> = names
@@ -197,14 +203,14 @@ impl Translator<'_> {
                 return Err(MysqlError::new(1136, "21S01", message));
             }
             let mut values = self.row(table, columns, row, manner)?;
-            ids.push(id_at.map_or("NULL", |at| &values[at]).to_owned());
+            ids.push(id_at.map_or(Sql::null(), |at| values[at].clone()));
             values.extend(more.iter().map(|(_, value)| value.clone()));
-            let text = format!("({})", values.join(", "));
+            let text = compose("({})", &[&values.joined(", ")]);
             self.spend(text.len())?;
             texts.push(text);
         }
         self.scopes.pop();
-        let source = format!("VALUES {}", texts.join(", "));
+        let source = compose("VALUES {}", &[&texts.joined(", ")]);
         Ok((Rows { names, source }, Ids::Listed(ids)))
     }
 
@@ -214,7 +220,7 @@ impl Translator<'_> {
         columns: &[ColumnDefinition],
         row: &[Expr],
         manner: Manner,
-    ) -> Result<Vec<String>, MysqlError> {
+    ) -> Result<Vec<Sql>, MysqlError> {
         let mut values = Vec::with_capacity(table.columns.len());
         for (column, value) in columns.iter().zip(row) {
             let value = match self.value_for(column, value, manner) {
@@ -238,7 +244,7 @@ impl Translator<'_> {
         &mut self,
         table: &Table,
         columns: &[ColumnDefinition],
-        values: &[String],
+        values: &[Sql],
     ) -> Result<Scope, MysqlError> {
         let name = called(&table.name);
         let mut scope = Scope {
@@ -246,10 +252,10 @@ impl Translator<'_> {
             ..Scope::default()
         };
         self.spend_on_columns(&scope.sources[0])?;
-        self.spend(values.iter().map(String::len).sum())?;
+        self.spend(values.iter().map(Sql::len).sum())?;
         for column in &table.columns {
             let value = match column.auto_increment {
-                true => "0".to_owned(),
+                true => Sql::number(0),
                 false => self.default_of(column, false)?,
             };
             scope.replace(name, &column.name, value);
@@ -265,13 +271,13 @@ impl Translator<'_> {
         column: &ColumnDefinition,
         value: &Expr,
         manner: Manner,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         if is_default(value) {
             return self.default_of(column, manner.strict);
         }
         let typed = self.expression(value)?;
         let may_be_null = column.nullable || column.auto_increment || manner.forgives_null;
-        if typed.sql == "NULL" && !may_be_null {
+        if typed.sql.is_null() && !may_be_null {
             let message = format!("Column '{}' cannot be null", column.name);
             return Err(MysqlError::new(1048, "23000", message));
         }
@@ -299,22 +305,26 @@ impl Translator<'_> {
             return Err(MysqlError::new(1136, "21S01", message));
         }
         let renamed: Vec<String> = (0..outputs.len()).map(|at| format!("\"c{at}\"")).collect();
-        let with = format!("WITH \"mysql_rows\"({}) AS ({sql})", renamed.join(", "));
+        let with = compose(
+            "WITH \"mysql_rows\"({}) AS ({sql})",
+            &[&renamed.join(", "), &sql],
+        );
         let (mut ids, mut pairs) = (Ids::Made, Vec::with_capacity(table.columns.len()));
         for ((column, (_, output)), name) in columns.iter().zip(outputs).zip(renamed) {
             let (is_null, kind) = (output.class == Class::Null, output.kind);
             let typed = Typed {
-                sql: output.read_from(name, has_digits),
+                sql: output.read_from(name.into(), has_digits),
                 shape: Shape::Made,
                 bond: Bond::Whole,
-                ..self.with_members(output)
+                ..output
             };
             self.note_nul(column, &typed, true);
             let value = self.fitted(column, &typed, manner)?;
             if column.auto_increment && !is_null {
                 ids = match kind.flags & flags::AUTO_INCREMENT {
-                    0 => Ids::Selected(format!(
-                        "{with} SELECT {value} AS \"id\" FROM \"mysql_rows\""
+                    0 => Ids::Selected(compose(
+                        "{with} SELECT {value} AS \"id\" FROM \"mysql_rows\"",
+                        &[&with, &value],
                     )),
                     _ => Ids::Copied,
                 };
@@ -323,9 +333,9 @@ impl Translator<'_> {
         }
         let (names, values): (Vec<_>, Vec<_>) = pairs.into_iter().chain(more).unzip();
         // WHERE keeps SQLite from taking ON CONFLICT for a join's condition.
-        let source = format!(
+        let source = compose(
             "{with} SELECT {} FROM \"mysql_rows\" WHERE 1",
-            values.join(", ")
+            &[&with, &values.joined(", ")],
         );
         Ok((Rows { names, source }, ids))
     }

@@ -9,6 +9,7 @@ use tidegate_mysql_schema::types::{Answers, Content, MysqlError, Step};
 use tidegate_sql::names;
 
 use super::Translator;
+use super::sql::{Sql, Trait, compose};
 use super::typed::Typed;
 
 /// The names of the new rows and of another table in these queries.
@@ -20,12 +21,15 @@ pub(super) struct Rows {
     /// Their columns, in quotes.
     pub names: Vec<String>,
     /// VALUES, or a SELECT.
-    pub source: String,
+    pub source: Sql,
 }
 
 impl Rows {
-    fn as_table(&self) -> String {
-        format!("WITH {NEW}({}) AS ({})", self.names.join(", "), self.source)
+    fn as_table(&self) -> Sql {
+        compose(
+            "WITH {}({}) AS ({})",
+            &[&NEW, &self.names.join(", "), &self.source],
+        )
     }
 
     fn has(&self, column: &ColumnDefinition) -> bool {
@@ -40,14 +44,8 @@ impl Translator<'_> {
             && (is_read
                 || self.binds_nul
                 || value.content == Some(Content::WithNul)
-                || [
-                    "SELECT",
-                    "mysql_char(",
-                    "mysql_unhex(",
-                    "mysql_from_base64(",
-                ]
-                .iter()
-                .any(|source| value.sql.contains(source)));
+                || value.sql.has(Trait::Query)
+                || value.sql.has(Trait::Decodes));
         if may_hold && !self.given_nul.contains(&column.name) {
             self.given_nul.push(column.name.clone());
         }
@@ -86,7 +84,7 @@ impl Translator<'_> {
                 equal.push(format!("{other} = {new}"));
                 present.push(format!("{new} IS NOT NULL"));
                 if rows.has(column) && ignores_case(table, column) {
-                    let folded = |sql: &str| Typed::new(sql, Class::Text).folded();
+                    let folded = |sql: &str| Typed::new(sql.to_owned(), Class::Text).folded();
                     groups.push(format!("{new} COLLATE NOCASE"));
                     with_nul.push(format!("instr(CAST({new} AS BLOB), x'00')"));
                     differs.push(format!("{} <> {}", folded(&other), folded(&new)));
@@ -163,7 +161,10 @@ impl Translator<'_> {
             return Ok(rows);
         }
         let tests = tests.join(" AND ");
-        let source = format!("{} SELECT * FROM {NEW} WHERE {tests}", rows.as_table());
+        let source = compose(
+            "{} SELECT * FROM {} WHERE {}",
+            &[&rows.as_table(), &NEW, &tests],
+        );
         Ok(Rows { source, ..rows })
     }
 
@@ -171,7 +172,7 @@ impl Translator<'_> {
     fn value_in(&mut self, rows: &Rows, column: &ColumnDefinition) -> Result<String, MysqlError> {
         match rows.has(column) {
             true => Ok(format!("{NEW}.{}", names::quote(&column.name))),
-            false => self.default_of(column, false),
+            false => Ok(self.default_of(column, false)?.to_string()),
         }
     }
 }

@@ -11,6 +11,7 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::scope::row_id;
+use super::sql::{Joined, Sql, Trait, compose};
 
 /// Each row that is returned is compared with all ids of the statement. With more parameters than this
 /// for ids, and no NULL or DEFAULT among them, the first row speaks for all.
@@ -18,19 +19,19 @@ const COMPARED_MAX: usize = 256;
 
 /// What the rows of an INSERT hold for the AUTO_INCREMENT column.
 pub(super) enum Ids {
-    /// The text of each row behind VALUES.
-    Listed(Vec<String>),
+    /// That of each row behind VALUES.
+    Listed(Vec<Sql>),
     /// A SELECT gives none.
     Made,
     /// A SELECT gives those of another table.
     Copied,
     /// A SELECT may give some: these, in its column `id`.
-    Selected(String),
+    Selected(Sql),
 }
 
 /// An INSERT for the engine.
 pub(super) struct Insertion {
-    pub sql: String,
+    pub sql: Sql,
     pub ids: Ids,
     /// It may change rows that are there.
     pub updates: bool,
@@ -47,8 +48,8 @@ impl Translator<'_> {
             skips,
         } = insertion;
         let noted = match updates {
-            true => format!("mysql_noted({})", row_id(table)),
-            false => "0".into(),
+            true => compose("mysql_noted({})", &[&row_id(table)]),
+            false => Sql::number(0),
         };
         let Some(id) = table.auto_increment().map(|id| names::quote(&id.name)) else {
             return vec![match ids {
@@ -58,36 +59,43 @@ impl Translator<'_> {
         };
         let is_miscounted = is_miscounted(&sql);
         let step = match ids {
-            Ids::Listed(ids) if ids.iter().all(|id| is_known_early(id)) => {
-                let given: Vec<&str> = ids
-                    .iter()
-                    .map(String::as_str)
-                    .filter(|id| *id != "NULL")
-                    .collect();
+            Ids::Listed(ids) if ids.iter().all(is_known_early) => {
+                let given = Vec::from_iter(ids.iter().filter(|id| !id.is_null()).cloned());
                 let is_mixed = ids.len() > 1
                     && !given.is_empty()
                     && (given.len() < ids.len()
                         || (given.len() <= COMPARED_MAX
-                            && given.iter().any(|id| id.starts_with('?'))));
-                let answers = self.by_first_id(ids.first().map_or("NULL", String::as_str));
+                            && given.iter().any(|id| id.as_parameter().is_some())));
+                let answers = self.by_first_id(ids.first().unwrap_or(&Sql::null()));
                 if is_mixed {
-                    let columns = format!("{noted}, {id}, {id} IN ({})", given.join(", "));
+                    let columns = compose(
+                        "{noted}, {id}, {id} IN ({})",
+                        &[&noted, &id, &given.joined(", ")],
+                    );
                     self.returning(&sql, &columns, inserted(true))
                 } else if updates
-                    || (skips && ids.len() > 1 && given.iter().all(|id| id.starts_with('?')))
+                    || (skips
+                        && ids.len() > 1
+                        && given.iter().all(|id| id.as_parameter().is_some()))
                 {
-                    self.returning(&sql, &format!("{noted}, {id}"), answers)
+                    self.returning(&sql, &compose("{noted}, {id}", &[&noted, &id]), answers)
                 } else {
                     self.step(sql, answers)
                 }
             }
             Ids::Listed(ids) => {
-                let rows = Vec::from_iter(ids.iter().map(|id| format!("({id})"))).join(", ");
-                let given = format!(
-                    "WITH \"mysql_ids\"(\"id\") AS (VALUES {rows}) SELECT \"id\" FROM \"mysql_ids\""
+                let rows =
+                    Vec::from_iter(ids.iter().map(|id| compose("({id})", &[&id]))).joined(", ");
+                let given = compose(
+                    "WITH \"mysql_ids\"(\"id\") AS (VALUES {rows}) SELECT \"id\" FROM \"mysql_ids\"",
+                    &[&rows],
                 );
                 return self.looked_up(table, &id, Some(&given), |this| {
-                    this.returning(&sql, &format!("{noted}, {id}"), inserted(false))
+                    this.returning(
+                        &sql,
+                        &compose("{noted}, {id}", &[&noted, &id]),
+                        inserted(false),
+                    )
                 });
             }
             Ids::Made if !skips && !is_miscounted => self.step(sql, inserted(true)),
@@ -121,45 +129,45 @@ impl Translator<'_> {
             Some(id) => (names::quote(&id.name), self.by_first_id(first)),
             None => ("NULL".into(), Answers::Count),
         };
-        let columns = format!("mysql_noted({}), {id}, NULL, {column}", row_id(table));
+        let columns = compose(
+            "mysql_noted({}), {id}, NULL, {column}",
+            &[&row_id(table), &id, &column],
+        );
         Ok(self.returning(&insertion.sql, &columns, answers))
     }
 
     /// A write whose client is told how many rows it changed.
-    pub(super) fn counted(&mut self, sql: String) -> Step {
+    pub(super) fn counted(&mut self, sql: Sql) -> Step {
         match is_miscounted(&sql) {
-            true => self.returning(&sql, "0", Answers::Count),
+            true => self.returning(&sql, &Sql::number(0), Answers::Count),
             false => self.step(sql, Answers::Count),
         }
     }
 
-    fn returning(&mut self, sql: &str, columns: &str, answers: Answers) -> Step {
+    fn returning(&mut self, sql: &Sql, columns: &Sql, answers: Answers) -> Step {
         self.step(
-            format!("{sql} RETURNING {columns}"),
+            compose("{sql} RETURNING {columns}", &[&sql, &columns]),
             Answers::Upserted(answers.into()),
         )
     }
 
     /// INSERT … SELECT with ids of its own. After an upsert the engine's last id may be an earlier statement's.
-    fn selected_step(&mut self, sql: String, id: &str, updates: bool) -> Step {
+    fn selected_step(&mut self, sql: Sql, id: &str, updates: bool) -> Step {
         match (is_miscounted(&sql), updates) {
-            (true, _) => self.returning(&sql, &format!("0, {id}"), inserted(false)),
+            (true, _) => self.returning(&sql, &compose("0, {id}", &[&id]), inserted(false)),
             (false, true) => self.step(sql, Answers::Count),
             (false, false) => self.step(sql, inserted(false)),
         }
     }
 
     /// The answer where all ids are like this one.
-    fn by_first_id(&self, id: &str) -> Answers {
-        let place = id
-            .strip_prefix('?')
-            .and_then(|place| place.parse::<usize>().ok());
-        match place.and_then(|place| self.parameters.get(place.checked_sub(1)?)) {
+    fn by_first_id(&self, id: &Sql) -> Answers {
+        match id.as_parameter().and_then(|at| self.parameters.get(at)) {
             Some(Parameter::Fitted(given, _)) => Answers::Inserted {
                 generates: true,
                 unless_given: Some(*given),
             },
-            _ => inserted(id == "NULL"),
+            _ => inserted(id.is_null()),
         }
     }
 
@@ -168,26 +176,35 @@ impl Translator<'_> {
         &mut self,
         table: &Table,
         id: &str,
-        given: Option<&str>,
+        given: Option<&Sql>,
         insert: impl FnOnce(&mut Self) -> Step,
     ) -> Vec<Step> {
         let (name, parameters) = (names::quote(&table.name), self.parameters.clone());
         let insert = insert(self);
-        let largest = format!("SELECT coalesce((SELECT max({id}) FROM {name}), 0)");
+        let largest = compose(
+            "SELECT coalesce((SELECT max({id}) FROM {name}), 0)",
+            &[&id, &name],
+        );
         let mut steps = vec![self.step(largest, Answers::Keep)];
-        let mut others = String::new();
+        let mut others = Sql::EMPTY;
         if let Some(given) = given {
             self.parameters = parameters;
             let largest = self.bind(Parameter::Kept(0));
-            let sql =
-                format!("SELECT json_group_array(\"id\") FROM ({given}) WHERE \"id\" > {largest}");
+            let sql = compose(
+                "SELECT json_group_array(\"id\") FROM ({given}) WHERE \"id\" > {largest}",
+                &[&given, &largest],
+            );
             steps.push(self.step(sql, Answers::Keep));
             let given = self.bind(Parameter::Kept(1));
-            others = format!(" AND {id} NOT IN (SELECT value FROM json_each({given}))");
+            others = compose(
+                " AND {id} NOT IN (SELECT value FROM json_each({given}))",
+                &[&id, &given],
+            );
         }
         let largest = self.bind(Parameter::Kept(0));
-        let first = format!(
-            "SELECT NULL, {id} FROM {name} WHERE {id} > {largest}{others} ORDER BY {id} LIMIT 1"
+        let first = compose(
+            "SELECT NULL, {id} FROM {name} WHERE {id} > {largest}{others} ORDER BY {id} LIMIT 1",
+            &[&id, &name, &largest, &others],
         );
         steps.extend([
             insert,
@@ -205,11 +222,15 @@ fn inserted(generates: bool) -> Answers {
 }
 
 /// True for NULL, a number or a parameter: it has the same value after the statement as before.
-fn is_known_early(id: &str) -> bool {
-    id == "NULL" || id.trim_start_matches('?').parse::<i64>().is_ok()
+fn is_known_early(id: &Sql) -> bool {
+    id.is_null()
+        || id.as_parameter().is_some()
+        || id
+            .as_number()
+            .is_some_and(|digits| digits.parse::<i64>().is_ok())
 }
 
 /// The engine counts the rows that it sets aside for a window function as changed (fact 73).
-fn is_miscounted(sql: &str) -> bool {
-    sql.contains(") OVER (")
+fn is_miscounted(sql: &Sql) -> bool {
+    sql.has(Trait::Window)
 }

@@ -3,13 +3,14 @@
 use sqlparser::ast::{Expr, ObjectName};
 use tidegate_mysql_schema::catalogue::processes::ProcessList;
 use tidegate_mysql_schema::catalogue::{Listing, schema};
-use tidegate_mysql_schema::column_type::kind_of;
+
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{Answers, Context, MysqlError, Parameter, Plan, unknown_table};
 
 use super::Translator;
 use super::scope::{Field, Scope, Source};
 use super::sizes::may_ask_for_sizes;
+use super::value_type::Type;
 
 impl Translator<'_> {
     /// The SELECT that stands for a table of `information_schema`, with its columns.
@@ -48,16 +49,11 @@ impl Translator<'_> {
 
     fn listed_as(&mut self, listing: &Listing, rows: Parameter) -> (String, Vec<Field>) {
         let bound = self.bind(rows);
-        let fields = listing.columns.iter().map(|(name, class)| Field {
-            name: name.clone(),
-            class: *class,
-            kind: kind_of(*class),
-            binary: false,
-            origin: None,
-            merged: false,
-            shared: false,
-        });
-        (listing.select(&bound), fields.collect())
+        let fields = listing
+            .columns
+            .iter()
+            .map(|(name, class)| Field::new(name, Type::of(*class)));
+        (listing.select(&bound.to_string()), fields.collect())
     }
 }
 

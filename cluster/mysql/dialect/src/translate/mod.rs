@@ -1,4 +1,4 @@
-//! A statement's tree, written anew as SQLite text.
+//! A statement's syntax tree, bound to typed trees of the engine's SQL and then printed.
 //!
 //! Each node is matched by name and the last arm of each match refuses: a node that nobody thought of
 //! must not reach the engine, where it could mean something else. What MySQL would make of types (a text
@@ -11,10 +11,12 @@ mod alter_syntax;
 mod budget;
 mod call_table;
 mod calls;
+mod casts;
 mod change;
 mod checks;
 mod chosen_id;
 mod compare;
+mod convert;
 mod create;
 mod create_select;
 mod database;
@@ -46,12 +48,14 @@ mod select;
 mod sets;
 mod sizes;
 mod special_calls;
+mod sql;
 mod stored;
 mod strings;
 mod table_change;
 mod typed;
 mod upsert;
 mod value_calls;
+mod value_type;
 mod views;
 mod windows;
 
@@ -79,6 +83,7 @@ pub use explain::explained;
 pub use listed::filtered;
 use moments::TimeChecks;
 use scope::{Field, Scope};
+use sql::Sql;
 pub use views::define_view;
 
 /// Writes one statement.
@@ -129,7 +134,7 @@ pub struct Translator<'a> {
     /// The address of the call of `LAST_INSERT_ID(x)` that may be translated now: see [`chosen_id`].
     id_call: Option<usize>,
     /// The text of its x.
-    chosen_id: Option<String>,
+    chosen_id: Option<Sql>,
     /// The column, in quotes, to which an upsert assigns such a call.
     id_column: Option<String>,
     /// The statement, or the query of the view that is being expanded.
@@ -236,7 +241,7 @@ impl<'a> Translator<'a> {
 
     /// Binds a value and gives its place in the text. One that was bound just before is not bound again:
     /// it may be large. An INSERT can have tens of thousands, so only the last ones are looked at.
-    fn bind(&mut self, parameter: Parameter) -> String {
+    fn bind(&mut self, parameter: Parameter) -> Sql {
         const LOOKED_AT: usize = 32;
         if let Parameter::Value(value) = &parameter {
             self.note_work(value.size_bytes());
@@ -248,7 +253,7 @@ impl<'a> Translator<'a> {
         if at == count {
             self.parameters.push(parameter);
         }
-        format!("?{}", at + 1)
+        Sql::parameter(at)
     }
 
     /// The rule for values of a column, made once a statement.
@@ -265,13 +270,14 @@ impl<'a> Translator<'a> {
         fit
     }
 
-    fn bind_value(&mut self, value: impl Into<Value>) -> String {
+    fn bind_value(&mut self, value: impl Into<Value>) -> Sql {
         self.bind(Parameter::Value(value.into()))
     }
 
     /// A step with all that was bound so far.
-    fn step(&mut self, sql: String, answers: Answers) -> Step {
-        let (sql, parameters) = places::compact(&sql, std::mem::take(&mut self.parameters));
+    fn step(&mut self, sql: impl ToString, answers: Answers) -> Step {
+        let (sql, parameters) =
+            places::compact(&sql.to_string(), std::mem::take(&mut self.parameters));
         Step {
             sql,
             parameters,

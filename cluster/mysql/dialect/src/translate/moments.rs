@@ -12,7 +12,8 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
-use super::typed::{Shape, Typed};
+use super::sql::{Sql, compose};
+use super::typed::{Origin, Shape, Typed};
 
 /// What follows the date in the longest form, at midnight.
 const MIDNIGHT: &str = " 00:00:00.000000";
@@ -85,25 +86,31 @@ fn is_padded(side: &Typed, other: &Typed) -> bool {
 }
 
 /// A datetime of a column with its fraction, whether or not it was stored.
-pub(super) fn padded(column: &Typed, value: &str) -> String {
+pub(super) fn padded(column: &Typed, value: &Sql) -> Sql {
     let length = Form::of(column).unwrap_or(Form::LONGEST).length();
-    format!("substr({value} || '.000000', 1, {})", 10 + length)
+    compose(
+        "substr({value} || '.000000', 1, {})",
+        &[&value, &(10 + length)],
+    )
 }
 
 /// A datetime without its fraction, which sorts before every text of that second.
-pub(super) fn whole_seconds(value: &str) -> String {
-    format!("substr({value}, 1, 19)")
+pub(super) fn whole_seconds(value: &Sql) -> Sql {
+    compose("substr({value}, 1, 19)", &[&value])
 }
 
 /// `value`, with one text in the place of another.
-fn exchanged(value: &str, from: &str, to: &str) -> String {
+fn exchanged(value: &Sql, from: &str, to: &str) -> Sql {
     let (from, to) = (names::literal(from), names::literal(to));
-    format!("(CASE WHEN {value} = {from} THEN {to} ELSE {value} END)")
+    compose(
+        "(CASE WHEN {value} = {from} THEN {to} ELSE {value} END)",
+        &[&value, &from, &to],
+    )
 }
 
 impl Translator<'_> {
     /// One of two sides that are compared as datetimes.
-    pub(super) fn moment_beside(&mut self, side: &Typed, other: &Typed) -> String {
+    pub(super) fn moment_beside(&mut self, side: &Typed, other: &Typed) -> Sql {
         let form = Form::between(side, other);
         // A computed date may come from the other side's column, as in `d IN (SELECT d …)`.
         let is_like_other =
@@ -121,7 +128,7 @@ impl Translator<'_> {
             (Some(own), _) if own == form => value,
             (Some(own), _) if own < form => {
                 let zeros = &MIDNIGHT[own.length()..form.length()];
-                format!("({value} || '{zeros}')")
+                compose("({value} || '{zeros}')", &[&value, &zeros])
             }
             (_, Shape::Given(given) | Shape::Number(given)) => {
                 let digits = match form {
@@ -132,10 +139,9 @@ impl Translator<'_> {
             }
             _ if form == Form::LONGEST => self.longest_moment(side),
             // What the form lacks goes if it is all zeros. If not, the text sorts between those of its neighbours.
-            _ => format!(
+            _ => compose(
                 "rtrim(replace({} || 'Z', '{}Z', ''), 'Z')",
-                self.longest_moment(side),
-                &MIDNIGHT[form.length()..]
+                &[&self.longest_moment(side), &&MIDNIGHT[form.length()..]],
             ),
         }
     }
@@ -146,7 +152,7 @@ impl Translator<'_> {
         time: &Typed,
         operator: &str,
         other: &Typed,
-    ) -> Option<String> {
+    ) -> Option<Sql> {
         let is_checked = match self.time_checks {
             TimeChecks::None => false,
             TimeChecks::Ranges => other.is_string() && matches!(operator, "<" | "<=" | ">" | ">="),
@@ -158,11 +164,12 @@ impl Translator<'_> {
         // It names the row, or the engine would compute it once, before any row reaches it.
         let (row, value) = (time.operand(), &other.sql);
         if time.is_day() {
-            return Some(format!(
-                "mysql_moment({value}, CASE WHEN {row} IS NULL THEN {COMPARED} ELSE {COMPARED_STRICTLY} END) IS NOT ''"
+            return Some(compose(
+                "mysql_moment({value}, CASE WHEN {row} IS NULL THEN {COMPARED} ELSE {COMPARED_STRICTLY} END) IS NOT ''",
+                &[&value, &row, &COMPARED, &COMPARED_STRICTLY],
             ));
         }
-        let [.., column] = time.origin.clone().unwrap_or_default();
+        let column = time.origin.clone().unwrap_or_default().column;
         let fit = Fit {
             room: ColumnLimit::Time(6),
             strict: true,
@@ -173,38 +180,41 @@ impl Translator<'_> {
             column,
         };
         let rule = self.bind_text(&fit.print());
-        Some(format!(
-            "mysql_fit(CASE WHEN {row} IS NOT NULL THEN nullif({value}, '') END, {rule}) IS NOT ''"
+        Some(compose(
+            "mysql_fit(CASE WHEN {row} IS NOT NULL THEN nullif({value}, '') END, {rule}) IS NOT ''",
+            &[&row, &value, &rule],
         ))
     }
 
     /// `column IN (query)` for a column that may lack its fraction, so that its index serves: each `value` of the query
     /// is sought as it is, and without a fraction of zeros.
-    pub(super) fn in_both_forms(&self, column: &Typed, value: &str, query: &str) -> Option<String> {
+    pub(super) fn in_both_forms(&self, column: &Typed, value: &Sql, query: &Sql) -> Option<Sql> {
         if !may_lack_fraction(column) || self.unconverted(column).is_some() {
             return None;
         }
         let zeros = &MIDNIGHT[Form::Moment(0).length()..Form::of(column)?.length()];
-        Some(format!(
+        Some(compose(
             "SELECT rtrim(replace({value} || 'Z', \"mysql_cut\", ''), 'Z') FROM ({query}) \
-             CROSS JOIN (SELECT 'Z' AS \"mysql_cut\" UNION ALL SELECT '{zeros}Z')"
+             CROSS JOIN (SELECT 'Z' AS \"mysql_cut\" UNION ALL SELECT '{zeros}Z')",
+            &[&value, &query, &zeros],
         ))
     }
 
     /// Any value as a datetime with six digits behind the second.
-    pub(super) fn longest_moment(&self, value: &Typed) -> String {
+    pub(super) fn longest_moment(&self, value: &Typed) -> Sql {
         match (value.class, &value.shape) {
             // A double cannot hold a datetime with its fraction.
-            (Class::Decimal, Shape::Constant) if value.sql.find('.') == Some(14) => {
-                format!("mysql_moment('{}', {COMPARED})", value.sql)
-            }
-            _ => format!("mysql_moment({}, {COMPARED})", value.sql),
+            (Class::Decimal, _) if value.is_long_constant() => compose(
+                "mysql_moment({}, {COMPARED})",
+                &[&value.with_all_digits(), &COMPARED],
+            ),
+            _ => compose("mysql_moment({}, {COMPARED})", &[&value.sql, &COMPARED]),
         }
     }
 
     /// The default that the value's column may hold in another form than its own.
     pub(super) fn unconverted(&self, value: &Typed) -> Option<&Unconverted> {
-        let [_, table, column] = value
+        let Origin { table, column, .. } = value
             .origin
             .as_ref()
             .filter(|_| value.is_day() && value.is_repeatable())?;
@@ -215,7 +225,7 @@ impl Translator<'_> {
     }
 
     /// Any value as an operand, with such a default converted.
-    pub(super) fn in_its_form(&self, value: &Typed) -> String {
+    pub(super) fn in_its_form(&self, value: &Typed) -> Sql {
         match self.unconverted(value) {
             Some(default) => exchanged(&value.operand(), &default.written, &default.meant),
             None => value.operand(),
@@ -228,8 +238,8 @@ impl Translator<'_> {
         &self,
         column: &Typed,
         operator: &str,
-        (other, bound): (&Typed, &str),
-    ) -> Option<String> {
+        (other, bound): (&Typed, &Sql),
+    ) -> Option<Sql> {
         let is_padded = is_padded(column, other);
         let lowest = match self.unconverted(column) {
             Some(Unconverted { written, meant }) => {
@@ -248,12 +258,12 @@ impl Translator<'_> {
             return None;
         }
         let from = match is_padded {
-            true => format!("{} >= {}", column.sql, whole_seconds(&lowest)),
-            false => format!("{} >= {lowest}", column.sql),
+            true => compose("{} >= {}", &[&column.sql, &whole_seconds(&lowest)]),
+            false => compose("{} >= {lowest}", &[&column.sql, &lowest]),
         };
-        let to = format!("{} <= {bound}", column.sql);
+        let to = compose("{} <= {bound}", &[&column.sql, &bound]);
         match operator {
-            "=" => Some(format!("{from} AND {to}")),
+            "=" => Some(compose("{from} AND {to}", &[&from, &to])),
             ">" | ">=" => Some(from),
             "<" | "<=" => Some(to),
             _ => None,

@@ -3,10 +3,13 @@
 use sqlparser::ast::{BinaryOperator as Op, Expr, UnaryOperator};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, flags};
+use tidegate_sql::value::Value;
 
 use super::Translator;
+use super::sql::{Joined, Sql, compose};
 use super::strings::concatenated;
 use super::typed::{Bond, Shape, Typed};
+use super::value_type::Collation;
 
 impl Translator<'_> {
     pub(super) fn binary(
@@ -37,7 +40,7 @@ impl Translator<'_> {
                 if let (Expr::Tuple(a), Expr::Tuple(b)) = (left, right) {
                     return match op {
                         Op::NotEq => Ok(Typed::new(
-                            format!("(NOT ({}))", self.rows_equal(a, b)?),
+                            compose("(NOT ({}))", &[&self.rows_equal(a, b)?]),
                             Class::Integer,
                         )),
                         _ => self.rows_ordered(a, &op.to_string(), b),
@@ -52,7 +55,7 @@ impl Translator<'_> {
                 } = right
                 {
                     let (a, b) = (self.expression(left)?, self.expression(expr)?);
-                    let sql = format!("{} & ~{}", a.number(), b.number());
+                    let sql = compose("{} & ~{}", &[&a.number(), &b.number()]);
                     return Ok(Typed::new(sql, Class::Integer)
                         .bound(Bond::Operator)
                         .over([&a, &b]));
@@ -85,37 +88,43 @@ impl Translator<'_> {
         }
         let x = a.number();
         let divides = matches!(op, Op::Divide | Op::MyIntegerDivide | Op::Modulo);
-        let is_safe = b.shape == Shape::Constant && !b.sql.trim_matches(['0', '.']).is_empty();
+        let is_safe = b
+            .constant()
+            .is_some_and(|number| number != Value::Integer(0) && number != Value::Real(0.0));
         let y = match divides && self.refuses_zero && !is_safe {
             // In a strict write it is an error, not NULL.
-            true => format!("mysql_divisor({})", b.number()),
+            true => compose("mysql_divisor({})", &[&b.number()]),
             false => b.number(),
         };
         let most = scale(a).max(scale(b)).min(31);
         let (sql, class, decimals) = match op {
-            Op::Plus => (format!("{x} + {y}"), class, most),
-            Op::Minus => (format!("{x} - {y}"), class, most),
+            Op::Plus => (compose("{x} + {y}", &[&x, &y]), class, most),
+            Op::Minus => (compose("{x} - {y}", &[&x, &y]), class, most),
             Op::Multiply if class == Class::Decimal => {
                 let digits = scale(a).saturating_add(scale(b)).min(30);
-                (format!("{x} * {y}"), class, digits)
+                (compose("{x} * {y}", &[&x, &y]), class, digits)
             }
-            Op::Multiply => (format!("{x} * {y}"), class, most),
-            Op::Divide if class == Class::Double => {
-                (format!("{x} * 1.0 / {y}"), class, (most + 4).min(31))
-            }
+            Op::Multiply => (compose("{x} * {y}", &[&x, &y]), class, most),
+            Op::Divide if class == Class::Double => (
+                compose("{x} * 1.0 / {y}", &[&x, &y]),
+                class,
+                (most + 4).min(31),
+            ),
             Op::Divide => {
                 let digits = scale(a).saturating_add(4).min(30);
-                let quotient = Typed::new(format!("{x} * 1.0 / {y}"), Class::Decimal);
+                let quotient = Typed::new(compose("{x} * 1.0 / {y}", &[&x, &y]), Class::Decimal);
                 let quotient = quotient.bound(Bond::Operator).over([a, b]);
                 return Ok(quotient.with_decimals(digits));
             }
-            Op::MyIntegerDivide if class == Class::Integer => (format!("{x} / {y}"), class, 0),
+            Op::MyIntegerDivide if class == Class::Integer => {
+                (compose("{x} / {y}", &[&x, &y]), class, 0)
+            }
             Op::MyIntegerDivide => {
-                let sql = format!("CAST({x} * 1.0 / {y} AS INTEGER)");
+                let sql = compose("CAST({x} * 1.0 / {y} AS INTEGER)", &[&x, &y]);
                 (sql, Class::Integer, 0)
             }
-            Op::Modulo if class == Class::Integer => (format!("{x} % {y}"), class, 0),
-            Op::Modulo => (format!("mod({x}, {y})"), class, most),
+            Op::Modulo if class == Class::Integer => (compose("{x} % {y}", &[&x, &y]), class, 0),
+            Op::Modulo => (compose("mod({x}, {y})", &[&x, &y]), class, most),
             _ => return Ok(other_operator(a, op, b)?.over([a, b])),
         };
         let made = Typed::new(sql, class).bound(Bond::Operator).over([a, b]);
@@ -157,9 +166,9 @@ impl Translator<'_> {
         } else {
             Bond::And
         };
-        let texts: Vec<String> = terms.iter().map(|term| term.within(next)).collect();
+        let texts: Vec<Sql> = terms.iter().map(|term| term.within(next)).collect();
         let word = if bond == Bond::And { " AND " } else { " OR " };
-        Ok(Typed::new(texts.join(word), Class::Integer)
+        Ok(Typed::new(texts.joined(word), Class::Integer)
             .bound(bond)
             .over(&terms))
     }
@@ -180,7 +189,7 @@ impl Translator<'_> {
         match op {
             UnaryOperator::Not | UnaryOperator::BangNot => {
                 let inner = self.condition(inner)?;
-                let sql = format!("NOT {}", inner.operand());
+                let sql = compose("NOT {}", &[&inner.operand()]);
                 Ok(Typed::new(sql, Class::Integer)
                     .bound(Bond::Operator)
                     .over([&inner]))
@@ -199,7 +208,15 @@ impl Translator<'_> {
                     Class::Double
                 };
                 let constant = inner.shape == Shape::Constant && inner.class.is_number();
-                let made = Typed::new(format!("-{}", inner.number()), class)
+                let negated = match inner
+                    .sql
+                    .as_number()
+                    .filter(|digits| !digits.starts_with('-'))
+                {
+                    Some(digits) => Sql::number(format!("-{digits}")),
+                    None => compose("-{}", &[&inner.number()]),
+                };
+                let made = Typed::new(negated, class)
                     .bound(Bond::Operator)
                     .over([&inner]);
                 let made = made.with_decimals(inner.kind.decimals);
@@ -245,28 +262,25 @@ fn class_of(a: &Typed, b: &Typed) -> Class {
 fn other_operator(a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
     let (x, y) = (a.number(), b.number());
     let sql = match op {
-        Op::BitwiseAnd => format!("{x} & {y}"),
-        Op::BitwiseOr => format!("{x} | {y}"),
+        Op::BitwiseAnd => compose("{x} & {y}", &[&x, &y]),
+        Op::BitwiseOr => compose("{x} | {y}", &[&x, &y]),
         // Earlier versions lack the function.
         Op::BitwiseXor if a.is_repeatable() && b.is_repeatable() => {
-            format!("({x} | {y}) - ({x} & {y})")
+            compose("({x} | {y}) - ({x} & {y})", &[&x, &y])
         }
-        Op::BitwiseXor => format!("mysql_xor({x}, {y})"),
-        Op::PGBitwiseShiftLeft => format!("{x} << {y}"),
-        Op::PGBitwiseShiftRight => format!("{x} >> {y}"),
-        Op::Xor => format!("(NOT {x}) <> (NOT {y})"),
+        Op::BitwiseXor => compose("mysql_xor({x}, {y})", &[&x, &y]),
+        Op::PGBitwiseShiftLeft => compose("{x} << {y}", &[&x, &y]),
+        Op::PGBitwiseShiftRight => compose("{x} >> {y}", &[&x, &y]),
+        Op::Xor => compose("(NOT {x}) <> (NOT {y})", &[&x, &y]),
         Op::StringConcat => return Ok(concatenated(&[a.clone(), b.clone()])),
         Op::Arrow => {
-            let found = format!("mysql_json_extract({}, {})", a.sql, b.sql);
+            let found = compose("mysql_json_extract({}, {})", &[&a.sql, &b.sql]);
             return Ok(Typed::new(found, Class::Json));
         }
         Op::LongArrow => {
-            let found = format!("mysql_json_extract({}, {})", a.sql, b.sql);
-            let text = format!("mysql_json_unquote({found})");
-            return Ok(Typed {
-                binary: true,
-                ..Typed::new(text, Class::Text)
-            });
+            let found = compose("mysql_json_extract({}, {})", &[&a.sql, &b.sql]);
+            let text = compose("mysql_json_unquote({found})", &[&found]);
+            return Ok(Typed::new(text, Class::Text).with_collation(Collation::Binary));
         }
         _ => return Err(MysqlError::unsupported("this operator")),
     };

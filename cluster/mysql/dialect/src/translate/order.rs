@@ -7,6 +7,7 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use super::Translator;
 use super::aggregates::is_descending;
 use super::moments::may_lack_fraction;
+use super::sql::{Joined, Sql, compose};
 use super::typed::{Bond, Output, Shape, Typed};
 
 /// Two counts up to this have a sum within 64 bits.
@@ -27,7 +28,7 @@ impl Translator<'_> {
         for term in terms {
             let position = Self::constant_number(&term.expr);
             let typed = match position.and_then(|at| output_at(outputs, at)) {
-                Some(typed) => self.with_members(typed.clone()),
+                Some(typed) => typed.clone(),
                 None if position.is_some_and(|at| at >= 0) => {
                     let position = position.unwrap_or_default().to_string();
                     let unknown = |this: &mut Self| Err(this.unknown_column(&position));
@@ -46,7 +47,7 @@ impl Translator<'_> {
     }
 
     /// ` ORDER BY …` or nothing, and the conditions that it needs in WHERE.
-    pub(super) fn order_clause(&self, order: &[Sorted]) -> (String, Vec<Typed>) {
+    pub(super) fn order_clause(&self, order: &[Sorted]) -> (Sql, Vec<Typed>) {
         let mut expected = Vec::new();
         let text = order_text(order, |at, typed| match typed.class {
             // Equal instants are neighbours in both forms.
@@ -61,7 +62,7 @@ impl Translator<'_> {
     }
 
     /// What a value is sorted by.
-    pub(super) fn sort_key(typed: &Typed) -> String {
+    pub(super) fn sort_key(typed: &Typed) -> Sql {
         match typed.class {
             // An ENUM is sorted by the order of its members.
             _ if typed.members.is_some() => typed.number(),
@@ -75,11 +76,11 @@ impl Translator<'_> {
     /// `count`. The index holds NULLs, texts and blobs apart, each in order, so it gives the first of each.
     pub(super) fn first_of_each_form(
         &self,
-        rows: &str,
+        rows: &Sql,
         condition: Option<&Typed>,
         order: &[Sorted],
-        count: &str,
-    ) -> Option<String> {
+        count: &Sql,
+    ) -> Option<Sql> {
         let is_split = |typed: &Typed| typed.class == Class::Bytes && self.is_indexed(typed);
         let (column, _) = order.iter().find(|(typed, _)| is_split(typed))?;
         let values = order.iter().map(|(typed, _)| typed);
@@ -95,16 +96,19 @@ impl Translator<'_> {
             }
             _ => Self::sort_key(typed),
         });
-        let condition = String::from_iter(conditions.iter().map(|c| c.within(Bond::And) + " AND "));
+        let condition = Sql::from_iter(conditions.iter().map(|c| c.within(Bond::And) + " AND "));
         let forms = ["IS NULL", "< x''", ">= x''"].map(|form| {
             let column = &column.sql;
-            format!("SELECT * FROM ({rows} WHERE {condition}{column} {form}{order} LIMIT {count})")
+            compose(
+                "SELECT * FROM ({rows} WHERE {condition}{column} {form}{order} LIMIT {count})",
+                &[&rows, &condition, &column, &form, &order, &count],
+            )
         });
-        Some(forms.join(" UNION ALL "))
+        Some(forms.joined(" UNION ALL "))
     }
 
     /// What rows with a value are grouped by. What that needs in WHERE is added to `conditions`.
-    pub(super) fn group_key(&self, typed: &Typed, conditions: &mut Vec<Typed>) -> String {
+    pub(super) fn group_key(&self, typed: &Typed, conditions: &mut Vec<Typed>) -> Sql {
         let is_at_risk = self.is_folded(typed) || may_lack_fraction(typed);
         if is_at_risk
             && self.trusts_index(typed)
@@ -115,7 +119,7 @@ impl Translator<'_> {
         }
         match self.is_folded(typed) {
             // The engine finds a column of the select list by its term.
-            true if typed.origin.is_some() => format!("{}, {}", typed.folded(), term(typed)),
+            true if typed.origin.is_some() => compose("{}, {}", &[&typed.folded(), &term(typed)]),
             true => typed.folded(),
             false if may_lack_fraction(typed) => typed.identity(),
             false => term(typed),
@@ -128,27 +132,25 @@ impl Translator<'_> {
     }
 
     /// How many rows a LIMIT reaches, with those that it skips.
-    pub(super) fn rows_reached(&mut self, limit: &LimitClause) -> Result<String, MysqlError> {
+    pub(super) fn rows_reached(&mut self, limit: &LimitClause) -> Result<Sql, MysqlError> {
         let (count, offset) = self.count_and_offset(limit)?;
         Ok(match offset {
-            Some(offset) if count != "-1" => {
-                format!("min({count}, {HALF}) + min({offset}, {HALF})")
-            }
+            Some(offset) if count.as_number() != Some("-1") => compose(
+                "min({count}, {HALF}) + min({offset}, {HALF})",
+                &[&count, &HALF, &offset],
+            ),
             _ => count,
         })
     }
 
-    pub(super) fn limit(&mut self, limit: &LimitClause) -> Result<String, MysqlError> {
+    pub(super) fn limit(&mut self, limit: &LimitClause) -> Result<Sql, MysqlError> {
         Ok(match self.count_and_offset(limit)? {
-            (count, None) => format!(" LIMIT {count}"),
-            (count, Some(offset)) => format!(" LIMIT {count} OFFSET {offset}"),
+            (count, None) => compose(" LIMIT {count}", &[&count]),
+            (count, Some(offset)) => compose(" LIMIT {count} OFFSET {offset}", &[&count, &offset]),
         })
     }
 
-    fn count_and_offset(
-        &mut self,
-        limit: &LimitClause,
-    ) -> Result<(String, Option<String>), MysqlError> {
+    fn count_and_offset(&mut self, limit: &LimitClause) -> Result<(Sql, Option<Sql>), MysqlError> {
         let (count, offset) = match limit {
             LimitClause::OffsetCommaLimit { offset, limit } => (Some(limit), Some(offset)),
             LimitClause::LimitOffset {
@@ -160,18 +162,18 @@ impl Translator<'_> {
             }
             LimitClause::LimitOffset { .. } => return Err(MysqlError::unsupported("LIMIT BY")),
         };
-        let count = count.map_or(Ok("-1".to_owned()), |count| self.row_count(count))?;
+        let count = count.map_or(Ok(Sql::number(-1)), |count| self.row_count(count))?;
         Ok((
             count,
             offset.map(|offset| self.row_count(offset)).transpose()?,
         ))
     }
 
-    pub(super) fn row_count(&mut self, count: &Expr) -> Result<String, MysqlError> {
+    pub(super) fn row_count(&mut self, count: &Expr) -> Result<Sql, MysqlError> {
         // 18446744073709551615 means all.
         let number = tidegate_mysql_schema::definition::word_of(count);
         if number.is_some_and(|n| n.parse::<u64>().is_ok_and(|n| i64::try_from(n).is_err())) {
-            return Ok("-1".into());
+            return Ok(Sql::number(-1));
         }
         let typed = self.expression(count)?;
         Ok(match typed.shape {
@@ -182,12 +184,12 @@ impl Translator<'_> {
     }
 }
 
-fn order_text(order: &[Sorted], mut key: impl FnMut(usize, &Typed) -> String) -> String {
+fn order_text(order: &[Sorted], mut key: impl FnMut(usize, &Typed) -> Sql) -> Sql {
     let terms = order.iter().enumerate();
     let terms = terms.map(|(at, (typed, down))| key(at, typed) + if *down { " DESC" } else { "" });
     match order.is_empty() {
-        true => String::new(),
-        false => format!(" ORDER BY {}", Vec::from_iter(terms).join(", ")),
+        true => Sql::EMPTY,
+        false => compose(" ORDER BY {}", &[&Vec::from_iter(terms).joined(", ")]),
     }
 }
 
@@ -206,12 +208,14 @@ pub(super) fn output_at(outputs: &[Output], at: i64) -> Option<&Typed> {
 
 /// As ORDER BY and GROUP BY need it: the engine knows the collation of columns only, and a number alone
 /// would be a position.
-fn term(typed: &Typed) -> String {
+fn term(typed: &Typed) -> Sql {
     let text = typed.operand();
     match (typed.class, &typed.shape) {
         (Class::Text | Class::Bytes, _) => typed.collated(),
         (Class::Time, _) => typed.number(),
-        (_, Shape::Constant | Shape::Truth(_) | Shape::Number(_)) => format!("({text} + 0)"),
+        (_, Shape::Constant | Shape::Truth(_) | Shape::Number(_)) => {
+            compose("({text} + 0)", &[&text])
+        }
         _ => text,
     }
 }

@@ -9,7 +9,8 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::scope::row_id;
-use super::typed::{Bond, is_random};
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::Bond;
 
 impl Translator<'_> {
     /// All joins of `inner` are inner ones.
@@ -17,7 +18,7 @@ impl Translator<'_> {
         &mut self,
         inner: &TableWithJoins,
         on: &JoinConstraint,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let first = self.sources().len();
         let (mut tables, mut conditions) = (vec![self.factor(&inner.relation)?], Vec::new());
         self.note_outer("LEFT JOIN");
@@ -32,51 +33,67 @@ impl Translator<'_> {
         }
         conditions.extend(self.terms_of(on)?);
         let sources = &self.sources()[first..];
-        let prefixes = Vec::from_iter(
-            sources
-                .iter()
-                .map(|source| names::quote(&source.alias) + "."),
-        );
         let table = self
             .context
             .definitions
             .table(&sources[0].table)
             .ok_or_else(unsupported)?;
-        let has_first = format!("{}{} IS NOT NULL", prefixes[0], row_id(table));
+        let has_first = compose(
+            "{}.{} IS NOT NULL",
+            &[&names::quote(&sources[0].alias), &row_id(table)],
+        );
         self.spend(
             tables.len()
                 * (tables.iter().chain(&conditions))
-                    .map(String::len)
+                    .map(Sql::len)
                     .sum::<usize>(),
         )?;
-        if tables.iter().chain(&conditions).any(|sql| is_random(sql)) {
+        if tables
+            .iter()
+            .chain(&conditions)
+            .any(|sql| sql.has(Trait::Random))
+        {
             return Err(unsupported());
         }
         // Each condition with the last of the tables that it names.
-        let last_named = |sql: &String| prefixes.iter().rposition(|prefix| sql.contains(prefix));
+        let last_named = |sql: &Sql| {
+            sources
+                .iter()
+                .rposition(|source| sql.reads_column_of(&source.alias))
+        };
         let conditions = Vec::from_iter(
             conditions
                 .iter()
-                .map(|sql| (last_named(sql).unwrap_or(0), sql.as_str())),
+                .map(|sql| (last_named(sql).unwrap_or(0), sql)),
         );
         let all_of = |is_wanted: &dyn Fn(usize) -> bool| {
             let wanted = conditions.iter().filter(|(last, _)| is_wanted(*last));
-            String::from_iter(wanted.map(|(_, sql)| format!("{sql} AND ")))
+            Sql::from_iter(wanted.map(|(_, sql)| compose("{sql} AND ", &[&sql])))
         };
-        let mut sql = String::new();
+        let mut sql = Sql::EMPTY;
         for (at, table) in tables.iter().enumerate() {
-            sql += &format!(" LEFT JOIN {table} ON {}", all_of(&|last| last == at));
-            sql += if at == 0 { "1" } else { &has_first };
+            sql += compose(
+                " LEFT JOIN {table} ON {}",
+                &[&table, &all_of(&|last| last == at)],
+            );
+            sql += if at == 0 {
+                Sql::number(1)
+            } else {
+                has_first.clone()
+            };
             if at + 1 < tables.len() {
-                let (later, theirs) = (tables[at + 1..].join(", "), all_of(&|last| last > at));
-                sql += &format!(" AND EXISTS (SELECT 1 FROM {later} WHERE {theirs}1)");
+                let (later, theirs) = (tables[at + 1..].joined(", "), all_of(&|last| last > at));
+                sql += compose(
+                    " AND EXISTS (SELECT 1 FROM {later} WHERE {theirs}1)",
+                    &[&later, &theirs],
+                );
             }
         }
         Ok(sql)
     }
 
     /// The conditions that an ON joins with AND.
-    fn terms_of(&mut self, on: &JoinConstraint) -> Result<Vec<String>, MysqlError> {
+    fn terms_of(&mut self, on: &JoinConstraint) -> Result<Vec<Sql>, MysqlError> {
         let mut open = match on {
             JoinConstraint::On(condition) => vec![condition],
             JoinConstraint::None => Vec::new(),

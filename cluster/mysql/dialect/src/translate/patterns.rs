@@ -6,6 +6,7 @@ use tidegate_mysql_schema::definition::word_of;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
+use super::sql::{Sql, compose};
 use super::strings::Strings;
 use super::typed::{Bond, Typed};
 
@@ -22,18 +23,27 @@ impl Translator<'_> {
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
         let survives_folding = escape.is_none_or(|escape| word_of(escape).is_some_and(has_no_case));
         let escape = match escape {
-            None => "'\\'".to_owned(),
+            None => Sql::fixed("'\\'"),
             Some(escape) => self.expression(escape)?.sql,
         };
         let strings = Strings::of([&given, &pattern]);
         let (text, like) = (strings.argument(&given), strings.argument(&pattern));
         let not = if negated { "NOT " } else { "" };
         let sql = if strings.counts_case {
-            format!("{not}mysql_like({text}, {like}, {escape})")
+            compose(
+                "{not}mysql_like({text}, {like}, {escape})",
+                &[&not, &text, &like, &escape],
+            )
         } else if survives_folding && !strings.may_be_blob {
-            format!("{not}mysql_like(lower({text}), lower({like}), {escape})")
+            compose(
+                "{not}mysql_like(lower({text}), lower({like}), {escape})",
+                &[&not, &text, &like, &escape],
+            )
         } else {
-            format!("{not}mysql_like({text}, {like}, {escape}, 1)")
+            compose(
+                "{not}mysql_like({text}, {like}, {escape}, 1)",
+                &[&not, &text, &like, &escape],
+            )
         };
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
@@ -50,7 +60,7 @@ impl Translator<'_> {
         let both = self.expressions([expr, pattern])?;
         let found = self.call_of_values("regexp_like", &both)?;
         Ok(match negated {
-            true => Typed::new(format!("NOT {}", found.sql), Class::Integer)
+            true => Typed::new(compose("NOT {}", &[&found.sql]), Class::Integer)
                 .bound(Bond::Operator)
                 .over(&both),
             false => found,

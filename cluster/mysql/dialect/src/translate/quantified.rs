@@ -3,11 +3,11 @@
 use sqlparser::ast::{BinaryOperator as Op, Expr};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
-use tidegate_sql::names;
 
 use super::Translator;
+use super::sql::{Sql, Trait, compose};
 use super::strings::Strings;
-use super::typed::{Bond, Typed, is_random};
+use super::typed::{Bond, Typed};
 
 impl Translator<'_> {
     /// `left op ALL (…)`, or with ANY. As in MySQL, `left` is compared with the largest or the smallest value.
@@ -33,28 +33,29 @@ impl Translator<'_> {
         };
         let left = self.expression(left)?;
         let (sql, field) = self.subquery_of_one(query)?;
-        if is_random(&sql) || is_random(&left.sql) {
+        if sql.has(Trait::Random) || left.sql.has(Trait::Random) {
             return Err(MysqlError::unsupported("a random value with ANY or ALL"));
         }
         self.spend(4 * sql.len())?;
-        let column = Typed::new(names::quote(&field.name), field.class);
-        let right = Typed {
-            kind: field.kind,
-            binary: field.binary,
-            ..column
-        };
+        let right = field.unqualified();
         let (a, mut b) = self.ordered(&left, &right)?;
         if left.is_string() && right.is_string() {
-            b.push_str(Strings::of([&left, &right]).collation());
+            b += Strings::of([&left, &right]).collation();
         }
-        let tests = tests
-            .iter()
-            .map(|(sign, extreme)| format!("{a} {sign} (SELECT {extreme}({b}) FROM ({sql})) AND "));
-        let sql = format!(
+        let tests = tests.iter().map(|(sign, extreme)| {
+            compose(
+                "{a} {sign} (SELECT {extreme}({b}) FROM ({sql})) AND ",
+                &[&a, &sign, &extreme, &b, &sql],
+            )
+        });
+        let sql = compose(
             "({}(NOT EXISTS ({sql}) OR {}(SELECT CASE WHEN count({}) = count(*) THEN 1 END FROM ({sql}))))",
-            if is_all { "" } else { "NOT " },
-            String::from_iter(tests),
-            right.sql
+            &[
+                &if is_all { "" } else { "NOT " },
+                &sql,
+                &Sql::from_iter(tests),
+                &right.sql,
+            ],
         );
         Ok(Typed::new(sql, Class::Integer).over([&left]))
     }
@@ -72,16 +73,20 @@ impl Translator<'_> {
         }
         let (left, right) = (self.expressions(left)?, self.expressions(right)?);
         let strictly = operator.trim_end_matches('=');
-        let mut rest: Option<String> = None;
+        let mut rest: Option<Sql> = None;
         for (a, b) in left.iter().zip(&right).rev() {
             let sql = match rest {
                 None => self.compare(a, operator, b)?.within(Bond::Operator),
                 // The first test is for an index.
-                Some(rest) => format!(
+                Some(rest) => compose(
                     "{} AND ({} OR {rest})",
-                    self.compare(a, &format!("{strictly}="), b)?
-                        .within(Bond::Operator),
-                    self.compare(a, strictly, b)?.within(Bond::Operator)
+                    &[
+                        &self
+                            .compare(a, &format!("{strictly}="), b)?
+                            .within(Bond::Operator),
+                        &self.compare(a, strictly, b)?.within(Bond::Operator),
+                        &rest,
+                    ],
                 ),
             };
             self.spend(sql.len())?;

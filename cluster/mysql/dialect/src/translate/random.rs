@@ -8,6 +8,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::Parameter;
 
 use super::Translator;
+use super::sql::{Sql, Trait, compose};
 use super::typed::{Bond, Typed};
 
 const UUID: &str = "uuid4_str()";
@@ -15,7 +16,7 @@ const RAND: &str = "(abs(random() % 9007199254740992) / 9007199254740992.0)";
 
 impl Translator<'_> {
     /// From here on the innermost scope computes random values from this text, which tells its rows apart.
-    pub(super) fn draw_by_row(&mut self, row: String) {
+    pub(super) fn draw_by_row(&mut self, row: Sql) {
         if let Some(scope) = self.scopes.last_mut() {
             scope.draws = Some((row, 0));
         }
@@ -26,19 +27,31 @@ impl Translator<'_> {
         let (sql, class) = match name {
             "uuid" => {
                 // The digits that say "version 4".
-                let marked = |digest| {
-                    format!(
-                        "mysql_insert(mysql_insert(uuid_str(unhex({digest})), 15, 1, '4'), 20, 1, '8')"
+                let marked = |digest: Sql| {
+                    compose(
+                        "mysql_insert(mysql_insert(uuid_str(unhex({digest})), 15, 1, '4'), 20, 1, '8')",
+                        &[&digest],
                     )
                 };
-                (self.draw().map_or(UUID.into(), marked), Class::Text)
+                (
+                    self.draw()
+                        .map_or(Sql::fixed(UUID).marked(Trait::Random), marked),
+                    Class::Text,
+                )
             }
             "rand" => {
                 // 52 bits, over 2^52.
-                let scaled = |digest| {
-                    format!("(mysql_conv(substr({digest}, 1, 13), 16, 10) / 4503599627370496.0)")
+                let scaled = |digest: Sql| {
+                    compose(
+                        "(mysql_conv(substr({digest}, 1, 13), 16, 10) / 4503599627370496.0)",
+                        &[&digest],
+                    )
                 };
-                (self.draw().map_or(RAND.into(), scaled), Class::Double)
+                (
+                    self.draw()
+                        .map_or(Sql::fixed(RAND).marked(Trait::Random), scaled),
+                    Class::Double,
+                )
             }
             _ => return None,
         };
@@ -46,13 +59,13 @@ impl Translator<'_> {
     }
 
     /// 32 random hexadecimal digits for this call and the current row.
-    fn draw(&mut self) -> Option<String> {
+    fn draw(&mut self) -> Option<Sql> {
         let (row, calls) = self.scopes.last_mut()?.draws.as_mut()?;
         *calls += 1;
-        let salt = format!("' {calls} ' || {row}");
-        Some(format!(
+        let salt = compose("' {calls} ' || {row}", &[&*calls, &*row]);
+        Some(compose(
             "mysql_md5({} || {salt})",
-            self.bind(Parameter::Uuid)
+            &[&self.bind(Parameter::Uuid), &salt],
         ))
     }
 
@@ -60,18 +73,21 @@ impl Translator<'_> {
     /// always true, for a subquery with a random value among these `parts`.
     pub(super) fn for_each_outer_row<'p>(
         &self,
-        mut parts: impl Iterator<Item = &'p str>,
+        mut parts: impl Iterator<Item = &'p Sql>,
     ) -> Option<Typed> {
         let [.., outer, _] = self.scopes.as_slice() else {
             return None;
         };
         let source = outer.sources.first()?;
-        if !parts.any(|sql| sql.contains(UUID) || sql.contains(RAND)) {
+        if !parts.any(|sql| sql.has(Trait::Random)) {
             return None;
         }
         let column = outer
             .find_in(&source.alias, &source.fields.first()?.name)?
             .operand();
-        Some(Typed::new(format!("{column} IS {column}"), Class::Integer).bound(Bond::Operator))
+        Some(
+            Typed::new(compose("{column} IS {column}", &[&column]), Class::Integer)
+                .bound(Bond::Operator),
+        )
     }
 }

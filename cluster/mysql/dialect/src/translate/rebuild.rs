@@ -6,6 +6,7 @@ use tidegate_sql::names;
 
 use super::create::{index_steps, next_id_steps, table_sql};
 use super::scope::Source;
+use super::sql::{Joined, Sql};
 use super::stored::Manner;
 use super::typed::Typed;
 use super::{Translator, ddl};
@@ -70,7 +71,7 @@ impl Translator<'_> {
             "INSERT INTO {} ({}) SELECT {} FROM {}",
             names::quote(REBUILT),
             targets.join(", "),
-            values.join(", "),
+            values.joined(", "),
             names::quote(&old.name)
         );
         Ok(Step {
@@ -85,7 +86,7 @@ impl Translator<'_> {
         old: &ColumnDefinition,
         new: &ColumnDefinition,
         value: Typed,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let strict = self.context.modes.strict;
         let is_same = old.kind == new.kind
             && (old.auto_increment || !new.auto_increment)
@@ -107,7 +108,7 @@ impl Translator<'_> {
             strict,
             forgives_null: !strict,
         };
-        let value = self.with_members(value);
+
         self.fitted(&new, &value, manner)
     }
 

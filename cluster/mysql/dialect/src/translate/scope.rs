@@ -1,24 +1,21 @@
 //! What a name stands for: tables with their columns, aliases, and what surrounds a subquery.
 
-use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::mark::called;
-use tidegate_mysql_schema::types::{ColumnKind, MysqlError, flags};
+use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::typed::{Bond, Shape, Typed};
+use super::sql::{ColumnId, Sql};
+use super::typed::{Bond, Origin, Shape, Typed};
+use super::value_type::Type;
 
 /// A column of a table, a subquery or a WITH table.
 #[derive(Debug, Clone)]
 pub struct Field {
     /// Its name.
     pub name: String,
-    /// What its values are.
-    pub class: Class,
-    /// Its type on the wire.
-    pub kind: ColumnKind,
-    /// Its text counts case.
-    pub binary: bool,
+    /// Its type.
+    pub ty: Type,
     /// The table's own name and the column's, for a table's column.
     pub origin: Option<[String; 2]>,
     /// USING has made one of it and an earlier one.
@@ -49,42 +46,38 @@ pub struct Scope {
     pub uses_aliases: bool,
     /// They come before columns of that name: ORDER BY.
     pub aliases_first: bool,
-    /// Columns that SET has given a new value: the table's alias, the column's name and the value's text.
-    pub replaced: Vec<[String; 3]>,
+    /// Columns that SET has given a new value.
+    pub replaced: Vec<(ColumnId, Sql)>,
     /// In a write: the text that tells its rows apart, and how many random values were asked for.
-    pub draws: Option<(String, usize)>,
+    pub draws: Option<(Sql, usize)>,
     /// What its conditions say is equal, for `ONLY_FULL_GROUP_BY`.
     pub equalities: Vec<Equality>,
+}
+
+impl Field {
+    /// One that belongs to no table.
+    pub fn new(name: &str, ty: Type) -> Self {
+        Self {
+            name: name.to_owned(),
+            ty,
+            origin: None,
+            merged: false,
+            shared: false,
+        }
+    }
+
+    /// As a query around its own reads it, without a table's name.
+    pub fn unqualified(&self) -> Typed {
+        Typed::of(Sql::column("", &self.name), self.ty.clone())
+    }
 }
 
 impl Source {
     /// A table by its definition.
     pub fn of_table(table: &Table, alias: &str) -> Self {
-        let fields = table.columns.iter().map(|column| {
-            let binary = table.is_binary(column);
-            let mut kind = column
-                .kind
-                .kind(binary && column.kind.class() == Class::Text);
-            let mut set = |flag, on| kind.flags |= if on { flag } else { 0 };
-            set(flags::NOT_NULL, !column.nullable);
-            set(flags::AUTO_INCREMENT, column.auto_increment);
-            set(
-                flags::NO_DEFAULT,
-                !column.nullable && column.default.is_none(),
-            );
-            let word = table.key_word(&column.name);
-            set(flags::PRIMARY_KEY, word == "PRI");
-            set(flags::UNIQUE_KEY, word == "UNI");
-            set(flags::MULTIPLE_KEY, word == "MUL");
-            Field {
-                name: column.name.clone(),
-                class: column.kind.class(),
-                kind,
-                binary,
-                origin: Some([called(&table.name).to_owned(), column.name.clone()]),
-                merged: false,
-                shared: false,
-            }
+        let fields = table.columns.iter().map(|column| Field {
+            origin: Some([called(&table.name).to_owned(), column.name.clone()]),
+            ..Field::new(&column.name, Type::of_column(table, column))
         });
         Self {
             alias: alias.to_owned(),
@@ -95,18 +88,16 @@ impl Source {
 
     /// A column of it.
     pub fn typed(&self, field: &Field) -> Typed {
-        let sql = match self.alias.as_str() {
-            // A CHECK names no table.
-            "" => names::quote(&field.name),
-            alias => format!("{}.{}", names::quote(alias), names::quote(&field.name)),
-        };
-        let origin = field.origin.clone();
-        let [table, column] = origin.unwrap_or_default();
+        let [table, column] = field.origin.clone().unwrap_or_default();
+        let alias = self.alias.clone();
+        let sql = Sql::column(&alias, &field.name);
         Typed {
-            kind: field.kind,
-            binary: field.binary,
-            origin: Some([self.alias.clone(), table, column]),
-            ..Typed::new(sql, field.class).shaped(if field.origin.is_some() {
+            origin: Some(Origin {
+                alias,
+                table,
+                column,
+            }),
+            ..Typed::of(sql, field.ty.clone()).shaped(if field.origin.is_some() {
                 Shape::Column
             } else {
                 Shape::Made
@@ -142,7 +133,7 @@ impl Scope {
                 let message = format!("Column '{name}' in {clause} is ambiguous");
                 Err(MysqlError::new(1052, "23000", message))
             }
-            (Some(typed), None) => Ok(Some(self.as_set(name, typed))),
+            (Some(typed), None) => Ok(Some(self.as_set(typed))),
             (None, _) => Ok(alias()),
         }
     }
@@ -155,20 +146,23 @@ impl Scope {
             .find(|source| names::same(&source.alias, table))?;
         let mut fields = source.fields.iter();
         let field = fields.find(|field| names::same(&field.name, name))?;
-        Some(self.as_set(name, source.typed(field)))
+        Some(self.as_set(source.typed(field)))
     }
 
     /// From here on this column of the table that goes by `alias` means `value`.
-    pub fn replace(&mut self, alias: &str, column: &str, value: String) {
-        self.replaced
-            .push([alias.to_owned(), column.to_owned(), value]);
+    pub fn replace(&mut self, alias: &str, column: &str, value: Sql) {
+        let (alias, name) = (alias.to_owned(), column.to_owned());
+        self.replaced.push((ColumnId { alias, name }, value));
     }
 
-    fn as_set(&self, name: &str, typed: Typed) -> Typed {
-        let own = typed.origin.as_ref().map_or("", |[alias, ..]| alias);
-        let mut sets = self.replaced.iter().rev();
-        match sets.find(|[alias, column, _]| names::same(alias, own) && names::same(column, name)) {
-            Some([.., value]) => Typed {
+    fn as_set(&self, typed: Typed) -> Typed {
+        let is_it = |id: &ColumnId| {
+            typed.sql.as_column().is_some_and(|own| {
+                names::same(&own.alias, &id.alias) && names::same(&own.name, &id.name)
+            })
+        };
+        match self.replaced.iter().rev().find(|(id, _)| is_it(id)) {
+            Some((_, value)) => Typed {
                 sql: value.clone(),
                 ..typed
             }
@@ -190,4 +184,4 @@ pub fn row_id(table: &Table) -> &'static str {
 }
 
 /// A column, and the one that it equals; `None` for any other value.
-pub(super) type Equality = (String, Option<String>);
+pub(super) type Equality = (ColumnId, Option<ColumnId>);

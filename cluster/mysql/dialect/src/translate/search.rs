@@ -10,7 +10,8 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::Translator;
-use super::typed::Typed;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Origin, Typed};
 
 impl Translator<'_> {
     /// True for rows with the words.
@@ -21,7 +22,10 @@ impl Translator<'_> {
         how: Option<&SearchModifier>,
     ) -> Result<Typed, MysqlError> {
         let (_, _, search) = self.search(columns, wanted, how)?;
-        Ok(Typed::new(format!("mysql_match({search})"), Class::Integer))
+        Ok(Typed::new(
+            compose("mysql_match({search})", &[&search]),
+            Class::Integer,
+        ))
     }
 
     /// How well a row fits; 0 for one that is not found.
@@ -32,10 +36,9 @@ impl Translator<'_> {
         how: Option<&SearchModifier>,
     ) -> Result<Typed, MysqlError> {
         let (table, alias, search) = self.search(columns, wanted, how)?;
-        let sql = format!(
-            "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search}))) FROM {} AS {}), {search})",
-            names::quote(&table),
-            names::quote(&alias)
+        let sql = compose(
+            "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search}))) FROM {}), {search})",
+            &[&search, &Sql::table(&table, &alias).marked(Trait::Query)],
         );
         Ok(Typed::new(sql, Class::Double))
     }
@@ -46,8 +49,8 @@ impl Translator<'_> {
         columns: &[ObjectName],
         wanted: &Literal,
         how: Option<&SearchModifier>,
-    ) -> Result<(String, String, String), MysqlError> {
-        let is_boolean = match how {
+    ) -> Result<(String, String, Sql), MysqlError> {
+        let is_boolean: u8 = match how {
             None | Some(SearchModifier::InNaturalLanguageMode) => 0,
             Some(SearchModifier::InBooleanMode) => 1,
             Some(_) => return Err(MysqlError::unsupported("WITH QUERY EXPANSION")),
@@ -63,11 +66,14 @@ impl Translator<'_> {
         let columns = columns.collect::<Result<Vec<Typed>, _>>()?;
         let (table, alias) = self.check_key(&columns)?;
         let wanted = self.literal(wanted)?;
-        let texts: Vec<String> = columns.iter().map(Typed::text).collect();
+        let texts: Vec<Sql> = columns.iter().map(Typed::text).collect();
         Ok((
             table,
             alias,
-            format!("{}, {is_boolean}, {}", wanted.text(), texts.join(", ")),
+            compose(
+                "{}, {is_boolean}, {}",
+                &[&wanted.text(), &is_boolean, &texts.joined(", ")],
+            ),
         ))
     }
 
@@ -75,8 +81,8 @@ impl Translator<'_> {
     fn check_key(&self, columns: &[Typed]) -> Result<(String, String), MysqlError> {
         let origins: Option<Vec<_>> = columns.iter().map(|c| c.origin.as_ref()).collect();
         let table = origins.as_ref().and_then(|all| {
-            let [alias, table, _] = all.first()?;
-            let are_neighbours = all.iter().all(|origin| origin[0] == *alias);
+            let Origin { alias, table, .. } = all.first()?;
+            let are_neighbours = all.iter().all(|origin| origin.alias == *alias);
             self.context
                 .definitions
                 .table(table)
@@ -86,12 +92,12 @@ impl Translator<'_> {
             return Err(no_key());
         };
         let is_it = |parts: &[(String, Option<u64>)]| {
-            let has = |origin: &&[String; 3]| parts.iter().any(|(n, _)| names::same(n, &origin[2]));
+            let has = |origin: &&Origin| parts.iter().any(|(n, _)| names::same(n, &origin.column));
             parts.len() == origins.len() && origins.iter().all(has)
         };
         let mut keys = table.keys.iter();
         match keys.any(|key| key.kind == KeyKind::Fulltext && is_it(&key.parts)) {
-            true => Ok((table.name.clone(), origins[0][0].clone())),
+            true => Ok((table.name.clone(), origins[0].alias.clone())),
             false => Err(no_key()),
         }
     }

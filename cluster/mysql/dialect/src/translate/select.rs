@@ -15,7 +15,9 @@ use super::moments::may_lack_fraction;
 use super::order::{Sorted, output_at};
 use super::scope::{Field, Scope, row_id};
 use super::sets::{column_at, named_again};
-use super::typed::{Bond, Output, Shape, Typed};
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Bond, Origin, Output, Shape, Typed};
+use super::value_type::Type;
 use super::{Translator, Variant};
 
 /// The ORDER BY and the LIMIT of a SELECT.
@@ -38,7 +40,7 @@ impl Translator<'_> {
         }
         self.allow_chosen_id_in_query(query);
         let (sql, mut outputs) = self.query(query, false)?;
-        steps.extend(self.chosen_id_step("")?);
+        steps.extend(self.chosen_id_step(&Sql::EMPTY)?);
         for (at, title) in titles::placed(titles, outputs.len()) {
             outputs[at].0 = title;
         }
@@ -54,13 +56,16 @@ impl Translator<'_> {
                 ..query.clone()
             };
             let (sql, _) = self.query(&all, false)?;
-            steps.push(self.step(format!("SELECT count(*) FROM ({sql})"), Answers::FoundRows));
+            steps.push(self.step(
+                compose("SELECT count(*) FROM ({sql})", &[&sql]),
+                Answers::FoundRows,
+            ));
         }
         Ok(Plan::Run(steps))
     }
 
     /// A subquery, with its columns as others see them.
-    pub(super) fn subquery(&mut self, query: &Query) -> Result<(String, Vec<Field>), MysqlError> {
+    pub(super) fn subquery(&mut self, query: &Query) -> Result<(Sql, Vec<Field>), MysqlError> {
         let clause = std::mem::replace(&mut self.clause, "field list");
         let done = self.query(query, true);
         self.clause = clause;
@@ -69,7 +74,7 @@ impl Translator<'_> {
     }
 
     /// One that gives a single column, as values need it.
-    pub(super) fn subquery_of_one(&mut self, query: &Query) -> Result<(String, Field), MysqlError> {
+    pub(super) fn subquery_of_one(&mut self, query: &Query) -> Result<(Sql, Field), MysqlError> {
         let (sql, fields) = self.subquery(query)?;
         match <[Field; 1]>::try_from(fields) {
             Ok([field]) => Ok((sql, field)),
@@ -81,7 +86,7 @@ impl Translator<'_> {
     pub(super) fn query_with_digits(
         &mut self,
         query: &Query,
-    ) -> Result<(String, Vec<Output>, bool), MysqlError> {
+    ) -> Result<(Sql, Vec<Output>, bool), MysqlError> {
         let is_plain = matches!(&*query.body, SetExpr::Select(select) if select.distinct.is_none());
         let selects_digits = is_plain && self.keeps_scales();
         self.selects_digits = selects_digits;
@@ -94,7 +99,7 @@ impl Translator<'_> {
         &mut self,
         query: &Query,
         is_read: bool,
-    ) -> Result<(String, Vec<Output>), MysqlError> {
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
         let is_plain = query.fetch.is_none()
             && query.for_clause.is_none()
             && query.settings.is_none()
@@ -126,14 +131,14 @@ impl Translator<'_> {
             }
         };
         if let Some(limit) = &query.limit_clause {
-            sql.push_str(&self.limit(limit)?);
+            sql += self.limit(limit)?;
         }
         self.with.truncate(seen);
-        self.spend(sql.len() + with.as_ref().map_or(0, String::len))?;
-        Ok((with.unwrap_or_default() + &sql, outputs))
+        self.spend(sql.len() + with.as_ref().map_or(0, Sql::len))?;
+        Ok((with.unwrap_or_default() + sql, outputs))
     }
 
-    fn with_tables(&mut self, with: &With) -> Result<String, MysqlError> {
+    fn with_tables(&mut self, with: &With) -> Result<Sql, MysqlError> {
         let mut parts = Vec::with_capacity(with.cte_tables.len());
         let was_recursive = self.is_recursive;
         self.is_recursive |= with.recursive;
@@ -142,10 +147,13 @@ impl Translator<'_> {
         }
         self.is_recursive = was_recursive;
         let recursive = if with.recursive { "RECURSIVE " } else { "" };
-        Ok(format!("WITH {recursive}{} ", parts.join(", ")))
+        Ok(compose(
+            "WITH {recursive}{} ",
+            &[&recursive, &parts.joined(", ")],
+        ))
     }
 
-    fn with_table(&mut self, table: &Cte, recursive: bool) -> Result<String, MysqlError> {
+    fn with_table(&mut self, table: &Cte, recursive: bool) -> Result<Sql, MysqlError> {
         let name = table.alias.name.value.clone();
         let columns: Vec<String> = table
             .alias
@@ -167,15 +175,14 @@ impl Translator<'_> {
         }
         let (sql, fields) = self.subquery(&table.query)?;
         let fields = given(fields);
-        let list: Vec<String> = fields
+        let list: Vec<Sql> = fields
             .iter()
-            .map(|field| names::quote(&field.name))
+            .map(|field| names::quote(&field.name).into())
             .collect();
         self.with.push((name.clone(), fields));
-        Ok(format!(
+        Ok(compose(
             "{}({}) AS ({sql})",
-            names::quote(&name),
-            list.join(", ")
+            &[&names::quote(&name), &list.joined(", "), &sql],
         ))
     }
 
@@ -184,7 +191,7 @@ impl Translator<'_> {
         select: &Select,
         tail: Tail<'_>,
         is_read: bool,
-    ) -> Result<(String, Vec<Output>), MysqlError> {
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
         check_plain(select)?;
         self.spend(STRUCTURE)?;
         self.scopes.push(Scope::default());
@@ -198,7 +205,7 @@ impl Translator<'_> {
         select: &Select,
         (order, limit): Tail<'_>,
         is_read: bool,
-    ) -> Result<(String, Vec<Output>), MysqlError> {
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
         let selects_digits = std::mem::take(&mut self.selects_digits);
         let from = self.from(&select.from)?;
         let mut conditions: Vec<Typed> = self
@@ -226,8 +233,7 @@ impl Translator<'_> {
         let is_row_by_row = group.is_empty()
             && select.having.is_none()
             && select.distinct.is_none()
-            && (outputs.iter())
-                .all(|(_, typed)| !typed.aggregate && !typed.sql.contains(" OVER ("));
+            && (outputs.iter()).all(|(_, typed)| !typed.aggregate && !typed.sql.has(Trait::Window));
         if let Some(limit) = limit.filter(|_| is_row_by_row)
             && let Some(first) = self.first_rows(&from, conditions.first(), &order, limit)?
         {
@@ -235,27 +241,27 @@ impl Translator<'_> {
         }
         let (order, expected) = self.order_clause(&order);
         conditions.extend(expected);
-        let values = outputs.iter().map(|(_, typed)| typed.sql.as_str());
-        conditions.extend(self.for_each_outer_row(values.chain([order.as_str()])));
+        let values = outputs.iter().map(|(_, typed)| &typed.sql);
+        conditions.extend(self.for_each_outer_row(values.chain([&order])));
         let (mut sql, is_wrapped) = self.select_list(select, &outputs, is_read, selects_digits)?;
         if !from.is_empty() {
-            sql.push_str(&format!(" FROM {from}"));
+            sql += compose(" FROM {from}", &[&from]);
         }
         if !conditions.is_empty() {
-            let all: Vec<String> = conditions.iter().map(|c| c.within(Bond::And)).collect();
+            let all: Vec<Sql> = conditions.iter().map(|c| c.within(Bond::And)).collect();
             let single = conditions.len() == 1;
-            sql.push_str(" WHERE ");
-            sql.push_str(&if single {
+            sql += " WHERE ";
+            sql += if single {
                 conditions[0].sql.clone()
             } else {
-                all.join(" AND ")
-            });
+                all.joined(" AND ")
+            };
         }
-        sql.push_str(&group);
+        sql += group;
         if let Some(having) = having {
-            sql.push_str(&format!(" HAVING {}", having.sql));
+            sql += compose(" HAVING {}", &[&having.sql]);
         }
-        sql.push_str(&order);
+        sql += order;
         if is_wrapped {
             sql = named_again(&sql, &outputs, &[]);
         }
@@ -265,7 +271,7 @@ impl Translator<'_> {
     /// For one table that is sorted by a binary column: a narrower condition, which the column's index serves.
     fn first_rows(
         &mut self,
-        from: &str,
+        from: &Sql,
         condition: Option<&Typed>,
         order: &[Sorted],
         limit: &LimitClause,
@@ -280,14 +286,16 @@ impl Translator<'_> {
         let Some(table) = definitions.table(&source.table) else {
             return Ok(None);
         };
-        let id = format!("{}.{}", names::quote(&source.alias), row_id(table));
+        let id =
+            compose("{}.{}", &[&names::quote(&source.alias), &row_id(table)]).marked(Trait::Column);
         let (rows, count) = (
-            format!("SELECT {id} FROM {from}"),
+            compose("SELECT {id} FROM {from}", &[&id, &from]),
             self.rows_reached(limit)?,
         );
         let first = self.first_of_each_form(&rows, condition, order, &count);
         Ok(first.map(|first| {
-            Typed::new(format!("{id} IN ({first})"), Class::Integer).bound(Bond::Operator)
+            Typed::new(compose("{id} IN ({first})", &[&id, &first]), Class::Integer)
+                .bound(Bond::Operator)
         }))
     }
 
@@ -299,7 +307,7 @@ impl Translator<'_> {
         outputs: &[Output],
         is_read: bool,
         selects_digits: bool,
-    ) -> Result<(String, bool), MysqlError> {
+    ) -> Result<(Sql, bool), MysqlError> {
         let is_distinct = match &select.distinct {
             None | Some(Distinct::All) => false,
             Some(Distinct::Distinct) => true,
@@ -312,7 +320,7 @@ impl Translator<'_> {
         let folded = values.filter(|typed| {
             is_distinct && !is_starred && self.is_folded(typed) && typed.is_repeatable()
         });
-        let further: Vec<String> = folded.map(Typed::folded).collect();
+        let further: Vec<Sql> = folded.map(Typed::folded).collect();
         let is_wrapped = !further.is_empty();
         let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
             let sql = match typed.class {
@@ -331,13 +339,16 @@ impl Translator<'_> {
             let name = if is_wrapped {
                 column_at(at)
             } else {
-                names::quote(name)
+                names::quote(name).into()
             };
-            format!("{sql} AS {name}")
+            compose("{sql} AS {name}", &[&sql, &name])
         });
-        let items: Vec<String> = items.chain(further).collect();
+        let items: Vec<Sql> = items.chain(further).collect();
         let distinct = if is_distinct { "DISTINCT " } else { "" };
-        Ok((format!("SELECT {distinct}{}", items.join(", ")), is_wrapped))
+        Ok((
+            compose("SELECT {distinct}{}", &[&distinct, &items.joined(", ")]).marked(Trait::Query),
+            is_wrapped,
+        ))
     }
 
     fn scope(&mut self) -> &mut Scope {
@@ -404,7 +415,7 @@ impl Translator<'_> {
         group: &GroupByExpr,
         outputs: &[Output],
         conditions: &mut Vec<Typed>,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let GroupByExpr::Expressions(terms, modifiers) = group else {
             return Err(MysqlError::unsupported("GROUP BY ALL"));
         };
@@ -422,10 +433,10 @@ impl Translator<'_> {
         }
         self.check_grouping(&parts, outputs)?;
         if parts.is_empty() {
-            return Ok(String::new());
+            return Ok(Sql::EMPTY);
         }
         let parts = Vec::from_iter(parts.iter().map(|typed| self.group_key(typed, conditions)));
-        Ok(format!(" GROUP BY {}", parts.join(", ")))
+        Ok(compose(" GROUP BY {}", &[&parts.joined(", ")]))
     }
 }
 
@@ -480,20 +491,22 @@ fn title_of(expr: &Expr) -> String {
 }
 
 pub(super) fn field((name, typed): Output) -> Field {
-    Field {
-        name,
-        class: typed.class,
-        kind: typed.kind,
-        binary: typed.binary,
-        origin: None,
-        merged: false,
-        shared: false,
-    }
+    Field::new(
+        &name,
+        Type {
+            is_hex: false,
+            ..typed.ty
+        },
+    )
 }
 
 /// As the client sees it.
 fn column(name: &str, typed: &Typed) -> Column {
-    let [table, original_table, original_name] = typed.origin.clone().unwrap_or_default();
+    let Origin {
+        alias: table,
+        table: original_table,
+        column: original_name,
+    } = typed.origin.clone().unwrap_or_default();
     Column {
         name: name.to_owned(),
         kind: typed.kind,

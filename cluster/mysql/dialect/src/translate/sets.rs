@@ -8,18 +8,21 @@ use tidegate_sql::names;
 use super::Translator;
 use super::aggregates::is_descending;
 use super::budget::EXPRESSION;
+use super::convert::Purpose;
 use super::order::order_terms;
-use super::typed::{Output, Typed, as_merged, merged};
+use super::sql::{Joined, Sql, compose};
+use super::typed::{Output, Typed};
+use super::value_type::Type;
 
 impl Translator<'_> {
-    pub(super) fn set(&mut self, body: &SetExpr) -> Result<(String, Vec<Output>), MysqlError> {
+    pub(super) fn set(&mut self, body: &SetExpr) -> Result<(Sql, Vec<Output>), MysqlError> {
         let outside = self.is_recursive_set;
         let done = self.set_of_parts(body);
         self.is_recursive_set = outside;
         done
     }
 
-    fn set_of_parts(&mut self, body: &SetExpr) -> Result<(String, Vec<Output>), MysqlError> {
+    fn set_of_parts(&mut self, body: &SetExpr) -> Result<(Sql, Vec<Output>), MysqlError> {
         // The tree leans to the left, and may do so hundreds of times.
         let mut others = Vec::new();
         let mut first = body;
@@ -40,7 +43,7 @@ impl Translator<'_> {
             SetExpr::Query(query) => {
                 // SQLite has no brackets here, and its parts no ORDER BY of their own.
                 let (sql, outputs) = self.query(query, true)?;
-                (format!("SELECT * FROM ({sql})"), outputs)
+                (compose("SELECT * FROM ({sql})", &[&sql]), outputs)
             }
             _ => return Err(MysqlError::unsupported("this form of SELECT")),
         };
@@ -49,21 +52,18 @@ impl Translator<'_> {
             let (mut right, values) = self.set(other)?;
             if matches!(**other, SetExpr::SetOperation { .. }) {
                 // INTERSECT binds more tightly than UNION, which it does not in SQLite.
-                right = format!("SELECT * FROM ({right})");
+                right = compose("SELECT * FROM ({right})", &[&right]);
             }
             if outputs.len() != values.len() {
                 let message = "The used SELECT statements have a different number of columns";
                 return Err(MysqlError::new(1222, "21000", message));
             }
             let both = outputs.iter().zip(&values).map(|((name, a), (_, b))| {
-                let (class, kind, binary) = merged(&[a, b]);
                 (
                     name.clone(),
                     Typed {
-                        kind,
-                        binary,
                         content: (is_plain(a) && is_plain(b)).then_some(Content::Plain),
-                        ..Typed::new("", class)
+                        ..Typed::of("", Type::merged([&a.ty, &b.ty]))
                     },
                 )
             });
@@ -83,12 +83,12 @@ impl Translator<'_> {
     /// instant with its fraction from the same without. `is_repeated` says that a later UNION sees these rows too.
     fn combined(
         &self,
-        left: String,
+        left: Sql,
         word: &str,
-        right: &str,
+        right: &Sql,
         outputs: &[Output],
         is_repeated: bool,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let columns = outputs.iter().enumerate().map(|(at, (_, typed))| Typed {
             sql: column_at(at),
             ..typed.clone()
@@ -97,32 +97,30 @@ impl Translator<'_> {
         let has_fraction = |typed: &Typed| typed.class == Class::Moment && typed.kind.decimals > 0;
         let is_exact = |typed: &Typed| !typed.needs_folding() && !has_fraction(typed);
         if word == "UNION ALL" || self.is_recursive || columns.iter().all(is_exact) {
-            return Ok(left + &format!(" {word} {right}"));
+            return Ok(left + compose(" {word} {right}", &[&word, &right]));
         }
         if word == "UNION" && is_repeated {
-            return Ok(left + &format!(" UNION ALL {right}"));
+            return Ok(left + compose(" UNION ALL {right}", &[&right]));
         }
         self.spend(left.len() + right.len())?;
         let values = columns.iter().map(|column| match has_fraction(column) {
-            true => format!(
-                "mysql_moment({0}, {1}) AS {0}",
-                column.sql,
-                column.kind.decimals.min(6)
+            true => compose(
+                "mysql_moment({name}, {}) AS {name}",
+                &[&column.sql, &column.kind.decimals.min(6)],
             ),
-            false => format!("{} AS {}", column.collated(), column.sql),
+            false => compose("{} AS {}", &[&column.collated(), &column.sql]),
         });
         let folded = columns.iter().filter(|column| column.needs_folding());
-        let keys = Vec::from_iter(values.chain(folded.map(Typed::folded))).join(", ");
-        let rows = |sql: &str| numbered(sql, columns.len());
+        let keys = Vec::from_iter(values.chain(folded.map(Typed::folded))).joined(", ");
+        let rows = |sql: &Sql| numbered(sql, columns.len());
         let sql = match word {
             "UNION" => {
-                let all = rows(&format!("{left} UNION ALL {right}"));
-                format!("SELECT DISTINCT {keys} FROM ({all})")
+                let all = rows(&compose("{left} UNION ALL {right}", &[&left, &right]));
+                compose("SELECT DISTINCT {keys} FROM ({all})", &[&keys, &all])
             }
-            _ => format!(
+            _ => compose(
                 "SELECT {keys} FROM ({}) {word} SELECT {keys} FROM ({})",
-                rows(&left),
-                rows(right)
+                &[&keys, &rows(&left), &word, &rows(right)],
             ),
         };
         Ok(named_again(&sql, outputs, &[]))
@@ -130,30 +128,27 @@ impl Translator<'_> {
 
     /// One side with the datetimes of both. The left one also gives the engine the collation of both.
     fn converted(
-        &self,
-        sql: String,
+        &mut self,
+        sql: Sql,
         own: &[Output],
         both: &[Output],
         is_left: bool,
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let changes = own
             .iter()
             .zip(both)
             .enumerate()
             .map(|(at, ((_, own), (_, both)))| {
-                let column = Typed {
-                    kind: own.kind,
-                    ..Typed::new(column_at(at), own.class)
-                };
-                let counts_case = both.binary && own.class == Class::Text && !own.binary;
+                let column = Typed::of(column_at(at), own.computed());
+                let counts_case = both.is_binary() && own.class == Class::Text && !own.is_binary();
                 let value = match both.class {
-                    Class::Moment => as_merged(&column, both.class, &both.kind),
-                    _ if is_left && counts_case => format!("{} COLLATE BINARY", column.sql),
+                    Class::Moment => self.convert(&column, both, Purpose::Merge),
+                    _ if is_left && counts_case => column.sql.clone() + both.collation.clause(),
                     _ => return None,
                 };
                 (value != column.sql).then_some(value)
             });
-        let changes: Vec<Option<String>> = changes.collect();
+        let changes: Vec<Option<Sql>> = changes.collect();
         if changes.iter().all(Option::is_none) {
             return Ok(sql);
         }
@@ -164,10 +159,10 @@ impl Translator<'_> {
     /// Behind a UNION only the result's columns can be sorted by.
     pub(super) fn ordered_set(
         &self,
-        sql: String,
+        sql: Sql,
         order: &OrderBy,
         outputs: &[Output],
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Sql, MysqlError> {
         let mut terms = Vec::new();
         for term in order_terms(order)? {
             self.spend(EXPRESSION + outputs.len())?;
@@ -192,23 +187,18 @@ impl Translator<'_> {
         });
         let terms = terms.iter().map(|(at, way)| {
             let output = &outputs[*at].1;
-            let column = format!("\"_\".{}", column_at(*at));
+            let column = compose("\"_\".{}", &[&column_at(*at)]);
             match needs_keys {
-                true => {
-                    Self::sort_key(&Typed {
-                        binary: output.binary,
-                        ..Typed::new(column, output.class)
-                    }) + way
-                }
-                false => format!("{}{way}", at + 1),
+                true => Self::sort_key(&Typed::of(column, output.computed())) + *way,
+                false => compose("{}{way}", &[&(at + 1), &way]),
             }
         });
-        let terms = terms.collect::<Vec<_>>().join(", ");
+        let terms = terms.collect::<Vec<_>>().joined(", ");
         let sql = match needs_keys {
             true => named_again(&numbered(&sql, outputs.len()), outputs, &[]),
             false => sql,
         };
-        Ok(format!("{sql} ORDER BY {terms}"))
+        Ok(compose("{sql} ORDER BY {terms}", &[&sql, &terms]))
     }
 }
 
@@ -229,43 +219,42 @@ fn word_of(op: &SetOperator, quantifier: &SetQuantifier) -> Result<&'static str,
 }
 
 /// A name for the column at this place: those of a select list need not differ.
-pub(super) fn column_at(at: usize) -> String {
-    format!("\"_{at}\"")
+pub(super) fn column_at(at: usize) -> Sql {
+    Sql::column("", &format!("_{at}"))
 }
 
 /// A query with the names of [`column_at`].
-pub(super) fn numbered(sql: &str, count: usize) -> String {
-    let columns: Vec<String> = (0..count).map(column_at).collect();
-    format!(
+pub(super) fn numbered(sql: &Sql, count: usize) -> Sql {
+    let columns: Vec<Sql> = (0..count).map(column_at).collect();
+    compose(
         "WITH \"_\"({}) AS ({sql}) SELECT * FROM \"_\"",
-        columns.join(", ")
+        &[&columns.joined(", "), &sql],
     )
 }
 
 /// A query of `count` columns with more behind them, which are computed from [`column_at`].
-pub(super) fn with_further_columns(sql: String, count: usize, further: &[String]) -> String {
+pub(super) fn with_further_columns(sql: Sql, count: usize, further: &[Sql]) -> Sql {
     match further.is_empty() {
         true => sql,
-        false => format!(
+        false => compose(
             "SELECT *, {} FROM ({})",
-            further.join(", "),
-            numbered(&sql, count)
+            &[&further.joined(", "), &numbered(&sql, count)],
         ),
     }
 }
 
 /// A query with the names of [`column_at`], under those of its outputs; `changes` are values to give instead.
-pub(super) fn named_again(sql: &str, outputs: &[Output], changes: &[Option<String>]) -> String {
+pub(super) fn named_again(sql: &Sql, outputs: &[Output], changes: &[Option<Sql>]) -> Sql {
     let items = outputs.iter().enumerate().map(|(at, (name, _))| {
         let value = changes
             .get(at)
             .cloned()
             .flatten()
             .unwrap_or_else(|| column_at(at));
-        format!("{value} AS {}", names::quote(name))
+        compose("{value} AS {}", &[&value, &names::quote(name)])
     });
-    format!(
+    compose(
         "SELECT {} FROM ({sql}) AS \"_\"",
-        items.collect::<Vec<_>>().join(", ")
+        &[&items.collect::<Vec<_>>().joined(", "), &sql],
     )
 }

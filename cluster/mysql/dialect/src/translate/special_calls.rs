@@ -1,13 +1,15 @@
 //! Expressions with a grammar of their own: CAST, EXTRACT, TRIM, INTERVAL, words that are calls.
 
-use sqlparser::ast::{CeilFloorKind, DataType, DateTimeField, Expr, Interval, TrimWhereField};
-use tidegate_mysql_schema::column_type::{Class, ColumnType, kind_of};
-use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
+use sqlparser::ast::{CeilFloorKind, DateTimeField, Expr, Interval, TrimWhereField};
+use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 use super::Translator;
 use super::calls::whole;
+use super::sql::{Sql, compose};
 use super::strings::Strings;
 use super::typed::{Shape, Typed};
+use super::value_type::Type;
 
 impl Translator<'_> {
     pub(super) fn special(&mut self, expr: &Expr) -> Result<Typed, MysqlError> {
@@ -33,7 +35,7 @@ impl Translator<'_> {
                 let inner = self.expression(expr)?;
                 Ok(match charset.to_string().eq_ignore_ascii_case("binary") {
                     true => inner.into_binary(),
-                    false => as_text(&inner),
+                    false => self.cast_value(&inner, Type::of(Class::Text)),
                 })
             }
             Expr::Extract { field, expr, .. } => {
@@ -134,11 +136,17 @@ impl Translator<'_> {
             "curdate" | "current_date" => (Parameter::Today, Class::Date),
             "utc_date" => {
                 let now = self.bind(Parameter::UtcNow(0));
-                return Some(Typed::new(format!("substr({now}, 1, 10)"), Class::Date));
+                return Some(Typed::new(
+                    compose("substr({now}, 1, 10)", &[&now]),
+                    Class::Date,
+                ));
             }
             "utc_time" => {
                 let now = self.bind(Parameter::UtcNow(0));
-                return Some(Typed::new(format!("substr({now}, 12)"), Class::Time));
+                return Some(Typed::new(
+                    compose("substr({now}, 12)", &[&now]),
+                    Class::Time,
+                ));
             }
             "curtime" | "current_time" => (Parameter::TimeOfDay, Class::Time),
             "current_user" | "user" | "session_user" | "system_user" => {
@@ -152,57 +160,6 @@ impl Translator<'_> {
                 .with_decimals(digits)
                 .shaped(Shape::Constant),
         )
-    }
-
-    pub(super) fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
-        let inner = self.expression(expr)?;
-        let made = match to {
-            DataType::Unsigned | DataType::UnsignedInteger => Typed::new(
-                format!("mysql_unsigned({})", as_whole(&inner)),
-                Class::Integer,
-            ),
-            DataType::Signed
-            | DataType::SignedInteger
-            | DataType::BigInt(None)
-            | DataType::Int(None)
-            | DataType::Integer(None) => Typed::new(
-                format!("mysql_signed({})", as_whole(&inner)),
-                Class::Integer,
-            ),
-            DataType::Binary(None) => return Ok(inner.into_binary()),
-            DataType::Char(None) | DataType::Character(None) | DataType::Text => as_text(&inner),
-            DataType::JSON => Typed::new(format!("mysql_json({})", inner.text()), Class::Json),
-            DataType::Date => Typed::new(format!("mysql_date({})", inner.sql), Class::Date),
-            DataType::Datetime(digits) => {
-                let digits = digits.unwrap_or(0).min(6);
-                Typed::new(
-                    format!("mysql_moment({}, {digits})", inner.sql),
-                    Class::Moment,
-                )
-                .with_decimals(u8::try_from(digits).unwrap_or(0))
-            }
-            DataType::Time(None, _) => {
-                Typed::new(format!("mysql_time({})", inner.clock()), Class::Time)
-            }
-            other => {
-                let to = ColumnType::read(other)?;
-                let fit = options_of_cast(&to)?;
-                let value = match inner.digits() {
-                    Some(digits) if to.class() == Class::Decimal => digits.to_owned(),
-                    // Without the noise of a sum in floating point.
-                    None if inner.is_wide() && !self.is_write => inner.text(),
-                    _ => inner.operand(),
-                };
-                let sql = format!("mysql_fit({value}, {})", self.bind_text(&fit.print()));
-                let made = Typed::new(sql, to.class());
-                Typed {
-                    kind: to.kind(false),
-                    binary: to.class() == Class::Bytes,
-                    ..made
-                }
-            }
-        };
-        Ok(made.over([&inner]))
     }
 
     pub(super) fn add_interval(
@@ -226,8 +183,8 @@ impl Translator<'_> {
         let is_simple = !unit.contains('_');
         let amount_text = match (back, is_simple) {
             (false, _) => amount.operand(),
-            (true, true) => format!("-{}", amount.number()),
-            (true, false) => format!("'-' || {}", amount.text()),
+            (true, true) => compose("-{}", &[&amount.number()]),
+            (true, false) => compose("'-' || {}", &[&amount.text()]),
         };
         let is_day = matches!(
             unit,
@@ -239,7 +196,10 @@ impl Translator<'_> {
             Class::Time => Class::Time,
             _ => Class::Text,
         };
-        let sql = format!("mysql_add({}, {amount_text}, '{unit}')", day.sql);
+        let sql = compose(
+            "mysql_add({}, {amount_text}, '{unit}')",
+            &[&day.sql, &amount_text, &unit],
+        );
         let digits = match (class, amount.class) {
             (Class::Moment, _) if unit.ends_with("MICROSECOND") => 6,
             (Class::Moment, Class::Decimal) if unit == "SECOND" => {
@@ -250,7 +210,7 @@ impl Translator<'_> {
         };
         let sql = match digits {
             0 => sql,
-            digits => format!("mysql_moment({sql}, {digits})"),
+            digits => compose("mysql_moment({sql}, {digits})", &[&sql, &digits]),
         };
         Typed::new(sql, class)
             .over([day, amount])
@@ -271,9 +231,9 @@ impl Translator<'_> {
             _ => "",
         };
         if !digits.is_empty() {
-            let sql = format!(
+            let sql = compose(
                 "CAST(mysql_date_format({}, '{digits}') AS INTEGER)",
-                inner.sql
+                &[&inner.sql, &digits],
             );
             return Ok(Typed::new(sql, Class::Integer).over([inner]));
         }
@@ -295,7 +255,7 @@ impl Translator<'_> {
             "hour" | "minute" | "second" | "microsecond" => inner.clock(),
             _ => inner.sql.clone(),
         };
-        let sql = format!("mysql_{unit}({of})");
+        let sql = compose("mysql_{unit}({of})", &[&unit, &of]);
         Ok(Typed::new(sql, Class::Integer).over([inner]))
     }
 
@@ -309,11 +269,11 @@ impl Translator<'_> {
         let from = from.map(|from| self.expression(from)).transpose()?;
         let length = length.map(|length| self.expression(length)).transpose()?;
         let strings = Strings::of([&text]);
-        let mut sql = format!("mysql_substring({}", strings.argument(&text));
+        let mut sql = compose("mysql_substring({}", &[&strings.argument(&text)]);
         for part in [&from, &length].into_iter().flatten() {
-            sql.push_str(&format!(", {}", part.number()));
+            sql += compose(", {}", &[&part.number()]);
         }
-        sql.push(')');
+        sql += ")";
         Ok(strings.result(sql).over([&text]).over(&from).over(&length))
     }
 
@@ -324,7 +284,7 @@ impl Translator<'_> {
         what: Option<&Expr>,
     ) -> Result<Typed, MysqlError> {
         let text = self.expression(expr)?;
-        let sides = match place {
+        let sides: u8 = match place {
             None | Some(TrimWhereField::Both) => 3,
             Some(TrimWhereField::Leading) => 1,
             Some(TrimWhereField::Trailing) => 2,
@@ -333,30 +293,12 @@ impl Translator<'_> {
         let strings = Strings::of(std::iter::once(&text).chain(&what));
         let cut = what
             .as_ref()
-            .map_or("' '".to_owned(), |what| strings.argument(what));
-        let sql = format!("mysql_trim({}, {cut}, {sides})", strings.argument(&text));
+            .map_or(Sql::fixed("' '"), |what| strings.argument(what));
+        let sql = compose(
+            "mysql_trim({}, {cut}, {sides})",
+            &[&strings.argument(&text), &cut, &sides],
+        );
         Ok(strings.result(sql).over([&text]).over(&what))
-    }
-}
-
-/// For a cast to an integer: a text ends at its point, and halves of a double go to the even neighbour.
-fn as_whole(inner: &Typed) -> String {
-    match inner.class_as_number() {
-        Class::Text | Class::Bytes => format!("CAST({} AS INTEGER)", inner.sql),
-        // A bound number may be a DECIMAL.
-        Class::Double if !matches!(inner.shape, Shape::Number(_)) => {
-            format!("mysql_round({}, 0, 1)", inner.sql)
-        }
-        _ => inner.number(),
-    }
-}
-
-/// `CAST(x AS CHAR)`. Bytes that are not UTF-8 are kept, for a column to refuse them.
-fn as_text(inner: &Typed) -> Typed {
-    let content = inner.may_be_blob().then_some(Content::Bytes);
-    Typed {
-        content: content.or(inner.content),
-        ..Typed::new(format!("mysql_text({})", inner.text()), Class::Text).over([inner])
     }
 }
 
@@ -370,9 +312,11 @@ fn introduced(prefix: &str, inner: Typed) -> Typed {
         _ => Class::Text,
     };
     Typed {
-        class,
-        kind: kind_of(class),
-        is_hex: prefix == "_hex",
+        ty: Type {
+            is_hex: prefix == "_hex",
+            collation: inner.collation,
+            ..Type::of(class)
+        },
         ..inner
     }
 }
@@ -400,33 +344,6 @@ const UNITS: [&str; 20] = [
     "DAY_HOUR",
     "YEAR_MONTH",
 ];
-
-/// What a cast to a type with a size does: it cuts, and never fails.
-fn options_of_cast(to: &ColumnType) -> Result<tidegate_mysql_functions::fit::Fit, MysqlError> {
-    use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
-    let size = to.size.and_then(|size| u32::try_from(size).ok());
-    let room = match to.class() {
-        Class::Decimal => ColumnLimit::Decimal(size.unwrap_or(10), u32::from(to.decimals()), true),
-        Class::Double => ColumnLimit::Double,
-        Class::Date => ColumnLimit::Date,
-        Class::Time => ColumnLimit::Time(size.unwrap_or(0)),
-        Class::Moment => ColumnLimit::Moment(size.unwrap_or(0)),
-        Class::Text => ColumnLimit::Letters(to.size.unwrap_or(u64::from(u32::MAX))),
-        Class::Bytes => {
-            ColumnLimit::Bytes(to.size.unwrap_or(u64::from(u32::MAX)), to.word == "binary")
-        }
-        _ => return Err(MysqlError::unsupported(&format!("CAST to {}", to.text()))),
-    };
-    Ok(Fit {
-        room,
-        strict: false,
-        no_zero_date: false,
-        no_zero_in_date: false,
-        zero_generates: false,
-        for_null: None,
-        column: "cast".into(),
-    })
-}
 
 /// `DAY`, `HOUR_MINUTE`
 pub(super) fn unit_of(field: &DateTimeField) -> String {

@@ -12,7 +12,9 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::moments::{may_lack_fraction, padded};
-use super::typed::{Shape, Typed};
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Origin, Shape, Typed};
+use super::value_type::Collation;
 
 /// Calls that count in bytes when an argument is binary, with the places of their strings; none stands for all.
 const OF_STRINGS: [(&str, &[usize]); 5] = [
@@ -36,8 +38,8 @@ pub(super) struct Strings {
     pub are_bytes: bool,
     /// Their case counts.
     pub counts_case: bool,
-    /// One of them is binary in a way that overrides the collation of a column.
-    binary: bool,
+    /// That of a string which is made of them.
+    collation: Collation,
     /// One of them may be a blob.
     pub may_be_blob: bool,
 }
@@ -49,22 +51,25 @@ impl Strings {
         let rank = |part: &Typed| match (part.class, &part.shape) {
             _ if part.is_collated => 2,
             (Class::Text, Shape::Column | Shape::Made) => 1,
-            _ => u8::from(part.binary),
+            _ => u8::from(part.is_binary()),
         };
         let highest = parts.iter().map(|part| rank(part)).max();
         let deciding = || parts.iter().filter(|part| Some(rank(part)) == highest);
         let are_bytes = deciding().any(|part| part.class == Class::Bytes);
-        let binary = deciding().any(|part| part.binary);
+        let collation = deciding()
+            .map(|part| part.collation)
+            .max()
+            .unwrap_or(Collation::Nocase);
         Self {
             are_bytes,
-            counts_case: are_bytes || binary,
-            binary,
+            counts_case: are_bytes || collation == Collation::Binary,
+            collation,
             may_be_blob: parts.iter().any(|part| part.may_be_blob()),
         }
     }
 
     /// One of them as an argument: a blob makes our functions count in bytes.
-    pub fn argument(self, part: &Typed) -> String {
+    pub fn argument(self, part: &Typed) -> Sql {
         match self.are_bytes && part.class == Class::Bytes {
             true => part.blob(),
             false => part.text(),
@@ -72,34 +77,25 @@ impl Strings {
     }
 
     /// A string that was made of them.
-    pub fn result(self, sql: String) -> Typed {
+    pub fn result(self, sql: Sql) -> Typed {
         let class = if self.are_bytes {
             Class::Bytes
         } else {
             Class::Text
         };
         Typed {
-            binary: self.binary,
             content: self.may_be_blob.then_some(Content::Bytes),
-            ..Typed::new(sql, class)
+            ..Typed::new(sql, class).with_collation(self.collation)
         }
     }
 
     /// What to write behind one of them for the engine to compare as MySQL does.
-    pub fn collation(self) -> &'static str {
-        match self.counts_case {
-            true => " COLLATE BINARY",
-            false => " COLLATE NOCASE",
-        }
+    pub fn collation(self) -> Sql {
+        Collation::counting_case(self.counts_case).clause()
     }
 }
 
 impl Typed {
-    /// True for text and bytes.
-    pub fn is_string(&self) -> bool {
-        matches!(self.class, Class::Text | Class::Bytes)
-    }
-
     /// True for a string that is not known to be UTF-8.
     pub fn may_be_blob(&self) -> bool {
         match self.content {
@@ -115,17 +111,17 @@ impl Typed {
     }
 
     /// Its bytes as a blob.
-    pub fn blob(&self) -> String {
-        format!("CAST({} AS BLOB)", self.text())
+    pub fn blob(&self) -> Sql {
+        compose("CAST({} AS BLOB)", &[&self.text()])
     }
 
     /// A value that is equal and ordered as the text is when case does not count.
-    pub fn folded(&self) -> String {
-        format!("CAST(lower({}) AS BLOB)", self.sql)
+    pub fn folded(&self) -> Sql {
+        compose("CAST(lower({}) AS BLOB)", &[&self.sql])
     }
 
     /// With its own collation, which the engine knows of columns only.
-    pub fn collated(&self) -> String {
+    pub fn collated(&self) -> Sql {
         match self.is_string() && !self.has_collation() {
             true => self.operand() + Strings::of([self]).collation(),
             false => self.sql.clone(),
@@ -138,7 +134,7 @@ impl Typed {
     }
 
     /// A value that is equal where MySQL takes this one for equal.
-    pub fn identity(&self) -> String {
+    pub fn identity(&self) -> Sql {
         match self.needs_folding() {
             true => self.folded(),
             false if may_lack_fraction(self) => padded(self, &self.sql),
@@ -150,12 +146,11 @@ impl Typed {
     pub fn into_binary(self) -> Self {
         let made = match self.is_string() {
             true => Self::new(self.operand(), Class::Bytes),
-            false => Self::new(format!("mysql_text({})", self.text()), Class::Bytes),
+            false => Self::new(compose("mysql_text({})", &[&self.text()]), Class::Bytes),
         };
         Self {
-            binary: true,
             content: self.content,
-            ..made.over([&self])
+            ..made.over([&self]).with_collation(Collation::Binary)
         }
     }
 }
@@ -163,7 +158,8 @@ impl Typed {
 impl Translator<'_> {
     /// True for a column that is part of an index.
     pub(super) fn is_indexed(&self, typed: &Typed) -> bool {
-        let (Shape::Column, Some([_, table, column])) = (&typed.shape, &typed.origin) else {
+        let (Shape::Column, Some(Origin { table, column, .. })) = (&typed.shape, &typed.origin)
+        else {
             return false;
         };
         let table = self.context.definitions.table(table);
@@ -174,7 +170,8 @@ impl Translator<'_> {
 
     /// True for a column that is a unique key by itself.
     pub(super) fn is_unique(&self, typed: &Typed) -> bool {
-        let (Shape::Column, Some([_, table, column])) = (&typed.shape, &typed.origin) else {
+        let (Shape::Column, Some(Origin { table, column, .. })) = (&typed.shape, &typed.origin)
+        else {
             return false;
         };
         let table = self.context.definitions.table(table);
@@ -195,12 +192,18 @@ impl Translator<'_> {
 
     /// `CHAR(…)`. Line breaks and tabs are constants, so that they need no function that earlier versions lack.
     pub(super) fn char_call(&mut self, codes: &[Typed]) -> Typed {
-        let bytes: Option<Vec<u8>> = codes.iter().map(|code| code.sql.parse().ok()).collect();
+        let bytes: Option<Vec<u8>> = codes
+            .iter()
+            .map(|code| code.sql.as_number()?.parse().ok())
+            .collect();
         if let Some(bytes) = bytes {
             return self.bytes_constant(bytes);
         }
-        let codes: Vec<String> = codes.iter().map(Typed::number).collect();
-        Typed::new(format!("mysql_char({})", codes.join(", ")), Class::Bytes)
+        let codes: Vec<Sql> = codes.iter().map(Typed::number).collect();
+        Typed::new(
+            compose("mysql_char({})", &[&codes.joined(", ")]).marked(Trait::Decodes),
+            Class::Bytes,
+        )
     }
 }
 
@@ -227,11 +230,11 @@ pub(super) fn concatenated(args: &[Typed]) -> Typed {
     } else {
         Typed::text
     };
-    let all = args.iter().map(part).collect::<Vec<_>>().join(" || ");
+    let all = args.iter().map(part).collect::<Vec<_>>().joined(" || ");
     // One number alone is a text, too.
     let sql = match strings.may_be_blob || args.len() == 1 {
-        true => format!("mysql_text({all})"),
-        false => format!("({all})"),
+        true => compose("mysql_text({all})", &[&all]),
+        false => compose("({all})", &[&all]),
     };
     let content = match args
         .iter()
@@ -256,17 +259,17 @@ pub(super) fn replaced(args: [&Typed; 3]) -> Typed {
         true => "mysql_replace",
         false => "replace",
     };
-    let all = args.map(Typed::text).join(", ");
-    strings.result(format!("{function}({all})"))
+    let all = args.map(Typed::text).joined(", ");
+    strings.result(compose("{function}({all})", &[&function, &all]))
 }
 
 /// `CHAR_LENGTH(x)`
 pub(super) fn char_length(of: &Typed) -> Typed {
     let sql = match of.class {
-        Class::Bytes => format!("octet_length({})", of.sql),
+        Class::Bytes => compose("octet_length({})", &[&of.sql]),
         // The engine's length() stops at NUL. Its instr() does not, and there is no capital in lower case.
-        Class::Text => format!("(instr(lower({}) || 'A', 'A') - 1)", of.sql),
-        _ => format!("length({})", of.text()),
+        Class::Text => compose("(instr(lower({}) || 'A', 'A') - 1)", &[&of.sql]),
+        _ => compose("length({})", &[&of.text()]),
     };
     Typed::new(sql, Class::Integer)
 }

@@ -19,6 +19,7 @@ use super::Translator;
 use super::create::columns_of;
 use super::insert::{is_default, target};
 use super::scope::row_id;
+use super::sql::{Joined, Sql, Trait, compose};
 use super::stored::Manner;
 use super::typed::Shape;
 
@@ -31,24 +32,25 @@ const TARGETS_MAX: usize = 31;
 pub(super) struct Set {
     /// The column.
     pub column: ColumnDefinition,
-    /// SQLite's text of the value; `None` for `a = a`, which keeps the column from being stamped.
-    pub value: Option<String>,
+    /// The value; `None` for `a = a`, which keeps the column from being stamped.
+    pub value: Option<Sql>,
 }
 
 /// What SET becomes.
 pub(super) struct Assignments {
     /// `"a" = 1, "b" = 2`
-    pub list: String,
+    pub list: Sql,
     /// True for a row that they change; `None` where they change none.
-    pub changed: Option<String>,
+    pub changed: Option<Sql>,
 }
 
 impl Translator<'_> {
+    /// The clauses of an upsert; `None` if it can change no row.
     pub(super) fn on_duplicate(
         &mut self,
         table: &Table,
         sets: &[Assignment],
-    ) -> Result<String, MysqlError> {
+    ) -> Result<Option<Sql>, MysqlError> {
         let name = called(&table.name);
         self.excluded = true;
         self.allow_chosen_id_in_upsert(table, sets);
@@ -58,29 +60,36 @@ impl Translator<'_> {
         let Assignments { list, changed } = self.assignments(table, name, &sets?)?;
         let note = match (changed, self.context.found_rows) {
             // 3 is a row that stays as it is, and is returned for its value only.
-            (Some(changed), false) if self.id_column.is_some() => format!("3 - 2 * {changed}"),
-            (None, false) if self.id_column.is_some() => {
-                format!("3 + ({}.{} IS NULL)", names::quote(name), row_id(table))
+            (Some(changed), false) if self.id_column.is_some() => {
+                compose("3 - 2 * {changed}", &[&changed])
             }
-            (None, false) => return Ok(DO_NOTHING.into()),
+            (None, false) if self.id_column.is_some() => compose(
+                "3 + ({}.{} IS NULL)",
+                &[&names::quote(name), &row_id(table)],
+            ),
+            (None, false) => return Ok(None),
             (Some(changed), false) => changed,
             // 2 is a row that is found and stays as it is. The argument has to read the row.
-            (Some(changed), true) => format!("2 - {changed}"),
-            (None, true) => format!("2 + ({}.{} IS NULL)", names::quote(name), row_id(table)),
+            (Some(changed), true) => compose("2 - {changed}", &[&changed]),
+            (None, true) => compose(
+                "2 + ({}.{} IS NULL)",
+                &[&names::quote(name), &row_id(table)],
+            ),
         };
-        let mut sql = String::new();
-        for target in self.conflict_targets(table).iter().chain([&String::new()]) {
+        let mut sql = Sql::EMPTY;
+        for target in self.conflict_targets(table).iter().chain([&Sql::EMPTY]) {
             self.spend(list.len() + note.len())?;
-            sql.push_str(&format!(
-                " ON CONFLICT{target} DO UPDATE SET {list} WHERE mysql_note({note})"
-            ));
+            sql += compose(
+                " ON CONFLICT{target} DO UPDATE SET {list} WHERE mysql_note({note})",
+                &[&target, &list, &note],
+            );
         }
-        Ok(sql)
+        Ok(Some(sql))
     }
 
     /// A row may meet different rows in different keys. MySQL changes that of the first key in its order; the
     /// engine asks the row id and then the newest index, unless the statement names them.
-    fn conflict_targets(&self, table: &Table) -> Vec<String> {
+    fn conflict_targets(&self, table: &Table) -> Vec<Sql> {
         let is_unique = |key: &&Key| match key.kind {
             KeyKind::Primary => true,
             // The index of another client may be partial or over an expression.
@@ -110,7 +119,7 @@ impl Translator<'_> {
         if matches!(keys.as_slice(), [only] if is_row_id(only)) {
             keys.clear();
         }
-        let targets = keys.iter().map(|key| format!(" ({})", columns_of(key)));
+        let targets = keys.iter().map(|key| compose(" ({})", &[&columns_of(key)]));
         targets.collect()
     }
 
@@ -126,7 +135,9 @@ impl Translator<'_> {
             strict,
             forgives_null: !strict,
         };
-        self.draw_by_row(format!("{}.{}", names::quote(alias), row_id(table)));
+        self.draw_by_row(
+            compose("{}.{}", &[&names::quote(alias), &row_id(table)]).marked(Trait::Column),
+        );
         self.watch_keys(table);
         let mut sets: Vec<Set> = Vec::with_capacity(assignments.len());
         for assignment in assignments {
@@ -135,7 +146,7 @@ impl Translator<'_> {
                 .find(&name)
                 .ok_or_else(|| self.unknown_column(&name))?;
             let value = if is_default(&assignment.value) && column.auto_increment {
-                Some("0".into())
+                Some(Sql::number(0))
             } else if is_default(&assignment.value) {
                 Some(self.default_of(column, manner.strict)?)
             } else {
@@ -164,8 +175,8 @@ impl Translator<'_> {
         alias: &str,
         sets: &[Set],
     ) -> Result<Assignments, MysqlError> {
-        let assign = |column: &ColumnDefinition, value: &str| {
-            format!("{} = {value}", names::quote(&column.name))
+        let assign = |column: &ColumnDefinition, value: &Sql| {
+            compose("{} = {value}", &[&names::quote(&column.name), &value])
         };
         let (mut list, mut tests) = (Vec::new(), Vec::new());
         for Set { column, value } in sets {
@@ -173,9 +184,9 @@ impl Translator<'_> {
             // Texts are compared by their bytes.
             let is_text = column.kind.class() == Class::Text;
             let collation = if is_text { " COLLATE BINARY" } else { "" };
-            tests.push(format!(
+            tests.push(compose(
                 "{}{collation} IS NOT {value}",
-                current(alias, column)
+                &[&current(alias, column), &collation, &value],
             ));
             list.push(assign(column, value));
         }
@@ -188,29 +199,29 @@ impl Translator<'_> {
                 changed: None,
             });
         }
-        let changed = format!("({})", tests.join(" OR "));
+        let changed = compose("({})", &[&tests.joined(" OR ")]);
         for column in table.columns.iter().filter(|column| column.on_update_now) {
             if sets.iter().all(|set| set.column.name != column.name) {
                 let mut now = self.now(column);
                 if self.context.found_rows || self.id_column.is_some() {
                     self.spend(changed.len())?;
                     // Rows that stay as they are have to be counted, so they are written too.
-                    now = format!(
+                    now = compose(
                         "CASE WHEN {changed} THEN {now} ELSE {} END",
-                        current(alias, column)
+                        &[&changed, &now, &current(alias, column)],
                     );
                 }
                 list.push(assign(column, &now));
             }
         }
         Ok(Assignments {
-            list: list.join(", "),
+            list: list.joined(", "),
             changed: Some(changed),
         })
     }
 }
 
 /// What the column holds before the statement.
-fn current(alias: &str, column: &ColumnDefinition) -> String {
-    format!("{}.{}", names::quote(alias), names::quote(&column.name))
+fn current(alias: &str, column: &ColumnDefinition) -> Sql {
+    Sql::column(alias, &column.name)
 }

@@ -5,46 +5,53 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 use super::Translator;
 use super::calls::wrong_count;
+use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::Strings;
-use super::typed::{Shape, Typed, merged};
+use super::typed::{Shape, Typed};
+use super::value_type::Type;
 
 impl Translator<'_> {
     /// GREATEST and LEAST: NULL when one is.
     pub(super) fn extreme(&self, name: &str, args: &[Typed]) -> Typed {
         let function = if name == "greatest" { "max" } else { "min" };
         let list =
-            |each: &dyn Fn(&Typed) -> String| args.iter().map(each).collect::<Vec<_>>().join(", ");
-        let of = |each: &dyn Fn(&Typed) -> String| format!("{function}({})", list(each));
+            |each: &dyn Fn(&Typed) -> Sql| args.iter().map(each).collect::<Vec<_>>().joined(", ");
+        let of =
+            |each: &dyn Fn(&Typed) -> Sql| compose("{function}({})", &[&function, &list(each)]);
         // One date makes dates of the others.
         let days: Vec<&Typed> = args.iter().filter(|arg| arg.is_day()).collect();
-        let (class, kind, _) = match days.is_empty() {
-            true => merged(&args.iter().collect::<Vec<_>>()),
-            false => merged(&days),
+        let ty = match days.is_empty() {
+            true => Type::merged(args.iter().map(|arg| &arg.ty)),
+            false => Type::merged(days.iter().map(|day| &day.ty)),
         };
+        let (class, kind) = (ty.class, ty.kind);
         let strings = Strings::of(args);
         let sql = match class {
-            Class::Date => format!("mysql_date({})", of(&|arg| self.longest_moment(arg))),
+            Class::Date => compose("mysql_date({})", &[&of(&|arg| self.longest_moment(arg))]),
             Class::Moment => {
                 let found = of(&|arg| self.longest_moment(arg));
-                format!("mysql_moment({found}, {})", kind.decimals.min(6))
+                compose(
+                    "mysql_moment({found}, {})",
+                    &[&found, &kind.decimals.min(6)],
+                )
             }
-            Class::Time => format!("mysql_time({})", of(&Typed::number)),
+            Class::Time => compose("mysql_time({})", &[&of(&Typed::number)]),
             Class::Text | Class::Bytes if strings.counts_case || strings.may_be_blob => {
-                return strings.result(format!("mysql_text({})", of(&Typed::blob)));
+                return strings.result(compose("mysql_text({})", &[&of(&Typed::blob)]));
             }
             Class::Text | Class::Bytes => {
                 let way = u8::from(name == "greatest");
-                return strings.result(format!("mysql_extreme({way}, {})", list(&Typed::text)));
+                return strings.result(compose(
+                    "mysql_extreme({way}, {})",
+                    &[&way, &list(&Typed::text)],
+                ));
             }
             _ if class.is_number() => self
                 .extreme_exactly(name, args, class)
                 .unwrap_or_else(|| of(&Typed::number)),
             _ => of(&Typed::operand),
         };
-        Typed {
-            kind,
-            ..Typed::new(sql, class)
-        }
+        Typed::of(sql, ty)
     }
 
     /// UNIX_TIMESTAMP and FROM_UNIXTIME, which know the session's zone.
@@ -64,21 +71,28 @@ impl Translator<'_> {
                 } else {
                     Class::Integer
                 };
-                Typed::new(format!("mysql_unix({}, {zone})", moment.sql), class)
-                    .with_decimals(digits)
+                Typed::new(
+                    compose("mysql_unix({}, {zone})", &[&moment.sql, &zone]),
+                    class,
+                )
+                .with_decimals(digits)
             }
             ("from_unixtime", [seconds]) => {
                 let zone = zone(self);
                 Typed::new(
-                    format!("mysql_from_unix({}, {zone})", seconds.number()),
+                    compose("mysql_from_unix({}, {zone})", &[&seconds.number(), &zone])
+                        .marked(Trait::Fraction),
                     Class::Moment,
                 )
             }
             ("from_unixtime", [seconds, format]) => {
                 let zone = zone(self);
-                let moment = format!("mysql_from_unix({}, {zone})", seconds.number());
+                let moment = compose("mysql_from_unix({}, {zone})", &[&seconds.number(), &zone]);
                 Typed::new(
-                    format!("mysql_date_format({moment}, {})", format.text()),
+                    compose(
+                        "mysql_date_format({moment}, {})",
+                        &[&moment, &format.text()],
+                    ),
                     Class::Text,
                 )
             }
@@ -92,10 +106,11 @@ impl Translator<'_> {
             "json_array" => ("mysql_json_array", 0, None),
             "json_object" if args.len().is_multiple_of(2) => {
                 let pairs = args.chunks(2);
-                let pairs = pairs.map(|pair| format!("{}, {}", pair[0].text(), marked(&pair[1])));
-                let all: Vec<String> = pairs.collect();
+                let pairs =
+                    pairs.map(|pair| compose("{}, {}", &[&pair[0].text(), &marked(&pair[1])]));
+                let all: Vec<Sql> = pairs.collect();
                 return Some(Typed::new(
-                    format!("mysql_json_object({})", all.join(", ")),
+                    compose("mysql_json_object({})", &[&all.joined(", ")]),
                     Class::Json,
                 ));
             }
@@ -108,16 +123,17 @@ impl Translator<'_> {
         if first == 1 && (args.len() < 3 || args.len().is_multiple_of(2)) {
             return None;
         }
-        let mut parts: Vec<String> = args[..first].iter().map(Typed::text).collect();
-        parts.extend(how.map(|how: i32| how.to_string()));
+        let mut parts: Vec<Sql> = args[..first].iter().map(Typed::text).collect();
+        parts.extend(how.map(|how: u8| Sql::number(how)));
         if first == 0 {
             parts.extend(args.iter().map(marked));
         } else {
             let pairs = args[first..].chunks(2);
-            parts.extend(pairs.map(|pair| format!("{}, {}", pair[0].text(), marked(&pair[1]))));
+            parts
+                .extend(pairs.map(|pair| compose("{}, {}", &[&pair[0].text(), &marked(&pair[1])])));
         }
         Some(Typed::new(
-            format!("{function}({})", parts.join(", ")),
+            compose("{function}({})", &[&function, &parts.joined(", ")]),
             Class::Json,
         ))
     }
@@ -125,25 +141,42 @@ impl Translator<'_> {
 
 /// Searches in text of which the case counts; the others ignore it.
 pub(super) fn counting_case(name: &str, args: &[Typed]) -> Option<Typed> {
-    let texts: Vec<String> = args.iter().map(Typed::text).collect();
+    let texts: Vec<Sql> = args.iter().map(Typed::text).collect();
     let sql = match (name, texts.as_slice()) {
         ("locate", [wanted, text]) | ("instr", [text, wanted]) => {
-            format!("mysql_locate({wanted}, {text}, 1, 1)")
+            compose("mysql_locate({wanted}, {text}, 1, 1)", &[&wanted, &text])
         }
-        ("locate", [wanted, text, from]) => format!("mysql_locate({wanted}, {text}, {from}, 1)"),
-        ("find_in_set", [wanted, list]) => format!("mysql_find_in_set({wanted}, {list}, 1)"),
-        ("strcmp", [a, b]) => format!("mysql_strcmp({a}, {b}, 1)"),
-        ("regexp_like", [text, pattern]) => format!("mysql_regexp({text}, {pattern}, 1)"),
-        ("regexp_like", [text, pattern, flags]) => {
-            format!("mysql_regexp_like({text}, {pattern}, 1, {flags})")
+        ("locate", [wanted, text, from]) => compose(
+            "mysql_locate({wanted}, {text}, {from}, 1)",
+            &[&wanted, &text, &from],
+        ),
+        ("find_in_set", [wanted, list]) => {
+            compose("mysql_find_in_set({wanted}, {list}, 1)", &[&wanted, &list])
         }
-        ("regexp_instr", [text, pattern]) => format!("mysql_regexp_instr({text}, {pattern}, 1)"),
+        ("strcmp", [a, b]) => compose("mysql_strcmp({a}, {b}, 1)", &[&a, &b]),
+        ("regexp_like", [text, pattern]) => {
+            compose("mysql_regexp({text}, {pattern}, 1)", &[&text, &pattern])
+        }
+        ("regexp_like", [text, pattern, flags]) => compose(
+            "mysql_regexp_like({text}, {pattern}, 1, {flags})",
+            &[&text, &pattern, &flags],
+        ),
+        ("regexp_instr", [text, pattern]) => compose(
+            "mysql_regexp_instr({text}, {pattern}, 1)",
+            &[&text, &pattern],
+        ),
         ("regexp_substr", [text, pattern]) => {
-            let sql = format!("mysql_regexp_substr({text}, {pattern}, 1)");
+            let sql = compose(
+                "mysql_regexp_substr({text}, {pattern}, 1)",
+                &[&text, &pattern],
+            );
             return Some(Typed::new(sql, Class::Text));
         }
         ("regexp_replace", [text, pattern, with]) => {
-            let sql = format!("mysql_regexp_replace({text}, {pattern}, 1, {with})");
+            let sql = compose(
+                "mysql_regexp_replace({text}, {pattern}, 1, {with})",
+                &[&text, &pattern, &with],
+            );
             return Some(Typed::new(sql, Class::Text));
         }
         _ => return None,
@@ -159,19 +192,22 @@ pub(super) fn field(wanted: &Typed, all: &[Typed]) -> Typed {
     let texts = args().map(|arg| match arg.class {
         _ if are_numbers => arg.operand(),
         // The function ignores case, which hexadecimal digits can afford.
-        _ if strings.counts_case || strings.may_be_blob => format!("mysql_hex({})", arg.blob()),
-        _ => format!("mysql_text({})", arg.text()),
+        _ if strings.counts_case || strings.may_be_blob => compose("mysql_hex({})", &[&arg.blob()]),
+        _ => compose("mysql_text({})", &[&arg.text()]),
     });
-    let sql = format!("mysql_field({})", texts.collect::<Vec<_>>().join(", "));
+    let sql = compose(
+        "mysql_field({})",
+        &[&texts.collect::<Vec<_>>().joined(", ")],
+    );
     Typed::new(sql, Class::Integer)
 }
 
 /// A value and how it becomes JSON: 1 when it is JSON already, 2 for a truth value.
-fn marked(value: &Typed) -> String {
-    let mark = match (value.class, &value.shape) {
+fn marked(value: &Typed) -> Sql {
+    let mark: u8 = match (value.class, &value.shape) {
         (Class::Json, _) => 1,
         (_, Shape::Truth(_)) => 2,
         _ => 0,
     };
-    format!("{}, {mark}", value.sql)
+    compose("{}, {mark}", &[&value.sql, &mark])
 }

@@ -11,7 +11,7 @@ use tidegate_mysql_schema::definitions::View;
 use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::limits;
 use tidegate_mysql_schema::spelling::names as texts;
-use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan, flags, unknown_table};
+use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan, unknown_table};
 use tidegate_sql::names;
 
 use super::Translator;
@@ -20,6 +20,7 @@ use super::create::{check_name, check_names, row_steps};
 use super::scope::Field;
 use super::select::field;
 use super::sets::{column_at, numbered};
+use super::sql::{Joined, Sql, compose};
 use super::typed::Output;
 use crate::{parsing, titles};
 
@@ -194,7 +195,7 @@ impl<'a> Translator<'a> {
     }
 
     /// The SELECT that stands for a view, with its columns.
-    pub(super) fn expand(&mut self, view: &'a View) -> Result<(String, Vec<Field>), MysqlError> {
+    pub(super) fn expand(&mut self, view: &'a View) -> Result<(Sql, Vec<Field>), MysqlError> {
         let name = &view.table.name;
         let invalid = || {
             let name = quote_name(name);
@@ -205,7 +206,7 @@ impl<'a> Translator<'a> {
         let outer = self.view.replace(view);
         let done = self.query_of_view(&view.query);
         self.view = outer;
-        let (sql, outputs, has_star) = done.map_err(|error| match error.number {
+        let (query, outputs, has_star) = done.map_err(|error| match error.number {
             1054 | 1146 => invalid(),
             _ => error,
         })?;
@@ -222,34 +223,21 @@ impl<'a> Translator<'a> {
                     .ok_or_else(invalid)?,
                 false => at,
             };
-            items.push(format!(
+            items.push(compose(
                 "{} AS {}",
-                column_at(at),
-                names::quote(&column.name)
+                &[&column_at(at), &names::quote(&column.name)],
             ));
-            let typed = &outputs[at].1;
-            let has_members = typed.kind.flags & (flags::ENUM | flags::SET) != 0;
-            let origin = typed
-                .origin
-                .clone()
-                .filter(|[_, table, _]| has_members && !table.is_empty());
-            fields.push(Field {
-                origin: origin.map(|[_, table, column]| [table, column]),
-                ..field((column.name.clone(), typed.clone()))
-            });
+            fields.push(field((column.name.clone(), outputs[at].1.clone())));
         }
+        let rows = numbered(&query, outputs.len());
         Ok((
-            format!(
-                "SELECT {} FROM ({})",
-                items.join(", "),
-                numbered(&sql, outputs.len())
-            ),
+            compose("SELECT {} FROM ({})", &[&items.joined(", "), &rows]),
             fields,
         ))
     }
 
     /// Translates a query that sees nothing of the statement around it. The flag says that its columns go by name.
-    fn query_of_view(&mut self, text: &'a str) -> Result<(String, Vec<Output>, bool), MysqlError> {
+    fn query_of_view(&mut self, text: &'a str) -> Result<(Sql, Vec<Output>, bool), MysqlError> {
         if self.views >= NESTING_MAX {
             return Err(too_complex(&format!(
                 "it has more than {NESTING_MAX} views in each other, or one that names itself"

@@ -9,6 +9,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use super::Translator;
 use super::aggregates::is_descending;
 use super::calls::arguments;
+use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
 
 impl Translator<'_> {
@@ -34,17 +35,13 @@ impl Translator<'_> {
         let over = self.over(over)?;
         let call = if OWN.contains(&name) {
             let args = self.expressions(arguments(list)?)?;
-            let texts: Vec<String> = args.iter().map(|arg| arg.sql.clone()).collect();
-            let sql = format!("{name}({}){over}", texts.join(", "));
+            let texts: Vec<Sql> = args.iter().map(|arg| arg.sql.clone()).collect();
+            let sql = compose("{name}({}){over}", &[&name, &texts.joined(", "), &over]);
             match args
                 .first()
                 .filter(|_| name.contains("value") || name == "lag" || name == "lead")
             {
-                Some(first) => Typed {
-                    kind: first.kind,
-                    binary: first.binary,
-                    ..Typed::new(sql, first.class)
-                },
+                Some(first) => Typed::of(sql, first.computed()),
                 None if name.contains("percent") || name.contains("cume") => {
                     Typed::new(sql, Class::Double)
                 }
@@ -69,7 +66,7 @@ impl Translator<'_> {
     }
 
     /// ` OVER (…)`
-    fn over(&mut self, over: &WindowType) -> Result<String, MysqlError> {
+    fn over(&mut self, over: &WindowType) -> Result<Sql, MysqlError> {
         let WindowType::WindowSpec(spec) = over else {
             return Err(MysqlError::unsupported("named windows"));
         };
@@ -79,8 +76,8 @@ impl Translator<'_> {
         }
         if !spec.partition_by.is_empty() {
             let by = self.expressions(&spec.partition_by)?;
-            let by: Vec<String> = by.iter().map(Typed::identity).collect();
-            parts.push(format!("PARTITION BY {}", by.join(", ")));
+            let by: Vec<Sql> = by.iter().map(Typed::identity).collect();
+            parts.push(compose("PARTITION BY {}", &[&by.joined(", ")]));
         }
         if !spec.order_by.is_empty() {
             let mut terms = Vec::with_capacity(spec.order_by.len());
@@ -89,15 +86,15 @@ impl Translator<'_> {
                 let way = if is_descending(by) { " DESC" } else { "" };
                 terms.push(Self::sort_key(&typed) + way);
             }
-            parts.push(format!("ORDER BY {}", terms.join(", ")));
+            parts.push(compose("ORDER BY {}", &[&terms.joined(", ")]));
         }
         if let Some(frame) = &spec.window_frame {
             parts.push(self.frame(frame)?);
         }
-        Ok(format!(" OVER ({})", parts.join(" ")))
+        Ok(compose(" OVER ({})", &[&parts.joined(" ")]).marked(Trait::Window))
     }
 
-    fn frame(&mut self, frame: &WindowFrame) -> Result<String, MysqlError> {
+    fn frame(&mut self, frame: &WindowFrame) -> Result<Sql, MysqlError> {
         let units = match frame.units {
             WindowFrameUnits::Rows => "ROWS",
             WindowFrameUnits::Range => "RANGE",
@@ -105,23 +102,23 @@ impl Translator<'_> {
         };
         let start = self.frame_bound(&frame.start_bound)?;
         match &frame.end_bound {
-            None => Ok(format!("{units} {start}")),
-            Some(end) => Ok(format!(
+            None => Ok(compose("{units} {start}", &[&units, &start])),
+            Some(end) => Ok(compose(
                 "{units} BETWEEN {start} AND {}",
-                self.frame_bound(end)?
+                &[&units, &start, &self.frame_bound(end)?],
             )),
         }
     }
 
-    fn frame_bound(&mut self, bound: &WindowFrameBound) -> Result<String, MysqlError> {
+    fn frame_bound(&mut self, bound: &WindowFrameBound) -> Result<Sql, MysqlError> {
         let (count, way) = match bound {
             WindowFrameBound::CurrentRow => return Ok("CURRENT ROW".into()),
             WindowFrameBound::Preceding(count) => (count, "PRECEDING"),
             WindowFrameBound::Following(count) => (count, "FOLLOWING"),
         };
         match count {
-            None => Ok(format!("UNBOUNDED {way}")),
-            Some(count) => Ok(format!("{} {way}", self.expression(count)?.sql)),
+            None => Ok(compose("UNBOUNDED {way}", &[&way])),
+            Some(count) => Ok(compose("{} {way}", &[&self.expression(count)?.sql, &way])),
         }
     }
 }

@@ -1,0 +1,93 @@
+//! CAST and CONVERT.
+
+use sqlparser::ast::{DataType, Expr};
+use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
+use tidegate_mysql_schema::column_limits;
+use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::types::{Content, MysqlError, flags};
+
+use super::Translator;
+use super::convert::Purpose;
+use super::sql::{Sql, compose};
+use super::typed::Typed;
+use super::value_type::Type;
+
+impl Translator<'_> {
+    pub(super) fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
+        use DataType as T;
+        let inner = self.expression(expr)?;
+        let to = match to {
+            T::Binary(None) => return Ok(inner.into_binary()),
+            T::Unsigned | T::UnsignedInteger => {
+                let mut unsigned = Type::of(Class::Integer);
+                unsigned.kind.flags |= flags::UNSIGNED;
+                unsigned
+            }
+            T::Signed | T::SignedInteger | T::BigInt(None) | T::Int(None) | T::Integer(None) => {
+                Type::of(Class::Integer)
+            }
+            T::Char(None) | T::Character(None) | T::Text => Type::of(Class::Text),
+            T::JSON => Type::of(Class::Json),
+            T::Date => Type::of(Class::Date),
+            sized => return self.cast_to_size(&inner, &ColumnType::read(sized)?),
+        };
+        Ok(self.cast_value(&inner, to))
+    }
+
+    /// To a type without limits. Bytes that are not UTF-8 are kept in a text, for a column to refuse them.
+    pub(super) fn cast_value(&mut self, value: &Typed, to: Type) -> Typed {
+        let content = value.may_be_blob().then_some(Content::Bytes);
+        Typed {
+            content: content.or(value.content).filter(|_| to.is_string()),
+            ..Typed::of(self.convert(value, &to, Purpose::Cast), to).over([value])
+        }
+    }
+
+    /// It cuts, and never fails.
+    fn cast_to_size(&mut self, value: &Typed, declared: &ColumnType) -> Result<Typed, MysqlError> {
+        let to = Type::declared(declared).computed();
+        let size = declared.size.and_then(|size| u32::try_from(size).ok());
+        let length = declared.size.unwrap_or(u64::from(u32::MAX));
+        let limit = match to.class {
+            Class::Moment => return Ok(self.cast_value(value, to)),
+            Class::Decimal => {
+                ColumnLimit::Decimal(size.unwrap_or(10), to.kind.decimals.into(), true)
+            }
+            Class::Double => ColumnLimit::Double,
+            Class::Time => ColumnLimit::Time(size.unwrap_or(0)),
+            Class::Text => ColumnLimit::Letters(length),
+            Class::Bytes => ColumnLimit::Bytes(length, declared.word == "binary"),
+            Class::Integer | Class::Date | Class::Json | Class::Null => {
+                return Err(MysqlError::unsupported(&format!(
+                    "CAST to {}",
+                    declared.text()
+                )));
+            }
+        };
+        let rule = match column_limits::bounds(declared) {
+            Some(bounds) => lax(limit).print_within(bounds),
+            None => lax(limit).print(),
+        };
+        let converted = self.convert(value, &to, Purpose::Cast);
+        let fitted = compose("mysql_fit({}, {})", &[&converted, &self.bind_text(&rule)]);
+        Ok(Typed::of(fitted, to).over([value]))
+    }
+
+    /// A time with the digits of this type behind the second.
+    pub(super) fn limited_to(&mut self, time: Sql, to: &Type) -> Sql {
+        let rule = lax(ColumnLimit::Time(to.kind.decimals.min(6).into())).print();
+        compose("mysql_fit({}, {})", &[&time, &self.bind_text(&rule)])
+    }
+}
+
+fn lax(room: ColumnLimit) -> Fit {
+    Fit {
+        room,
+        strict: false,
+        no_zero_date: false,
+        no_zero_in_date: false,
+        zero_generates: false,
+        for_null: None,
+        column: "cast".into(),
+    }
+}

@@ -1,0 +1,227 @@
+//! The type of a value, and the type that several values make together.
+
+use tidegate_mysql_schema::column_type::{Class, ColumnType, kind_of};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::types::{ColumnKind, flags, wire};
+use tidegate_sql::names;
+
+use super::sql::{Sql, Trait};
+
+/// What MySQL knows of a value before it runs the statement.
+#[derive(Debug, Clone)]
+pub struct Type {
+    /// What its values are.
+    pub class: Class,
+    /// Its type on the wire, with its sign and its digits.
+    pub kind: ColumnKind,
+    /// How its text compares.
+    pub collation: Collation,
+    /// For an ENUM or a SET: its members as arguments of `mysql_index`, which gives its number.
+    pub members: Option<Sql>,
+    /// A hexadecimal literal: bytes, and where a number is wanted the number that they are.
+    pub is_hex: bool,
+}
+
+/// How text compares. Among equals in rank, the later one wins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Collation {
+    /// Without the case of ASCII letters. Also for bytes that yield to the collation of a column.
+    Nocase,
+    /// By its bytes.
+    Binary,
+}
+
+/// Types that convert alike.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Family {
+    Integer,
+    Year,
+    Bit,
+    Decimal,
+    Float,
+    Double,
+    Text,
+    Bytes,
+    /// A hexadecimal literal.
+    Hex,
+    /// ENUM and SET.
+    Members,
+    Json,
+    Date,
+    Time,
+    /// DATETIME and TIMESTAMP.
+    Moment,
+    /// NULL without a type.
+    Null,
+}
+
+impl Collation {
+    /// One of the two.
+    pub fn counting_case(counts: bool) -> Self {
+        if counts { Self::Binary } else { Self::Nocase }
+    }
+
+    /// What to write behind a value for the engine to compare it so.
+    pub fn clause(self) -> Sql {
+        let clause = match self {
+            Self::Nocase => " COLLATE NOCASE",
+            Self::Binary => " COLLATE BINARY",
+        };
+        Sql::fixed(clause).marked(Trait::Collate)
+    }
+}
+
+impl Type {
+    /// That of a computed value.
+    pub fn of(class: Class) -> Self {
+        Self {
+            class,
+            kind: kind_of(class),
+            collation: Collation::Nocase,
+            members: None,
+            is_hex: false,
+        }
+    }
+
+    /// A type as a definition or a CAST writes it.
+    pub fn declared(declared: &ColumnType) -> Self {
+        let members = (!declared.members.is_empty()).then(|| {
+            let all = Vec::from_iter(declared.members.iter().map(|one| names::literal(one)));
+            format!("{}, {}", u8::from(declared.word == "set"), all.join(", ")).into()
+        });
+        Self {
+            kind: declared.kind(false),
+            collation: Collation::counting_case(declared.class() == Class::Bytes),
+            members,
+            ..Self::of(declared.class())
+        }
+    }
+
+    /// That of a table's column.
+    pub fn of_column(table: &Table, column: &ColumnDefinition) -> Self {
+        let mut own = Self::declared(&column.kind);
+        own.collation = Collation::counting_case(table.is_binary(column));
+        let is_binary_text = own.is_binary() && own.class == Class::Text;
+        let key = table.key_word(&column.name);
+        let mut set = |flag, on| own.kind.flags |= if on { flag } else { 0 };
+        set(flags::BINARY, is_binary_text);
+        set(flags::NOT_NULL, !column.nullable);
+        set(flags::AUTO_INCREMENT, column.auto_increment);
+        set(
+            flags::NO_DEFAULT,
+            !column.nullable && column.default.is_none(),
+        );
+        set(flags::PRIMARY_KEY, key == "PRI");
+        set(flags::UNIQUE_KEY, key == "UNI");
+        set(flags::MULTIPLE_KEY, key == "MUL");
+        own
+    }
+
+    /// The same behind a function or a scalar subquery, where an ENUM is text and a literal is none any more.
+    pub fn computed(&self) -> Self {
+        Self {
+            members: None,
+            is_hex: false,
+            ..self.clone()
+        }
+    }
+
+    /// How it converts.
+    pub fn family(&self) -> Family {
+        match self.class {
+            Class::Integer if self.kind.wire == wire::YEAR => Family::Year,
+            Class::Integer if self.kind.wire == wire::BIT => Family::Bit,
+            Class::Integer => Family::Integer,
+            Class::Decimal => Family::Decimal,
+            Class::Double if self.kind.wire == wire::FLOAT => Family::Float,
+            Class::Double => Family::Double,
+            Class::Text | Class::Bytes if self.members.is_some() => Family::Members,
+            Class::Text | Class::Bytes if self.is_hex => Family::Hex,
+            Class::Text => Family::Text,
+            Class::Bytes => Family::Bytes,
+            Class::Json => Family::Json,
+            Class::Date => Family::Date,
+            Class::Time => Family::Time,
+            Class::Moment => Family::Moment,
+            Class::Null => Family::Null,
+        }
+    }
+
+    /// True if its text compares by bytes.
+    pub fn is_binary(&self) -> bool {
+        self.collation == Collation::Binary
+    }
+
+    /// True for UNSIGNED.
+    pub fn is_unsigned(&self) -> bool {
+        self.kind.flags & flags::UNSIGNED != 0
+    }
+
+    /// True for text and bytes.
+    pub fn is_string(&self) -> bool {
+        matches!(self.class, Class::Text | Class::Bytes)
+    }
+
+    /// True for a date or a datetime.
+    pub fn is_day(&self) -> bool {
+        matches!(self.class, Class::Date | Class::Moment)
+    }
+
+    /// What it is where a number is asked for.
+    pub fn class_as_number(&self) -> Class {
+        match self.members.is_some() || self.is_hex {
+            true => Class::Integer,
+            false => self.class,
+        }
+    }
+
+    /// What CASE, IF, COALESCE and UNION make of several types.
+    pub fn merged<'t>(parts: impl IntoIterator<Item = &'t Self>) -> Self {
+        let typed = parts.into_iter().filter(|part| part.class != Class::Null);
+        let own = |part: &Self| Self {
+            collation: match part.is_string() {
+                true => part.collation,
+                false => Collation::Nocase,
+            },
+            ..part.computed()
+        };
+        let all = typed.map(own).reduce(|a, b| a.merged_with(&b));
+        let mut all = all.unwrap_or_else(|| Self::of(Class::Null));
+        all.kind.flags &=
+            !(flags::NOT_NULL | flags::PRIMARY_KEY | flags::UNIQUE_KEY | flags::AUTO_INCREMENT);
+        all
+    }
+
+    fn merged_with(&self, other: &Self) -> Self {
+        use Class as C;
+        let class = match (self.class, other.class) {
+            (x, y) if x == y => x,
+            (C::Integer, C::Decimal) | (C::Decimal, C::Integer) => C::Decimal,
+            (x, y) if x.is_number() && y.is_number() => C::Double,
+            (C::Date, C::Moment) | (C::Moment, C::Date) => C::Moment,
+            (C::Bytes, _) | (_, C::Bytes) => C::Bytes,
+            _ => C::Text,
+        };
+        let alike = [self, other].into_iter().find(|part| part.class == class);
+        let mut kind = alike.map_or(kind_of(class), |part| part.kind);
+        kind.length = self.kind.length.max(other.kind.length);
+        if matches!(class, C::Decimal | C::Double) || class.is_time() {
+            let digits = |part: &Self| match part.class {
+                C::Decimal | C::Double | C::Moment | C::Time => part.kind.decimals,
+                _ => 0,
+            };
+            kind.decimals = digits(self).max(digits(other));
+        }
+        if class == C::Integer && self.kind.wire != other.kind.wire {
+            kind.wire = wire::LONGLONG;
+        }
+        if !self.is_unsigned() || !other.is_unsigned() {
+            kind.flags &= !flags::UNSIGNED;
+        }
+        Self {
+            kind,
+            collation: self.collation.max(other.collation),
+            ..Self::of(class)
+        }
+    }
+}
