@@ -146,6 +146,7 @@ impl Declaration {
     fn set(&mut self, option: &str, value: String) -> Result<()> {
         let malformed = || invalid(format!("malformed {option}=... directive"));
         match (option, value.as_str()) {
+            ("prefix", list) if list.trim_ascii().is_empty() => {}
             ("prefix", list) => self.add_prefixes(list)?,
             ("tokenize", words) => self.tokenizer = Tokenizer::parse(&tokenizer_words(words)?)?,
             ("content", "") => self.content = Content::None,

@@ -96,7 +96,10 @@ impl Hits {
             }
         };
         let mut best = (columns.start, Excerpt::default());
-        for column in columns.filter(|column| !self.in_column(*column).is_empty()) {
+        let has_hits = |column: &usize| {
+            !self.in_column(*column).is_empty() && !self.unindexed.contains(column)
+        };
+        for column in columns.filter(has_hits) {
             let (sentences, count) =
                 excerpt::sentences(tokenizer, texts[column].unwrap_or_default());
             let excerpt = excerpt::best(

@@ -24,6 +24,8 @@ mod query;
 mod search;
 mod settings;
 mod store;
+#[cfg(test)]
+mod tests;
 mod tokenizer;
 mod writer;
 

@@ -226,7 +226,8 @@ fn document(store: &mut dyn Store, rowid: i64) -> Result<Vec<Vec<u8>>> {
         .ok_or_else(|| corrupt(&format!("row {rowid} is missing from the content table")))
 }
 
-/// The positions of a group's only term, for an index that does not store them.
+/// The positions of a group's only term, for an index that does not store them. As in SQLite, those in UNINDEXED
+/// columns count towards the score.
 fn find_in_text(declaration: &Declaration, group: &Group, document: &[Vec<u8>]) -> Vec<Position> {
     let term = &group.phrases[0].terms[0];
     let mut starts = Vec::new();

@@ -16,6 +16,8 @@ use crate::store::StoreMut;
 /// Each time this many leaves have been added, as many are merged for every level. That keeps pace with writing,
 /// and bounds the work of a commit by its own size.
 const STEP_LEAVES: u64 = 64;
+/// How much larger than the newest segment of a level the oldest may be.
+const SIZE_RATIO_MAX: u64 = 16;
 
 /// Changes the segments of an index. The caller stores the structure afterwards.
 pub(crate) struct Merger<'a> {
@@ -36,6 +38,7 @@ impl Merger<'_> {
         let segment = builder.finish(self.store)?;
         self.structure.level(0).segments.push(segment);
         self.regroup(0);
+        self.set_large_segments_aside();
 
         let added = u64::from(segment.pages());
         let steps = (self.structure.written % STEP_LEAVES + added) / STEP_LEAVES;
@@ -188,8 +191,26 @@ impl Merger<'_> {
         Ok(remaining)
     }
 
-    /// Keeps segments of similar size on one level after one was added to level `number`, so that a large segment
-    /// is not rewritten for the sake of small ones. The order by age stays as it is.
+    /// Moves a segment that dwarfs the newer ones on its level to the next, so that it is not rewritten for their
+    /// sake. The order by age stays as it is.
+    fn set_large_segments_aside(&mut self) {
+        for number in 0..self.structure.levels.len() {
+            while let Level {
+                merging: 0,
+                segments,
+            } = &mut self.structure.levels[number]
+                && let [_, .., newest] = segments[..]
+                && u64::from(segments[0].pages())
+                    > SIZE_RATIO_MAX * u64::from(newest.pages()).max(STEP_LEAVES / 4)
+            {
+                let large = segments.remove(0);
+                self.structure.level(number + 1).segments.push(large);
+            }
+        }
+    }
+
+    /// After a segment was added to level `number`, brings older ones that are no larger to its level, so that they
+    /// are merged with it. The order by age stays as it is.
     fn regroup(&mut self, number: usize) {
         let levels = &mut self.structure.levels;
         let Some(added) = levels[number]

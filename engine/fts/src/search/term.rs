@@ -13,8 +13,8 @@ use crate::store::Store;
 
 /// The occurrences in one row, shared among the terms of a query.
 const ROW_POSITIONS_MAX: usize = 1 << 24;
-/// The occurrences that prefix searches buffer, shared among the terms of a query. Tests use many windows.
-const WINDOW_POSITIONS_MAX: usize = if cfg!(test) { 1 << 9 } else { 1 << 21 };
+/// The occurrences that prefix searches buffer, shared among the terms of a query.
+const WINDOW_POSITIONS_MAX: usize = 1 << 21;
 
 /// What all parts of a search share.
 pub(super) struct Context {
