@@ -113,6 +113,11 @@ impl<'a> Source<'a> {
         }
     }
 
+    /// See [`Feeding::pipeline`].
+    pub(crate) fn pipeline(&mut self) {
+        self.feeding.pipeline();
+    }
+
     /// Feeds the follower until the stream ends. The error is the reason; `Ok` means that the
     /// other side, or a newer stream, ended it.
     pub fn run(mut self, connection: &mut Connection) -> Result<()> {
@@ -131,7 +136,8 @@ impl<'a> Source<'a> {
     fn feed(&mut self, connection: &mut Connection) -> Result<()> {
         loop {
             let shipped = Instant::now();
-            self.ship(connection)?;
+            // Ends with the ranges that may be outstanding, as no answer is read meanwhile.
+            while self.ship(connection)? {}
             self.look_ahead(connection);
             let event = self.wait();
             if matches!(event, Event::Head) {
@@ -229,8 +235,8 @@ impl<'a> Source<'a> {
     }
 
     /// Ships what is due. When the schema changes between the view's snapshot and one of its
-    /// statements the view is of no use, and another one is begun: nothing was sent yet.
-    fn ship(&mut self, connection: &mut Connection) -> Result<()> {
+    /// statements the view is of no use, and another one is begun: nothing was sent yet. True if a step was.
+    fn ship(&mut self, connection: &mut Connection) -> Result<bool> {
         for _ in 0..SCHEMA_RETRIES_MAX {
             match self.ship_one_view(connection) {
                 Err(error) if error.is_schema_change() => {}
@@ -241,7 +247,7 @@ impl<'a> Source<'a> {
     }
 
     /// Reads and sends what is due: a batch, a step of a pass, or both of one view.
-    fn ship_one_view(&mut self, connection: &mut Connection) -> Result<()> {
+    fn ship_one_view(&mut self, connection: &mut Connection) -> Result<bool> {
         let head = *self.head.borrow_and_update();
         self.note_head(head);
         if let Some(message) = self.feeding.farewell() {
@@ -249,7 +255,7 @@ impl<'a> Source<'a> {
         }
         let now = Instant::now();
         let Some(due) = self.feeding.view_due(head.seq, now) else {
-            return Ok(());
+            return Ok(false);
         };
         let gate = self.engine.store().gate().clone();
         let mut view = ReadView::begin(connection, &gate)?;
@@ -264,13 +270,10 @@ impl<'a> Source<'a> {
         if let Some(batch) = batch {
             self.send_batch(&batch, head)?;
         }
-        if let Some(question) = question
-            && let Some(message) = self.feeding.ask(question, Instant::now())
-        {
-            self.send(message)?;
-        }
+        let message = question.and_then(|question| self.feeding.ask(question, Instant::now()));
+        let asked = message.map(|message| self.send(message)).transpose()?;
         self.publish();
-        Ok(())
+        Ok(asked.is_some())
     }
 
     fn read_batch(&mut self, view: &mut ReadView<'_>, head: Head) -> Result<Option<Batch>> {

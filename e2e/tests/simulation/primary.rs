@@ -246,10 +246,15 @@ impl Primary {
         let Ok(()) = run
             .followers
             .save_with(&hello.node, |slots| store(disk, slots));
+        let mut feeding = Feeding::new(self.settings, applied, now);
+        // Every third stream is that of a released version.
+        if !number.is_multiple_of(3) {
+            feeding.pipeline();
+        }
         let feed = Feed {
             node: hello.node.clone(),
             boot: hello.boot,
-            feeding: Feeding::new(self.settings, applied, now),
+            feeding,
             attached,
             known: FinalsKnown::default(),
         };

@@ -207,6 +207,9 @@ impl Replica {
         let Some(run) = &mut self.run else {
             return;
         };
+        if run.comparing.is_some() && matches!(run.work.front(), Some(Work::Compare(..))) {
+            return;
+        }
         match run.work.pop_front() {
             Some(Work::Batch(batch, to)) => {
                 let mut changed = self.disk.clone();

@@ -2,9 +2,9 @@
 //! pass, and what a finished comparison means. Pure; [`sink`](crate::follower::sink) does what this
 //! decides.
 //!
-//! A comparison is taken only between batches, and only one at a time, so that it is queued
-//! right behind the batch that leads to its position. Its result is entered into the book of
-//! the proof before the source hears of it.
+//! A comparison is taken only between batches, so that it is queued right behind the batch that
+//! leads to its position. Only ranges may come before the previous comparison is answered. A result
+//! is entered into the book of the proof before the source hears of it.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,7 @@ use crate::error::{Error, Result};
 use crate::intake::{Intake, PartHead, Verdict as Judged};
 use crate::proof::check::Outcome;
 use crate::proof::comparing::{Compared, Comparison};
-use crate::proof::pass::Answer;
+use crate::proof::pass::{Answer, OUTSTANDING_MAX};
 use crate::proof::{self, PassClosing, Proof, Prover, Verdict};
 use crate::settings::Settings;
 
@@ -28,7 +28,10 @@ const SCHEMA_RETRIES_MAX: u32 = 20;
 /// One stream, as its follower sees it.
 pub struct Following {
     intake: Intake,
-    comparing: bool,
+    /// Comparisons that are not answered yet.
+    comparing: usize,
+    /// The pass and number of a range that was spoiled. Those behind it do not count until it is asked again.
+    asked_again: Option<(u64, u64)>,
     /// Comparisons that met a changed schema since something was applied.
     spoiled: u32,
     pass_asked: Option<Instant>,
@@ -42,7 +45,8 @@ impl Following {
     pub fn new(applied: Seq, goal: Seq, batch_bytes_max: u64) -> Self {
         Self {
             intake: Intake::new(applied, batch_bytes_max),
-            comparing: false,
+            comparing: 0,
+            asked_again: None,
             spoiled: 0,
             pass_asked: None,
             goal,
@@ -72,7 +76,8 @@ impl Following {
 
     /// A comparison arrived; when this is `Ok` it is to be queued behind its batch.
     pub fn compare(&mut self, comparison: &Comparison) -> Result<()> {
-        if self.comparing {
+        let is_range = matches!(comparison, Comparison::Range(_));
+        if self.comparing >= if is_range { OUTSTANDING_MAX } else { 1 } {
             return Err(Error::protocol(
                 "a comparison was requested before the previous one was answered",
             ));
@@ -81,7 +86,7 @@ impl Following {
         if matches!(comparison, Comparison::Begin(_)) {
             self.pass_asked = None;
         }
-        self.comparing = true;
+        self.comparing += 1;
         Ok(())
     }
 
@@ -96,11 +101,21 @@ impl Following {
     pub fn compared(
         &mut self,
         prover: &mut Prover,
-        compared: Compared,
+        mut compared: Compared,
         now: Instant,
     ) -> Result<(Answer, Option<Verdict>)> {
-        self.comparing = false;
+        self.comparing = self.comparing.saturating_sub(1);
         let (pass, number) = compared.comparison.number();
+        let is_range = matches!(compared.comparison, Comparison::Range(_));
+        if is_range
+            && self
+                .asked_again
+                .is_some_and(|(its, spoiled)| its == pass && spoiled < number)
+        {
+            compared.outcome = Outcome::Again;
+            return Ok((answer(compared, pass, number), None));
+        }
+        self.asked_again = (compared.outcome == Outcome::Again).then_some((pass, number));
         if compared.outcome == Outcome::Again {
             // It does not count: nothing is entered, and the source asks again.
             self.spoiled += 1;

@@ -1,7 +1,7 @@
 //! A convergence pass as its source plans it: which table, which range, in which order.
 //!
 //! A pass cuts every table into ranges of rowids, open at both ends, and asks the follower
-//! about one range at a time. The source computes its side in the very read transaction of a
+//! about each. The source computes its side in the very read transaction of a
 //! batch, so both sides speak of one position; writes never stop for it.
 //!
 //! Each table begins with its tail: its highest rowid is fixed, and what lies behind is
@@ -14,6 +14,9 @@
 //! it names what differs, up to [`DIFFERENCES_MAX`] rows, and is not shortened by it. What
 //! vanishes while it is halved stays reported as a range.
 //!
+//! Over a slow link, ranges are asked without waiting for the answers, as many as take one round trip to compare
+//! ([`Pass::pipeline`]). Halving, the beginning and the end wait for all answers.
+//!
 //! The plan reads nothing and sends nothing. Its owner asks [`Pass::next`] what the next
 //! view should carry, computes it, tells [`Pass::asked`], and later [`Pass::answered`].
 
@@ -22,7 +25,8 @@ mod step;
 
 pub use step::{Answer, Asked, PassLimits, Step, StepLimits, TableMoves, Ticket};
 
-use std::time::Instant;
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
 
 use tidegate_engine::checks::digest::KeyRange;
 
@@ -34,6 +38,8 @@ use pace::Pace;
 pub const DIFFERENCES_MAX: usize = 64;
 /// Rows of a range that are listed one by one instead of halving further.
 pub const LISTED_ROWS_MAX: u64 = 512;
+/// Steps whose answers may be due at once.
+pub const OUTSTANDING_MAX: usize = 128;
 /// Checks that halving may take in one pass.
 const BISECTING_MAX: u64 = 1_000;
 const RANGE_BYTES_MAX: u64 = 4 * 1024 * 1024;
@@ -46,7 +52,11 @@ pub struct Pass {
     phase: Phase,
     walks: Vec<Walk>,
     suspects: Vec<Suspect>,
-    outstanding: Option<Outstanding>,
+    outstanding: VecDeque<Outstanding>,
+    /// Steps that the follower could not compare, to be taken back when no answer is due any more.
+    spoiled: Vec<Outstanding>,
+    /// The shortest that was seen, if steps are pipelined.
+    round_trip: Option<Duration>,
     steps: u64,
     bisecting: u64,
     pace: Pace,
@@ -109,7 +119,9 @@ impl Pass {
             phase: Phase::Begin,
             walks: tables.into_iter().map(walk).collect(),
             suspects: Vec::new(),
-            outstanding: None,
+            outstanding: VecDeque::new(),
+            spoiled: Vec::new(),
+            round_trip: None,
             steps: 0,
             bisecting: 0,
             pace: Pace::new(limits.duty_percent),
@@ -120,15 +132,23 @@ impl Pass {
         }
     }
 
+    /// The follower takes a range before it has answered the previous one. Call it before the first step.
+    pub fn pipeline(&mut self) {
+        self.round_trip = Some(Duration::MAX);
+    }
+
     /// Goes on at full speed.
     pub fn hurry(&mut self) {
         self.pace.hurry();
     }
 
-    /// What the next view should carry. `None` while an answer is due, during a pause, and
+    /// What the next view should carry. `None` while an answer must be waited for, during a pause, and
     /// when the pass is over.
     pub fn next(&self, now: Instant) -> Option<Step> {
-        if self.outstanding.is_some() || self.pace.resume_at().is_some_and(|at| now < at) {
+        if !self.outstanding.is_empty() {
+            return self.pipelined();
+        }
+        if self.pace.resume_at().is_some_and(|at| now < at) {
             return None;
         }
         match self.phase {
@@ -139,10 +159,24 @@ impl Pass {
         }
     }
 
+    /// The next range, if the follower would otherwise be idle before it comes.
+    fn pipelined(&self) -> Option<Step> {
+        let is_walking =
+            self.phase == Phase::Tables && self.suspects.is_empty() && self.spoiled.is_empty();
+        let is_range = |step: &Step| matches!(step, Step::Tail { .. } | Step::Range { .. });
+        let work = self.outstanding.iter().map(|due| due.asked.took).sum();
+        let has_time = self.pace.with_pauses(work) < self.round_trip?;
+        let has_room = self.outstanding.len() < OUTSTANDING_MAX
+            && self.outstanding.iter().all(|due| is_range(&due.step));
+        (is_walking && has_time && has_room)
+            .then(|| self.walk_step())
+            .filter(is_range)
+    }
+
     /// The range that comes next unless the answer that is due changes the plan. Not while clients write,
     /// nor in a pass that takes its time.
     pub fn ahead(&self) -> Option<Step> {
-        let is_due = self.phase == Phase::Tables && self.outstanding.is_some();
+        let is_due = self.phase == Phase::Tables && self.outstanding.len() == 1;
         if !is_due || !self.suspects.is_empty() || self.pace.resume_at().is_some() {
             return None;
         }
@@ -153,10 +187,10 @@ impl Pass {
     ///
     /// # Panics
     ///
-    /// If an answer is still due: one step is outstanding at most.
+    /// If an answer is still due, and steps are not pipelined.
     pub fn asked(&mut self, step: Step, asked: Asked, now: Instant) -> Ticket {
         assert!(
-            self.outstanding.is_none(),
+            self.outstanding.is_empty() || self.round_trip.is_some(),
             "one step is outstanding at most"
         );
         let bisecting = matches!(step, Step::Half { .. } | Step::Rows { .. });
@@ -170,7 +204,7 @@ impl Pass {
         } else {
             self.rows += asked.digest.rows;
         }
-        self.outstanding = Some(Outstanding {
+        self.outstanding.push_back(Outstanding {
             number,
             step,
             asked,
@@ -187,7 +221,7 @@ impl Pass {
 
     /// The follower answered. An answer to nothing that was asked ends the stream.
     pub fn answered(&mut self, answer: Answer, now: Instant) -> Result<()> {
-        let due = self.outstanding.take();
+        let due = self.outstanding.pop_front();
         let due = due
             .filter(|due| (answer.pass, answer.number) == (self.number, due.number))
             .ok_or_else(|| {
@@ -196,8 +230,15 @@ impl Pass {
                     answer.number, answer.pass
                 ))
             })?;
-        if answer.outcome == Outcome::Again {
-            self.take_back(due);
+        if let Some(shortest) = &mut self.round_trip {
+            *shortest = (*shortest).min(now.duration_since(due.since).saturating_sub(answer.took));
+        }
+        // The follower counts none of the steps behind a spoiled one either.
+        if answer.outcome == Outcome::Again || !self.spoiled.is_empty() {
+            self.spoiled.push(due);
+            while let Some(due) = self.spoiled.pop_if(|_| self.outstanding.is_empty()) {
+                self.take_back(due);
+            }
             return Ok(());
         }
         if due.step == Step::Begin {
@@ -205,7 +246,9 @@ impl Pass {
         }
         self.judge(&due, &answer);
         let took = due.asked.took.max(answer.took);
-        if matches!(due.step, Step::Range { .. }) {
+        // Of the ranges that were asked with the same limits, only one may change them.
+        if matches!(due.step, Step::Range { limits, .. } if self.outstanding.is_empty() || limits == self.step_limits())
+        {
             self.pace.adapt_rows(took);
         }
         self.pace.pause(due.asked.seq, took, now);
@@ -252,25 +295,25 @@ impl Pass {
     pub fn expire(&mut self, now: Instant) -> bool {
         let overdue = self
             .outstanding
-            .as_ref()
+            .front()
             .is_some_and(|due| now.duration_since(due.since) > self.limits.answer_deadline);
         if overdue {
             self.failed
                 .get_or_insert("the replica did not answer in time".into());
             self.phase = Phase::Over;
-            self.outstanding = None;
+            self.outstanding.clear();
         }
         overdue
     }
 
-    /// The step whose answer is due, with its number.
+    /// The last step whose answer is due, with its number.
     pub fn step_due(&self) -> Option<(u64, &Step)> {
-        self.outstanding.as_ref().map(|due| (due.number, &due.step))
+        self.outstanding.back().map(|due| (due.number, &due.step))
     }
 
     /// When [`Self::next`] is worth asking again, if nothing else happens.
     pub fn wake_at(&self) -> Option<Instant> {
-        match &self.outstanding {
+        match self.outstanding.front() {
             Some(due) => Some(due.since + self.limits.answer_deadline),
             None => self.pace.resume_at(),
         }
@@ -481,7 +524,11 @@ impl Pass {
 
     fn finish_tables(&mut self) {
         let all_done = self.walks.iter().all(|w| w.state == WalkState::Done);
-        if self.phase == Phase::Tables && all_done && self.suspects.is_empty() {
+        if self.phase == Phase::Tables
+            && all_done
+            && self.suspects.is_empty()
+            && self.outstanding.is_empty()
+        {
             self.phase = Phase::End;
         }
     }

@@ -467,3 +467,78 @@ proptest! {
         }
     }
 }
+
+/// Runs a pipelined pass over a link of 150 ms. `spoils` says which steps the follower cannot compare. Gives the round
+/// trips that it took.
+fn over_a_slow_link(bench: &mut Bench, mut spoils: impl FnMut(u64) -> bool) -> usize {
+    bench.pass.pipeline();
+    for round_trips in 0..1_000 {
+        if bench.pass.is_over() {
+            return round_trips;
+        }
+        let mut sent = Vec::new();
+        while let Some(step) = bench.pass.next(bench.now) {
+            let mut asked = compute(&bench.source, Seq::new(bench.seq), &step);
+            asked.took = Duration::from_millis(1);
+            sent.push((
+                bench.pass.asked(step.clone(), asked, bench.now),
+                step,
+                asked,
+            ));
+        }
+        bench.now += Duration::from_millis(150);
+        let mut is_spoiled = false;
+        for (ticket, step, asked) in sent {
+            is_spoiled = is_spoiled || spoils(ticket.number);
+            let answer = match is_spoiled {
+                false => bench.answer(&step, &asked, ticket),
+                true => Answer {
+                    pass: ticket.pass,
+                    number: ticket.number,
+                    outcome: Outcome::Again,
+                    rows: 0,
+                    text: String::new(),
+                    differences: Vec::new(),
+                    took: Duration::ZERO,
+                },
+            };
+            bench
+                .pass
+                .answered(answer, bench.now)
+                .expect("it was asked");
+        }
+    }
+    panic!("the pass does not end: {:?}", bench.pass);
+}
+
+fn many_tables() -> Side {
+    let table = |rows: i64| (1..=rows).map(|rowid| (rowid, 7)).collect::<Table>();
+    (0..200)
+        .map(|n| (format!("t{n:03}"), table(if n == 3 { 30_000 } else { 1 })))
+        .collect()
+}
+
+#[test]
+fn a_pipelined_pass_takes_no_round_trip_for_each_table() {
+    let mut bench = Bench::new(many_tables(), many_tables());
+    assert_eq!(over_a_slow_link(&mut bench, |_| false), 4);
+    assert!(bench.prover.proof().equal.is_some());
+}
+
+#[test]
+fn the_ranges_behind_a_spoiled_one_are_asked_again_and_a_difference_is_found() {
+    let mut follower = many_tables();
+    follower
+        .get_mut("t003")
+        .expect("the large one")
+        .insert(20_000, 8);
+    let mut bench = Bench::new(many_tables(), follower);
+    let mut once = vec![6, 150];
+    over_a_slow_link(&mut bench, |number| {
+        let at = once.iter().position(|spoiled| *spoiled == number);
+        at.map(|at| once.remove(at)).is_some()
+    });
+    assert!(once.is_empty());
+    assert_eq!(bench.named(), [("t003".to_owned(), 20_000, "changed")]);
+    assert_eq!(bench.pass.tables(), (200, 200));
+}

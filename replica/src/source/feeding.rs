@@ -8,7 +8,7 @@
 //!
 //! A pass whose answer is overdue is over here, but not at the follower, which may be busy with a
 //! large batch and has yet to come to the comparison. When its answer does come it is told that
-//! the pass is over; until then nothing else is asked, because it takes one comparison at a time.
+//! the pass is over; until then nothing else is asked.
 
 use std::time::Instant;
 
@@ -44,6 +44,7 @@ pub struct Feeding {
     wanted: Option<Wanted>,
     passes: u64,
     heard_last: Instant,
+    pipelines: bool,
 }
 
 /// What the next view is for.
@@ -123,7 +124,13 @@ impl Feeding {
             wanted: None,
             passes: 0,
             heard_last: now,
+            pipelines: false,
         }
+    }
+
+    /// The follower takes ranges before it has answered the previous ones, which released versions do not.
+    pub fn pipeline(&mut self) {
+        self.pipelines = true;
     }
 
     /// How far it is.
@@ -258,7 +265,12 @@ impl Feeding {
             return None;
         }
         running.pass.fail(error.to_string());
-        Some(Question::give_up(view))
+        // The end waits for the answers that are due.
+        running
+            .pass
+            .step_due()
+            .is_none()
+            .then(|| Question::give_up(view))
     }
 
     /// The step is about to be sent, behind the batch of its view: the message.
@@ -360,8 +372,12 @@ impl Feeding {
                 false => 100,
             },
         };
+        let mut pass = Pass::new(self.passes, tables, limits);
+        if self.pipelines {
+            pass.pipeline();
+        }
         self.pass = Some(Running {
-            pass: Pass::new(self.passes, tables, limits),
+            pass,
             declared,
             begun: now,
             schema_seen: view.head(),
@@ -377,6 +393,9 @@ impl Feeding {
             // The pass is over here and counts as inconclusive. A difference does not.
             let differs = reply.verdict == Some(Verdict::Diverged);
             return Ok(differs.then(|| self.late_difference(reply.answer.text, now)));
+        }
+        if (self.late.as_ref()).is_some_and(|late| late.pass == heard.0 && heard.1 < late.awaited) {
+            return Ok(None);
         }
         let Some(running) = &mut self.pass else {
             return Err(Error::protocol("an unrequested answer"));

@@ -198,7 +198,7 @@ impl Serving {
         self.runtime
             .spawn(beating.run(interval, attached.cancel.clone()));
         tracing::info!(node = %hello.node, %applied, "a replica's stream started");
-        let source = Source::new(
+        let mut source = Source::new(
             self.engine.clone(),
             self.peer.settings,
             self.runtime.clone(),
@@ -206,6 +206,9 @@ impl Serving {
             (inbound, self.outbound.clone()),
             applied,
         );
+        if self.is_upgraded {
+            source.pipeline();
+        }
         source.run(&mut connection)
     }
 

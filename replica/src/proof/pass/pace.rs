@@ -30,6 +30,8 @@ pub struct Pace {
     pub(super) rows: u64,
     resume_at: Option<Instant>,
     last_seq: Option<Seq>,
+    /// What writes left of the duty at the last step.
+    beside_writes: u32,
 }
 
 impl Pace {
@@ -40,6 +42,7 @@ impl Pace {
             rows: 4_096,
             resume_at: None,
             last_seq: None,
+            beside_writes: 100,
         }
     }
 
@@ -69,6 +72,11 @@ impl Pace {
         self.rows = self.rows.clamp(*RANGE_ROWS.start(), *RANGE_ROWS.end());
     }
 
+    /// The time that so much comparing takes with its pauses.
+    pub fn with_pauses(&self, work: Duration) -> Duration {
+        work * 100 / self.duty_percent.min(self.beside_writes)
+    }
+
     /// A step at this position took so long: pauses as long as it should.
     pub fn pause(&mut self, seq: Seq, took: Duration, now: Instant) {
         let last = self.last_seq.replace(seq).unwrap_or(seq);
@@ -77,6 +85,7 @@ impl Pace {
             1..MANY_WRITES => BESIDE_WRITES_PERCENT,
             _ => BESIDE_MANY_WRITES_PERCENT,
         };
+        self.beside_writes = beside_writes;
         let pause_at = |duty: u32| took * (100 - duty) / duty;
         let for_writes = pause_at(beside_writes).min(BESIDE_WRITES_PAUSE_MAX);
         let pause = pause_at(self.duty_percent).max(for_writes);
