@@ -77,6 +77,7 @@ pub async fn run(config: Config, until_stdin_closes: bool) -> Result<(), Error> 
 /// The same, with the settings beside [`Config`].
 pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) -> Result<(), Error> {
     tidegate_engine::activity::slow_log::set_threshold(Some(extra.slow_statement));
+    tidegate_engine::statement_gate::set_query_rewrites(extra.query_rewrites);
     let mut signals = Signals::new(until_stdin_closes).map_err(Error::Signals)?;
     let limits = Limits::read();
     let sizes = Sizes::derive(&config, &limits);

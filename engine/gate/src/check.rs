@@ -12,6 +12,7 @@ use super::syntax::sql_error;
 use super::walk::{self, Visitor};
 use super::weights::Weigher;
 use super::workarounds::Suspects;
+use super::workarounds::planner::Signs;
 use super::{objects, pragmas, rewrite};
 use crate::error::Result;
 use crate::names;
@@ -31,6 +32,8 @@ pub(super) struct Inspector<'f> {
     pub subqueries: bool,
     /// Signs that the engine would answer it wrongly.
     pub suspects: Suspects,
+    /// Signs that it would answer it slowly.
+    pub slow: Signs,
 }
 
 impl<'f> Inspector<'f> {
@@ -44,6 +47,7 @@ impl<'f> Inspector<'f> {
             parameters: false,
             subqueries: false,
             suspects: Suspects::default(),
+            slow: Signs::default(),
         }
     }
 
@@ -101,6 +105,9 @@ impl<'f> Inspector<'f> {
             return Err(refusals::TABLE_FUNCTION.refuse(name));
         }
         self.suspects.table(name, self.facts);
+        if self.facts.is_view(name) {
+            self.slow.view();
+        }
         self.weigher.add(name);
         Ok(())
     }
@@ -153,6 +160,7 @@ impl<'f> Inspector<'f> {
 impl Visitor for Inspector<'_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.suspects.expr(expr);
+        self.slow.expr(expr);
         match expr {
             Expr::FunctionCall { name, args, .. } => self.function(name, args.len()),
             Expr::FunctionCallStar { name, .. } => self.function(name, 0),
@@ -192,6 +200,7 @@ impl Visitor for Inspector<'_> {
 
     fn select(&mut self, select: &mut Select) -> Result<()> {
         self.suspects.select(select)?;
+        self.slow.select(select);
         walk::parts_of_select(select, self)
     }
 

@@ -196,11 +196,16 @@ fn finish(
     touches_session_triggers: bool,
 ) -> Result<Inspected> {
     inspector.finish()?;
-    let mut rewritten = inspector.rewritten;
-    if inspector.suspects.any() {
-        rewritten |= workarounds::fix(rewrite::statement_of(command), facts, Place::Statement)?;
-    }
-    let sql = if rewritten {
+    let is_suspect = inspector.suspects.any();
+    let faster = (inspector.slow.any() && workarounds::planner::is_on()).then(|| {
+        workarounds::planner::rewritten(&mut command.clone(), text.len(), facts, is_suspect)
+    });
+    let sql = if let Some(faster) = faster.flatten() {
+        faster
+    } else if is_suspect
+        && workarounds::fix(rewrite::statement_of(command), facts, Place::Statement)?
+        || inspector.rewritten
+    {
         rewrite::print(command)?
     } else {
         text.to_owned()

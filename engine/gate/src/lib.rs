@@ -41,6 +41,7 @@ mod evictions;
 mod facts_of;
 mod foreign_keys;
 mod functions;
+mod index_facts;
 mod inspected;
 mod light;
 mod limits;
@@ -84,6 +85,7 @@ pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};
 pub use schema_facts::{ForeignKey, Objection, SchemaFacts, TableFacts};
 pub use schema_source::{SchemaSource, StoredSchema};
+pub use workarounds::planner::set_query_rewrites;
 
 use crate::error::Result;
 use crate::parsing::{parse, parse_after, parse_command};

@@ -51,6 +51,7 @@ impl SchemaFacts {
     pub(super) fn apply(&mut self, statement: &Stmt) {
         self.note_form(statement);
         self.parents_of_mixed_keys.take();
+        self.note_indexes(statement);
         match statement {
             Stmt::CreateTable { tbl_name, body, .. } => {
                 let table = table_facts(tbl_name.name.as_str(), body);

@@ -33,6 +33,8 @@ pub struct SchemaFacts {
     pub(super) has_irregular_keys: bool,
     /// See [`SchemaFacts::parents_of_mixed_keys`].
     pub(super) parents_of_mixed_keys: OnceLock<Vec<String>>,
+    /// By the folded name of the table.
+    pub(super) indexed: BTreeMap<String, super::index_facts::Indexed>,
 }
 
 /// Something in an existing file that would not replicate.

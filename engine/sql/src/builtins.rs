@@ -35,6 +35,10 @@ pub const OF_MIN: [&str; 3] = [
 pub const AS_NUMBER: &str = "_tidegate_as_number";
 /// `as_text(x)`: a number becomes a text, as in a comparison with a text's column.
 pub const AS_TEXT: &str = "_tidegate_as_text";
+/// `prefix_start(pattern, escape)`: no text that matches the LIKE pattern sorts before it under NOCASE.
+pub const PREFIX_START: &str = "_tidegate_prefix_start";
+/// `prefix_end(pattern, escape)`: none sorts after it.
+pub const PREFIX_END: &str = "_tidegate_prefix_end";
 
 /// The listing that replaces `sqlite_schema`.
 pub const SCHEMA: &str = "_tidegate_list_schema";

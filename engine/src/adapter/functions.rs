@@ -8,7 +8,9 @@ use std::sync::Arc;
 
 use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
-use tidegate_sql::builtins::{AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, OF_MAX, OF_MIN, PAIR};
+use tidegate_sql::builtins::{
+    AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, OF_MAX, OF_MIN, PAIR, PREFIX_END, PREFIX_START,
+};
 use turso_core as tc;
 
 use super::recording;
@@ -25,10 +27,12 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
             options = options.extension_function(function);
         }
     }
-    let scalars: [(&str, usize, Compute); 5] = [
+    let scalars: [(&str, usize, Compute); 7] = [
         (PAIR, 2, |args| Pair::pack(&args[0], &args[1])),
         (AS_NUMBER, 1, |args| as_number(&args[0])),
         (AS_TEXT, 1, |args| as_text(&args[0])),
+        (PREFIX_START, 2, |args| tc::Value::from_text(prefix(args))),
+        (PREFIX_END, 2, |args| behind(prefix(args))),
         ("sqlite_compileoption_used", 1, |args| has_option(&args[0])),
         ("sqlite_compileoption_get", 1, |args| nth_option(&args[0])),
     ];
@@ -236,6 +240,32 @@ fn as_text(value: &tc::Value) -> tc::Value {
         tc::Value::Numeric(_) => tc::Value::from_text(value.to_string()),
         other => other.clone(),
     }
+}
+
+/// The characters of a LIKE pattern before its first wildcard or escape, in lower case.
+fn prefix(args: &[tc::Value]) -> String {
+    let escape = match &args[1] {
+        tc::Value::Null => None,
+        tc::Value::Text(escape) => escape.as_str().chars().next(),
+        _ => return String::new(),
+    };
+    let tc::Value::Text(pattern) = &args[0] else {
+        return String::new();
+    };
+    let is_plain = |c: &char| !matches!(c, '%' | '_' | '\0') && Some(*c) != escape;
+    let plain = pattern.as_str().chars().take_while(is_plain);
+    plain.map(|c| c.to_ascii_lowercase()).collect()
+}
+
+/// A value that sorts behind every text with this prefix.
+fn behind(mut prefix: String) -> tc::Value {
+    while let Some(last) = prefix.pop() {
+        if let Some(next) = char::from_u32(u32::from(last) + 1) {
+            prefix.push(next);
+            return tc::Value::from_text(prefix);
+        }
+    }
+    tc::Value::from_blob(Vec::new())
 }
 
 /// The prefix `SQLITE_` and the option's value may be left out.

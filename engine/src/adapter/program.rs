@@ -49,6 +49,14 @@ pub(crate) struct UniqueColumn {
 }
 
 impl Connection {
+    /// Runs a query and counts the instructions that it took: its cost, whatever else the machine is doing.
+    pub fn instructions_of(&mut self, sql: &str) -> Result<u64> {
+        let so_far = |connection: &Self| connection.inner.metrics.read().aggregate.insn_executed;
+        let before = so_far(self);
+        self.query_all(sql, &[])?;
+        Ok(so_far(self) - before)
+    }
+
     /// Prepares a statement anew, keeps it, and tells what it can reach.
     pub(crate) fn program_of(&mut self, sql: &str) -> Result<Program> {
         // One that was kept may be of an earlier schema.

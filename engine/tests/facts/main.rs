@@ -14,6 +14,7 @@ mod faults;
 mod faulty_disk;
 mod finals;
 mod foreign_keys;
+mod planner;
 mod pragmas;
 mod process;
 mod promotion;

@@ -7,7 +7,8 @@
 //!
 //! `TIDEGATE_ORACLE_SECONDS=3600` goes on for an hour with schemas that were never tried;
 //! `TIDEGATE_ORACLE_SEED=17` repeats one; `TIDEGATE_ORACLE_SCRIPT=my.sql` runs a script of one's own on
-//! both and prints their answers.
+//! both and prints their answers. `TIDEGATE_ORACLE_AS_WRITTEN=1` turns the rewrites for speed off, and
+//! `TIDEGATE_ORACLE_THREADS` limits the threads.
 
 mod answer;
 mod generator;
@@ -20,6 +21,7 @@ mod sqlite;
 mod tally;
 mod words;
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -27,10 +29,12 @@ use generator::Case;
 use judge::{Difference, Judge, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
+use tidegate_engine::statement_gate;
 
 /// Schemas of an ordinary run: all answers to them are right. Beyond them some are not yet, and a run by
 /// hand says which.
-const SEEDS: std::ops::Range<u64> = 56..128;
+const SEEDS: Range<u64> = 56..128;
+const SLOW_SEEDS: Range<u64> = 0..30;
 /// Longest time to make one script smaller.
 const SHRINK_MAX: Duration = Duration::from_secs(4);
 /// Of all questions the statement gate may refuse this share.
@@ -38,20 +42,33 @@ const REFUSED_MAX: f64 = 0.01;
 
 #[test]
 fn every_answer_is_sqlites_or_a_refusal() {
+    ask(Case::new, SEEDS);
+}
+
+#[test]
+fn so_is_every_answer_to_a_query_that_is_rewritten_for_speed() {
+    ask(Case::slow, SLOW_SEEDS);
+}
+
+fn number(name: &str) -> Option<u64> {
+    std::env::var(name).ok()?.parse().ok()
+}
+
+fn ask(case: fn(u64) -> Case, seeds: Range<u64>) {
+    statement_gate::set_query_rewrites(number("TIDEGATE_ORACLE_AS_WRITTEN").is_none());
     if let Some(path) = std::env::var_os("TIDEGATE_ORACLE_SCRIPT") {
         let script = std::fs::read_to_string(path).expect("a file of SQL");
         return Judge::new().run(&script);
     }
-    let number = |name: &str| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
     let seconds = number("TIDEGATE_ORACLE_SECONDS").map(Duration::from_secs);
     let (first, end) = match (number("TIDEGATE_ORACLE_SEED"), seconds) {
         (Some(seed), None) => (seed, seed + 1),
         (Some(seed), Some(_)) => (seed, u64::MAX),
         (None, Some(_)) => (unused_seed(), u64::MAX),
-        (None, None) => (SEEDS.start, SEEDS.end),
+        (None, None) => (seeds.start, seeds.end),
     };
     let until = seconds.map(|time| Instant::now() + time);
-    let tally = run(first, end, until);
+    let tally = run(case, first..end, until);
     println!("seeds from {first}\n{tally}");
     assert_eq!(tally.differences(), 0, "the scripts are above");
     let share = tally.refused_share();
@@ -59,20 +76,21 @@ fn every_answer_is_sqlites_or_a_refusal() {
 }
 
 /// Runs the seeds on all cores.
-fn run(first: u64, end: u64, until: Option<Instant>) -> Tally {
-    let next = AtomicU64::new(first);
+fn run(case: fn(u64) -> Case, seeds: Range<u64>, until: Option<Instant>) -> Tally {
+    let next = AtomicU64::new(seeds.start);
     let work = || {
         let (mut judge, mut tally) = (Judge::new(), Tally::default());
         while until.is_none_or(|until| Instant::now() < until) {
             let seed = next.fetch_add(1, Ordering::Relaxed);
-            if seed >= end {
+            if seed >= seeds.end {
                 break;
             }
-            run_case(seed, &mut judge, &mut tally);
+            run_case(seed, case(seed), &mut judge, &mut tally);
         }
         tally
     };
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let cores = number("TIDEGATE_ORACLE_THREADS").unwrap_or(cores as u64);
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..cores).map(|_| scope.spawn(work)).collect();
         let mut all = Tally::default();
@@ -83,8 +101,7 @@ fn run(first: u64, end: u64, until: Option<Instant>) -> Tally {
     })
 }
 
-fn run_case(seed: u64, judge: &mut Judge, tally: &mut Tally) {
-    let case = Case::new(seed);
+fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
     let mut setup = Setup {
         tables: case.tables,
         after: case.objects.into_iter().map(Question::plain).collect(),

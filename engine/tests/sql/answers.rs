@@ -1174,3 +1174,82 @@ fn groups_that_are_filtered_by_a_subquery_keep_everything_else() {
     both.same_after("INSERT INTO u VALUES (9, 9)", "sums");
     both.same_after(&format!("DELETE FROM u WHERE id NOT IN ({query})"), "u");
 }
+
+#[test]
+fn a_merged_view_or_subquery_keeps_names_aliases_and_errors() {
+    let mut both = Both::with(VISITS);
+    both.run(
+        "CREATE VIEW dear(who, Price) AS SELECT person, cost FROM visit WHERE cost > 1;
+        CREATE VIEW doubled AS SELECT id AS person, name AS city, id * 2 AS twice FROM person;",
+    );
+    for sql in [
+        "SELECT * FROM dear WHERE who = 1",
+        "SELECT Price, who + 1, p.* FROM dear JOIN person p ON p.id = who",
+        "SELECT city, twice FROM doubled WHERE city = 'ANN'",
+        "SELECT person AS id FROM doubled WHERE id > 1 ORDER BY id DESC",
+        "SELECT city, person AS city FROM doubled ORDER BY city DESC",
+        "SELECT name, twice FROM person LEFT JOIN doubled ON person = id + 2",
+        "SELECT count(*), twice FROM doubled WHERE person > 9",
+        "SELECT (SELECT count(*) FROM visit WHERE person = d.person AND room <> city) FROM doubled d",
+        "SELECT (SELECT x.city FROM (SELECT d.city) x) FROM doubled d",
+        "SELECT id FROM person WHERE EXISTS (SELECT 1 FROM (SELECT name AS n FROM person) WHERE n = city OR id = 2)",
+    ] {
+        both.same(sql);
+    }
+    for sql in [
+        "SELECT city FROM doubled, person",
+        "SELECT name FROM doubled",
+        "SELECT visit.cost FROM dear",
+    ] {
+        assert!(both.ask(sql, &[]).is_err(), "{sql}");
+    }
+}
+
+#[test]
+fn a_rewrite_for_speed_keeps_the_numbers_of_parameters() {
+    let mut both = Both::with(VISITS);
+    let values = [Value::from(2), Value::from(3)];
+    for sql in [
+        "SELECT id FROM (SELECT id, :unused AS u FROM person) WHERE id = :id",
+        "SELECT id FROM (SELECT id, ? AS u FROM person) WHERE id = ?",
+        "SELECT id, b FROM (SELECT id, :a AS a, :b AS b FROM person) WHERE id = :a",
+        "SELECT b, a FROM (SELECT :a AS a, :b AS b FROM person)",
+        "SELECT id FROM person WHERE id NOT IN (SELECT ? UNION SELECT ?)",
+    ] {
+        both.same_with(sql, &values);
+    }
+}
+
+#[test]
+fn a_write_with_not_in_reads_its_table_before_it_changes_it() {
+    let mut both = Both::with(VISITS);
+    both.run("INSERT INTO visit VALUES (NULL, 'never', 'none', 0)");
+    both.same_after(
+        "DELETE FROM visit WHERE cost = 0 OR 9 NOT IN (SELECT person FROM visit)",
+        "visit",
+    );
+    both.same_after(
+        "UPDATE visit SET person = NULL WHERE cost NOT IN (SELECT person FROM visit)",
+        "visit",
+    );
+    both.same_after(
+        "DELETE FROM person WHERE id - 1 IN (SELECT id FROM person)",
+        "person",
+    );
+}
+
+#[test]
+fn the_rows_that_except_leaves_are_converted_for_in() {
+    let mut both = Both::with(
+        "CREATE TABLE words (w TEXT); INSERT INTO words VALUES ('1'), ('2');
+        CREATE TABLE numbers (n INT); INSERT INTO numbers VALUES (1), (2), (3);",
+    );
+    for last in ["NULL", "w FROM words WHERE w = '2'"] {
+        both.same(&format!(
+            "SELECT n, n IN (SELECT w FROM words EXCEPT SELECT {last}) FROM numbers"
+        ));
+        both.same(&format!(
+            "SELECT w FROM words WHERE w IN (SELECT n FROM numbers EXCEPT SELECT {last})"
+        ));
+    }
+}

@@ -13,6 +13,7 @@
 //! | [`aliases`] | a name that is a column and an alias means the alias | the column with its table's name |
 //! | [`hidden_aliases`] | an alias outside the results means a column outside | what it stands for |
 //! | [`subqueries_beside_in`] | `(SELECT a) IN (SELECT b)` forgets the type of `a` | both sides are converted |
+//! | [`except_beside_in`] | `x IN (a EXCEPT b)` does not convert the rows | a UNION ALL of them |
 //! | [`trigger_rows`] | the row id of NEW and OLD has no type | a CAST |
 //! | [`table_functions`] | `json_each` joined with several tables gives no rows | a subquery |
 //! | | its column beside the aggregate of a correlated subquery keeps every row | the column in brackets |
@@ -33,6 +34,8 @@
 //! it; it is rewritten where it is read. What a trigger does is run by the engine alone: its body is
 //! stored rewritten, with nothing that SQLite would not know, or refused.
 //!
+//! Statements that it only answers slowly are rewritten by [`planner`].
+//!
 //! A kind can go when the engine has fixed it: its test in `engine/tests/sql/answers.rs` then passes
 //! without its file.
 
@@ -41,6 +44,7 @@ mod aliases;
 mod arrows;
 mod columns;
 mod comparisons;
+mod except_beside_in;
 mod forms;
 mod grouped_order;
 mod grouped_subqueries;
@@ -52,6 +56,7 @@ mod lent_tables;
 mod no_hash_join;
 mod pairs;
 mod parsed;
+pub(super) mod planner;
 mod read_twice;
 mod renaming;
 mod returned_subqueries;
@@ -206,6 +211,7 @@ impl Visitor for Pass<'_> {
         self.changed |= trigger_rows::fix(expr, &mut self.scope);
         self.changed |= comparisons::fix(expr, &mut self.scope, self.place)?;
         self.changed |= subqueries_beside_in::fix(expr, &mut self.scope, self.place)?;
+        self.changed |= except_beside_in::fix(expr, &mut self.scope)?;
         self.changed |= self.pairs.fix(expr)? | arrows::fix(expr);
         self.changed |= table_functions::fix_compared(expr, &self.scope);
         Ok(())

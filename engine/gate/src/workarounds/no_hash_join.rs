@@ -104,13 +104,7 @@ impl Visitor for Signs<'_, '_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.misses |= is_not_exists(expr);
         for query in subqueries(expr) {
-            let mut outside = Outside {
-                depth: self.scope.depth(),
-                scope: self.scope,
-                found: false,
-            };
-            walk::select(&mut query.clone(), &mut outside)?;
-            self.seeks |= outside.found;
+            self.seeks |= reads_outside(query, self.scope)?;
         }
         Ok(())
     }
@@ -118,6 +112,17 @@ impl Visitor for Signs<'_, '_> {
     fn select(&mut self, _: &mut Select) -> Result<()> {
         Ok(())
     }
+}
+
+/// True when a subquery is correlated.
+pub(super) fn reads_outside(query: &Select, scope: &mut Scope<'_>) -> Result<bool> {
+    let mut outside = Outside {
+        depth: scope.depth(),
+        scope,
+        found: false,
+    };
+    walk::select(&mut query.clone(), &mut outside)?;
+    Ok(outside.found)
 }
 
 /// Looks for a column of the FROM clauses that enclose a subquery.

@@ -74,8 +74,18 @@ impl Pairs {
         }
     }
 
-    /// Notes a pair in what [`test`] makes of one. Called before its parts are walked.
+    /// Notes the conditions of a CASE, and a pair in what [`test`] makes of one. Called before its parts are walked.
     pub fn note_done(&mut self, expr: &Expr) {
+        if let Expr::Case {
+            base: None,
+            when_then_pairs,
+            ..
+        } = expr
+        {
+            when_then_pairs
+                .iter()
+                .for_each(|(when, _)| self.note_condition(Some(when)));
+        }
         if let Expr::Case {
             base: None,
             when_then_pairs,

@@ -101,6 +101,11 @@ impl<'f> Scope<'f> {
         self.frames.last().map_or(&[], Vec::as_slice)
     }
 
+    /// The sources of a FROM clause, from the outermost.
+    pub fn sources_in(&self, frame: usize) -> &[Source] {
+        &self.frames[frame]
+    }
+
     /// True when the columns of some source of a FROM clause are not known.
     pub fn has_unknown(&self, frame: usize) -> bool {
         let sources = self.frames.get(frame).map_or(&[][..], Vec::as_slice);

@@ -9,7 +9,7 @@ use turso_parser::ast::*;
 use super::forms::{bare, converts_base, has_type, is_extreme, keeps_right, pair};
 use super::latest::is_window;
 use super::{
-    arrows, grouped_order, hidden_aliases, left_joins, no_hash_join, read_twice,
+    arrows, except_beside_in, grouped_order, hidden_aliases, left_joins, no_hash_join, read_twice,
     subqueries_beside_in, table_functions,
 };
 use crate::error::Result;
@@ -65,7 +65,9 @@ impl Suspects {
                 lhs, start, end, ..
             } => has_type(lhs) && (has_type(start) || has_type(end)),
             Expr::InSelect { lhs, rhs, .. } => {
-                pair(lhs).is_some() || subqueries_beside_in::is_suspect(lhs, rhs)
+                pair(lhs).is_some()
+                    || subqueries_beside_in::is_suspect(lhs, rhs)
+                    || except_beside_in::is_suspect(rhs)
             }
             Expr::Case {
                 base: Some(_),

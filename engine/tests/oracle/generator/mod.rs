@@ -15,6 +15,7 @@ mod queries;
 mod reports;
 mod rng;
 mod schema;
+mod slow_shapes;
 mod sources;
 mod values;
 mod writes;
@@ -24,6 +25,8 @@ use rng::Rng;
 
 /// Reads asked of one schema.
 const READS: usize = 24;
+/// Reads of the shapes that are rewritten for speed, asked of a schema of their own.
+const SLOW_READS: usize = 60;
 /// Writes after them; the tables are compared after each.
 const WRITES: usize = 5;
 /// Statements whose literals are sent as parameters, in percent.
@@ -99,19 +102,26 @@ pub struct Generator {
 }
 
 impl Case {
+    /// Only the shapes that are rewritten for speed.
+    pub fn slow(seed: u64) -> Self {
+        let mut generator = Generator::new(seed);
+        let (tables, mut objects) = generator.schema();
+        objects.extend(generator.more_indexes());
+        let read = |_| {
+            generator.begin_statement();
+            let sql = generator.slow_shape();
+            generator.question(sql)
+        };
+        Self {
+            tables,
+            objects,
+            reads: (0..SLOW_READS).map(read).collect(),
+            writes: Vec::new(),
+        }
+    }
+
     pub fn new(seed: u64) -> Self {
-        let mut rng = Rng::new(seed);
-        let style = Style {
-            quote: rng.pick(&['"', '"', '`', ' ']),
-            own_names: rng.chance(50),
-        };
-        let mut generator = Generator {
-            rng,
-            relations: Vec::new(),
-            style,
-            aliases: 0,
-            named: Vec::new(),
-        };
+        let mut generator = Generator::new(seed);
         let (tables, objects) = generator.schema();
         let reads = (0..READS).map(|_| generator.read()).collect();
         let writes = (0..WRITES).map(|_| generator.write()).collect();
@@ -125,6 +135,21 @@ impl Case {
 }
 
 impl Generator {
+    fn new(seed: u64) -> Self {
+        let mut rng = Rng::new(seed);
+        let style = Style {
+            quote: rng.pick(&['"', '"', '`', ' ']),
+            own_names: rng.chance(50),
+        };
+        Self {
+            rng,
+            relations: Vec::new(),
+            style,
+            aliases: 0,
+            named: Vec::new(),
+        }
+    }
+
     fn read(&mut self) -> Question {
         self.begin_statement();
         let sql = match self.rng.below(100) {

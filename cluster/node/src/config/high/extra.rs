@@ -14,6 +14,8 @@ pub struct Extra {
     pub dashboard: bool,
     /// Threshold of the slow query log.
     pub slow_statement: Duration,
+    /// Queries are rewritten into faster equivalents.
+    pub query_rewrites: bool,
     /// What sessions begin with.
     pub transactions: Transactions,
     /// For how long the change log is retained for the change feed.
@@ -72,6 +74,7 @@ impl Extra {
             changes_retention: read.duration("changes.retention"),
             subscribers_max: read.size("changes.subscribers_max"),
             slow_statement: read.duration("log.slow_statement"),
+            query_rewrites: read.flag("sql.query_rewrites"),
             transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
             mysql_socket_mode: file_mode(read, "listen.mysql_socket_mode"),
             restore_if_empty: read.flag("backup.restore_if_empty"),

@@ -306,6 +306,14 @@ pub const KEYS: &[Key] = &[
          executed.",
     ),
     node(
+        "sql.query_rewrites",
+        "query-rewrites",
+        Kind::Flag,
+        "true",
+        "Rewrites queries that the engine plans badly into faster equivalents. Turn it off to find out whether a \
+         rewrite causes a slow plan. See docs/performance.md.",
+    ),
+    node(
         "sql.transactions",
         "transactions",
         Kind::Choice(&["serial", "concurrent"]),

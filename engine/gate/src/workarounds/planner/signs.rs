@@ -1,0 +1,44 @@
+//! Cheap signs that a rule may apply, so that most statements skip the rules.
+
+use turso_parser::ast::*;
+
+use super::membership::LONG_LIST;
+use crate::workarounds::forms::{is_extreme, pair};
+
+/// Whether a sign was seen.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Signs {
+    seen: bool,
+    has_select: bool,
+}
+
+impl Signs {
+    pub fn any(self) -> bool {
+        self.seen
+    }
+
+    pub fn expr(&mut self, expr: &Expr) {
+        self.seen |= match expr {
+            Expr::InSelect { .. }
+            | Expr::Like {
+                op: LikeOperator::Like,
+                not: false,
+                ..
+            } => true,
+            Expr::InList { rhs, .. } => rhs.len() >= LONG_LIST,
+            Expr::Binary(left, operator, _) => *operator == Operator::Or || pair(left).is_some(),
+            Expr::FunctionCall { name, args, .. } => is_extreme(name, args.len()),
+            _ => false,
+        };
+    }
+
+    pub fn select(&mut self, select: &Select) {
+        let is_page = select.limit.is_some() && !select.order_by.is_empty();
+        let has_joins = matches!(&select.body.select, OneSelect::Select { from: Some(from), .. } if !from.joins.is_empty());
+        self.seen |= std::mem::replace(&mut self.has_select, true) || is_page || has_joins;
+    }
+
+    pub fn view(&mut self) {
+        self.seen = true;
+    }
+}

@@ -1,0 +1,240 @@
+//! Parts of conditions and of SELECTs that several rules look for.
+
+use turso_parser::ast::*;
+
+use crate::error::Result;
+use crate::functions::is_volatile;
+use crate::names;
+use crate::types::ColumnType;
+use crate::walk::{self, Visitor};
+use crate::workarounds::aggregates::Aggregates;
+use crate::workarounds::expr_of;
+use crate::workarounds::latest::{alias_of, is_window};
+use crate::workarounds::scope::Scope;
+
+/// A column of a source of the innermost FROM clause.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Own {
+    pub source: usize,
+    /// The table of the schema, if the source is one.
+    pub table: Option<String>,
+    pub name: String,
+    pub kind: ColumnType,
+}
+
+impl Own {
+    pub fn of(expr: &Expr, scope: &Scope<'_>) -> Option<Self> {
+        let found = scope.column(unbracketed(expr))?;
+        let table = scope.source_of(&found)?.table.clone();
+        (found.frame + 1 == scope.depth()).then_some(Self {
+            source: found.source,
+            table,
+            name: found.column.name,
+            kind: found.column.kind,
+        })
+    }
+
+    /// The same for a term of ORDER BY, which can be the position or the alias of a result.
+    pub fn sorted(term: &Expr, results: &[ResultColumn], scope: &Scope<'_>) -> Option<Self> {
+        match result_meant(term, results) {
+            Some(at) => Self::of(value_at(results, at)?, scope),
+            // An alias in brackets means the result too.
+            None if matches!(term, Expr::Parenthesized(_)) => None,
+            None => Self::of(term, scope),
+        }
+    }
+
+    /// True when it is the row id or the first column of an index.
+    pub fn is_indexed(&self, scope: &Scope<'_>) -> bool {
+        let table = self.table.as_deref();
+        table.is_some_and(|table| scope.facts.is_ordered_by(table, &[&self.name]))
+    }
+
+    /// With the name of its source.
+    pub fn text(&self, scope: &Scope<'_>) -> String {
+        let source = &scope.sources()[self.source].name;
+        format!("{}.{}", names::quote(source), names::quote(&self.name))
+    }
+}
+
+/// Calls a function for each expression, also in subqueries.
+pub(super) struct Each<F>(pub F);
+
+impl<F: FnMut(&Expr)> Visitor for Each<F> {
+    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        self.0(expr);
+        Ok(())
+    }
+}
+
+pub(super) fn contains(expr: &Expr, is_it: impl Fn(&Expr) -> bool) -> bool {
+    let mut found = false;
+    let mut search = Each(|part: &Expr| found |= is_it(part));
+    walk::expr(&mut expr.clone(), &mut search).is_err() || found
+}
+
+pub(super) fn calls_volatile(expr: &Expr) -> bool {
+    matches!(expr, Expr::FunctionCall { name, .. } if is_volatile(name.as_str()))
+}
+
+pub(super) fn is_subquery(expr: &Expr) -> bool {
+    matches!(
+        expr,
+        Expr::Subquery(_) | Expr::Exists(_) | Expr::InSelect { .. } | Expr::InTable { .. }
+    )
+}
+
+/// What stands in brackets, or alone.
+pub(super) fn unbracketed(expr: &Expr) -> &Expr {
+    match expr {
+        Expr::Parenthesized(values) if values.len() == 1 => unbracketed(&values[0]),
+        other => other,
+    }
+}
+
+/// The operands of a chain of AND, or of OR.
+pub(super) fn operands(expr: &Expr, of: Operator) -> Vec<&Expr> {
+    match unbracketed(expr) {
+        Expr::Binary(left, operator, right) if *operator == of => {
+            [operands(left, of), operands(right, of)].concat()
+        }
+        other => vec![other],
+    }
+}
+
+pub(super) fn conjuncts(condition: &Option<Box<Expr>>) -> Vec<&Expr> {
+    condition
+        .as_deref()
+        .map(|all| operands(all, Operator::And))
+        .unwrap_or_default()
+}
+
+pub(super) fn bracketed(expr: Expr) -> Expr {
+    Expr::Parenthesized(vec![Box::new(expr)])
+}
+
+/// Puts a condition in front of the others.
+pub(super) fn prepend(condition: &mut Option<Box<Expr>>, first: Expr) {
+    *condition = Some(Box::new(match condition.take() {
+        Some(rest) => Expr::binary(bracketed(first), Operator::And, bracketed(*rest)),
+        None => first,
+    }));
+}
+
+pub(super) fn prepend_text(condition: &mut Option<Box<Expr>>, first: &str) -> Result<()> {
+    expr_of(first).map(|first| prepend(condition, first))
+}
+
+/// True for a value that is the same for all rows, and has neither a type nor a collation.
+pub(super) fn is_constant(expr: &Expr) -> bool {
+    match expr {
+        Expr::Literal(_) | Expr::Variable(_) => true,
+        Expr::Unary(_, inner) => is_constant(inner),
+        Expr::Binary(left, _, right) => is_constant(left) && is_constant(right),
+        Expr::Parenthesized(values) => matches!(values.as_slice(), [one] if is_constant(one)),
+        Expr::FunctionCall { args, .. } => {
+            !calls_volatile(expr) && !summarizes(expr) && args.iter().all(|arg| is_constant(arg))
+        }
+        _ => false,
+    }
+}
+
+/// True when it has an aggregate or a window function outside its subqueries.
+pub(super) fn summarizes(expr: &Expr) -> bool {
+    let mut aggregates = Aggregates::default();
+    walk::expr(&mut expr.clone(), &mut aggregates).is_err()
+        || !aggregates.found.is_empty()
+        || contains(expr, is_window)
+}
+
+/// The expressions of the results, without stars.
+pub(super) fn values(results: &[ResultColumn]) -> impl Iterator<Item = &Expr> {
+    results.iter().filter_map(|result| match result {
+        ResultColumn::Expr(value, _) => Some(value.as_ref()),
+        _ => None,
+    })
+}
+
+/// The result at a position, unless a star comes before it.
+pub(super) fn value_at(results: &[ResultColumn], at: usize) -> Option<&Expr> {
+    values(results.get(..=at)?).nth(at)
+}
+
+/// The result that a term of ORDER BY names by its position or alias.
+pub(super) fn result_meant(term: &Expr, results: &[ResultColumn]) -> Option<usize> {
+    match term {
+        Expr::Literal(Literal::Numeric(number)) => number.parse::<usize>().ok()?.checked_sub(1),
+        Expr::Id(name) => {
+            let is_it = |alias: &Name| names::same(alias.as_str(), name.as_str());
+            results
+                .iter()
+                .position(|result| alias_of(result).is_some_and(is_it))
+        }
+        _ => None,
+    }
+}
+
+/// A comparison of a column with something else, turned so that the column is on the left.
+pub(super) fn comparison<'e>(
+    term: &'e Expr,
+    scope: &Scope<'_>,
+) -> Option<(Own, Operator, &'e Expr)> {
+    let Expr::Binary(left, operator, right) = unbracketed(term) else {
+        return None;
+    };
+    let turned = match operator {
+        Operator::Equals => Operator::Equals,
+        Operator::Less => Operator::Greater,
+        Operator::LessEquals => Operator::GreaterEquals,
+        Operator::Greater => Operator::Less,
+        Operator::GreaterEquals => Operator::LessEquals,
+        _ => return None,
+    };
+    match Own::of(left, scope) {
+        Some(column) => Some((column, *operator, right)),
+        None => Some((Own::of(right, scope)?, turned, left)),
+    }
+}
+
+/// True when a condition reads an indexed column, so that the engine may have a better plan than a rule.
+pub(super) fn reads_indexed(term: &Expr, scope: &Scope<'_>) -> bool {
+    contains(term, |part| {
+        Own::of(part, scope).is_some_and(|column| column.is_indexed(scope))
+    })
+}
+
+/// True for a join that only pairs rows by its ON: neither RIGHT nor FULL, USING nor NATURAL.
+pub(super) fn is_plain_join(join: &JoinedSelectTable) -> bool {
+    !has_type(join, JoinType::RIGHT | JoinType::NATURAL)
+        && !matches!(join.constraint, Some(JoinConstraint::Using(_)))
+}
+
+pub(super) fn has_type(join: &JoinedSelectTable, types: JoinType) -> bool {
+    matches!(join.operator, JoinOperator::TypedJoin(Some(kind)) if kind.intersects(types))
+}
+
+/// How many rows a LIMIT needs, with those that it skips. Negative means all.
+pub(super) fn rows_needed(limit: &Limit) -> Option<String> {
+    let is_known = is_constant(&limit.expr) && limit.offset.as_deref().is_none_or(is_constant);
+    let count = &limit.expr;
+    is_known.then(|| match &limit.offset {
+        None => count.to_string(),
+        Some(offset) => format!(
+            "CASE WHEN ({count}) + 0 BETWEEN 0 AND 1e9 AND ({offset}) + 0 < 1e9 \
+             THEN CAST(({count}) + max(({offset}) + 0, 0) AS INTEGER) ELSE -1 END"
+        ),
+    })
+}
+
+/// The SELECT of a subquery in FROM, or a copy of a view's.
+pub(super) fn select_behind(source: &SelectTable, scope: &Scope<'_>) -> Option<Select> {
+    match source {
+        SelectTable::Select { select, .. } => Some(select.clone()),
+        // The names in a view must not come to mean WITH tables.
+        SelectTable::Table(name, _, None) if scope.with_tables() == 0 => scope
+            .facts
+            .view(name.name.as_str())
+            .map(|(select, _)| select.clone()),
+        _ => None,
+    }
+}

@@ -1,0 +1,176 @@
+//! Plans that the gate's rewrites for speed replace. Each test shows the engine's plan for a statement as it is written,
+//! and for what the gate makes of it. When the first changes, the rule may be obsolete.
+
+use tidegate_engine::Value;
+use tidegate_engine::adapter::Connection;
+use tidegate_engine::statement_gate::{Limits, SchemaFacts, inspect, set_query_rewrites};
+
+use crate::bed::{Bed, rows, run_all};
+
+const SCHEMA: [&str; 9] = [
+    "CREATE TABLE ship(id INTEGER PRIMARY KEY, name TEXT COLLATE NOCASE, built TEXT NOT NULL, tons INT)",
+    "CREATE TABLE cargo(id INTEGER PRIMARY KEY, ship INT NOT NULL, port INT, weight INT)",
+    "CREATE TABLE berth(port INT, quay INT, ship INT, PRIMARY KEY (port, quay))",
+    "CREATE INDEX ship_name ON ship(name)",
+    "CREATE INDEX ship_built ON ship(built)",
+    "CREATE INDEX cargo_ship ON cargo(ship)",
+    "CREATE VIEW large AS SELECT id, name FROM ship WHERE tons > 1000",
+    "CREATE VIEW loads AS SELECT ship, sum(weight) AS weight FROM cargo GROUP BY ship",
+    "INSERT INTO cargo SELECT value, value, value, 1 FROM generate_series(1, 2000)",
+];
+
+fn rewritten(connection: &mut Connection, sql: &str) -> String {
+    let facts = SchemaFacts::read(connection).unwrap();
+    inspect(sql, &facts, &Limits::default()).unwrap().sql
+}
+
+/// What `of` says about the statement as it is written, and as it is rewritten.
+fn both<T>(sql: &str, of: impl Fn(&mut Connection, &str) -> T) -> (T, T) {
+    let bed = Bed::new();
+    let mut connection = bed.plain();
+    run_all(&mut connection, &SCHEMA);
+    let faster = rewritten(&mut connection, sql);
+    (of(&mut connection, sql), of(&mut connection, &faster))
+}
+
+fn listed(connection: &mut Connection, sql: &str, column: usize) -> String {
+    let text = |row: &Vec<Value>| row[column].as_text().unwrap().to_owned();
+    rows(connection, sql)
+        .iter()
+        .map(text)
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+/// Only the plan of the rewritten statement has this step.
+#[track_caller]
+fn gains(sql: &str, step: &str) {
+    let (written, faster) = both(sql, |c, sql| {
+        listed(c, &format!("EXPLAIN QUERY PLAN {sql}"), 3)
+    });
+    assert!(
+        !written.contains(step),
+        "the engine needs no help: {written}"
+    );
+    assert!(faster.contains(step), "{faster}");
+}
+
+#[test]
+fn a_value_that_is_not_in_a_subquery_is_compared_with_all_its_rows() {
+    let instructions =
+        |connection: &mut Connection, sql: &str| connection.instructions_of(sql).unwrap();
+    let listed: Vec<String> = (1..=500).map(|n| (-n).to_string()).collect();
+    for test in [
+        "port IN (SELECT -ship FROM cargo WHERE id <= 500)".to_owned(),
+        "port NOT IN (SELECT -ship FROM cargo WHERE id <= 500)".to_owned(),
+        "(port, weight) NOT IN (SELECT -ship, id FROM cargo WHERE id <= 500)".to_owned(),
+        format!("port IN ({})", listed.join(", ")),
+        format!("port NOT IN ({})", listed.join(", ")),
+    ] {
+        let (written, faster) = both(
+            &format!("SELECT count(*) FROM cargo WHERE {test}"),
+            instructions,
+        );
+        assert!(written > 2000 * 500, "{written}: {test}");
+        assert!(faster < 2000 * 60, "{faster}: {test}");
+    }
+}
+
+#[test]
+fn a_list_of_row_values_uses_no_index() {
+    gains(
+        "SELECT ship FROM berth WHERE (port, quay) IN (VALUES (1, 2), (3, 4))",
+        "(port=?",
+    );
+}
+
+#[test]
+fn a_view_is_read_whole() {
+    gains("SELECT * FROM large WHERE id = 7", "(rowid=?)");
+    gains(
+        "WITH s AS (SELECT * FROM ship) SELECT name FROM s WHERE id = ?",
+        "(rowid=?)",
+    );
+    gains(
+        "SELECT * FROM berth LEFT JOIN large ON large.id = berth.ship",
+        "(rowid=?)",
+    );
+}
+
+#[test]
+fn no_condition_goes_into_groups_or_a_union() {
+    gains("SELECT * FROM loads WHERE ship = 7", "cargo_ship (ship=?)");
+    let union = "SELECT ship FROM cargo UNION ALL SELECT id FROM ship";
+    gains(
+        &format!("SELECT * FROM ({union}) WHERE ship IN (7, 8)"),
+        "cargo_ship (ship=?)",
+    );
+}
+
+#[test]
+fn a_union_is_sorted_whole_for_one_page() {
+    let page = "SELECT ship FROM cargo UNION ALL SELECT id FROM cargo ORDER BY 1 DESC LIMIT 3";
+    let (written, faster) = both(page, |connection, sql| {
+        connection.instructions_of(sql).unwrap()
+    });
+    assert!(written > 4000 && faster < 400, "{written}, {faster}");
+}
+
+#[test]
+fn a_maximum_inside_an_expression_scans_the_table() {
+    let next = "SELECT coalesce(max(id), 0) + 1, min(ship) FROM cargo";
+    let (written, faster) = both(next, |connection, sql| {
+        connection.instructions_of(sql).unwrap()
+    });
+    assert!(written > 2000 && faster < 400, "{written}, {faster}");
+}
+
+#[test]
+fn a_keyset_gives_no_range() {
+    for after in ["(built, id) < (?, ?)", "built < ? OR built = ? AND id < ?"] {
+        gains(
+            &format!("SELECT * FROM ship WHERE {after} ORDER BY built DESC, id DESC LIMIT 9"),
+            "(built<=?)",
+        );
+    }
+}
+
+#[test]
+fn an_index_on_the_first_term_of_an_order_is_not_used() {
+    gains(
+        "SELECT * FROM ship ORDER BY built DESC, tons LIMIT 9",
+        "(built>=?)",
+    );
+}
+
+#[test]
+fn a_prefix_gives_no_range() {
+    gains(
+        "SELECT tons FROM ship WHERE name LIKE 'Mary%'",
+        "(name>=? AND name<=?)",
+    );
+}
+
+#[test]
+fn a_join_does_not_start_at_an_indexed_range() {
+    gains(
+        "SELECT sum(weight) FROM ship JOIN cargo ON cargo.ship = ship.id WHERE built >= ?",
+        "(built>=?)",
+    );
+}
+
+#[test]
+fn a_correlated_aggregate_groups_the_whole_table() {
+    let heavy = "SELECT c.id FROM ship s JOIN cargo c ON c.ship = s.id \
+        WHERE s.tons = 3 AND c.weight > (SELECT avg(weight) FROM cargo WHERE ship = s.id)";
+    gains(heavy, "CORRELATED SCALAR SUBQUERY");
+}
+
+#[test]
+fn the_rewrites_can_be_turned_off() {
+    let sql = "SELECT * FROM large WHERE id = 7";
+    set_query_rewrites(false);
+    let (_, text) = both(sql, |_, sql| sql.to_owned());
+    set_query_rewrites(true);
+    assert_eq!(text, sql);
+}
