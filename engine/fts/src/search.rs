@@ -209,13 +209,7 @@ impl Statistics {
 /// The inverse document frequency of a phrase, which takes a pass over its rows.
 fn idf(context: &Context, store: &mut dyn Store, phrase: &Group) -> Result<f64> {
     let total = Totals::load(store, 0)?.rows as f64;
-    let mut rows = GroupRows::open(context, store, phrase.clone(), 0)?;
-    let (mut from, mut count) = (Some(i64::MIN), 0.0);
-    while let Some(rowid) = from
-        && let Some(found) = rows.seek(context, store, rowid)?
-    {
-        (from, count) = (found.checked_add(1), count + 1.0);
-    }
+    let count = GroupRows::open(context, store, phrase.clone(), 0)?.count(context, store)? as f64;
     let idf = ((total - count + 0.5) / (count + 0.5)).ln();
     Ok(if idf > 0.0 { idf } else { IDF_MIN })
 }

@@ -69,6 +69,22 @@ impl GroupRows {
         Ok(None)
     }
 
+    /// The number of matches. The cursor must not have moved.
+    pub(super) fn count(mut self, context: &Context, store: &mut dyn Store) -> Result<u64> {
+        if self.is_plain
+            && let Some(count) = self.terms[0].count_quickly(context, store)?
+        {
+            return Ok(count);
+        }
+        let (mut from, mut count) = (Some(i64::MIN), 0);
+        while let Some(rowid) = from
+            && let Some(found) = self.seek(context, store, rowid)?
+        {
+            (from, count) = (found.checked_add(1), count + 1);
+        }
+        Ok(count)
+    }
+
     /// Makes `starts` valid for the current row, in an index with full detail.
     pub(super) fn locate(&mut self, context: &Context, store: &mut dyn Store) -> Result<()> {
         if !std::mem::replace(&mut self.is_located, true) {

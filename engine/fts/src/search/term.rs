@@ -15,6 +15,8 @@ use crate::store::Store;
 const ROW_POSITIONS_MAX: usize = 1 << 24;
 /// The occurrences that prefix searches buffer, shared among the terms of a query.
 const WINDOW_POSITIONS_MAX: usize = 1 << 21;
+/// Rowids from 0 up to this one can be counted in a bitmap of 8 MiB.
+const BITMAP_ROWS: i64 = 1 << 26;
 
 /// What all parts of a search share.
 pub(super) struct Context {
@@ -95,6 +97,37 @@ impl TermRows {
         }
     }
 
+    /// The number of all rows of a prefix, if their rowids are small enough to count them without sorting.
+    pub(super) fn count_quickly(
+        &self,
+        context: &Context,
+        store: &mut dyn Store,
+    ) -> Result<Option<u64>> {
+        let Self::Prefix(window) = self else {
+            return Ok(None);
+        };
+        let mut scan = window.scan(context, store)?;
+        let mut bitmap = Vec::<u64>::new();
+        while scan
+            .key()
+            .is_some_and(|key| key.starts_with(&window.prefix))
+        {
+            while let Some(rowid) = scan.seek_live(store, i64::MIN)? {
+                if !(0..BITMAP_ROWS).contains(&rowid) {
+                    return Ok(None);
+                }
+                let word = rowid as usize / 64;
+                bitmap.resize(bitmap.len().max(word + 1), 0);
+                bitmap[word] |= 1 << (rowid % 64);
+                scan.next_entry(store)?;
+            }
+            scan.next_key(store)?;
+        }
+        Ok(Some(
+            bitmap.iter().map(|word| u64::from(word.count_ones())).sum(),
+        ))
+    }
+
     /// Replaces `out` by the positions in the current row, as they are stored. They can be read once.
     pub(super) fn read_positions(
         &mut self,
@@ -138,18 +171,30 @@ impl Window {
         }
     }
 
-    fn fill(&mut self, context: &Context, store: &mut dyn Store, start: i64) -> Result<()> {
-        self.occurrences.clear();
-        (self.at, self.end) = (0, None);
-        let detail = context.declaration.detail;
-        let mut capacity = (WINDOW_POSITIONS_MAX / context.terms).max(2);
-        let mut scan = Scan::open(
+    fn scan(&self, context: &Context, store: &mut dyn Store) -> Result<Scan> {
+        let segments = context.structure.segments();
+        Scan::open(
             store,
-            context.structure.segments(),
-            detail,
+            segments,
+            context.declaration.detail,
             &self.prefix,
             false,
-        )?;
+        )
+    }
+
+    fn fill(&mut self, context: &Context, store: &mut dyn Store, start: i64) -> Result<()> {
+        let detail = context.declaration.detail;
+        let mut capacity = (WINDOW_POSITIONS_MAX / context.terms).max(2);
+        // A range as wide as a well-filled previous one will probably fit, so that nothing is read in vain.
+        self.end = match (self.occurrences.first(), self.end) {
+            (Some(&(first, _)), Some(end)) if self.occurrences.len() > capacity / 2 => {
+                start.checked_add_unsigned(end.abs_diff(first))
+            }
+            _ => None,
+        };
+        self.occurrences.clear();
+        self.at = 0;
+        let mut scan = self.scan(context, store)?;
         let mut list = Vec::new();
         while scan.key().is_some_and(|key| key.starts_with(&self.prefix)) {
             while let Some(rowid) = scan.seek_live(store, start)?

@@ -48,8 +48,9 @@ impl Random {
             .collect()
     }
 
-    fn rowid(&mut self) -> i64 {
+    fn rowid(&mut self, is_small: bool) -> i64 {
         match self.below(30) {
+            _ if is_small => self.below(200) as i64,
             0 => self.pick(&[
                 i64::MIN,
                 i64::MIN + 1,
@@ -120,6 +121,7 @@ pub(super) struct Scenario {
     pub(super) random: Random,
     pub(super) rows: BTreeMap<i64, Vec<String>>,
     pub(super) name: String,
+    has_small_rowids: bool,
 }
 
 /// A rowid with its old and new values.
@@ -169,6 +171,7 @@ impl Scenario {
             table,
             random,
             rows: BTreeMap::new(),
+            has_small_rowids: seed % 7 >= 4,
             name: format!("seed {seed}, {}", arguments.join(", ")),
         }
     }
@@ -212,7 +215,7 @@ impl Scenario {
     }
 
     fn change(&mut self) -> Change {
-        let rowid = self.random.rowid();
+        let rowid = self.random.rowid(self.has_small_rowids);
         let old = self.rows.remove(&rowid);
         let new = (old.is_none() || self.random.below(2) == 0)
             .then(|| (0..3).map(|_| self.random.text()).collect());

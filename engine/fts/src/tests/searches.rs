@@ -5,7 +5,7 @@ use super::seeds;
 use super::table::{Table, bytes};
 use crate::{Content, Declaration, Detail, Hits, Query, Result, Search, Store};
 
-const SEARCHES_PER_TABLE: usize = 100;
+const SEARCHES_PER_TABLE: usize = 250;
 
 /// A rowid, its score, and a highlight and a snippet.
 type Row = (i64, f64, String, String);
@@ -23,7 +23,7 @@ struct Case {
 
 #[test]
 fn searches_give_sqlites_rows_scores_and_snippets() {
-    let (mut searches, mut whole, mut rows, mut differences) = (0, 0, 0, Vec::new());
+    let (mut searches, mut scored, mut whole, mut rows, mut differences) = (0, 0, 0, 0, Vec::new());
     for seed in seeds(10) {
         let mut scenario = Scenario::new(seed);
         // Written by SQLite, by this crate, or by both.
@@ -37,17 +37,24 @@ fn searches_give_sqlites_rows_scores_and_snippets() {
             ..
         } = &mut scenario;
         table.reconnect();
+        table.db.execute_batch("BEGIN").unwrap();
         for _ in 0..SEARCHES_PER_TABLE {
             let depth = random.below(4);
             let Declaration {
-                detail, columns, ..
+                detail,
+                columns,
+                content,
+                ..
             } = &*table.declaration;
             let query = random.query(*detail, depth);
-            // SQLite counts the phrases of a NEAR that failed, at times with the positions of an earlier row.
-            let compares_scores =
-                !query.contains("NEAR") || !(query.contains(" OR ") || query.contains(" NOT "));
+            // Where two of these meet, SQLite can count phrases that are no part of the match (ADR 215).
+            let operators = ["NEAR", " OR ", " NOT "].map(|word| usize::from(query.contains(word)));
+            let compares_scores = operators.iter().sum::<usize>() < 2;
             // Without stored positions, its snippet() fails when a term also occurs in an UNINDEXED column.
-            let compares_texts = compares_scores && (*detail == Detail::Full || columns[1].indexed);
+            let compares_texts = compares_scores
+                && *content != Content::None
+                && (*detail == Detail::Full || columns[1].indexed);
+            scored += usize::from(compares_scores);
             whole += usize::from(compares_texts);
             let case = Case {
                 query,
@@ -77,16 +84,38 @@ fn searches_give_sqlites_rows_scores_and_snippets() {
         }
     }
     println!(
-        "{searches} searches, {whole} with scores and texts, {rows} rows, {} differences",
+        "{searches} searches, {scored} with scores, {whole} with texts too, {rows} rows, {} differences",
         differences.len()
     );
     differences.sort_by_key(String::len);
     assert!(
         differences.is_empty(),
         "{}",
-        differences[..differences.len().min(40)].join("\n")
+        differences[..differences.len().min(20)].join("\n")
     );
     assert!(rows > 10 * searches);
+}
+
+#[test]
+fn only_phrases_that_make_a_row_match_are_hits() {
+    let mut table = Table::create(&["a"]);
+    table
+        .db
+        .execute_batch("INSERT INTO f VALUES ('a b c d')")
+        .unwrap();
+    for (query, expected) in [
+        ("a OR x NOT b", "[a] b c d"),
+        ("a OR c NOT b", "[a] b c d"),
+        ("a OR c NOT x", "[a] b [c] d"),
+        ("a OR NEAR(b + c d + a)", "[a] b c d"),
+        ("a OR NEAR(b + c d)", "[a] [b c] [d]"),
+    ] {
+        let mut search = table.search(query).unwrap();
+        search.next(&mut table).unwrap();
+        let hits = search.hits(&mut table).unwrap();
+        let marked = hits.highlight(&table.declaration.tokenizer, 0, b"a b c d", b"[", b"]");
+        assert_eq!(text(marked), expected, "{query}");
+    }
 }
 
 #[test]
@@ -150,7 +179,7 @@ fn here(table: &mut Table, case: &Case) -> Result<Vec<Row>> {
     let declaration = table.declaration.clone();
     let tokenizer = &declaration.tokenizer;
     let mut query = Query::parse(&declaration, &case.query, None)?;
-    if case.sample == 0 {
+    if case.sample == 0 && case.column == -1 {
         // Each term then gets so little memory that prefix searches need many windows.
         query.terms = 20_000;
     }
@@ -166,7 +195,7 @@ fn here(table: &mut Table, case: &Case) -> Result<Vec<Row>> {
         if !case.compares_scores {
             row.1 = 0.0;
         }
-        if case.compares_texts && rowid & 3 == case.sample && declaration.content != Content::None {
+        if case.compares_texts && rowid & 3 == case.sample {
             let hits = Hits::from_bytes(&search.hits(table)?.to_bytes())?;
             let document = table.document(rowid)?.unwrap();
             let texts: Vec<_> = document.iter().map(|text| Some(&text[..])).collect();

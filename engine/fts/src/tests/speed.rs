@@ -1,7 +1,5 @@
 //! A measurement beside FTS5, with both indexes stored in SQLite. `docs/testing.md` says how to run it.
 
-use std::time::Instant;
-
 use super::generate::Random;
 use super::table::Table;
 
@@ -17,10 +15,35 @@ fn document(random: &mut Random) -> String {
     (0..WORDS_PER_DOCUMENT).map(|_| word()).collect()
 }
 
+/// The CPU time of this thread, which other load on the machine does not change. It advances in clock ticks.
+fn now() -> f64 {
+    let statistics = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
+    statistics
+        .split(' ')
+        .next()
+        .unwrap()
+        .parse::<f64>()
+        .unwrap()
+        / 1e9
+}
+
 fn seconds<T>(work: impl FnOnce() -> T) -> (f64, T) {
-    let start = Instant::now();
+    let start = now();
     let result = work();
-    (start.elapsed().as_secs_f64(), result)
+    (now() - start, result)
+}
+
+/// Repeats the work for a tenth of a second.
+fn average_ms<T>(mut work: impl FnMut() -> T) -> (f64, T) {
+    let (start, mut runs) = (now(), 0.0);
+    loop {
+        let result = work();
+        runs += 1.0;
+        let elapsed = now() - start;
+        if elapsed > 0.1 {
+            return (elapsed * 1e3 / runs, result);
+        }
+    }
 }
 
 fn best_ten(table: &mut Table, query: &str) -> Vec<i64> {
@@ -82,18 +105,10 @@ fn loading_and_ranking_beside_fts5() {
         "w2*",
     ] {
         let sql = format!("SELECT rowid FROM f('{query}') ORDER BY bm25(f), rowid LIMIT 10");
-        let mut least = [f64::MAX; 2];
-        for _ in 0..2 {
-            let (here, found) = seconds(|| best_ten(&mut ours, query));
-            let (there, expected) = seconds(|| theirs.column::<i64>(&sql));
-            assert_eq!(found, expected, "{query}");
-            least = [least[0].min(here), least[1].min(there)];
-        }
-        println!(
-            "{query}: {:.2} ms, FTS5 {:.2} ms",
-            least[0] * 1e3,
-            least[1] * 1e3
-        );
+        let (here, found) = average_ms(|| best_ten(&mut ours, query));
+        let (there, expected) = average_ms(|| theirs.column::<i64>(&sql));
+        assert_eq!(found, expected, "{query}");
+        println!("{query}: {here:.2} ms, FTS5 {there:.2} ms");
     }
     ours.check_in_sqlite().unwrap();
 }
