@@ -50,6 +50,7 @@ pub struct Admin {
 
 /// The routes.
 pub fn router(admin: Arc<Admin>) -> Router {
+    let compaction = crate::compaction::router(admin.engine.clone());
     Router::new()
         .route("/admin/v1/converge", post(converge))
         .route("/admin/v1/repair", post(repair))
@@ -63,6 +64,7 @@ pub fn router(admin: Arc<Admin>) -> Router {
         .route("/admin/v1/backup", post(backup))
         .route("/admin/v1/base-backup", post(base_backup))
         .with_state(admin)
+        .merge(compaction)
 }
 
 /// Starts a convergence pass of every attached replica, or of this one. The answer names

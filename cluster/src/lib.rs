@@ -18,6 +18,7 @@
 mod activity;
 pub mod admin;
 pub mod cli;
+mod compaction;
 pub mod daemon;
 mod dashboard;
 pub mod health;

@@ -95,7 +95,7 @@ fn note(
 
 /// Logs when the node becomes ready or unready, once, with the reason.
 fn tell_change(health: &Health, ready: &mut Option<bool>) {
-    let checks = readiness::checks(&health.status(), &health.bounds, Instant::now());
+    let checks = readiness::checks(&health.status(), &health.bounds_now(), Instant::now());
     health.metrics.observe(&checks);
     let failing: Vec<String> = checks
         .iter()
@@ -153,7 +153,12 @@ async fn test_read(engine: Arc<Engine>) -> Probe {
     let started = Instant::now();
     let mut session = engine.session();
     let answer = session.execute("SELECT 1", Params::default(), true).await;
-    Probe::now(outcome(answer.map(drop), started))
+    let probe = Probe::now(outcome(answer.map(drop), started));
+    // For the status and the `disk` check. After a failure they have the earlier figures.
+    tokio::task::spawn_blocking(move || engine.usage())
+        .await
+        .ok();
+    probe
 }
 
 fn test_write(engine: &Engine) -> Probe {

@@ -11,6 +11,7 @@
 //! A [`Connection`] has one user at a time (`&mut`), which also keeps the engine's rule that
 //! a connection runs one writing statement at a time.
 
+pub(crate) mod data_file;
 mod dialect;
 pub(crate) mod functions;
 mod held_frames;
@@ -131,8 +132,9 @@ impl Database {
         let path = path
             .to_str()
             .ok_or_else(|| Error::Io(format!("{} is not UTF-8", path.display())))?;
+        let log = Log::of(path);
         let inner = contain(|| {
-            let io: Arc<dyn tc::IO> = Arc::new(Disk::new()?);
+            let io: Arc<dyn tc::IO> = Arc::new(Disk::new(path)?);
             let options = tc::OpenOptions::new(Arc::new(sized::SizedDialect::new()?));
             let database =
                 tc::Database::open(io, path, dialect::add_to(functions::add_to(options)?)?)?;
@@ -143,7 +145,7 @@ impl Database {
         })?;
         Ok(Self {
             inner: Opaque::new(inner),
-            log: Log::of(path),
+            log,
         })
     }
 

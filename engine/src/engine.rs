@@ -392,17 +392,27 @@ impl Engine {
 
     /// What [`Self::with_permit`] is where no writer thread runs.
     fn between_batches<T>(&self, work: impl FnOnce(&mut Connection) -> Result<T>) -> Result<T> {
+        let (mut maintenance, _turn) = self.take_turn()?;
+        let work = |connection: Result<&mut Connection>| connection.and_then(work);
+        self.shared.on_internal(&mut maintenance.internal, work)
+    }
+
+    /// A replica neither applies nor checkpoints until this is dropped.
+    pub(crate) fn pause_applying(&self) -> Result<impl Sized> {
+        self.take_turn()
+    }
+
+    fn take_turn(&self) -> Result<(MutexGuard<'_, Maintenance>, MutexGuard<'_, ()>)> {
         let turn = self.shared.store.turn();
-        let _turn = turn.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut maintenance = self.lock_maintenance();
+        let turn = turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let maintenance = self.lock_maintenance();
         if self.role() != Role::Replica {
             return Err(Error::Closed);
         }
         if let Some(why) = self.shared.fatal.borrow().clone() {
             return Err(Error::Fatal(why));
         }
-        let work = |connection: Result<&mut Connection>| connection.and_then(work);
-        self.shared.on_internal(&mut maintenance.internal, work)
+        Ok((maintenance, turn))
     }
 
     /// All counters and gauges of this moment.

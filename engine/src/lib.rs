@@ -20,6 +20,7 @@
 //! | `schema`, `ddl`, `defaults`, `renewal` | tables, triggers, and their names and texts as they were declared |
 //! | `checks` | digests for consistency checks, and integrity checks |
 //! | `snapshot`, `sqlite_file`, `progress` | snapshots, import and restore of whole databases |
+//! | `compaction` | returning the space of deleted data while the node serves |
 //! | `store`, `gate`, `disk` | a data directory, its files, and the one factory of connections |
 //! | `adapter` | the embedded engine; nothing else names its types |
 //! | `names`, `known_names`, `stored_text`, `collation`, `value`, `clock`, `lease` | basic types and helpers |
@@ -32,6 +33,7 @@ pub mod checks;
 pub mod clock;
 pub mod codec;
 mod collation;
+pub mod compaction;
 mod defaults;
 pub mod disk;
 pub mod ending;

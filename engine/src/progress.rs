@@ -75,6 +75,11 @@ impl Progress {
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
+    /// Bytes done in this step.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
     /// How far it is.
     pub fn now(&self) -> Moment {
         let number = |of: &AtomicU64| of.load(Ordering::Relaxed);

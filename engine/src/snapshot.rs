@@ -198,7 +198,8 @@ impl Growing {
     }
 }
 
-/// Hands every page of the view's snapshot to `sink`, in chunks of [`CHUNK_BYTES`].
+/// Hands every page of the view's snapshot to `sink`, in chunks of [`CHUNK_BYTES`]. What deleted data has left in
+/// them is zeroed.
 pub fn copy_pages(
     view: &mut ReadView<'_>,
     sink: &mut dyn FnMut(&[u8]) -> Result<()>,
@@ -208,14 +209,17 @@ pub fn copy_pages(
     let pages = u32::try_from(pages)
         .map_err(|_| Error::Corrupt(format!("{pages} pages are more than a file can have")))?;
     let watermark = view.watermark()?;
+    let free = view.free_pages()?;
     let mut chunk = vec![0; CHUNK_BYTES.max(page_size)];
     let mut filled = 0;
     let mut hash = Xxh3::new();
     for page in 1..=pages {
         let target = &mut chunk[filled..filled + page_size];
-        if !view.read_page(page, watermark, target)? {
-            // Never written: the page of SQLite's lock bytes, or one that was free from the
-            // start. If it was neither, the receiver's integrity check finds it.
+        if !free.is_leaf(page) && view.read_page(page, watermark, target)? {
+            free.scrub(page, target);
+        } else {
+            // Free, or never written, as the page of SQLite's lock bytes. If it was neither, the receiver's integrity
+            // check finds it.
             target.fill(0);
         }
         filled += page_size;

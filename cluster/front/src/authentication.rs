@@ -34,8 +34,8 @@ static DENIALS: LogThrottle = LogThrottle::new();
 /// So much of a path is logged: the client chooses it.
 const PATH_TOLD_MAX: usize = 100;
 
-/// Dashboards read it every second, so it leaves no audit line.
-const POLLED: &str = "/admin/v1/statements";
+/// Dashboards and commands poll these, so reading them leaves no audit line.
+const POLLED: [&str; 2] = ["/admin/v1/statements", "/admin/v1/compact"];
 
 /// Authenticates the requests of the client listener.
 #[derive(Clone, Copy)]
@@ -115,8 +115,9 @@ pub async fn ask(
         Ok(who) => who,
         Err(error) => return denied(&error),
     };
+    let is_polling = request.method() == "GET" && POLLED.contains(&request.uri().path());
     let order = match (asked, &who) {
-        (Need::Role(Role::Admin), Some(who)) if request.uri().path() != POLLED => Some((
+        (Need::Role(Role::Admin), Some(who)) if !is_polling => Some((
             who.name.clone(),
             request.method().clone(),
             request.uri().path().to_owned(),

@@ -8,6 +8,7 @@ mod backup;
 mod certs;
 mod changes;
 mod check;
+mod compact;
 mod config;
 mod converge;
 mod dev;
@@ -89,6 +90,8 @@ enum Command {
     Backup(Box<backup::BackupArgs>),
     /// Restores a backup, to the latest state or to a point in time, and verifies the result
     Restore(Box<restore::RestoreArgs>),
+    /// Returns the space of deleted data to the file system while the node keeps serving
+    Compact(compact::CompactArgs),
     /// Imports an existing SQLite database file into a new data directory
     Import(import::ImportArgs),
     /// Reports which statements of an SQL script would be refused, and why
@@ -137,6 +140,7 @@ pub fn main() -> ExitCode {
             allocator::ask_for_huge_pages();
             block_on(restore::run(*args, cli.output))
         }
+        Command::Compact(args) => block_on(compact::run(args, cli.output)),
         Command::Import(args) => import::run(&args, cli.output),
         Command::Check(args) => check::run(&args, cli.output),
         Command::Certs(command) => certs::run(&command, cli.output),

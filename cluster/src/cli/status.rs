@@ -113,6 +113,7 @@ fn show(status: &Value) -> String {
     }
     text += &table.to_string();
     text += &note(&versions(status));
+    text.extend(super::compact::status_line(status).map(|line| note(&line)));
     text.extend(locks(status).iter().map(|line| note(line)));
     for (check, reason) in status["failing"].as_object().into_iter().flatten() {
         text += &note(&format!("not ready: {check}: {}", word(reason)));

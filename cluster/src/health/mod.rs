@@ -59,7 +59,7 @@ impl Metrics {
             stats.admission_rejected.extend([in_vain]);
         }
         let locks = health.engine.get().map(|engine| engine.transaction_stats());
-        self.text_with_locks(health.status(), &health.bounds, engine, locks)
+        self.text_with_locks(health.status(), &health.bounds_now(), engine, locks)
     }
 }
 
@@ -81,14 +81,32 @@ impl Health {
         status
     }
 
+    /// The bounds of the checks, with free pages counted as free space: new data fills them before the file grows.
+    pub(crate) fn bounds_now(&self) -> Bounds {
+        let mut bounds = self.bounds.clone();
+        bounds.disk_free_min = bounds.disk_free_min.saturating_sub(self.reusable_bytes());
+        bounds
+    }
+
+    fn reusable_bytes(&self) -> u64 {
+        self.engine
+            .get()
+            .map_or(0, |engine| engine.last_usage().reusable_bytes)
+    }
+
     /// A status as JSON, with what its checks say.
     pub(crate) fn status_json(&self, status: &NodeStatus) -> Value {
         let mut body = status.json();
-        let checks = readiness::checks(status, &self.bounds, Instant::now());
+        let checks = readiness::checks(status, &self.bounds_now(), Instant::now());
         let (passing, failing): (Vec<_>, Vec<_>) = checks.into_iter().partition(Check::passes);
         body["ready"] = json!(failing.is_empty());
         body["failing"] = reasons(failing);
         body["alarms"] = reasons(passing);
+        body["database"] = json!(
+            self.engine
+                .get()
+                .map(|engine| crate::compaction::database_json(&engine))
+        );
         crate::activity::add_locks(&mut body);
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body
@@ -114,8 +132,14 @@ impl View {
 
     fn checks(&self, query: &Query) -> Result<Vec<Check>, Rejection> {
         let status = self.status();
-        let bounds = &self.health.bounds;
-        let mut checks = readiness::checks(&status, bounds, Instant::now());
+        let mut checks = readiness::checks(&status, &self.health.bounds_now(), Instant::now());
+        let disk = checks.iter_mut().find(|check| check.name == "disk");
+        if let (Some(Ok(detail)), mib @ 1..) = (
+            disk.map(|check| &mut check.outcome),
+            self.health.reusable_bytes() >> 20,
+        ) {
+            *detail += &format!(", and {mib} MiB in free pages");
+        }
         // A warning fails no check: certificates that are valid for a day are always about to expire.
         for (name, warning) in self.health.guards.expiry_warnings() {
             let check = checks.iter_mut().find(|check| check.name == name);

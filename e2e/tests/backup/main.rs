@@ -1,6 +1,7 @@
 //! Backups of a running pair, and back: what was live, or nothing.
 
 mod beside;
+mod compaction;
 mod contents;
 mod faults;
 mod repairs;

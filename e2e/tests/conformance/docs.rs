@@ -45,7 +45,7 @@ statement (EXPLAIN shows how) or rejects it.
 - PRAGMAs that only tune storage, such as `synchronous` and `journal_mode`, accept any value and have no effect.
   Reading one returns the node's value. Durability is set by `sql.synchronous` and `ack`.
 - VACUUM, ANALYZE and `PRAGMA wal_checkpoint` succeed and do nothing
-  ([why](adr/0180-vacuum-and-analyze-do-nothing.md)). VACUUM does not shrink the file or erase deleted data.
+  ([why](adr/0180-vacuum-and-analyze-do-nothing.md)). [`tidegate compact`](compaction.md) shrinks the file.
 - An imported file keeps the statistics of its last ANALYZE. They are never updated, and can make joins much slower.
   `SELECT * FROM sqlite_stat1` shows them, and `DROP TABLE sqlite_stat1` removes them from all nodes.
 - PRAGMAs that change results, such as `recursive_triggers` and `case_sensitive_like`, accept only their default.

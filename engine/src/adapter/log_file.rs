@@ -20,6 +20,7 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 
 use turso_core as tc;
 
+use super::data_file::Hooks;
 use super::held_frames::HeldFrames;
 use super::translate::contain;
 use super::{Connection, Database, recording, spared};
@@ -41,6 +42,7 @@ pub(super) struct Log {
     /// The checkpoint that runs now leaves the file as it is.
     is_kept: AtomicBool,
     held: HeldFrames,
+    hooks: Arc<Hooks>,
 }
 
 impl Log {
@@ -73,6 +75,11 @@ impl Log {
 }
 
 impl Database {
+    /// What a compaction needs of its files.
+    pub(crate) fn hooks(&self) -> &Arc<Hooks> {
+        &self.log.hooks
+    }
+
     /// Bytes in the write-ahead log.
     pub fn log_bytes(&self) -> u64 {
         self.log.bytes()
@@ -98,12 +105,12 @@ impl Database {
     }
 }
 
-/// The engine's usual I/O, but for logs.
-pub(super) struct Disk(tc::UnixIO);
+/// The engine's usual I/O, but for a database and its log.
+pub(super) struct Disk(tc::UnixIO, String);
 
 impl Disk {
-    pub(super) fn new() -> tc::Result<Self> {
-        tc::UnixIO::new().map(Self)
+    pub(super) fn new(database: &str) -> tc::Result<Self> {
+        Ok(Self(tc::UnixIO::new()?, database.to_owned()))
     }
 }
 
@@ -124,7 +131,11 @@ impl tc::IO for Disk {
         flags: tc::OpenFlags,
         direct: bool,
     ) -> tc::Result<Arc<dyn tc::File>> {
-        let file = spared::around(self.0.open_file(path, flags, direct)?);
+        let mut file = self.0.open_file(path, flags, direct)?;
+        if path == self.1 {
+            file = Log::of(path).hooks.around(file);
+        }
+        let file = spared::around(file);
         if !path.ends_with("-wal") {
             return Ok(file);
         }
@@ -177,6 +188,7 @@ impl tc::File for LogFile {
     }
 
     fn pread(&self, pos: u64, c: tc::Completion) -> tc::Result<tc::Completion> {
+        self.log.hooks.admit_read()?;
         let end = pos + c.as_read().buf().len() as u64;
         self.log.held.write_below(end)?;
         self.file.pread(pos, c)
@@ -189,6 +201,9 @@ impl tc::File for LogFile {
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
         self.log.held.write()?;
+        self.log
+            .hooks
+            .note_frames(pos, std::slice::from_ref(&buffer));
         let end = pos + buffer.len() as u64;
         let written = self.file.pwrite(pos, buffer, c)?;
         self.note_written(end);
@@ -201,6 +216,7 @@ impl tc::File for LogFile {
         buffers: Vec<Arc<tc::Buffer>>,
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
+        self.log.hooks.note_frames(pos, &buffers);
         let length: usize = buffers.iter().map(|buffer| buffer.len()).sum();
         let written = match self.log.held.hold(&self.file, pos, &buffers) {
             true => {

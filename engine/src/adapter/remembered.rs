@@ -7,6 +7,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use super::Connection;
+use super::translate::contain;
 use crate::error::{Error, Result};
 
 pub(super) struct Remembered {
@@ -19,6 +20,12 @@ impl Connection {
     pub(crate) fn schema_version(&mut self) -> Result<i64> {
         let version = self.query_integer("PRAGMA schema_version", &[])?;
         version.ok_or_else(|| Error::Corrupt("no schema_version".into()))
+    }
+
+    /// Reads the schema from the file again, for all connections.
+    pub(crate) fn reload_schema(&mut self) -> Result<()> {
+        self.clear_statements();
+        contain(|| self.inner.force_reparse_schema())
     }
 
     /// What `read` finds, which looks at nothing but the schema. One such thing is kept at a time.

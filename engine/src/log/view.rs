@@ -18,6 +18,7 @@ use crate::error::{Error, Result};
 use crate::gate::{Pass, ReadGate};
 use crate::log::logged;
 use crate::names;
+use crate::sqlite_file::scrub::FreePages;
 use crate::value::Value;
 
 pub use crate::adapter::Reads;
@@ -125,6 +126,16 @@ impl<'c> ReadView<'c> {
     pub fn read_page(&mut self, page: u32, at: Watermark, buffer: &mut [u8]) -> Result<bool> {
         self.check_open()?;
         self.connection.read_page(page, at, buffer)
+    }
+
+    /// The free list of this snapshot.
+    pub(crate) fn free_pages(&mut self) -> Result<FreePages> {
+        let (at, page_bytes) = (self.watermark()?, self.connection.page_bytes());
+        FreePages::read(|number| {
+            let mut page = vec![0; page_bytes as usize];
+            self.read_page(number, at, &mut page)?;
+            Ok(page)
+        })
     }
 
     fn check_open(&self) -> Result<()> {

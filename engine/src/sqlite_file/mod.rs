@@ -11,6 +11,7 @@
 //! | `log` | a write-ahead log: what is committed in it, and one made by us |
 //! | `pages` | the pages of a file as its log has them, and changes to them as one step |
 //! | `record`, `tree`, `rewrite` | rows in pages: read, counted, and written anew |
+//! | `scrub` | the free list, and the bytes of a page that deleted data leaves behind |
 //! | `walk` | all that a table or an index holds, and whether its pages are sound |
 //!
 //! Nothing here may run while the engine has the same file open: closing any handle of a file ends
@@ -26,6 +27,7 @@ pub(crate) mod log;
 pub(crate) mod pages;
 pub(crate) mod record;
 pub(crate) mod rewrite;
+pub(crate) mod scrub;
 pub(crate) mod tree;
 pub(crate) mod walk;
 

@@ -12,11 +12,11 @@ use super::log::{self, Log};
 use super::{HEADER_BYTES, Header, be_u32, malformed};
 use crate::error::{Error, Result};
 
-const PAGE_COUNT_AT: usize = 28;
-const FREE_TRUNK_AT: usize = 32;
-const FREE_COUNT_AT: usize = 36;
+pub(crate) const PAGE_COUNT_AT: usize = 28;
+pub(crate) const FREE_TRUNK_AT: usize = 32;
+pub(crate) const FREE_COUNT_AT: usize = 36;
 /// SQLite locks the bytes of this page, and so nothing is ever stored in it.
-const LOCK_BYTES_AT: u64 = 1 << 30;
+pub(crate) const LOCK_BYTES_AT: u64 = 1 << 30;
 
 /// See the module's head.
 pub(crate) struct Pages {
@@ -206,6 +206,14 @@ impl Pages {
         let path = self.log_path.as_ref().ok_or_else(malformed)?;
         let page_bytes = u32::try_from(self.page_bytes).expect("at most 64 KiB");
         log::write(path, page_bytes, &self.changed, self.page_count)
+    }
+
+    /// Writes all changes into the file itself and syncs it. For a file that a crash makes garbage anyway.
+    pub fn write_in_place(self) -> Result<()> {
+        for (number, page) in &self.changed {
+            self.file.write_all_at(page, self.place(*number))?;
+        }
+        Ok(self.file.sync_all()?)
     }
 
     fn place(&self, number: u32) -> u64 {

@@ -48,12 +48,26 @@ impl<'r> Record<'r> {
 
     /// The record with other texts in some columns; everything else keeps its bytes.
     pub fn with_texts(&self, texts: &[(usize, &str)]) -> Vec<u8> {
+        self.with(|column| {
+            let (_, text) = texts.iter().find(|(changed, _)| *changed == column)?;
+            Some((13 + 2 * text.len() as u64, text.as_bytes()))
+        })
+    }
+
+    /// The same with another integer in one column.
+    pub fn with_integer(&self, changed: usize, value: i64) -> Vec<u8> {
+        let bytes = value.to_be_bytes();
+        self.with(|column| (column == changed).then_some((6, bytes.as_slice())))
+    }
+
+    /// `other` gives the serial type and the bytes of each column that changes.
+    fn with<'v>(&self, other: impl Fn(usize) -> Option<(u64, &'v [u8])>) -> Vec<u8> {
         let (mut types, mut values) = (Vec::new(), Vec::new());
         for (column, (serial_type, place)) in self.columns.iter().enumerate() {
-            match texts.iter().find(|(changed, _)| *changed == column) {
-                Some((_, text)) => {
-                    put_varint(&mut types, 13 + 2 * text.len() as u64);
-                    values.extend_from_slice(text.as_bytes());
+            match other(column) {
+                Some((serial_type, bytes)) => {
+                    put_varint(&mut types, serial_type);
+                    values.extend_from_slice(bytes);
                 }
                 None => {
                     put_varint(&mut types, *serial_type);

@@ -218,7 +218,7 @@ fn no_only_child(groups: &mut [Vec<Child>]) {
 }
 
 /// A place in a page; 65,536 does not fit and is written as 0.
-fn put_u16(bytes: &mut [u8], at: usize, value: usize) {
+pub(crate) fn put_u16(bytes: &mut [u8], at: usize, value: usize) {
     let [.., high, low] = value.to_be_bytes();
     bytes[at..at + 2].copy_from_slice(&[high, low]);
 }

@@ -11,13 +11,13 @@ use super::{HEADER_BYTES, Pages, be_u16, be_u32, malformed, slice};
 use crate::error::Result;
 
 /// A deeper tree is a cycle.
-pub(super) const DEPTH_MAX: usize = 20;
+pub(crate) const DEPTH_MAX: usize = 20;
 /// A longer row is no row of a table that is read into memory here.
 pub(super) const RECORD_BYTES_MAX: usize = 64 << 20;
-pub(super) const INNER: u8 = 0x05;
-const INNER_INDEX: u8 = 0x02;
-pub(super) const LEAF: u8 = 0x0d;
-const LEAF_INDEX: u8 = 0x0a;
+pub(crate) const INNER: u8 = 0x05;
+pub(crate) const INNER_INDEX: u8 = 0x02;
+pub(crate) const LEAF: u8 = 0x0d;
+pub(crate) const LEAF_INDEX: u8 = 0x0a;
 
 /// A row: its rowid and its record.
 pub(crate) type Row = (i64, Vec<u8>);
@@ -85,7 +85,7 @@ pub(super) fn all_pages(pages: &Pages, root: u32) -> Result<Vec<u32>> {
 }
 
 /// A page of a b-tree.
-pub(super) struct Page {
+pub(crate) struct Page {
     pub bytes: Vec<u8>,
     /// Where its header begins: the first page has that of the file before it.
     pub start: usize,
@@ -95,7 +95,10 @@ pub(super) struct Page {
 
 impl Page {
     pub fn read(pages: &Pages, number: u32) -> Result<Self> {
-        let bytes = pages.read(number)?;
+        Self::of(pages.read(number)?, number)
+    }
+
+    pub fn of(bytes: Vec<u8>, number: u32) -> Result<Self> {
         let start = if number == 1 { HEADER_BYTES } else { 0 };
         let kind = bytes[start];
         if ![INNER, INNER_INDEX, LEAF, LEAF_INDEX].contains(&kind) {
@@ -126,7 +129,7 @@ impl Page {
         Ok(usize::from(be_u16(&self.bytes, places + 2 * index)?))
     }
 
-    fn children(&self) -> Result<Vec<u32>> {
+    pub fn children(&self) -> Result<Vec<u32>> {
         if self.is_leaf() {
             return Ok(Vec::new());
         }
@@ -209,7 +212,7 @@ pub(super) fn read_record(
 
 /// How much of a record lies in its cell, by the file format.
 #[inline]
-pub(super) fn local_bytes(total: usize, usable: usize, most: usize) -> usize {
+pub(crate) fn local_bytes(total: usize, usable: usize, most: usize) -> usize {
     if total <= most {
         return total;
     }

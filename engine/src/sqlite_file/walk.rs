@@ -13,7 +13,7 @@ use crate::error::Result;
 use crate::progress::Progress;
 
 /// No cell takes less space.
-const CELL_BYTES_MIN: usize = 4;
+pub(crate) const CELL_BYTES_MIN: usize = 4;
 
 /// Which pages have an owner.
 pub(crate) struct Seen<'p> {

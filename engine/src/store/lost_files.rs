@@ -5,7 +5,7 @@
 //! replaced and a directory that was moved look alike from here. So what stands at each path is compared
 //! with what was opened there, by device and inode: the inode of an open file is given to no other.
 //!
-//! Nothing that this process does by itself changes it. A checkpoint empties the write-ahead log in
+//! Of what this process does, only a compaction changes it, through [`OpenFiles::replace_database`]. A checkpoint empties the write-ahead log in
 //! place, and what replaces the database (a snapshot, a rejoin) closes it first and opens it again. And
 //! only a path that certainly has no file, or another one, counts: one that cannot be looked at says
 //! nothing. Files that come back to their places are as good as before.
@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 /// A caller that asks more often is told what was found last.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -25,7 +25,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// The files of an open database.
 pub(crate) struct OpenFiles {
     /// Each with what stood there when it was opened.
-    files: Vec<(PathBuf, Inode)>,
+    files: Mutex<Vec<(PathBuf, Inode)>>,
     found: Mutex<Found>,
 }
 
@@ -53,7 +53,7 @@ impl OpenFiles {
             lost: None,
         };
         Ok(Self {
-            files,
+            files: Mutex::new(files),
             found: Mutex::new(found),
         })
     }
@@ -70,10 +70,7 @@ impl OpenFiles {
             return found.lost.clone();
         }
         drop(found);
-        let lost = self
-            .files
-            .iter()
-            .find_map(|(path, was)| look_at(path, *was));
+        let lost = first_lost(&self.files.lock().unwrap_or_else(PoisonError::into_inner));
         let mut found = self.lock();
         match (&found.lost, &lost) {
             (None, Some(why)) => tracing::error!("{why}; writes are refused"),
@@ -85,9 +82,25 @@ impl OpenFiles {
         lost
     }
 
+    /// Renames another file to the database's name, unless what stands there is not the open database.
+    pub(crate) fn replace_database(&self, by: &Path) -> Result<()> {
+        let mut files = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(why) = first_lost(&files) {
+            return Err(Error::Io(why));
+        }
+        let next = inode(&fs::metadata(by)?);
+        fs::rename(by, &files[0].0)?;
+        files[0].1 = next;
+        Ok(())
+    }
+
     fn lock(&self) -> MutexGuard<'_, Found> {
         self.found.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn first_lost(files: &[(PathBuf, Inode)]) -> Option<String> {
+    files.iter().find_map(|(path, was)| look_at(path, *was))
 }
 
 fn look_at(path: &Path, was: Inode) -> Option<String> {

@@ -42,6 +42,11 @@ impl Staging {
     pub fn begin(data_dir: &Path, bytes: u64) -> Result<Self> {
         disk::create_dir(data_dir)?;
         disk::require_space(data_dir, bytes)?;
+        Self::unchecked(data_dir)
+    }
+
+    /// The same in an existing directory, for a caller that looks after the disk space itself.
+    pub(crate) fn unchecked(data_dir: &Path) -> Result<Self> {
         let dir = data_dir.join(format!("{INCOMING_PREFIX}{:016x}", disk::nonce()?));
         disk::create_dir(&dir)?;
         Ok(Self {

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use crate::adapter::Connection;
 use crate::change::Seq;
 use crate::clock;
+use crate::compaction::report::Latest;
 use crate::error::{Error, Result};
 use crate::locking::manager::Locks;
 use crate::options::Options;
@@ -72,6 +73,7 @@ pub(crate) struct Shared {
     pub(crate) fatal: watch::Sender<Option<String>>,
     pub(crate) high_water: Mutex<HighWater>,
     pub(crate) files: OpenFiles,
+    pub(crate) compaction: Latest,
     /// Why this node must not commit for clients, while that is so.
     fence: Mutex<Option<String>>,
     /// Why clients may only end what they have begun, and until when.
@@ -120,6 +122,7 @@ impl Shared {
             fatal: watch::Sender::new(None),
             high_water: Mutex::new(high_water),
             files,
+            compaction: Latest::default(),
             fence: Mutex::new(None),
             winding_down: Mutex::new(None),
             panics: Mutex::new(Vec::new()),

@@ -1,0 +1,115 @@
+//! `/admin/v1/compact`: `POST` starts a compaction of this node's database, and `GET` follows it.
+
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::{Response, StatusCode};
+use axum::response::IntoResponse;
+use axum::routing::get;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tidegate_engine::compaction::{Limits, Report, Step};
+use tidegate_engine::{Engine, Error, Role};
+
+use crate::mounted::EngineSlot;
+
+/// A shorter pause does not cover the syncs of the swap.
+const PAUSE_MS_MIN: u64 = 100;
+/// No limit is longer than a day.
+const LIMIT_MS_MAX: u64 = 86_400_000;
+
+/// The route.
+pub fn router(engine: EngineSlot) -> Router {
+    Router::new()
+        .route("/admin/v1/compact", get(follow).post(start))
+        .with_state(engine)
+}
+
+/// The `database` field of `/status`.
+pub fn database_json(engine: &Engine) -> Value {
+    let usage = engine.last_usage();
+    json!({
+        "bytes": usage.bytes,
+        "free_bytes": usage.free_bytes,
+        "compaction": engine.compaction().as_ref().map(report_json),
+    })
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct Request {
+    max_pause_ms: Option<u64>,
+    wait_ms: Option<u64>,
+}
+
+async fn start(State(slot): State<EngineSlot>, body: String) -> Response<Body> {
+    let request = match body.trim() {
+        "" => Request::default(),
+        body => match serde_json::from_str(body) {
+            Ok(request) => request,
+            Err(error) => {
+                return told(
+                    StatusCode::BAD_REQUEST,
+                    &format!("invalid request body: {error}"),
+                );
+            }
+        },
+    };
+    let (pause, wait) = (request.max_pause_ms, request.wait_ms);
+    if pause.is_some_and(|ms| ms < PAUSE_MS_MIN) || pause.max(wait) > Some(LIMIT_MS_MAX) {
+        let why = "the pause must be at least 100 ms, and neither limit may exceed a day";
+        return told(StatusCode::BAD_REQUEST, why);
+    }
+    let usual = Limits::default();
+    let limits = Limits {
+        pause_max: pause.map_or(usual.pause_max, Duration::from_millis),
+        wait_max: wait.map_or(usual.wait_max, Duration::from_millis),
+    };
+    let serves = |engine: &Engine| matches!(engine.role(), Role::Primary | Role::Replica);
+    let Some(engine) = slot.get().filter(|engine| serves(engine)) else {
+        let why = "this node has no database to compact at the moment: it is starting, receiving a snapshot, or a witness";
+        return told(StatusCode::SERVICE_UNAVAILABLE, why);
+    };
+    match tokio::task::spawn_blocking(move || engine.start_compaction(limits)).await {
+        Ok(Ok(report)) => (StatusCode::ACCEPTED, axum::Json(report_json(&report))).into_response(),
+        Ok(Err(error @ Error::Refused { .. })) => told(StatusCode::CONFLICT, &error.to_string()),
+        Ok(Err(error)) => told(StatusCode::SERVICE_UNAVAILABLE, &error.to_string()),
+        Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
+    }
+}
+
+async fn follow(State(slot): State<EngineSlot>) -> Response<Body> {
+    match slot.get().and_then(|engine| engine.compaction()) {
+        Some(report) => axum::Json(report_json(&report)).into_response(),
+        None => told(
+            StatusCode::NOT_FOUND,
+            "no compaction has run since this node opened its database",
+        ),
+    }
+}
+
+fn report_json(report: &Report) -> Value {
+    let message = match (&report.error, report.step) {
+        (Some(error), _) => error,
+        (None, Step::Done) => "the database is compacted",
+        (None, _) => "the compaction is running",
+    };
+    json!({
+        "id": report.id,
+        "step": report.step.word(),
+        "bytes": report.bytes,
+        "expected_bytes": report.expected,
+        "passes": report.passes,
+        "bytes_before": report.bytes_before,
+        "bytes_after": (report.step == Step::Done).then_some(report.bytes_after),
+        "longest_pause_ms": report.longest_pause.as_millis(),
+        "took_ms": report.took.as_millis(),
+        "message": message,
+    })
+}
+
+fn told(code: StatusCode, message: &str) -> Response<Body> {
+    (code, axum::Json(json!({"message": message}))).into_response()
+}

@@ -1,0 +1,279 @@
+//! The database file as the engine sees it, which a compaction replaces while connections stay open.
+//!
+//! A connection keeps pages and the schema from one transaction to the next. It drops its pages when the write-ahead log
+//! has changed, and its schema when the file's schema version has. So a replacement goes like this:
+//!
+//! 1. [`Hooks::block_reads`]: no other thread reads a page from now on.
+//! 2. A commit, so that every connection drops its pages when its next transaction begins.
+//! 3. A truncating checkpoint, which succeeds only if no transaction from before is open.
+//! 4. [`Blocked::replace`], with a file that has a higher schema version, and `Connection::reload_schema`.
+//!
+//! A transaction that begins in between waits at its first page, and sees only the new file.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock, Weak};
+use std::thread::{self, ThreadId};
+use std::time::Duration;
+
+use rustix::fs::{FallocateFlags, fallocate};
+use turso_core as tc;
+
+use super::translate::contain;
+use crate::error::{Error, Result};
+
+/// A read that is blocked for longer fails, so that no lock of the engine can make a deadlock of it.
+const BLOCKED_MAX: Duration = Duration::from_secs(30);
+/// A replaced file is shortened in steps: freeing all at once stalls the file system's journal, and every commit with it.
+const RELEASE_STEP_BYTES: u64 = 32 << 20;
+const LOG_HEADER_BYTES: u64 = 32;
+const FRAME_HEADER_BYTES: u64 = 24;
+
+type File = Arc<dyn tc::File>;
+type Begun = tc::Result<tc::Completion>;
+
+/// What the two files of a database share with a compaction.
+#[derive(Default)]
+pub(crate) struct Hooks {
+    file: Mutex<Weak<DataFile>>,
+    is_blocked: AtomicBool,
+    blocker: Mutex<Option<ThreadId>>,
+    unblocked: Condvar,
+    is_tracking: AtomicBool,
+    written: Mutex<Written>,
+}
+
+#[derive(Default)]
+struct Written {
+    frame_bytes: u64,
+    pages: BTreeSet<u32>,
+    /// A write divided a page number.
+    is_incomplete: bool,
+}
+
+struct DataFile {
+    current: RwLock<File>,
+    /// The engine finds an open database by the inode that it had at first. While this handle is open, no other file gets
+    /// that inode.
+    _first: File,
+    /// Closing it would drop the lock on `current`, so it stays until that is replaced.
+    for_holes: Mutex<Option<std::fs::File>>,
+    hooks: Arc<Hooks>,
+}
+
+/// Collects the numbers of the pages that are written to the write-ahead log, until it is dropped.
+pub(crate) struct Tracker(Arc<Hooks>);
+
+/// Only the thread that has this reads pages.
+pub(crate) struct Blocked(Arc<Hooks>);
+
+/// The next database file, open and locked.
+pub(crate) struct Replacement(File);
+
+/// The previous one.
+pub(crate) struct Replaced(File);
+
+impl Hooks {
+    /// Makes a database file replaceable.
+    pub(super) fn around(self: &Arc<Self>, file: File) -> File {
+        let file = Arc::new(DataFile {
+            current: RwLock::new(file.clone()),
+            _first: file,
+            for_holes: Mutex::default(),
+            hooks: self.clone(),
+        });
+        *lock(&self.file) = Arc::downgrade(&file);
+        file
+    }
+
+    /// Before each read of either file.
+    pub(super) fn admit_read(&self) -> tc::Result<()> {
+        if !self.is_blocked.load(Ordering::SeqCst) {
+            return Ok(());
+        }
+        let is_other =
+            |id: &mut Option<ThreadId>| id.is_some_and(|id| id != thread::current().id());
+        let waited =
+            (self.unblocked).wait_timeout_while(lock(&self.blocker), BLOCKED_MAX, is_other);
+        match waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() {
+            true => Err(tc::LimboError::Busy),
+            false => Ok(()),
+        }
+    }
+
+    /// Before each write to the log.
+    pub(super) fn note_frames(&self, mut at: u64, buffers: &[Arc<tc::Buffer>]) {
+        if !self.is_tracking.load(Ordering::SeqCst) {
+            return;
+        }
+        let mut written = lock(&self.written);
+        for buffer in buffers {
+            written.note(at, buffer.as_slice());
+            at += buffer.len() as u64;
+        }
+    }
+
+    /// Begins to collect written pages. There is one tracker at a time.
+    pub(crate) fn track_writes(self: &Arc<Self>, page_bytes: u64) -> Tracker {
+        let hooks = self.clone();
+        *lock(&hooks.written) = Written {
+            frame_bytes: FRAME_HEADER_BYTES + page_bytes,
+            ..Written::default()
+        };
+        hooks.is_tracking.store(true, Ordering::SeqCst);
+        Tracker(hooks)
+    }
+
+    /// Returns the blocks of these parts of the file, each an offset and a length, to the file system.
+    pub(crate) fn punch_holes(&self, path: &Path, parts: &[(u64, u64)]) -> Result<()> {
+        let file = lock(&self.file).upgrade().ok_or(Error::Closed)?;
+        let mut kept = lock(&file.for_holes);
+        let handle = match kept.take() {
+            Some(handle) => handle,
+            None => std::fs::OpenOptions::new().write(true).open(path)?,
+        };
+        let handle = &*kept.insert(handle);
+        let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+        for (at, bytes) in parts {
+            fallocate(handle, mode, *at, *bytes).map_err(std::io::Error::from)?;
+        }
+        Ok(())
+    }
+
+    /// Makes other threads wait at their next read of a page.
+    pub(crate) fn block_reads(self: &Arc<Self>) -> Blocked {
+        let hooks = self.clone();
+        *lock(&hooks.blocker) = Some(thread::current().id());
+        hooks.is_blocked.store(true, Ordering::SeqCst);
+        Blocked(hooks)
+    }
+}
+
+impl Written {
+    /// Each frame begins with the number of its page.
+    fn note(&mut self, at: u64, bytes: &[u8]) {
+        let before = at
+            .saturating_sub(LOG_HEADER_BYTES)
+            .div_ceil(self.frame_bytes);
+        let mut offset = LOG_HEADER_BYTES + before * self.frame_bytes - at;
+        while offset < bytes.len() as u64 {
+            match bytes[offset as usize..].first_chunk() {
+                Some(number) => drop(self.pages.insert(u32::from_be_bytes(*number))),
+                None => self.is_incomplete = true,
+            }
+            offset += self.frame_bytes;
+        }
+    }
+}
+
+impl Tracker {
+    /// The pages written since the last call. No write transaction may have written and not yet ended.
+    pub(crate) fn take(&self) -> Result<BTreeSet<u32>> {
+        let mut written = lock(&self.0.written);
+        match written.is_incomplete {
+            true => Err(Error::Io("a write to the log is not a whole frame".into())),
+            false => Ok(std::mem::take(&mut written.pages)),
+        }
+    }
+
+    /// True when no page was written since.
+    pub(crate) fn is_empty(&self) -> bool {
+        lock(&self.0.written).pages.is_empty()
+    }
+}
+
+impl Drop for Tracker {
+    fn drop(&mut self) {
+        self.0.is_tracking.store(false, Ordering::SeqCst);
+        lock(&self.0.written).pages.clear();
+    }
+}
+
+impl Replacement {
+    /// Opens it as the engine would. Closing any other handle of the file afterwards drops its lock.
+    pub(crate) fn open(path: &Path) -> Result<Self> {
+        let text = path.to_str();
+        let text = text.ok_or_else(|| Error::Io(format!("{} is not UTF-8", path.display())))?;
+        let open = || tc::IO::open_file(&tc::UnixIO::new()?, text, tc::OpenFlags::None, false);
+        contain(open).map(Self)
+    }
+}
+
+impl Blocked {
+    /// From now on the engine reads and writes this file. The write-ahead log must be empty.
+    pub(crate) fn replace(&self, next: Replacement) -> Result<Replaced> {
+        let file = lock(&self.0.file).upgrade().ok_or(Error::Closed)?;
+        let mut current = file.current.write().unwrap_or_else(PoisonError::into_inner);
+        let previous = std::mem::replace(&mut *current, next.0);
+        drop((current, lock(&file.for_holes).take()));
+        Ok(Replaced(previous))
+    }
+}
+
+impl Drop for Blocked {
+    fn drop(&mut self) {
+        self.0.is_blocked.store(false, Ordering::SeqCst);
+        *lock(&self.0.blocker) = None;
+        self.0.unblocked.notify_all();
+    }
+}
+
+impl Replaced {
+    /// Returns its space to the file system. It must have no name left.
+    pub(crate) fn release(self) -> Result<()> {
+        contain(|| {
+            let mut bytes = self.0.size()?;
+            while bytes > 0 {
+                bytes = bytes.saturating_sub(RELEASE_STEP_BYTES);
+                drop(self.0.truncate(bytes, tc::Completion::new_trunc(|_| {}))?);
+            }
+            Ok(())
+        })
+    }
+}
+
+impl DataFile {
+    fn with<T>(&self, work: impl FnOnce(&File) -> T) -> T {
+        work(&self.current.read().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+impl tc::File for DataFile {
+    fn pread(&self, pos: u64, c: tc::Completion) -> Begun {
+        self.hooks.admit_read()?;
+        self.with(|file| file.pread(pos, c))
+    }
+
+    fn pwrite(&self, pos: u64, buffer: Arc<tc::Buffer>, c: tc::Completion) -> Begun {
+        self.with(|file| file.pwrite(pos, buffer, c))
+    }
+
+    fn pwritev(&self, pos: u64, buffers: Vec<Arc<tc::Buffer>>, c: tc::Completion) -> Begun {
+        self.with(|file| file.pwritev(pos, buffers, c))
+    }
+
+    fn sync(&self, c: tc::Completion, kind: tc::io::FileSyncType) -> Begun {
+        self.with(|file| file.sync(c, kind))
+    }
+
+    fn truncate(&self, len: u64, c: tc::Completion) -> Begun {
+        self.with(|file| file.truncate(len, c))
+    }
+
+    fn size(&self) -> tc::Result<u64> {
+        self.with(|file| file.size())
+    }
+
+    fn lock_file(&self, exclusive: bool) -> tc::Result<()> {
+        self.with(|file| file.lock_file(exclusive))
+    }
+
+    fn unlock_file(&self) -> tc::Result<()> {
+        self.with(|file| file.unlock_file())
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
