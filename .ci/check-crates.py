@@ -21,7 +21,7 @@ CLUSTER_LINES_MAX = 15_000
 # Files that all import each other can only be read together. Move what they share into a file of its own.
 CYCLE_FILES_MAX = 12
 # Packages whose library has another name.
-LIBRARIES = {"md-5": "md5", "rustls-webpki": "webpki"}
+LIBRARIES = {"md-5": "md5", "rustls-webpki": "webpki", "tz-rs": "tz"}
 
 COMMENT_OR_LITERAL = re.compile(
     r"""//[^\n]*|\bb?r(\#*)".*?"\1|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)'""", re.DOTALL

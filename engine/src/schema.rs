@@ -7,6 +7,7 @@ use crate::error::Result;
 use crate::names;
 
 pub mod declared;
+pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;
 pub mod spelling;

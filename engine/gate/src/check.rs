@@ -1,5 +1,6 @@
 //! The rules that hold for any expression and any table that is read, wherever they stand.
 
+use tidegate_sql::forms;
 use turso_parser::ast::*;
 
 use super::functions::{
@@ -61,6 +62,9 @@ impl<'f> Inspector<'f> {
         let name = name.as_str();
         if self.place != Place::Statement && is_kept_out_of_schemas(name) {
             return Err(refusals::FUNCTION.refuse(name));
+        }
+        if self.place == Place::Statement && name == forms::KEY_FUNCTION && arguments == 2 {
+            return Ok(());
         }
         match function_rule(name) {
             FunctionRule::Allowed => check_arguments(name, arguments),

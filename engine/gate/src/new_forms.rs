@@ -3,7 +3,8 @@
 //! The primary refuses them while a replica may run that version, and a source refuses such a replica once its schema
 //! has one.
 
-use turso_parser::ast::Stmt;
+use tidegate_sql::forms;
+use turso_parser::ast::{AlterTableBody, ColumnDefinition, CreateTableBody, Stmt};
 
 use super::refusals;
 use super::schema_facts::SchemaFacts;
@@ -18,7 +19,27 @@ fn new_form(statement: &Stmt) -> Option<&'static str> {
         | Stmt::CreateTrigger {
             trigger_name: name, ..
         } if names::is_auxiliary(name.name.as_str()) => Some("auxiliary objects"),
+        _ if declared_columns(statement)
+            .iter()
+            .any(|column| forms::mark_of(column).is_some()) =>
+        {
+            Some(forms::FEATURE)
+        }
         _ => None,
+    }
+}
+
+fn declared_columns(statement: &Stmt) -> &[ColumnDefinition] {
+    match statement {
+        Stmt::CreateTable {
+            body: CreateTableBody::ColumnsAndConstraints { columns, .. },
+            ..
+        } => columns,
+        Stmt::AlterTable(alter) => match &alter.body {
+            AlterTableBody::AddColumn(column) => std::slice::from_ref(column),
+            _ => &[],
+        },
+        _ => &[],
     }
 }
 

@@ -201,7 +201,7 @@ fn sum(args: &[Value]) -> Outcome {
 
 /// The number that is stored for these digits. If there is none, a double next to them that is neither whole nor
 /// short: it compares on the correct side of stored numbers, and a column does not take it for an exact one.
-fn number(digits: &str) -> Outcome {
+pub(super) fn number(digits: &str) -> Outcome {
     if let Some(stored) = Exact::read(digits).stored() {
         return Ok(stored);
     }

@@ -132,6 +132,20 @@ impl Exact {
         text
     }
 
+    /// Bytes that are equal and ordered as the numbers are: the sign, the exponent, the digits. Indexes store them.
+    pub fn key(&self) -> Vec<u8> {
+        if self.digits.is_empty() {
+            return vec![2];
+        }
+        let exponent = (self.point.clamp(-0x8000, 0x7FFF) + 0x8000) as u16;
+        let bytes = exponent.to_be_bytes().into_iter();
+        let bytes = bytes.chain(self.digits.iter().copied());
+        match self.is_negative {
+            true => Vec::from_iter([1].into_iter().chain(bytes.map(|b| !b)).chain([0xFF])),
+            false => Vec::from_iter([3].into_iter().chain(bytes)),
+        }
+    }
+
     fn digit(&self, at: i64) -> u8 {
         let digit = usize::try_from(at).ok().and_then(|at| self.digits.get(at));
         digit.copied().unwrap_or(b'0')

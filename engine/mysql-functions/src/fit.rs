@@ -5,7 +5,7 @@
 
 use super::convert::{bytes, print_double, text};
 use super::dates::{Moment, print_span};
-pub use super::fit_numbers::{Bounds, YEAR};
+pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
 use super::{Function, error_text, function, read_date};
 use crate::value::Value;

@@ -1,15 +1,21 @@
 //! Making a number fit for its column.
 //!
-//! A column holds a 64-bit integer or a double. Where MySQL would store digits that neither can keep, the value is
-//! refused in every `sql_mode`: lax mode changes values as MySQL does, and in no other way.
+//! Digits that neither a 64-bit integer nor a double keeps are stored as a [`wide`] number. In a column of version 1
+//! they are refused in every `sql_mode`: lax mode changes values as MySQL does, and in no other way.
 
 use super::convert::{bytes, leading_number, number, text};
 use super::exact::{DOUBLE_DIGITS, Exact, WHOLE_DOUBLE_MAX};
 use super::fit::{ColumnLimit, Fit, Misfit};
+use super::wide;
 use crate::value::Value;
 
 /// The limit of a YEAR. No other type has this range, and earlier versions read it as any other.
 pub const YEAR: ColumnLimit = ColumnLimit::Integer(0, 2155);
+
+/// As the upper limit of an integer or of bits: 2^64 - 1.
+pub const ALL_BITS: i64 = -1;
+/// Added to the size of a DECIMAL that stores all its digits.
+pub const ALL_DIGITS: u32 = 1 << 8;
 
 /// What `DOUBLE(8,2) UNSIGNED` or such a FLOAT asks beside its type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -135,7 +141,9 @@ impl Fit {
         let exact = match value {
             Value::Integer(number) => return self.whole(i128::from(*number), least, most),
             // The engine goes on in doubles where a sum or a product leaves 64 bits.
-            Value::Real(real) if most == i64::MAX && real.abs() >= WHOLE_DOUBLE_MAX => {
+            Value::Real(real)
+                if matches!(most, i64::MAX | ALL_BITS) && real.abs() >= WHOLE_DOUBLE_MAX =>
+            {
                 return Err(self.inexact("it was computed beyond 2^53 in floating point"));
             }
             Value::Real(real) => Exact::of_computed(*real, 0),
@@ -153,12 +161,18 @@ impl Fit {
 
     fn whole(&self, number: i128, least: i64, most: i64) -> Result<Value, Misfit> {
         if (least, most) == (0, i64::MAX) && number > i128::from(most) {
-            return Err(self.inexact("unsigned numbers end at 9223372036854775807 here"));
+            return Err(self.inexact(
+                "this column ends at 9223372036854775807; unless it is AUTO_INCREMENT, ALTER TABLE … FORCE lifts that",
+            ));
         }
-        let nearest = number.clamp(i128::from(least), i128::from(most));
+        let most = match most {
+            ALL_BITS => i128::from(u64::MAX),
+            most => i128::from(most),
+        };
+        let nearest = number.clamp(i128::from(least), most);
         let fitted = match nearest {
             0 if self.zero_generates => Value::Null,
-            _ => Value::Integer(nearest as i64),
+            _ => wide::stored_whole(nearest),
         };
         match nearest == number {
             true => Ok(fitted),
@@ -197,8 +211,11 @@ impl Fit {
         let shortest = Exact::of_double(*real).rounded(scale);
         let is_certain = shortest.significant() <= DOUBLE_DIGITS
             || (real.fract() == 0.0 && real.abs() < WHOLE_DOUBLE_MAX);
-        if !is_certain && !exact.is_wider_than(size.saturating_sub(scale)) {
-            return Err(self.too_many_digits());
+        if !is_certain && !exact.is_wider_than((size % ALL_DIGITS).saturating_sub(scale)) {
+            return Err(match size < ALL_DIGITS {
+                true => self.too_many_digits(),
+                false => self.inexact("it was computed beyond 15 digits in floating point"),
+            });
         }
         self.fixed(exact, size, scale, signed)
     }
@@ -207,12 +224,16 @@ impl Fit {
         if number.is_negative() && !signed {
             return self.out_of_range(Value::Integer(0));
         }
+        let (keeps_all, size) = (size >= ALL_DIGITS, size % ALL_DIGITS);
         let mut number = number.rounded(scale);
         if number.is_wider_than(size.saturating_sub(scale)) {
             self.out_of_range(Value::Null)?;
             number = Exact::limit(size, scale, number.is_negative());
         }
-        number.stored().ok_or_else(|| self.too_many_digits())
+        match keeps_all {
+            true => Ok(wide::stored(&number)),
+            false => number.stored().ok_or_else(|| self.too_many_digits()),
+        }
     }
 
     /// A DOUBLE, or with `is_single` a FLOAT.
@@ -236,7 +257,7 @@ impl Fit {
     }
 
     fn too_many_digits(&self) -> Misfit {
-        self.inexact("more than 15 significant digits are not kept exactly here")
+        self.inexact("this column keeps 15 significant digits; ALTER TABLE … FORCE lifts that")
     }
 
     fn inexact(&self, why: &str) -> Misfit {

@@ -2,6 +2,7 @@
 
 use super::convert::{integer, number, text};
 use super::dates::{DAY_US, Moment, days_in_month, print_span};
+use super::zones::Zone;
 use super::{Function, Outcome, function, read_date, unless_null};
 use crate::value::Value;
 
@@ -221,15 +222,15 @@ fn addtime(args: &[Value]) -> Outcome {
     })
 }
 
-/// `mysql_unix(moment, zone)`: seconds since 1970 of a moment in a zone that is so many seconds ahead.
+/// `mysql_unix(moment, zone)`: seconds since 1970 of a moment in a zone.
 fn unix(args: &[Value]) -> Outcome {
-    let zone = integer(&args[1]).unwrap_or(0);
+    let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));
     let read = read_date::moment(&args[0]);
     if matches!(args[0], Value::Null) {
         return Ok(Value::Null);
     }
     let micros = read.and_then(|read| read.moment.to_micros());
-    let seconds = micros.map(|us| us - zone * 1_000_000).filter(|us| *us >= 0);
+    let seconds = micros.map(|us| zone.utc(us)).filter(|us| *us >= 0);
     Ok(match seconds {
         None => Value::Integer(0),
         Some(us) if us % 1_000_000 == 0 => Value::Integer(us / 1_000_000),
@@ -244,43 +245,26 @@ fn from_unix(args: &[Value]) -> Outcome {
             Value::Integer(seconds) => seconds.checked_mul(1_000_000),
             other => number(other).map(|seconds| (seconds * 1e6).round() as i64),
         };
-        let zone = integer(&args[1]).unwrap_or(0);
+        let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));
         let moment = micros
             .filter(|us| (0..=32_536_771_199_999_999).contains(us))
-            .and_then(|us| Moment::from_micros(us + zone * 1_000_000));
+            .and_then(|us| Moment::from_micros(zone.local(us)));
         Ok(moment.map_or(Value::Null, |moment| Value::Text(moment.to_string())))
     })
 }
 
-/// Zones as offsets only: names would need tables that MySQL has to be given, too.
 fn convert_tz(args: &[Value]) -> Outcome {
     unless_null(args, |args| {
-        let zone = |value: &Value| zone_seconds(&text(value)?);
+        let zone = |value: &Value| Zone::named(&text(value)?);
         let found = read_date::moment(&args[0]).zip(zone(&args[1]).zip(zone(&args[2])));
         let moved = found.and_then(|(read, (from, to))| {
-            Moment::from_micros(read.moment.to_micros()? + (to - from) * 1_000_000)
+            Moment::from_micros(to.local(from.utc(read.moment.to_micros()?)))
         });
         Ok(moved.map_or(Value::Null, |moment| Value::Text(moment.to_string())))
     })
 }
 
-/// `+02:00`, `UTC`, `SYSTEM`: seconds ahead of UTC.
-pub fn zone_seconds(zone: &str) -> Option<i64> {
-    if ["UTC", "SYSTEM", "GMT"]
-        .iter()
-        .any(|name| name.eq_ignore_ascii_case(zone))
-    {
-        return Some(0);
-    }
-    let (sign, rest) = match zone.split_at_checked(1)? {
-        ("+", rest) => (1, rest),
-        ("-", rest) => (-1, rest),
-        _ => return None,
-    };
-    let (hours, minutes) = rest.split_once(':')?;
-    let (hours, minutes) = (hours.parse::<i64>().ok()?, minutes.parse::<i64>().ok()?);
-    (hours <= 14 && minutes < 60).then_some(sign * (hours * 3_600 + minutes * 60))
-}
+pub use super::zones::zone_seconds;
 
 #[cfg(test)]
 mod tests {

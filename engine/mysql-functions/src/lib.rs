@@ -10,6 +10,7 @@
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::functions`.
 
 mod binary;
+pub mod collation;
 pub mod convert;
 pub mod dates;
 mod decimals;
@@ -24,6 +25,7 @@ mod format;
 pub mod intervals;
 pub mod json;
 mod json_functions;
+pub mod keys;
 mod numbers;
 mod parts;
 pub mod patterns;
@@ -32,6 +34,8 @@ mod search;
 mod soundex;
 mod texts;
 pub mod upserts;
+pub mod wide;
+pub mod zones;
 
 use tidegate_sql::value;
 
@@ -56,6 +60,9 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         fit::FUNCTIONS,
         expect::FUNCTIONS,
         upserts::FUNCTIONS,
+        keys::FUNCTIONS,
+        wide::FUNCTIONS,
+        zones::FUNCTIONS,
     ]
     .into_iter()
     .flatten()

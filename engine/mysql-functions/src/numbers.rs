@@ -1,7 +1,7 @@
 //! Functions of numbers.
 
 use super::convert::{integer, number, print_fixed, round_to, text};
-use super::{Function, Outcome, error_text, function, unless_null};
+use super::{Function, Outcome, error_text, function, unless_null, wide};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -74,7 +74,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Ok(Value::Text(match &a[0] {
                 Value::Integer(whole) if digits == 0 => whole.to_string(),
                 Value::Integer(whole) => format!("{whole}.{:0digits$}", 0),
-                other => print_fixed(number(other).unwrap_or(0.0), digits),
+                other => match wide::of_blob(other) {
+                    Some(wide) => wide.rounded(digits as u32).print(digits as u32),
+                    None => print_fixed(number(other).unwrap_or(0.0), digits),
+                },
             }))
         })
     }),

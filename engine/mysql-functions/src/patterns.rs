@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use regex::{Captures, Regex, RegexBuilder};
 
 use super::binary::on_strings;
+use super::collation::{Collation, Matcher};
 use super::convert::{integer, text};
 use super::{Function, Outcome, TEXT_MAX, error_text, function, too_large};
 use crate::value::Value;
@@ -93,7 +94,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
             })
         })
     }),
-    // mysql_like(text, pattern, escape): case counts, unless there is a fourth argument.
+    // mysql_like(text, pattern, escape): case counts, unless there is a fourth argument: the mark of a collation, or
+    // anything else for the case of ASCII letters.
     function("mysql_like", (3, 4), |a| {
         on_strings(a, |a| {
             let [mut given, pattern, escape] =
@@ -106,7 +108,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
                 ));
             }
             let mut pattern = compile(&pattern, escape.chars().next());
-            if a.len() == 4 {
+            let mark = a.get(3).and_then(Value::as_text);
+            if let Some(collation) = mark.and_then(Collation::of_mark) {
+                let pieces = pattern.iter_mut().filter_map(|piece| match piece {
+                    Piece::Exactly(text) => Some(text),
+                    _ => None,
+                });
+                given = Matcher::align(collation, &mut Vec::from_iter(pieces), &given).into();
+            } else if a.len() == 4 {
                 given.to_mut().make_ascii_lowercase();
                 for piece in &mut pattern {
                     if let Piece::Exactly(text) = piece {

@@ -3,7 +3,7 @@
 //! `repeat('x', 1e12)` is one instruction, so nothing can stop it once it runs. The engine asks its
 //! dialect what a function's name means, also in views, triggers and indexes. For these names ours
 //! answers with a function that works out the size, asks [`may_allocate`], and then calls the
-//! engine's own code where that is exported.
+//! engine's own code where that is exported. The keys of MySQL's stored forms get into indexes the same way.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -13,9 +13,12 @@ use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
 use tc::schema::{BTreeTable, Schema};
 use tc::types::IOResultOr;
 use tc::{Dialect, SqliteDialect, Value};
+use tidegate_mysql_functions::keys;
+use tidegate_sql::forms::KEY_FUNCTION;
 use turso_core as tc;
 use turso_parser::ast;
 
+use super::translate::from_core;
 use crate::supervision::may_allocate;
 
 type Args<'a> = &'a [tc::Register];
@@ -79,8 +82,17 @@ const JSON_PRETTY: Checked = Checked {
     },
 };
 
+const KEY: Checked = Checked {
+    bytes: |args| length(at(args, 0)),
+    run: |_, args| match keys::key(from_core(at(args, 0)), &text(at(args, 1))) {
+        Some(key) => Ok(Value::from_blob(key)),
+        None => Ok(Value::Null),
+    },
+};
+
 /// With any other number of arguments the engine's own function is left to complain.
-const ALL: [(&str, usize, usize, Checked); 10] = [
+const ALL: [(&str, usize, usize, Checked); 11] = [
+    (KEY_FUNCTION, 2, 2, KEY),
     ("zeroblob", 1, 1, ZEROBLOB),
     ("randomblob", 1, 1, RANDOMBLOB),
     ("repeat", 2, 2, REPEAT),
@@ -121,7 +133,7 @@ impl Dialect for SizedDialect {
         let found = ALL.iter().position(|(known, least, most, _)| {
             known.eq_ignore_ascii_case(name) && (*least..=*most).contains(&arg_count)
         });
-        match found.filter(|_| !DEFINES_TABLE.get()) {
+        match found.filter(|index| !DEFINES_TABLE.get() || ALL[*index].0 == KEY_FUNCTION) {
             Some(index) => Ok(Some(tc::Func::External(self.functions[index].clone()))),
             None => SqliteDialect.resolve_function(name, arg_count),
         }

@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use tidegate_sql::forms;
 use turso_core as tc;
 
 use crate::error::{Error, Result};
@@ -62,6 +63,10 @@ pub(super) fn from_core_error(error: tc::LimboError) -> Error {
         .strip_prefix("Parse error: ")
         .unwrap_or(&message)
         .to_owned();
+    let message = match message.starts_with("UNIQUE constraint") {
+        true => forms::violation_of_columns(&message).unwrap_or(message),
+        false => message,
+    };
     match error {
         E::Busy | E::TableLocked | E::StatementsInProgress(_) => Error::Busy,
         E::BusySnapshot => Error::StaleSnapshot,

@@ -25,7 +25,7 @@ use crate::disk::{self, DATABASE_FILE};
 use crate::error::{Error, Result};
 use crate::names;
 use crate::progress::{Progress, Step};
-use crate::schema::spelling;
+use crate::schema::{key_indexes, spelling};
 pub use crate::statement_gate::Objection;
 use crate::store::Store;
 use crate::store::staging::Staging;
@@ -190,6 +190,7 @@ fn examine(
     if report.is_acceptable() {
         report.broken_references = contents::broken_references(&mut connection)?;
         spelling::fold_sequences(&mut connection)?;
+        key_indexes::make_all(&mut connection)?;
     }
     drop(connection);
     match report.is_acceptable() {

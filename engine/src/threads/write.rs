@@ -16,6 +16,7 @@ use crate::functions::upserts;
 use crate::log::logged::{self, Ledger};
 use crate::names;
 use crate::result::ResultSet;
+use crate::schema::key_indexes;
 use crate::statement_gate::{Kind, Limits, SessionValues};
 use crate::supervision::{stop_when_killed, supervise};
 use crate::threads::cancel::Reason;
@@ -148,10 +149,24 @@ fn run_schema_statement(
         Some(column) => column.drop_by(connection, sql),
         None => run(connection, Duration::ZERO),
     };
-    match Dependents::of(&parsed, gate.facts, gate.limits) {
+    let run = |connection: &mut Connection| match Dependents::of(&parsed, gate.facts, gate.limits) {
         Some(dependents) => dependents.around(connection, run),
         None => run(connection),
-    }
+    };
+    let table = match gate.facts.of_gate().new_form_after(&parsed) {
+        Some(_) => key_indexes::table_of(connection, &parsed)?,
+        None => None,
+    };
+    let Some(table) = table else {
+        return run(connection);
+    };
+    keys::undone_on_error(connection, |connection| {
+        run(connection)?;
+        for sql in key_indexes::changes(connection, &table)? {
+            logged::run_ddl(connection, &sql)?;
+        }
+        Ok(())
+    })
 }
 
 /// True for errors after which nothing must be undone by us: for a constraint the engine has

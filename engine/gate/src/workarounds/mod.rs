@@ -20,6 +20,7 @@
 //! | [`grouped_order`] | groups are sorted by a subquery of another row | groups are made, then sorted |
 //! | [`grouped_subqueries`] | a subquery in HAVING reads the columns of another row | groups are made, then filtered |
 //! | [`indexed_expressions`] | a join by an expression that has an index finds nothing | a subquery that is true |
+//! | [`uncounted_columns`] | a panic at such an expression, if a name in it stands in the select list | a condition that is true |
 //! | [`no_hash_join`] | tables joined by hash beside subqueries lose rows | a subquery that is true |
 //! | [`left_joins`] | the ON of a LEFT JOIN takes rows away from the tables before it | `IS TRUE` behind the condition |
 //! | [`read_twice`] | two readers of a WITH table take each other's rows | MATERIALIZED, or a table for each |
@@ -66,6 +67,7 @@ mod subqueries_beside_in;
 mod suspects;
 mod table_functions;
 mod trigger_rows;
+mod uncounted_columns;
 mod views;
 mod window_names;
 
@@ -256,6 +258,7 @@ impl<'f> InScope<'f> for Pass<'f> {
     fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
         self.changed |= aliases::fix(core, order_by, &self.scope)?;
         self.changed |= hidden_aliases::fix(core, &self.scope)?;
+        self.changed |= uncounted_columns::fix(core, order_by, &self.scope)?;
         self.changed |= indexed_expressions::fix(core, order_by, &self.scope)?;
         self.changed |= no_hash_join::fix(core, &mut self.scope)?;
         if let OneSelect::Select {

@@ -30,6 +30,8 @@ pub(crate) struct Suspects {
     joins: bool,
     /// A table has an index on an expression.
     has_expression_index: bool,
+    /// A condition or a group names an alias.
+    names_alias: bool,
     /// There is a WITH clause.
     has_with: bool,
     /// There is a window function.
@@ -47,6 +49,7 @@ impl Suspects {
             self.has_expression_index || self.has_with || self.has_window || self.may_lose_rows;
         self.seen
             || self.joins && beside_joins
+            || self.has_expression_index && self.names_alias
             || self.has_with && self.has_constant
             || self.has_groups && self.has_inner_select
     }
@@ -99,10 +102,12 @@ impl Suspects {
                 OneSelect::Values(_) => None,
             };
             self.has_constant |= condition.is_some_and(read_twice::is_constant);
+            let names_alias = !self.seen && !hidden_aliases::named_elsewhere(core)?.is_empty();
+            self.names_alias |= names_alias;
             self.seen = self.seen
                 || is_inner && subqueries_beside_in::gives_any_subquery(core)
                 || !hidden_aliases::named_in_on(core)?.is_empty()
-                || is_inner && !hidden_aliases::named_elsewhere(core)?.is_empty();
+                || is_inner && names_alias;
         }
         Ok(())
     }

@@ -1,0 +1,162 @@
+//! Numbers that neither a 64-bit integer nor a double holds (ADR 207).
+//!
+//! Such a number is a blob of its digits, which no affinity converts. Every number has one stored value, so equal
+//! numbers are equal values. A positive whole one has at least 20 digits: blobs sort after all numbers, and so an
+//! unsigned column is in order as it is.
+
+use super::convert::text;
+use super::exact::{DOUBLE_DIGITS, Exact};
+use super::{Function, Outcome, decimals, error_text, function, unless_null};
+use crate::value::Value;
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    // mysql_wide(digits, scale): the stored value of a DECIMAL.
+    function("mysql_wide", (2, 2), |a| {
+        let scale = a[1]
+            .as_integer()
+            .and_then(|scale| u32::try_from(scale).ok());
+        Ok(match &a[0] {
+            Value::Integer(_) => a[0].clone(),
+            other => exact(other).map_or(Value::Null, |number| {
+                stored(&number.rounded(scale.unwrap_or(0)))
+            }),
+        })
+    }),
+    // mysql_wide_bound(number): a value that compares with those of an unsigned column as the number does.
+    function("mysql_wide_bound", (1, 1), |a| unless_null(a, bound)),
+    // mysql_wide_cast(number, is_unsigned): CAST to a 64-bit integer.
+    function("mysql_wide_cast", (2, 2), |a| unless_null(a, cast)),
+    // mysql_wide_integer(a, operator, b): arithmetic and bit operations with an unsigned result.
+    function("mysql_wide_integer", (3, 3), |a| unless_null(a, compute)),
+];
+
+const UNSIGNED_MAX: i128 = u64::MAX as i128;
+const UNSIGNED_DIGITS: usize = 20;
+
+/// The number that a value is or begins with. `None` for NULL.
+pub fn exact(value: &Value) -> Option<Exact> {
+    Some(match value {
+        Value::Real(number) => Exact::of_double(*number),
+        other => Exact::read(&text(other)?),
+    })
+}
+
+/// The value of a column for a number.
+pub fn stored(number: &Exact) -> Value {
+    number.stored().unwrap_or_else(|| {
+        let digits = number.print(number.scale());
+        let is_padded = number.scale() == 0 && !number.is_negative();
+        let width = if is_padded { UNSIGNED_DIGITS } else { 0 };
+        Value::Blob(format!("{digits:0>width$}").into_bytes())
+    })
+}
+
+/// The same for a whole number.
+pub fn stored_whole(number: i128) -> Value {
+    match i64::try_from(number) {
+        Ok(small) => Value::Integer(small),
+        Err(_) => stored(&Exact::read(&number.to_string())),
+    }
+}
+
+/// The number of a blob, if that is the stored value of one.
+pub fn of_blob(value: &Value) -> Option<Exact> {
+    const BYTES_MAX: usize = 200;
+    let Value::Blob(bytes) = value else {
+        return None;
+    };
+    let is_plain = bytes.iter().all(|b| matches!(b, b'0'..=b'9' | b'.' | b'-'));
+    let is_possible = is_plain && (DOUBLE_DIGITS..BYTES_MAX).contains(&bytes.len());
+    exact(value).filter(|number| is_possible && stored(number) == *value)
+}
+
+/// The same for a number that only an unsigned integer holds.
+pub fn unsigned_of_blob(value: &Value) -> Option<u64> {
+    u64::try_from(of_blob(value)?.whole()?).ok()
+}
+
+/// Rounded, and at most a little beyond 64 bits.
+fn whole(value: &Value) -> i128 {
+    let number = match value {
+        Value::Integer(number) => return i128::from(*number),
+        Value::Real(number) => return number.round_ties_even() as i128,
+        other => exact(other).unwrap_or_default().rounded(0),
+    };
+    let beyond = match number.is_negative() {
+        true => i128::MIN,
+        false => i128::MAX,
+    };
+    number.whole().unwrap_or(beyond)
+}
+
+fn bound(args: &[Value]) -> Outcome {
+    if let Value::Integer(_) = args[0] {
+        return Ok(args[0].clone());
+    }
+    let number = exact(&args[0]).unwrap_or_default();
+    if number.is_wider_than(UNSIGNED_DIGITS as u32) {
+        return Ok(match number.is_negative() {
+            true => Value::Real(f64::MIN),
+            false => Value::Blob(vec![b'9'; UNSIGNED_DIGITS + 1]),
+        });
+    }
+    let number = number.rounded(30);
+    let digits = number.print(number.scale());
+    let (whole, fraction) = digits.split_at(digits.find('.').unwrap_or(digits.len()));
+    match whole.parse::<i64>() {
+        Err(_) if !number.is_negative() => {
+            let padded = format!("{whole:0>UNSIGNED_DIGITS$}{fraction}");
+            Ok(Value::Blob(padded.into_bytes()))
+        }
+        _ => decimals::number(&digits),
+    }
+}
+
+/// An integer or a text keeps its 64 bits, and any other number becomes the nearest that fits.
+fn cast(args: &[Value]) -> Outcome {
+    let is_unsigned = args[1] == Value::Integer(1);
+    let (number, keeps_bits) = match &args[0] {
+        Value::Text(text) => {
+            let text = text.trim_ascii_start();
+            let sign = usize::from(text.starts_with(['+', '-']));
+            let digits = text[sign..].bytes().take_while(u8::is_ascii_digit).count();
+            (whole(&text[..sign + digits].into()), true)
+        }
+        Value::Real(_) => (whole(&args[0]), false),
+        other => (whole(other), true),
+    };
+    let number = number.clamp(i128::from(i64::MIN), UNSIGNED_MAX);
+    Ok(stored_whole(match (is_unsigned, keeps_bits) {
+        (true, true) => i128::from(number as u64),
+        (true, false) => number.max(0),
+        (false, true) => i128::from(number as i64),
+        (false, false) => number.min(i128::from(i64::MAX)),
+    }))
+}
+
+fn compute(args: &[Value]) -> Outcome {
+    let (a, b) = (whole(&args[0]), whole(&args[2]));
+    let bits = |number: i128| number.clamp(i128::from(i64::MIN), UNSIGNED_MAX) as u64;
+    let (x, y) = (bits(a), bits(b));
+    let places = u32::try_from(y).unwrap_or(u32::MAX);
+    let result = match args[1].as_text().unwrap_or_default() {
+        "+" => a.checked_add(b),
+        "-" => a.checked_sub(b),
+        "*" => a.checked_mul(b),
+        "/" | "%" if b == 0 => return Ok(Value::Null),
+        "/" => a.checked_div(b),
+        "%" => a.checked_rem(b),
+        "&" => Some((x & y).into()),
+        "|" => Some((x | y).into()),
+        "^" => Some((x ^ y).into()),
+        "~" => Some((!x).into()),
+        "<<" => Some(x.checked_shl(places).unwrap_or(0).into()),
+        ">>" => Some(x.checked_shr(places).unwrap_or(0).into()),
+        _ => None,
+    };
+    let result = result.filter(|number| (i128::from(i64::MIN)..=UNSIGNED_MAX).contains(number));
+    let message = "BIGINT UNSIGNED value is out of range";
+    result
+        .map(stored_whole)
+        .ok_or_else(|| error_text::build(1690, "22003", message))
+}

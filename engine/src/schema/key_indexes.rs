@@ -1,0 +1,184 @@
+//! Indexes of keys, for columns that MySQL clients compare by a key (ADR 206).
+//!
+//! Every index of such a column has a companion with the column's key in its place. It is an auxiliary object: it
+//! replicates and enforces UNIQUE for all clients, who see only the index of the columns. So a dump or a restored file
+//! is plain SQLite, and loading or importing it makes the companions again.
+
+use tidegate_sql::forms;
+use turso_parser::ast::{CreateTableBody, Expr, SortOrder, SortedColumn, Stmt};
+
+use super::{parse_one, texts};
+use crate::adapter::Connection;
+use crate::ddl::fold;
+use crate::error::Result;
+use crate::names;
+
+/// An index, by what it holds.
+#[derive(PartialEq, Eq)]
+struct Content {
+    is_unique: bool,
+    parts: Vec<Part>,
+}
+
+#[derive(PartialEq, Eq)]
+struct Part {
+    /// In lower case.
+    column: String,
+    is_descending: bool,
+}
+
+/// The table whose indexes a statement may change. Ask before it runs.
+pub(crate) fn table_of(connection: &mut Connection, statement: &Stmt) -> Result<Option<String>> {
+    let name = match statement {
+        Stmt::CreateTable { tbl_name, .. } => &tbl_name.name,
+        Stmt::CreateIndex { tbl_name, .. } => tbl_name,
+        Stmt::AlterTable(alter) => &alter.name.name,
+        Stmt::DropIndex { idx_name, .. } => {
+            let sql = "SELECT tbl_name FROM sqlite_schema WHERE type = 'index' AND name = ? COLLATE NOCASE";
+            let rows = connection.query_all(sql, &[idx_name.name.as_str().into()])?;
+            let table = rows.first().and_then(|row| row[0].as_text());
+            return Ok(table.map(str::to_owned));
+        }
+        _ => return Ok(None),
+    };
+    Ok(Some(name.as_str().to_owned()))
+}
+
+/// Makes the companions of all tables, in a file that has no log yet.
+pub(crate) fn make_all(connection: &mut Connection) -> Result<()> {
+    for object in texts::objects(connection, None)? {
+        if object.kind == "table" && object.sql.contains(forms::PREFIX) {
+            for sql in changes(connection, &object.name)? {
+                connection.execute(&sql, &[])?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The statements that give a table the companions of its indexes, and no others.
+pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<String>> {
+    let marks = marks(connection, table)?;
+    if marks.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mark_of = |part: &Part| marks.iter().find(|(column, _)| *column == part.column);
+    let (mut existing, mut wanted) = (Vec::new(), Vec::<(String, Content)>::new());
+    for (name, content) in indexes(connection, table)? {
+        if name.starts_with(&prefix()) {
+            existing.push((name, content));
+        } else if content.parts.iter().any(|part| mark_of(part).is_some())
+            && wanted.iter().all(|(_, known)| *known != content)
+        {
+            wanted.push((name, content));
+        }
+    }
+    let is_in = |all: &[(String, Content)], one| all.iter().any(|(_, known)| known == one);
+    let unwanted = existing.iter().filter(|(_, one)| !is_in(&wanted, one));
+    let unwanted = unwanted.map(|(name, _)| format!("DROP INDEX {}", names::quote(name)));
+    let mut statements = Vec::from_iter(unwanted);
+    let missing = wanted.iter().filter(|(_, one)| !is_in(&existing, one));
+    for (number, (name, content)) in (last_number(connection)? + 1..).zip(missing) {
+        let parts = content.parts.iter().map(|part| {
+            let value = match mark_of(part) {
+                Some((column, mark)) => forms::key_sql(column, mark),
+                None => names::quote(&part.column),
+            };
+            value + if part.is_descending { " DESC" } else { "" }
+        });
+        statements.push(format!(
+            "CREATE {}INDEX {} ON {} ({})",
+            if content.is_unique { "UNIQUE " } else { "" },
+            names::quote(&format!("{}{number}.{name}", prefix())),
+            names::quote(table),
+            Vec::from_iter(parts).join(", ")
+        ));
+    }
+    Ok(statements)
+}
+
+/// A number, a dot and the name that the index of the columns had follow it.
+fn prefix() -> String {
+    format!("{}key", names::AUXILIARY)
+}
+
+fn last_number(connection: &mut Connection) -> Result<i64> {
+    let sql = "SELECT coalesce(max(CAST(substr(name, length(?1) + 1) AS INTEGER)), 0) FROM sqlite_schema \
+               WHERE substr(name, 1, length(?1)) = ?1";
+    Ok(connection
+        .query_integer(sql, &[prefix().into()])?
+        .unwrap_or(0))
+}
+
+/// The columns that have a key, in lower case, with their marks.
+fn marks(connection: &mut Connection, table: &str) -> Result<Vec<(String, String)>> {
+    let text = texts::stored(connection, "table", table)?;
+    let text = text.filter(|text| text.contains(forms::PREFIX));
+    let Some(Stmt::CreateTable {
+        body: CreateTableBody::ColumnsAndConstraints { columns, .. },
+        ..
+    }) = text.as_deref().map(parse_one).transpose()?
+    else {
+        return Ok(Vec::new());
+    };
+    let marks = columns.iter().filter_map(|column| {
+        let mark = forms::mark_of(column).filter(|mark| forms::has_key(mark))?;
+        Some((fold(column.col_name.as_str()), mark.to_owned()))
+    });
+    Ok(marks.collect())
+}
+
+/// Companions and the indexes that can have one. An index with a condition, another expression or a collation of its
+/// own means something else than a key of MySQL.
+fn indexes(connection: &mut Connection, table: &str) -> Result<Vec<(String, Content)>> {
+    let sql =
+        "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND tbl_name = ? COLLATE NOCASE";
+    let mut found = Vec::new();
+    for row in connection.query_all(sql, &[table.into()])? {
+        let name = row[0].as_text().unwrap_or_default();
+        match row[1].as_text().map(parse_one).transpose()? {
+            Some(Stmt::CreateIndex {
+                unique: is_unique,
+                columns,
+                where_clause: None,
+                ..
+            }) => {
+                let parts: Option<Vec<Part>> = columns.iter().map(part).collect();
+                found.extend(parts.map(|parts| (name.to_owned(), Content { is_unique, parts })));
+            }
+            Some(_) => {}
+            None => found.push(("primary".to_owned(), of_constraint(connection, name)?)),
+        }
+    }
+    Ok(found)
+}
+
+fn part(sorted: &SortedColumn) -> Option<Part> {
+    let column = match &*sorted.expr {
+        Expr::FunctionCall { name, args, .. } if name.as_str() == forms::KEY_FUNCTION => {
+            args.first()?
+        }
+        other => other,
+    };
+    let (Expr::Id(name) | Expr::Name(name)) = column else {
+        return None;
+    };
+    Some(Part {
+        column: fold(name.as_str()),
+        is_descending: sorted.order == Some(SortOrder::Desc),
+    })
+}
+
+fn of_constraint(connection: &mut Connection, index: &str) -> Result<Content> {
+    let mut parts = Vec::new();
+    let sql = format!("PRAGMA index_info({})", names::quote(index));
+    connection.query(&sql, &[], |row| {
+        parts.push(Part {
+            column: fold(row.text(2)?),
+            is_descending: false,
+        });
+        Ok(())
+    })?;
+    let is_unique = true;
+    Ok(Content { is_unique, parts })
+}
