@@ -73,7 +73,7 @@ async fn release_commits_and_ends_the_connection() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_bound_number_is_stored_exactly_or_refused() -> Result<()> {
+async fn a_bound_number_is_stored_exactly() -> Result<()> {
     let server = Server::start(&[]).await?;
     let mut client = server.login().await?;
     client.run("SET sql_mode = ''").await?;
@@ -82,22 +82,25 @@ async fn a_bound_number_is_stored_exactly_or_refused() -> Result<()> {
     let double = |number: f64| (DOUBLE, number.to_le_bytes().to_vec());
     let string = |text: &str| (STRING, sized(text));
     for (column, (kind, value), stored) in [
-        ("u", string("17000000000000000002"), None),
-        ("u", double(1e19), None),
-        ("u", string("9007199254740993.0"), Some("9007199254740993")),
-        ("u", double(2.5), Some("2")),
-        ("d", string("7000000001.0000000007"), None),
-        ("d", string("19.99"), Some("19.99")),
-        ("d", double(19.99), Some("19.99")),
+        ("u", string("17000000000000000002"), "17000000000000000002"),
+        ("u", double(1e19), "10000000000000000000"),
+        ("u", string("9007199254740993.0"), "9007199254740993"),
+        ("u", double(2.5), "2"),
+        (
+            "d",
+            string("7000000001.0000000007"),
+            "7000000001.0000000007",
+        ),
+        ("d", string("19.99"), "19.99"),
+        ("d", double(19.99), "19.99"),
     ] {
         let sql = format!("INSERT INTO t ({column}) VALUES (?)");
         let id = client.prepared(&sql).await?;
-        let answer = client.execute(id, kind, &value).await?;
+        ensure!(client.execute(id, kind, &value).await?[0] == 0);
         let sql = format!("DELETE FROM t RETURNING CAST({column} AS TEXT)");
         let rows = run(&server.node, &sql).await?;
         let found = rows.first().and_then(|row| row[0]["value"].as_str());
-        ensure!(found == stored, "{found:?} for {stored:?}");
-        ensure!(stored.is_some() || error(&answer)? == 1264);
+        ensure!(found == Some(stored), "{found:?} for {stored:?}");
     }
     let id = client.prepared("SET @x = ?").await?;
     ensure!(client.execute(id, STRING, &sized("7")).await?[0] == 0);

@@ -52,7 +52,8 @@ pub(super) fn function_rule(name: &str) -> FunctionRule {
 /// True for functions that make one value of a group's rows; `max` and `min` do so when they have one
 /// argument.
 pub(super) fn is_aggregate(name: &str) -> bool {
-    let groups = "json_group_array json_group_object jsonb_group_array jsonb_group_object";
+    let groups =
+        "json_group_array json_group_object jsonb_group_array jsonb_group_object mysql_sum";
     words(AGGREGATE)
         .chain(words(groups))
         .any(|known| known.eq_ignore_ascii_case(name))
@@ -158,23 +159,24 @@ const MYSQL: &str = "\
     mysql_dayname mysql_dayofweek mysql_dayofyear mysql_decimal mysql_decimal_number \
     mysql_decimal_sum mysql_diff mysql_divisor mysql_elt mysql_exact mysql_expect \
     mysql_extreme mysql_field mysql_find_in_set mysql_fit mysql_fixed mysql_format \
-    mysql_from_base64 mysql_from_days mysql_from_unix mysql_from_utc \
+    mysql_from_base64 mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc \
     mysql_hex mysql_hour mysql_index \
     mysql_inet_aton mysql_inet_ntoa mysql_insert mysql_joined mysql_json mysql_json_append \
     mysql_json_array mysql_json_contains mysql_json_contains_path mysql_json_extract \
     mysql_json_keys mysql_json_length mysql_json_merge_patch mysql_json_object mysql_json_quote \
     mysql_json_remove mysql_json_set mysql_json_type mysql_json_unquote mysql_json_valid \
-    mysql_key mysql_keyed mysql_last_day mysql_like mysql_locate mysql_lower mysql_makedate mysql_match \
+    mysql_key mysql_key_nullif mysql_keyed \
+    mysql_last_day mysql_like mysql_locate mysql_lower mysql_makedate mysql_match \
     mysql_match_counts mysql_match_rank mysql_match_words mysql_md5 \
     mysql_microsecond mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted \
     mysql_number mysql_pad \
     mysql_quarter mysql_quote mysql_regexp mysql_regexp_instr mysql_regexp_like mysql_regexp_replace \
     mysql_regexp_substr mysql_repeat mysql_replace mysql_reverse mysql_right mysql_round mysql_sec_to_time \
     mysql_second mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
-    mysql_substring_index mysql_text mysql_time mysql_time_format mysql_time_to_sec mysql_timediff \
+    mysql_substring_index mysql_sum mysql_text mysql_time mysql_time_format mysql_time_to_sec mysql_timediff \
     mysql_to_base64 mysql_to_days mysql_to_utc \
     mysql_trim mysql_truncate mysql_unhex mysql_unix mysql_unkeyed mysql_unsigned \
-    mysql_upper mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast mysql_wide_integer \
+    mysql_upper mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast mysql_wide_integer mysql_wide_text \
     mysql_xor mysql_year mysql_yearweek";
 
 /// True for functions that must not be stored in a view, a trigger, an index or a default.
@@ -216,6 +218,7 @@ mod tests {
     #[test]
     fn the_list_names_every_function_for_mysql_clients() {
         let mut known: Vec<&str> = tidegate_mysql_functions::all().map(|f| f.name).collect();
+        known.push(tidegate_mysql_functions::Sum::NAME);
         known.sort_unstable();
         assert_eq!(words(MYSQL).collect::<Vec<_>>(), known);
     }

@@ -45,18 +45,18 @@ const LANGUAGES: [(&str, &str, &[&str]); 20] = [
 /// Characters whose weights one [`Matcher`] remembers.
 const REMEMBERED_MAX: usize = 4_096;
 
-/// A collation that ignores case.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+/// A collation that ignores case. Of two that meet, the greater one holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Collation {
     weights: Weights,
     /// PAD SPACE: trailing spaces do not count.
     pads: bool,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Weights {
-    General,
     Swedish,
+    General,
     /// The Unicode Collation Algorithm, for an entry of [`LANGUAGES`].
     Uca {
         language: u8,
@@ -316,7 +316,10 @@ mod tests {
             }
         }
         digests.push(hex::encode(&hasher.finalize()[..8]));
-        assert_eq!(digests.join(" "), "f6cbed0c6b36b178 66dbb62d22a76de8 4423a4db6a40a084 a7f93736eb2f7a0b 9cf95307af5f91dc");
+        assert_eq!(
+            digests.join(" "),
+            "f6cbed0c6b36b178 66dbb62d22a76de8 4423a4db6a40a084 a7f93736eb2f7a0b 9cf95307af5f91dc"
+        );
     }
 
     #[test]

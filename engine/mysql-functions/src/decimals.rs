@@ -21,7 +21,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 /// The most digits on either side of the point: the size of MySQL's buffer.
-const DIGITS_MAX: u32 = 81;
+pub(super) const DIGITS_MAX: u32 = 81;
 /// MySQL computes a quotient in words of nine digits, with at least four digits more than its operands have.
 const WORD_DIGITS: u32 = 9;
 const QUOTIENT_DIGITS: u32 = 4;
@@ -146,6 +146,44 @@ impl Decimal {
     }
 }
 
+/// The aggregate `mysql_sum(x)`, which keeps all digits and gives them as a text.
+#[derive(Debug, Default)]
+pub struct Sum {
+    /// Of the terms that are integers, which most are. `None` before the first term.
+    whole: Option<i128>,
+    rest: Decimal,
+}
+
+impl Sum {
+    /// Its name.
+    pub const NAME: &str = "mysql_sum";
+
+    /// Adds a term; NULL is none. A number that no DECIMAL holds is an error.
+    pub fn add(&mut self, term: &Value) -> Outcome {
+        match term {
+            Value::Null => {}
+            Value::Integer(term) => *self.whole.get_or_insert(0) += i128::from(*term),
+            other => {
+                let term = Decimal::of(other, 0)?;
+                self.rest = std::mem::take(&mut self.rest).aligned(term, |a, b| a + b);
+                self.whole.get_or_insert(0);
+            }
+        }
+        Ok(Value::Null)
+    }
+
+    /// The sum; NULL without a term.
+    pub fn finish(self) -> Value {
+        self.whole.map_or(Value::Null, |whole| {
+            let whole = Decimal {
+                units: whole.into(),
+                scale: 0,
+            };
+            Value::Text(self.rest.aligned(whole, |a, b| a + b).print())
+        })
+    }
+}
+
 fn power(digits: u32) -> BigInt {
     BigInt::from(10).pow(digits)
 }
@@ -176,6 +214,16 @@ fn compute(args: &[Value]) -> Outcome {
         "/" | "%" if a.units.sign() == Sign::NoSign => Decimal::default(),
         "/" => a.divided(&b),
         "%" => a.aligned(b, |a, b| a % b),
+        how @ ("floor" | "ceil") => {
+            let has_fraction = (&a.units % power(a.scale)).sign() != Sign::NoSign;
+            let step = match (how, a.is_negative()) {
+                ("floor", true) if has_fraction => -1,
+                ("ceil", false) if has_fraction => 1,
+                _ => 0,
+            };
+            let units = a.cut(0).units + step;
+            Decimal { units, scale: 0 }
+        }
         how @ ("round" | "truncate") => {
             let places = super::convert::integer(&args[3]).unwrap_or(0);
             a.shortened(places, how == "round")

@@ -3,8 +3,8 @@
 //! The engine passes on only a message from a failed function, so the error number and SQLSTATE travel inside it.
 
 /// The SQLSTATEs that functions raise.
-const STATES: [&str; 9] = [
-    "01000", "21000", "22001", "22003", "22007", "22012", "22032", "42000", "HY000",
+const STATES: [&str; 10] = [
+    "01000", "21000", "22001", "22003", "22007", "22012", "22032", "23000", "42000", "HY000",
 ];
 
 /// The text of an error.

@@ -185,6 +185,7 @@ impl Fit {
         let number = match value {
             Value::Integer(number) => i128::from(number.cast_unsigned()),
             Value::Real(_) => return self.integer(value, 0, most),
+            other if let Some(number) = wide::unsigned_of_blob(other) => i128::from(number),
             other => {
                 let bytes = bytes(other).unwrap_or_default();
                 bytes.iter().fold(0_i128, |number, byte| {

@@ -261,6 +261,9 @@ fn joined(args: &[Value]) -> Outcome {
     if directions.starts_with('d') {
         let mut seen = std::collections::HashSet::new();
         kept.retain(|(text, _)| seen.insert(text.to_lowercase()));
+    } else if directions.starts_with('k') {
+        let mut seen = std::collections::HashSet::new();
+        kept.retain(|(_, keys)| seen.insert(keys.last().map(Json::to_string)));
     }
     if kept.is_empty() {
         return Ok(Value::Null);

@@ -12,6 +12,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_key", (2, 2), |a| {
         Ok(key_of(a)?.map_or(Value::Null, Value::Blob))
     }),
+    // mysql_key_nullif(value, mark, key): the value, unless it has that key.
+    function("mysql_key_nullif", (3, 3), |a| {
+        let is_equal = key_of(a)?.is_some_and(|key| Value::Blob(key) == a[2]);
+        Ok(if is_equal { Value::Null } else { a[0].clone() })
+    }),
     // mysql_keyed(value, mark): the key and then the value, for MIN and MAX.
     function("mysql_keyed", (2, 2), keyed),
     // mysql_unkeyed(blob): the value again.

@@ -26,6 +26,7 @@ pub mod intervals;
 pub mod json;
 mod json_functions;
 pub mod keys;
+pub mod latin1;
 mod numbers;
 mod parts;
 pub mod patterns;
@@ -39,6 +40,7 @@ pub mod zones;
 
 use tidegate_sql::value;
 
+pub use decimals::Sum;
 pub use definition::{Function, MANY, Outcome};
 use definition::{TEXT_MAX, function, too_large, unless_null};
 
@@ -61,6 +63,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         expect::FUNCTIONS,
         upserts::FUNCTIONS,
         keys::FUNCTIONS,
+        latin1::FUNCTIONS,
         wide::FUNCTIONS,
         zones::FUNCTIONS,
     ]

@@ -2,7 +2,7 @@
 //!
 //! Such a number is a blob of its digits, which no affinity converts. Every number has one stored value, so equal
 //! numbers are equal values. A positive whole one has at least 20 digits: blobs sort after all numbers, and so an
-//! unsigned column is in order as it is.
+//! unsigned column is in order as it is. For that, 10^19 is a blob too, although a double holds it.
 
 use super::convert::text;
 use super::exact::{DOUBLE_DIGITS, Exact};
@@ -10,17 +10,17 @@ use super::{Function, Outcome, decimals, error_text, function, unless_null};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    // mysql_wide(digits, scale): the stored value of a DECIMAL.
-    function("mysql_wide", (2, 2), |a| {
-        let scale = a[1]
-            .as_integer()
-            .and_then(|scale| u32::try_from(scale).ok());
+    // mysql_wide(digits, scale): the stored value of a DECIMAL, rounded if a scale is given.
+    function("mysql_wide", (1, 2), |a| {
         Ok(match &a[0] {
             Value::Integer(_) => a[0].clone(),
-            other => exact(other).map_or(Value::Null, |number| {
-                stored(&number.rounded(scale.unwrap_or(0)))
-            }),
+            other => exact(other).map_or(Value::Null, |number| stored(&number.rounded(scale(a)))),
         })
+    }),
+    // mysql_wide_text(number, scale): a blob of digits as the text that it prints as, and any other number as it is.
+    function("mysql_wide_text", (2, 2), |a| {
+        let printed = of_blob(&a[0]).map(|number| number.rounded(scale(a)).print(scale(a)));
+        Ok(printed.map_or_else(|| a[0].clone(), Value::Text))
     }),
     // mysql_wide_bound(number): a value that compares with those of an unsigned column as the number does.
     function("mysql_wide_bound", (1, 1), |a| unless_null(a, bound)),
@@ -43,7 +43,11 @@ pub fn exact(value: &Value) -> Option<Exact> {
 
 /// The value of a column for a number.
 pub fn stored(number: &Exact) -> Value {
-    number.stored().unwrap_or_else(|| {
+    let is_unsigned = |whole: i128| (i128::from(i64::MAX) + 1..=UNSIGNED_MAX).contains(&whole);
+    let native = number
+        .stored()
+        .filter(|_| !number.whole().is_some_and(is_unsigned));
+    native.unwrap_or_else(|| {
         let digits = number.print(number.scale());
         let is_padded = number.scale() == 0 && !number.is_negative();
         let width = if is_padded { UNSIGNED_DIGITS } else { 0 };
@@ -73,6 +77,12 @@ pub fn of_blob(value: &Value) -> Option<Exact> {
 /// The same for a number that only an unsigned integer holds.
 pub fn unsigned_of_blob(value: &Value) -> Option<u64> {
     u64::try_from(of_blob(value)?.whole()?).ok()
+}
+
+/// The second argument. Without one, as many digits as a computed value has.
+fn scale(args: &[Value]) -> u32 {
+    let given = args.get(1).and_then(Value::as_integer);
+    given.map_or(decimals::DIGITS_MAX, |scale| scale.clamp(0, 30) as u32)
 }
 
 /// Rounded, and at most a little beyond 64 bits.

@@ -70,7 +70,13 @@ impl Rules {
             }) {
                 other = Some("NUMERIC without a size");
             }
+            let is_marked = crate::forms::mark_of(column).is_some();
             for named in &column.constraints {
+                if let ColumnConstraint::Default(value) = &named.constraint
+                    && matches!(**value, Expr::Literal(Literal::Blob(_)) if is_marked)
+                {
+                    continue;
+                }
                 other = other.or(rules.of_column(column.col_name.as_str(), &named.constraint));
             }
         }

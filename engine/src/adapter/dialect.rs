@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
+use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
 use turso_core as tc;
 
 use super::translate::{from_core, to_core};
-use crate::functions::{Function, MANY, all};
+use crate::functions::{Function, MANY, Sum, all};
 use crate::supervision::may_allocate;
 use crate::value::Value;
 
@@ -25,7 +25,33 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         let function = tc::ExternalFunc::new_native_scalar(name, arity, true, scalar)?;
         options = options.extension_function(function);
     }
-    Ok(options)
+    let sum = tc::ExternalFunc::new_native_aggregate(Sum::NAME.into(), 1, Summing::default())?;
+    Ok(options.extension_function(sum))
+}
+
+#[derive(Debug, Default)]
+struct Summing(Sum);
+
+impl AggregateFunction for Summing {
+    type Accumulator = Self;
+
+    fn create_accumulator(&self) -> tc::Result<Self> {
+        Ok(Self::default())
+    }
+}
+
+impl Aggregate for Summing {
+    fn step(&mut self, args: &[tc::Value]) -> IOResultOr<()> {
+        if let Some(term) = args.first().and_then(|term| from_core(term).to_value()) {
+            self.0.add(&term).map_err(tc::LimboError::Constraint)?;
+        }
+        Ok(tc::IOResult::Done(()))
+    }
+
+    fn finalize(&mut self) -> IOResultOr<tc::Value> {
+        let sum = std::mem::take(&mut self.0).finish();
+        Ok(tc::IOResult::Done(to_core(sum.as_ref())?))
+    }
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -147,7 +147,7 @@ fn indexes(connection: &mut Connection, table: &str) -> Result<Vec<(String, Cont
                 found.extend(parts.map(|parts| (name.to_owned(), Content { is_unique, parts })));
             }
             Some(_) => {}
-            None => found.push(("primary".to_owned(), of_constraint(connection, name)?)),
+            None => found.push(("PRIMARY".to_owned(), of_constraint(connection, name)?)),
         }
     }
     Ok(found)

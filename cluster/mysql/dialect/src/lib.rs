@@ -54,6 +54,12 @@ pub fn plan_variant(
     contents: &[Content],
     variant: Variant,
 ) -> Plan {
+    let older =
+        (variant == Variant::EarlierPrimary).then(|| context.definitions.with_older_member());
+    let context = &Context {
+        definitions: older.as_ref().unwrap_or(context.definitions),
+        ..*context
+    };
     try_plan(shape, context, contents, variant).unwrap_or_else(Plan::Refuse)
 }
 

@@ -37,6 +37,7 @@ pub(super) fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan
 
 /// The answer of CHECK TABLE and its like. The engine looks after its storage, so a table only has to exist.
 fn checked(operation: &str, names: &[Token], context: &Context<'_>) -> Plan {
+    let mut found = Vec::new();
     let mut listing = catalogue::Listing::new("Table Op Msg_type Msg_text");
     for name in names.split(|token| *token == Token::Comma) {
         let (database, table) = match name {
@@ -56,13 +57,20 @@ fn checked(operation: &str, names: &[Token], context: &Context<'_>) -> Plan {
             ]);
         };
         if database.eq_ignore_ascii_case(context.database)
-            && context.definitions.table(table).is_some()
+            && let Some(table) = context.definitions.table(table)
         {
+            found.push(table);
             tell("status", "OK");
         } else {
             tell("Error", &unknown_table(database, table).message);
             tell("status", "Operation failed");
         }
+    }
+    let is_word = |token: &Token, text: &str| matches!(token, Token::Word(word) if word.value.eq_ignore_ascii_case(text));
+    let mut pairs = names.windows(2);
+    let is_for_upgrade = pairs.any(|pair| is_word(&pair[0], "FOR") && is_word(&pair[1], "UPGRADE"));
+    if is_for_upgrade && !found.is_empty() && found.len() == listing.rows.len() {
+        return translate::check_for_upgrade(&found, context);
     }
     Plan::Rows {
         columns: listing.wire_columns(),

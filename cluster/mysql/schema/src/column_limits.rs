@@ -1,10 +1,10 @@
 //! Derives from a column's definition the rule that checks and converts its values.
 
-use tidegate_mysql_functions::fit::{Bounds, ColumnLimit, Fit, Misfit, YEAR};
+use tidegate_mysql_functions::fit::{ALL_BITS, ALL_DIGITS, Bounds, ColumnLimit, Fit, Misfit, YEAR};
 use tidegate_sql::Value;
 
 use super::column_type::{Class, ColumnType};
-use super::definition::ColumnDefinition;
+use super::definition::{ColumnDefinition, Form};
 use super::types::{ColumnKind, Modes, MysqlError};
 
 /// The rule for a column.
@@ -12,7 +12,7 @@ pub fn fit_for(column: &ColumnDefinition, modes: &Modes, strict: bool) -> Fit {
     Fit {
         room: match column.checks_json {
             true => ColumnLimit::JsonText(column.kind.length_max().unwrap_or(u64::from(u32::MAX))),
-            false => room(&column.kind),
+            false => with_all_digits(room(&column.kind), column),
         },
         strict,
         no_zero_date: strict && modes.no_zero_date,
@@ -20,6 +20,20 @@ pub fn fit_for(column: &ColumnDefinition, modes: &Modes, strict: bool) -> Fit {
         zero_generates: column.auto_increment && !modes.no_auto_value_on_zero,
         for_null: None,
         column: column.name.clone(),
+    }
+}
+
+/// The limit of a column that stores the numbers which neither an integer nor a double holds.
+fn with_all_digits(limit: ColumnLimit, column: &ColumnDefinition) -> ColumnLimit {
+    match (limit, column.form) {
+        (ColumnLimit::Decimal(size, scale, signed), Form::Decimal) => {
+            ColumnLimit::Decimal(size + ALL_DIGITS, scale, signed)
+        }
+        (ColumnLimit::Integer(0, i64::MAX), Form::Unsigned) => ColumnLimit::Integer(0, ALL_BITS),
+        (ColumnLimit::Bits(_), Form::Unsigned) if column.kind.has_64_bits() => {
+            ColumnLimit::Bits(ALL_BITS)
+        }
+        (limit, _) => limit,
     }
 }
 

@@ -294,6 +294,11 @@ impl ColumnType {
         })
     }
 
+    /// True for BIGINT and BIT(64).
+    pub fn has_64_bits(&self) -> bool {
+        self.word == "bigint" || (self.word, self.size) == ("bit", Some(64))
+    }
+
     /// As the wire says it.
     pub fn kind(&self, binary_collation: bool) -> ColumnKind {
         let (wire, length) = match self.word {

@@ -7,6 +7,7 @@
 mod collation;
 mod column;
 mod defaults;
+mod form;
 
 use std::fmt::Write;
 
@@ -26,6 +27,8 @@ pub use collation::{Charset, counts_case};
 pub use column::{
     ColumnDefinition, DefaultValue, Unconverted, default_value, hex_bytes, hex_literal,
 };
+
+pub use form::Form;
 
 /// The collation that the parser gives for `VARCHAR(9) BINARY`; the table puts the character set in front of it.
 pub const BINARY_ATTRIBUTE: &str = "_bin";

@@ -13,12 +13,12 @@ use std::sync::Arc;
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
 use tidegate_sql::columns::{DeclaredColumn, declared_columns};
-use tidegate_sql::names;
 use tidegate_sql::rules::{Reference, Rules};
 use tidegate_sql::value::Value;
+use tidegate_sql::{forms, names};
 
 use super::column_type::{ColumnType, quote_name, quote_text};
-use super::definition::{Charset, ColumnDefinition, DefaultValue, Table};
+use super::definition::{Charset, ColumnDefinition, DefaultValue, Form, Table};
 use super::grammar::GRAMMAR;
 use super::keys::{ForeignKey, Key, KeyKind};
 use super::mark::{called, is_temporary};
@@ -47,6 +47,8 @@ pub struct Definitions {
     views: Arc<BTreeMap<String, View>>,
     /// What ALTER DATABASE has set.
     charset: Charset,
+    /// A member of the cluster may run release 0.1.0.
+    has_older_member: bool,
     /// The table that holds definitions is there.
     pub is_kept: bool,
 }
@@ -304,6 +306,19 @@ impl Definitions {
         }
     }
 
+    /// The same while a member of the cluster may run release 0.1.0.
+    pub fn with_older_member(&self) -> Self {
+        Self {
+            has_older_member: true,
+            ..self.clone()
+        }
+    }
+
+    /// True when new columns get the current stored forms.
+    pub fn has_current_forms(&self) -> bool {
+        !self.has_older_member
+    }
+
     /// The table that a client means. A temporary one hides another of its name even when it was lost:
     /// what was meant for it must not reach the other.
     pub fn table(&self, name: &str) -> Option<&Table> {
@@ -441,6 +456,7 @@ fn described(name: &str, sql: &str) -> Option<Table> {
             checks: Vec::new(),
             stored_binary: None,
             unconverted: None,
+            form: Form::of_declared(&column.declared),
         })
         .map(|column| ColumnDefinition {
             unconverted: column.unconverted_default(),
@@ -482,7 +498,10 @@ fn default_of(column: &DeclaredColumn) -> Option<DefaultValue> {
 
 /// The type that a declared one stands for: ours say it behind a word for the engine.
 fn kind_of(declared: &str) -> ColumnType {
-    let lower = declared.to_ascii_lowercase();
+    let mark = forms::mark(declared).unwrap_or_default();
+    let lower = declared[..declared.len() - mark.len()]
+        .trim_end()
+        .to_ascii_lowercase();
     let ours = ["text ", "numeric ", "real ", "blob ", "integer "];
     let inner = ours
         .iter()

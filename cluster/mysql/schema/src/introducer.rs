@@ -1,5 +1,7 @@
 //! Character set introducers of string constants.
 
+use tidegate_mysql_functions::latin1;
+
 use crate::types::MysqlError;
 
 /// The character set that a constant says it is in: `_latin1'x'`.
@@ -20,8 +22,6 @@ pub enum Introducer {
 const LIKE_ASCII: &str = "armscii8 ascii big5 cp1250 cp1251 cp1256 cp1257 cp850 cp852 cp866 cp932 dec8 eucjpms euckr \
                           gb18030 gb2312 gbk geostd8 greek hebrew hp8 keybcs2 koi8r koi8u latin2 latin5 latin7 \
                           macce macroman sjis tis620 ujis";
-/// The characters 0x80 to 0x9F of latin1. All others have their own number in Unicode.
-const LATIN1: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
 impl Introducer {
     /// By its name without the underscore; `None` for an ordinary word.
@@ -42,14 +42,9 @@ impl Introducer {
 
     /// The text that these bytes are in it.
     pub fn text(self, bytes: Vec<u8>) -> Result<String, MysqlError> {
-        let latin1 = |byte: u8| {
-            let special = byte.checked_sub(0x80).filter(|at| *at < 32);
-            let special = special.and_then(|at| LATIN1.chars().nth(usize::from(at)));
-            special.unwrap_or(char::from(byte))
-        };
         match self {
             Self::Binary | Self::Utf8 => String::from_utf8(bytes).map_err(|_| not_utf8()),
-            Self::Latin1 => Ok(bytes.into_iter().map(latin1).collect()),
+            Self::Latin1 => Ok(latin1::decode(&bytes)),
             Self::Ascii if bytes.is_ascii() => Self::Utf8.text(bytes),
             Self::Ascii | Self::Foreign => Err(MysqlError::unsupported(
                 "constants in other character sets than utf8mb4, latin1 and binary",

@@ -131,6 +131,8 @@ pub enum Content {
     WithNul,
     /// Any bytes.
     Bytes,
+    /// Bytes of a session in latin1: its text, or data for a binary column.
+    Latin1,
 }
 
 impl Content {

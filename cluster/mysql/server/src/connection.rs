@@ -23,6 +23,7 @@ use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_wire::bulk;
+use tidegate_mysql_wire::charsets::{sent_in_latin1, to_latin1};
 use tidegate_mysql_wire::command::Command;
 use tidegate_mysql_wire::literals::{Statement, is_over, next_within};
 use tidegate_mysql_wire::login::{NONCE, VERSION, read_change};
@@ -174,7 +175,10 @@ impl Connection {
             Command::Query(text) => return self.query(text).await,
             Command::Prepare(text) => return self.prepare(text).await,
             Command::Execute { id, parameters } => {
-                let (statement, given) = self.session.prepared.run(id, parameters)?;
+                let (statement, mut given) = self.session.prepared.run(id, parameters)?;
+                if self.session.rules().latin1 {
+                    given = given.into_iter().map(sent_in_latin1).collect();
+                }
                 let text = statement.shape.as_bytes();
                 let answer = self.answer(text, &statement, &given).await??;
                 return self.show(answer, Form::Binary, false).await;
@@ -381,7 +385,10 @@ impl Connection {
         };
         release_copy(&mut memory, &rows);
         manner(&self.session, &self.server).columns(&mut self.packets, &columns, status);
-        for row in rows {
+        for mut row in rows {
+            if self.session.variables.usual().reads_latin1 {
+                to_latin1(&mut row, &columns);
+            }
             reply::row(&mut self.packets, &columns, &row, form);
             if self.packets.len() > PIECE_BYTES {
                 self.flush().await?;
@@ -415,6 +422,7 @@ impl Connection {
 
 fn manner<'a>(session: &Session, server: &'a MysqlServer) -> Manner<'a> {
     Manner {
+        is_latin1: session.variables.usual().reads_latin1,
         can: session.client.can,
         database: &server.config.database,
     }

@@ -110,6 +110,7 @@ fn shown(item: &[Word<'_>], values: &[Value]) -> Option<String> {
             let number: usize = number.text.parse().ok()?;
             values.get(number.checked_sub(1)?).map(text_of)
         }
+        [cast, _, mark, number, _, _, _] if cast.is("CAST") => shown(&[*mark, *number], values),
         [constant] => Some(constant.name()),
         _ => None,
     }

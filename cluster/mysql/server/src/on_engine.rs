@@ -166,7 +166,7 @@ fn print(row: &[Value], columns: &[Column]) -> String {
             convert::print_fixed(*number, usize::from(column.kind.decimals))
         }
         Value::Real(number) if column.kind.wire == wire::FLOAT => (*number as f32).to_string(),
-        Value::Blob(bytes) => format!("{bytes:?}"),
+        Value::Blob(bytes) if std::str::from_utf8(bytes).is_err() => format!("{bytes:?}"),
         other => convert::text(other).unwrap_or_default().into_owned(),
     };
     let all: Vec<String> = row.iter().zip(columns).map(one).collect();

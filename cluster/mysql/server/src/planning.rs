@@ -249,6 +249,10 @@ impl Session {
         given: &[Value],
     ) -> Arc<Plan> {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
+        let content = |value: &Value| match value {
+            Value::Blob(_) if self.variables.rules().latin1 => Content::Latin1,
+            other => Content::of(other),
+        };
         let key = Key {
             shape: shape.to_owned(),
             modes: Modes {
@@ -257,9 +261,11 @@ impl Session {
             },
             found_rows: self.counts_found(),
             foreign_key_checks: self.variables.usual().foreign_key_checks,
+            zone: self.variables.zone_name().map(str::to_owned),
+            collation: self.variables.collation().map(str::to_owned),
             variant: self.variant,
             numbers: given.iter().map(is_number).collect(),
-            contents: given.iter().map(Content::of).collect(),
+            contents: given.iter().map(content).collect(),
             temporary: self.temporary_names(),
         };
         if let Some(found) = self.server.plans.find(&key, definitions) {

@@ -40,6 +40,10 @@ pub struct Key {
     pub found_rows: bool,
     /// Foreign keys are checked.
     pub foreign_key_checks: bool,
+    /// The session's `time_zone`, unless that is UTC.
+    pub zone: Option<String>,
+    /// Its `collation_connection`, unless that is the default.
+    pub collation: Option<String>,
     /// Which of its plans.
     pub variant: Variant,
     /// Which parameters are numbers.

@@ -278,7 +278,10 @@ impl Session {
     pub(super) fn moment<'a>(&'a self, now_us: i64, kept: &'a [Value]) -> Moment<'a> {
         Moment {
             now_us,
-            zone_s: self.variables.zone_s(),
+            zone_s: self
+                .variables
+                .zone()
+                .offset_at(now_us.div_euclid(1_000_000)) as i32,
             last_id: self.last_id,
             row_count: self.row_count,
             found_rows: self.found_rows,

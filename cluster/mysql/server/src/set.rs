@@ -1,11 +1,12 @@
 //! SET: all values are computed first, and then all of them are set or none.
 
 use tidegate_engine::Value;
-use tidegate_engine::functions::convert::print_fixed;
+use tidegate_engine::functions::convert::{from_bytes, print_fixed};
 use tidegate_mysql_dialect::{MysqlError, wire};
 use tidegate_mysql_wire::literals::{self, Rules, Slot, Statement};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand, syntax_error};
+use tidegate_mysql_wire::value::wide_number;
 use tidegate_mysql_wire::variables::{self, system_name};
 use tidegate_mysql_wire::words::{Kind, Word, words};
 
@@ -163,6 +164,7 @@ impl Session {
             ("SELECT (?)", [Slot::Variable(name)]) if is_user_variable(name) => {
                 return Ok(self.user_variables.get(name));
             }
+            ("SELECT (?)", [Slot::Given]) if self.rules().latin1 => {}
             ("SELECT (?)", [_]) => return Ok(self.values(&statement, own)?.remove(0).into()),
             _ => {}
         }
@@ -227,6 +229,9 @@ fn first_value(answer: Answer) -> UserValue {
     };
     let value = rows.into_iter().flatten().next().unwrap_or(Value::Null);
     let kind = columns.first().map(|column| column.kind);
+    if let Some(digits) = kind.and_then(|kind| wide_number(&value, &kind)) {
+        return from_bytes(digits).into();
+    }
     let scale = kind.filter(|kind| kind.wire == wire::DECIMAL && (1..=30).contains(&kind.decimals));
     let digits = match (&value, scale.map(|kind| usize::from(kind.decimals))) {
         // A quotient has more digits than it shows.

@@ -1,17 +1,43 @@
-//! Character sets of clients. Text is UTF-8 in both directions, and is not converted.
+//! Character sets of clients. Text is UTF-8 in both directions, unless a session sets latin1.
 
-use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_functions::latin1;
+use tidegate_mysql_schema::types::{Column, MysqlError, wire};
+use tidegate_sql::Value;
 
-/// What `SET NAMES` and the `character_set_…` variables take: nothing has to be converted for these.
-const UNCONVERTED: [&str; 7] = ["utf8mb4", "utf8", "utf8mb3", "binary", "ascii", "null", ""];
+use super::value::BYTES;
+
+/// What `SET NAMES` and the `character_set_…` variables take.
+const KNOWN: [&str; 8] = [
+    "latin1", "utf8mb4", "utf8", "utf8mb3", "binary", "ascii", "null", "",
+];
 
 /// Refuses a character set that a session cannot change to.
 pub fn check_name(name: &str) -> Result<(), MysqlError> {
-    if UNCONVERTED.contains(&name.to_ascii_lowercase().as_str()) {
+    if KNOWN.contains(&name.to_ascii_lowercase().as_str()) {
         return Ok(());
     }
     let message = format!("Unknown character set: '{name:.64}' (this server uses utf8mb4)");
     Err(MysqlError::new(1115, "42000", message))
+}
+
+/// A string of a client in latin1, as a parameter: bytes, unless it is ASCII.
+pub fn sent_in_latin1(value: Value) -> Value {
+    match value {
+        Value::Text(text) if !text.is_ascii() => Value::Blob(text.into_bytes()),
+        other => other,
+    }
+}
+
+/// Converts the text of a row to latin1.
+pub fn to_latin1(row: &mut [Value], columns: &[Column]) {
+    for (value, column) in row.iter_mut().zip(columns) {
+        if let Value::Text(text) = value
+            && !text.is_ascii()
+            && (column.kind.charset != BYTES || column.kind.wire == wire::JSON)
+        {
+            *value = Value::Blob(latin1::encode(text));
+        }
+    }
 }
 
 /// Character sets in which the last byte of a character can be a backslash or a backtick, by the numbers of their

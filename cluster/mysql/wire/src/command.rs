@@ -158,21 +158,24 @@ pub fn text_or_bytes(bytes: &[u8]) -> Value {
 }
 
 fn parameter(fields: &mut Fields<'_>, kind: u8, is_unsigned: bool) -> Result<Value, MysqlError> {
-    let whole = |fields: &mut Fields<'_>, bytes: usize| {
+    let whole = |fields: &mut Fields<'_>, bytes: usize| -> Result<Value, MysqlError> {
         let number = fields.number(bytes).ok_or_else(malformed)?;
         let shift = 64 - 8 * bytes as u32;
         match is_unsigned {
-            true => i64::try_from(number).map_err(|_| too_large(number)),
+            // Beyond 2^63 its digits stand for it.
+            true => Ok(
+                i64::try_from(number).map_or_else(|_| number.to_string().into(), Value::Integer)
+            ),
             // The sign is in the highest bit of what was sent.
-            false => Ok((number << shift).cast_signed() >> shift),
+            false => Ok(Value::Integer((number << shift).cast_signed() >> shift)),
         }
     };
     Ok(match kind {
         wire::NULL => Value::Null,
-        wire::TINY => Value::Integer(whole(fields, 1)?),
-        wire::SHORT | wire::YEAR => Value::Integer(whole(fields, 2)?),
-        wire::LONG | wire::INT24 => Value::Integer(whole(fields, 4)?),
-        wire::LONGLONG => Value::Integer(whole(fields, 8)?),
+        wire::TINY => whole(fields, 1)?,
+        wire::SHORT | wire::YEAR => whole(fields, 2)?,
+        wire::LONG | wire::INT24 => whole(fields, 4)?,
+        wire::LONGLONG => whole(fields, 8)?,
         wire::FLOAT => {
             let bits = fields.number(4).ok_or_else(malformed)? as u32;
             // As people write it: 1.1, and not the double next to it.
@@ -226,14 +229,6 @@ fn time(fields: &mut Fields<'_>) -> Option<Value> {
 
 fn malformed() -> MysqlError {
     MysqlError::new(1835, "HY000", "Malformed communication packet.")
-}
-
-fn too_large(number: u64) -> MysqlError {
-    let message = format!(
-        "Out of range value {number}: numbers go up to {} here",
-        i64::MAX
-    );
-    MysqlError::new(1264, "22003", message)
 }
 
 #[cfg(test)]
@@ -330,7 +325,7 @@ mod tests {
         let found = parameters(&second, &mut types, &long).expect("three again");
         assert_eq!(found, [Value::Null, Value::from("long"), Value::Null]);
         let huge = [&[0, 1, 8, UNSIGNED][..], &u64::MAX.to_le_bytes()].concat();
-        let refused = parameters(&huge, &mut Vec::new(), &[None]).expect_err("too large");
-        assert_eq!(refused.number, 1264);
+        let found = parameters(&huge, &mut Vec::new(), &[None]).expect("its digits");
+        assert_eq!(found, [Value::from("18446744073709551615")]);
     }
 }

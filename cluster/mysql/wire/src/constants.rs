@@ -3,11 +3,13 @@
 //! A constant keeps its type. One of a few bytes in hexadecimal may be a number, so it stays in the shape. Other
 //! bytes become `_hex ?` or `_binary ?`, and text becomes `?`.
 
+use tidegate_mysql_functions::latin1;
 use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::quoting::{is_word, put_string};
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::Value;
 
+use super::charsets::sent_in_latin1;
 use super::literals::Slot;
 use super::numbers::follows;
 use super::scanner::{Last, Scanner, Verb};
@@ -22,10 +24,23 @@ impl Scanner<'_> {
         let bytes = self.quoted("string", !self.rules.no_escapes)?;
         match (self.verb, self.last) {
             (Verb::Rows, Last::Literal) => self.append(start, bytes),
+            (Verb::Rows, Last::Other) if self.rules.latin1 => {
+                self.take(start, sent_in_latin1(text_or_bytes(bytes)), b"?");
+            }
             (Verb::Rows, Last::Other) => self.take(start, text_or_bytes(bytes), b"?"),
+            _ if self.rules.latin1 && !self.is_introduced() => {
+                self.keep(start, latin1::decode(&bytes).as_bytes());
+            }
             _ => self.keep(start, &bytes),
         }
         Ok(())
+    }
+
+    /// True when the shape ends with the character set of a string.
+    fn is_introduced(&self) -> bool {
+        let mut words = self.shape.trim_ascii_end().rsplit(|byte| !is_word(*byte));
+        let name = words.next().and_then(|word| word.strip_prefix(b"_"));
+        name.and_then(Introducer::of).is_some()
     }
 
     /// Reads a constant that begins with this word. False when none does.
@@ -142,7 +157,11 @@ impl Scanner<'_> {
 
     /// The same for bytes. In a row of an INSERT the column decides what they are, and a dump's shape stays short.
     fn take_bytes(&mut self, start: usize, bytes: Vec<u8>, typed: &[u8]) {
-        let instead = if self.is_cell() { &b"?"[..] } else { typed };
+        let instead = if self.is_cell() && !self.rules.latin1 {
+            &b"?"[..]
+        } else {
+            typed
+        };
         self.take(start, Value::Blob(bytes), instead);
     }
 
@@ -152,9 +171,10 @@ impl Scanner<'_> {
         let Some(Slot::Literal(value, _)) = self.slots.last_mut() else {
             return;
         };
-        match (&mut *value, std::str::from_utf8(&more)) {
-            (Value::Text(text), Ok(more)) => text.push_str(more),
-            (Value::Text(text), Err(_)) => *value = Value::Blob([text.as_bytes(), &more].concat()),
+        let is_text = |more: &&str| more.is_ascii() || !self.rules.latin1;
+        match (&mut *value, std::str::from_utf8(&more).ok().filter(is_text)) {
+            (Value::Text(text), Some(more)) => text.push_str(more),
+            (Value::Text(text), None) => *value = Value::Blob([text.as_bytes(), &more].concat()),
             (Value::Blob(bytes), _) => bytes.extend_from_slice(&more),
             _ => {}
         }

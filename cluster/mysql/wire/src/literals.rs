@@ -43,6 +43,8 @@ pub struct Rules {
     pub real_as_float: bool,
     /// The client expects that a date such as February 31 can be stored.
     pub invalid_dates: bool,
+    /// `character_set_client` is latin1. A value that is not ASCII stays bytes, since it may be meant as such.
+    pub latin1: bool,
 }
 
 /// What a `?` of a shape stands for.

@@ -3,12 +3,13 @@
 //! Two forms of rows exist: text for a query, the bytes of each column's type for a prepared statement.
 //! Newer clients want an OK at the end of the rows where older ones want an EOF; both are served.
 
-use tidegate_mysql_schema::types::{Column, MysqlError};
+use tidegate_mysql_functions::latin1;
+use tidegate_mysql_schema::types::{Column, MysqlError, wire};
 use tidegate_sql::Value;
 
 use super::login::can;
 use super::packet::{Packets, put_length, put_sized};
-use super::value::{put_binary, put_text};
+use super::value::{BYTES, LATIN1, put_binary, put_text};
 
 /// Bits that each answer tells of the session.
 pub mod status {
@@ -50,6 +51,8 @@ pub enum Form {
 /// How to speak with one client.
 #[derive(Debug, Clone, Copy)]
 pub struct Manner<'a> {
+    /// `character_set_results` is latin1.
+    pub is_latin1: bool,
     /// What it can do.
     pub can: u32,
     /// The database's name, which stands beside each column.
@@ -118,9 +121,18 @@ impl Manner<'_> {
             &column.name,
             &column.original_name,
         ] {
-            put_sized(out, text.as_bytes());
+            match self.is_latin1 {
+                true => put_sized(out, &latin1::encode(text)),
+                false => put_sized(out, text.as_bytes()),
+            }
         }
-        let kind = &column.kind;
+        let mut kind = column.kind;
+        if self.is_latin1 && kind.charset != BYTES {
+            kind.charset = LATIN1;
+            if kind.wire != wire::BLOB {
+                kind.length = kind.length.div_ceil(4);
+            }
+        }
         out.push(12);
         out.extend_from_slice(&kind.charset.to_le_bytes());
         out.extend_from_slice(&kind.length.to_le_bytes());
@@ -246,6 +258,7 @@ mod tests {
     #[test]
     fn older_clients_get_an_eof_and_newer_ones_an_ok_in_its_place() {
         let old = Manner {
+            is_latin1: false,
             can: 0,
             database: "shop",
         };

@@ -1,8 +1,10 @@
 //! The one pass over a client's bytes that makes a [`Statement`] of them. Strings are in `constants`.
 
+use std::borrow::Cow;
 use std::ops::Range;
 use std::time::Duration;
 
+use tidegate_mysql_functions::latin1;
 use tidegate_mysql_schema::introducer::not_utf8;
 use tidegate_mysql_schema::quoting::{is_blank, is_word, put_name, unquoted};
 use tidegate_mysql_schema::types::MysqlError;
@@ -229,9 +231,18 @@ impl<'a> Scanner<'a> {
 
     pub fn copy(&mut self, count: usize, last: Last) {
         let end = (self.at + count).min(self.text.len());
-        self.shape.extend_from_slice(&self.text[self.at..end]);
+        let copied = self.decoded(&self.text[self.at..end]);
+        self.shape.extend_from_slice(&copied);
         self.at = end;
         self.last = last;
+    }
+
+    /// A part of the client's text as UTF-8.
+    fn decoded<'t>(&self, bytes: &'t [u8]) -> Cow<'t, [u8]> {
+        match self.rules.latin1 && !bytes.is_ascii() {
+            true => Cow::Owned(latin1::decode(bytes).into_bytes()),
+            false => Cow::Borrowed(bytes),
+        }
     }
 
     /// Writes something else for the text that was read since `start`, and gives its place in the shape.
@@ -240,7 +251,7 @@ impl<'a> Scanner<'a> {
         self.shape.extend_from_slice(instead);
         let written = &self.text[start..self.at];
         if self.select_list.is_some() && self.edits.len() < EDITS_MAX && written != instead {
-            let written = String::from_utf8_lossy(written).into_owned();
+            let written = String::from_utf8_lossy(&self.decoded(written)).into_owned();
             self.edits.push((place.clone(), written));
         }
         place
@@ -371,7 +382,7 @@ impl<'a> Scanner<'a> {
             self.separate();
         }
         let mut quoted = Vec::with_capacity(name.len() + 2);
-        put_name(&mut quoted, name);
+        put_name(&mut quoted, &self.decoded(name));
         self.write(start, &quoted);
         self.last = Last::Named;
     }

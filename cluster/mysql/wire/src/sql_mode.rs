@@ -76,6 +76,7 @@ impl SqlMode {
                 ..Modes::read(text)
             },
             rules: Rules {
+                latin1: false,
                 ansi_quotes: has("ANSI_QUOTES"),
                 no_escapes: has("NO_BACKSLASH_ESCAPES"),
                 pipes_as_or: !has("PIPES_AS_CONCAT"),

@@ -11,6 +11,7 @@
 use std::io::Write;
 
 use tidegate_mysql_functions::convert::print_fixed;
+use tidegate_mysql_functions::wide;
 use tidegate_mysql_schema::types::{Column, ColumnKind, flags, wire};
 use tidegate_sql::Value;
 
@@ -21,7 +22,10 @@ pub const FREE: u8 = 31;
 /// Collation number of text,
 const TEXT: u16 = 255;
 /// and of bytes and numbers.
-const BYTES: u16 = 63;
+pub(crate) const BYTES: u16 = 63;
+
+/// That of `latin1_swedish_ci`.
+pub(crate) const LATIN1: u16 = 8;
 
 /// A type of text, for whatever is not known better.
 pub const ANY_TEXT: ColumnKind = kind(wire::VAR_STRING, 1_020, FREE, TEXT);
@@ -67,6 +71,15 @@ pub fn kind_of<'a>(values: impl Iterator<Item = &'a Value>) -> ColumnKind {
 pub fn settle(columns: &mut [Column], rows: &[Vec<Value>]) {
     for (at, column) in columns.iter_mut().enumerate() {
         let mut values = rows.iter().filter_map(|row| row.get(at));
+        // A computed whole number is signed until a value shows otherwise.
+        if column.kind.wire == wire::LONGLONG
+            && values.clone().any(|value| wide::of_blob(value).is_some())
+        {
+            column.kind.flags |= flags::UNSIGNED;
+            if !values.clone().all(|value| fits(&column.kind, value)) {
+                column.kind.wire = wire::DECIMAL;
+            }
+        }
         if let Some(odd) = values.find(|value| !fits(&column.kind, value)) {
             let is_blob = matches!(odd, Value::Blob(_));
             column.kind = if is_blob {
@@ -100,6 +113,7 @@ fn fits(kind: &ColumnKind, value: &Value) -> bool {
     };
     match value {
         Value::Null => true,
+        Value::Blob(_) => is_unsigned && bits == 64 && wide::unsigned_of_blob(value).is_some(),
         Value::Integer(number) if is_unsigned => {
             *number >= 0 && (bits == 64 || number >> bits == 0)
         }
@@ -116,7 +130,7 @@ pub fn put_text(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
     match value {
         Value::Null => out.push(0xfb),
         Value::Text(text) => put_sized(out, text.as_bytes()),
-        Value::Blob(bytes) => put_sized(out, bytes),
+        Value::Blob(bytes) => put_sized(out, wide_number(value, kind).as_ref().unwrap_or(bytes)),
         Value::Integer(_) | Value::Real(_) => {
             // No number is longer than a length of one byte can say, but for a DECIMAL of a huge double.
             let start = out.len();
@@ -133,6 +147,24 @@ pub fn put_text(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
             }
         }
     }
+}
+
+/// How a number looks that is stored as a blob of its digits.
+pub fn wide_number(value: &Value, kind: &ColumnKind) -> Option<Vec<u8>> {
+    let is_filled = kind.flags & flags::ZEROFILL != 0;
+    let width = if is_filled { kind.length as usize } else { 0 };
+    Some(match kind.wire {
+        wire::BIT => wide::unsigned_of_blob(value)?.to_be_bytes().to_vec(),
+        wire::LONGLONG => format!("{:0width$}", wide::unsigned_of_blob(value)?).into_bytes(),
+        wire::DECIMAL => {
+            let scale = u32::from(kind.decimals);
+            wide::of_blob(value)?
+                .rounded(scale)
+                .print(scale)
+                .into_bytes()
+        }
+        _ => return None,
+    })
 }
 
 fn number(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
@@ -193,7 +225,7 @@ fn free(out: &mut Vec<u8>, number: f64) {
 pub fn put_binary(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
     let number = match value {
         Value::Integer(number) => *number,
-        _ => 0,
+        other => wide::unsigned_of_blob(other).map_or(0, u64::cast_signed),
     };
     let double = match value {
         Value::Real(number) => *number,

@@ -8,6 +8,7 @@
 
 use std::time::Duration;
 
+use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::types::{Modes, MysqlError};
 use tidegate_sql::Value;
 
@@ -160,7 +161,7 @@ pub struct Variables {
     /// All of the server's, by name in order.
     system: Vec<(String, String)>,
     mode: SqlMode,
-    zone_s: i32,
+    zone: Zone,
     usual: Usual,
 }
 
@@ -191,6 +192,10 @@ pub struct Usual {
     pub statement_time_max: Option<Duration>,
     /// `long_query_time`.
     pub slow_from: Duration,
+    /// `character_set_client` is latin1.
+    pub sends_latin1: bool,
+    /// `character_set_results` is latin1.
+    pub reads_latin1: bool,
 }
 
 impl Variables {
@@ -205,7 +210,7 @@ impl Variables {
         let mut variables = Self {
             system: system.collect(),
             mode: SqlMode::default(),
-            zone_s: 0,
+            zone: Zone::Fixed(0),
             usual: Usual::default(),
         };
         variables.read_usual();
@@ -267,12 +272,26 @@ impl Variables {
 
     /// and about strings.
     pub fn rules(&self) -> Rules {
-        self.mode.rules
+        Rules {
+            latin1: self.usual.sends_latin1,
+            ..self.mode.rules
+        }
     }
 
-    /// Seconds that the session's zone is ahead of UTC.
-    pub fn zone_s(&self) -> i32 {
-        self.zone_s
+    /// The session's time zone.
+    pub fn zone(&self) -> &Zone {
+        &self.zone
+    }
+
+    /// Its name, unless its times are those of UTC.
+    pub fn zone_name(&self) -> Option<&str> {
+        (!self.zone.is_utc()).then(|| self.system("time_zone"))?
+    }
+
+    /// `collation_connection`, unless that is the default.
+    pub fn collation(&self) -> Option<&str> {
+        let collation = self.system("collation_connection");
+        collation.filter(|name| *name != "utf8mb4_0900_ai_ci")
     }
 
     /// A variable of the server, as text.
@@ -343,6 +362,8 @@ impl Variables {
             .map(Duration::from_millis);
         let statement_time = time_limit::seconds(text("max_statement_time"));
         self.usual = Usual {
+            sends_latin1: text("character_set_client").eq_ignore_ascii_case("latin1"),
+            reads_latin1: text("character_set_results").eq_ignore_ascii_case("latin1"),
             is_concurrent: text("tidegate_transactions").eq_ignore_ascii_case("concurrent"),
             lock_wait: Duration::from_secs(
                 text("innodb_lock_wait_timeout").parse().unwrap_or_default(),
@@ -362,12 +383,8 @@ impl Variables {
         };
     }
 
-    /// An offset, or UTC, in which this server lives. Names would need tables of zones.
     fn set_zone(&mut self, text: &str) -> Option<String> {
-        self.zone_s = match text.to_ascii_uppercase().as_str() {
-            "SYSTEM" | "UTC" => 0,
-            _ => offset(text)?,
-        };
+        self.zone = Zone::named(text)?;
         Some(text.to_owned())
     }
 
@@ -377,19 +394,6 @@ impl Variables {
             .binary_search_by(|(known, _)| known.as_str().cmp(name));
         found.ok()
     }
-}
-
-/// `+05:30` in seconds, between the ends of the world.
-fn offset(text: &str) -> Option<i32> {
-    let (sign, text) = match text.split_at_checked(1)? {
-        ("+", text) => (1, text),
-        ("-", text) => (-1, text),
-        _ => return None,
-    };
-    let (hours, minutes) = text.split_once(':')?;
-    let (hours, minutes): (i32, i32) = (hours.parse().ok()?, minutes.parse().ok()?);
-    let is_good = (0..=14).contains(&hours) && (0..60).contains(&minutes);
-    is_good.then_some(sign * (hours * 3_600 + minutes * 60))
 }
 
 fn switch(text: &str) -> Option<&'static str> {
@@ -444,7 +448,7 @@ fn wrong(name: &str, text: &str, rule: Rule) -> MysqlError {
     match rule {
         Rule::Zone => {
             let message = format!(
-                "Unknown or incorrect time zone: '{text}' (use an offset such as '+02:00', or UTC)"
+                "Unknown or incorrect time zone: '{text}' (use a name such as 'Europe/Berlin', or an offset such as '+02:00')"
             );
             MysqlError::new(1298, "HY000", message)
         }
@@ -496,8 +500,8 @@ mod tests {
         let mut variables = Variables::new(&[]);
         for (name, value, number) in [
             ("time_zone", "+05:30", 0),
-            ("time_zone", "Europe/Berlin", 1298),
-            ("character_set_client", "latin1", 1115),
+            ("time_zone", "Europe/Atlantis", 1298),
+            ("character_set_client", "latin2", 1115),
             ("autocommit", "OFF", 0),
             ("autocommit", "perhaps", 1231),
             ("sql_select_limit", "-5", 1231),
@@ -513,7 +517,7 @@ mod tests {
             );
         }
         assert_eq!(
-            (variables.zone_s(), variables.usual().autocommit),
+            (variables.zone().offset_at(0), variables.usual().autocommit),
             (19_800, false)
         );
     }

@@ -65,4 +65,3 @@ SELECT s, b, i, t = b'11', u, b'1000001', b'11' + 1 FROM bits
 => 'A' | x'FF01' | '5' | '1' | '9223372036854775807' | 'A' | '4'
 INSERT INTO bits (u) VALUES (0xFFFFFFFFFFFFFFFF)
 => 1 affected
-=! error 1264

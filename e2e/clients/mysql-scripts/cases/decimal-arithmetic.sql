@@ -29,13 +29,10 @@ DELETE FROM t WHERE p % 0.05 = 0
 => 2 affected
 UPDATE t SET d = d + 0.000000000000000001 WHERE id = 4
 => 1 affected
-=! error 1264
 UPDATE t SET d = GREATEST(d + 0.000000000000000001, 0) WHERE id = 2
 => 1 affected
-=! error 1264
 INSERT INTO t (id, d) SELECT 5, 100 + 0.000000000000000001
 => 1 affected
-=! error 1264
 -- Declared digits decide what a FLOAT or a DOUBLE equals.
 CREATE TABLE f (a FLOAT(7, 2), b DOUBLE(9, 3), c FLOAT, KEY (a))
 => ok
@@ -57,4 +54,3 @@ INSERT INTO s (n) SELECT (n | 8) & 255 FROM s
 => 1 affected
 UPDATE s SET n = n | 8
 => error 1264
-=! error 1690

@@ -1,5 +1,6 @@
 -- Texts that differ only behind a NUL, where an index or the engine's collation would decide.
 CREATE TABLE t (id INT PRIMARY KEY, g INT, k VARCHAR(20), p VARCHAR(20), b VARBINARY(9), KEY (k), KEY (b, k))
+  COLLATE utf8mb4_general_nopad_ci
 => ok
 INSERT INTO t VALUES (1, 1, 'a\0c', 'a\0c', 'x'), (2, 1, 'a\0bb', 'a\0bb', 'x'), (3, 2, 'A\0D', 'A\0D', 'x'),
   (4, 2, 'a\0a', 'a\0a', 'x'), (5, 3, NULL, NULL, 'x'), (6, 3, 'b', 'a%{01}', 'y'), (7, 3, 'B', 'a\0%{0102}', 'y')
@@ -113,7 +114,7 @@ SELECT * FROM child ORDER BY id
 => '1' | x'410042'
 => '2' | 'c'
 ALTER TABLE t ADD FOREIGN KEY (k) REFERENCES parent (k)
-=> error 1452
+=> error 1005
 CREATE TABLE loose (k VARCHAR(20))
 => ok
 INSERT INTO loose VALUES ('a\0c')

@@ -46,7 +46,6 @@ SELECT @long
 => '0.12345678901234567891'
 INSERT INTO t (d) VALUES (@long)
 => 1 affected
-=! error 1264
 -- All values are computed first, and an error sets none of them.
 SET @p = 1, @q = 2
 => ok

@@ -21,19 +21,14 @@ SELECT column_default FROM information_schema.columns WHERE table_schema = DATAB
 => '18446744073709551615'
 INSERT INTO w (n, b) VALUES (3, 1)
 => 1 affected
-=! error 1264
 INSERT IGNORE INTO w (n, a) VALUES (4, 1)
 => 1 affected
-=! error 1264
 INSERT INTO w VALUES (5, DEFAULT, 1)
 => 1 affected
-=! error 1264
 UPDATE w SET b = DEFAULT WHERE n = 1
 => 1 affected
-=! error 1264
 ALTER TABLE w ADD c DECIMAL(20, 10) DEFAULT 7000000001.0000000007
 => ok
-=! error 1264
 CREATE TABLE x (n INT)
 => ok
 ALTER TABLE x ADD c DECIMAL(20, 10) DEFAULT 7000000001.0000000007

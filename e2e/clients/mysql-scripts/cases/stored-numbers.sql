@@ -11,10 +11,8 @@ INSERT INTO u VALUES ('9223372036854775807')
 => 1 affected
 INSERT INTO u VALUES ('9223372036854775900')
 => 1 affected
-=! error 1264
 INSERT INTO u VALUES (1e19)
 => 1 affected
-=! error 1264
 INSERT INTO i VALUES (1, '9223372036854775808')
 => error 1264
 INSERT INTO i VALUES (1, '-9223372036854775809')
@@ -77,38 +75,29 @@ SELECT n, b, c, m FROM d ORDER BY n
 => '5' | '1.0000000000' | NULL | '1.00'
 INSERT INTO d (n, b) VALUES (7, 7000000001.0000000007)
 => 1 affected
-=! error 1264
 INSERT INTO d (n, b) VALUES (7, '7000000001.0000000007')
 => 1 affected
-=! error 1264
 INSERT INTO d (n, c) VALUES (7, '100000000000000000000001')
 => 1 affected
-=! error 1264
 INSERT INTO f (n, a) VALUES (1, 1e39)
 => error 1264
 INSERT INTO f (n, b) VALUES (1, '1e999')
 => error 1264
 INSERT INTO f (n, c) VALUES (1, x'FFFFFFFFFFFFFFFF')
 => 1 affected
-=! error 1264
 DELETE FROM f
 => 1 affected
-=! 0 affected
 -- Without strict mode a number is cut as in MariaDB, and in no other way.
 SET sql_mode = ''
 => ok
 REPLACE INTO u VALUES ('10000000000000000001'), ('17000000000000000002')
 => 2 affected
-=! error 1264
 INSERT IGNORE INTO u VALUES ('99999999999999999999999')
 => 1 affected
-=! error 1264
 INSERT INTO d (n, b) VALUES (8, '7000000001.0000000007')
 => 1 affected
-=! error 1264
 INSERT INTO d (n, b) VALUES (8, 1e15)
 => 1 affected
-=! error 1264
 INSERT INTO d (n, m) VALUES (9, 1e15), (9, '-12345.6x'), (9, 'x')
 => 3 affected
 SELECT m FROM d WHERE n = 9 ORDER BY m
@@ -137,10 +126,7 @@ SELECT a FROM s
 => '19.990000000000000000000000000000'
 ALTER TABLE s MODIFY b BIGINT UNSIGNED
 => ok
-=! error 1264
 ALTER TABLE s MODIFY c DECIMAL(20, 10)
 => ok
-=! error 1264
 SELECT b, c FROM s
 => '9223372036854775807' | '7000000001.0000000007'
-=! '17000000000000000002' | '7000000001.0000000007'

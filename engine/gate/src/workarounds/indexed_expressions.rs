@@ -10,6 +10,7 @@ use super::forms::bare;
 use super::no_hash_join::{add, guard_of};
 use super::scope::Scope;
 use crate::error::Result;
+use crate::functions::is_kept_out_of_schemas;
 use crate::walk::{self, Visitor};
 
 /// Rewrites a SELECT whose parts are rewritten.
@@ -42,12 +43,24 @@ pub(super) fn fix(
     let is_sorted = groups.chain(sorted).any(|term| match bare(term) {
         Expr::Id(_) => !scope.is_column_here(bare(term)),
         Expr::Qualified(..) | Expr::DoublyQualified(..) => false,
-        _ => true,
+        other => !is_never_indexed(other),
     });
     if !equalities.0 && !is_sorted {
         return Ok(false);
     }
     add(where_clause, &guard)
+}
+
+/// True for a call, on columns and constants, of a function that no index may have.
+fn is_never_indexed(expr: &Expr) -> bool {
+    let is_simple = |arg: &Expr| {
+        matches!(
+            arg,
+            Expr::Qualified(..) | Expr::Literal(_) | Expr::Variable(_)
+        )
+    };
+    matches!(expr, Expr::FunctionCall { name, args, .. }
+        if is_kept_out_of_schemas(name.as_str()) && args.iter().all(|arg| is_simple(arg)))
 }
 
 /// Looks for something that equals the result of an expression.
@@ -57,15 +70,16 @@ impl Visitor for Equalities {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         if let Expr::Binary(left, Operator::Equals, right) = expr {
             self.0 |= [left, right].iter().any(|side| {
-                !matches!(
-                    bare(side),
-                    Expr::Id(_)
-                        | Expr::Qualified(..)
-                        | Expr::DoublyQualified(..)
-                        | Expr::Literal(_)
-                        | Expr::Variable(_)
-                        | Expr::Subquery(_)
-                )
+                !is_never_indexed(bare(side))
+                    && !matches!(
+                        bare(side),
+                        Expr::Id(_)
+                            | Expr::Qualified(..)
+                            | Expr::DoublyQualified(..)
+                            | Expr::Literal(_)
+                            | Expr::Variable(_)
+                            | Expr::Subquery(_)
+                    )
             });
         }
         Ok(())

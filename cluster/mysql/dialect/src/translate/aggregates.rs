@@ -9,13 +9,15 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_sql::forms::DECIMAL;
 
 use super::Translator;
 use super::calls::{arguments, clauses, is_distinct};
+use super::keys;
 use super::sql::{Joined, Sql, compose};
 use super::strings::{Strings, concatenated};
 use super::typed::Typed;
-use super::value_type::Type;
+use super::value_type::{Collation, Type};
 
 impl Translator<'_> {
     /// `None` for a name that is no aggregate. `over` is its window clause, if it has one.
@@ -88,6 +90,11 @@ impl Translator<'_> {
                 let function = if name == "max" { name } else { "min" };
                 let sql = match arg.class {
                     Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
+                    _ if let Some(mark) = arg.mark() => {
+                        keys::extreme(std::slice::from_ref(&arg), &mark, |value| {
+                            of(function, value)
+                        })
+                    }
                     _ if name != "any_value" && arg.needs_folding() => {
                         self.extreme_text(&arg, |text| of(function, text))
                     }
@@ -110,7 +117,10 @@ impl Translator<'_> {
             }
             "stddev_samp" => Typed::new(of("stddev", arg.number()), Class::Double),
             "json_arrayagg" => Typed::new(
-                compose("mysql_json(json_group_array({}){over})", &[&arg.sql, &over]),
+                compose(
+                    "mysql_json(json_group_array({}){over})",
+                    &[&arg.in_json(), &over],
+                ),
                 Class::Json,
             ),
             _ => {
@@ -203,6 +213,12 @@ impl Translator<'_> {
                 row.push(key);
                 directions.push(if is_descending(by) { '-' } else { '+' });
             }
+            if let (Collation::Unicode(weights), true) = (strings.of_result(), is_distinct(list)) {
+                // Its key follows, for telling equal ones.
+                let key = concatenated(&args).key(&weights.to_string());
+                row.push(compose("hex({})", &[&key]));
+                directions.replace_range(..1, "k");
+            }
             let rows = compose("json_group_array(json_array({}))", &[&row.joined(", ")]);
             compose(
                 "mysql_joined({rows}, {separator}, '{directions}')",
@@ -226,6 +242,8 @@ fn as_json_key(typed: &Typed) -> Sql {
     match typed.class {
         _ if typed.members.is_some() => typed.number(),
         Class::Time => typed.number(),
+        _ if let Some(mark) = typed.mark() => compose("mysql_hex({})", &[&typed.key(&mark)]),
+        _ if typed.may_be_digits() => compose("mysql_hex({})", &[&typed.key(DECIMAL)]),
         _ if Strings::of([typed]).counts_case => compose("mysql_hex({})", &[&typed.blob()]),
         Class::Text => compose("lower({})", &[&typed.sql]),
         _ => typed.identity(),

@@ -19,7 +19,7 @@ use tidegate_sql::names;
 use super::alter_syntax::{Alteration, Clause, Reader};
 use super::create::{check_name, check_names, drop_key, index_steps, next_id_steps};
 use super::table_change::{Change, unknown_key};
-use super::{Translator, ddl};
+use super::{Translator, ddl, upgrade};
 
 /// `words` are those behind `ALTER TABLE`.
 pub fn alter_table(words: &[Token], context: &Context<'_>) -> Result<Plan, MysqlError> {
@@ -30,7 +30,7 @@ pub fn alter_table(words: &[Token], context: &Context<'_>) -> Result<Plan, Mysql
 impl Translator<'_> {
     fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, MysqlError> {
         let old = self.table(&alter.table)?.clone();
-        let mut change = Change::new(&old, &alter.options)?;
+        let mut change = Change::new(&old, &alter.options, self.context.definitions)?;
         for clause in &alter.clauses {
             match clause {
                 Clause::Operation(operation) => self.alter(&mut change, operation)?,
@@ -39,6 +39,14 @@ impl Translator<'_> {
             }
         }
         change.convert(&alter.options);
+        if alter.options.force {
+            if !self.context.definitions.has_current_forms() {
+                return Err(MysqlError::unsupported(
+                    "ALTER TABLE … FORCE while a node runs release 0.1.0, or has not connected since its upgrade",
+                ));
+            }
+            change.upgrade(self.context.definitions);
+        }
         // Dumps send `DISABLE KEYS` for each table, which must not cost a change of the schema.
         if alter.clauses.is_empty() && change.new == old {
             return Ok(Plan::Nothing);
@@ -49,13 +57,19 @@ impl Translator<'_> {
             mut steps,
             rebuild,
             rename,
+            ..
         } = change;
         new.settle()?;
         check_names(&new)?;
         self.check_keys_stay(&new)?;
+        upgrade::check_foreign_keys(&new, self.context.definitions)?;
         if rebuild {
             steps = self.rebuild(&old, &new, &from)?;
         }
+        if alter.options.force && alter.clauses.is_empty() {
+            steps.splice(..0, upgrade::collision_checks(&old, &new));
+        }
+        steps.splice(..0, upgrade::probe(&new));
         if let Some(next) = new
             .next_id
             .take()

@@ -45,6 +45,8 @@ pub(super) struct Options {
     pub engine: Option<String>,
     pub comment: Option<String>,
     pub next_id: Option<i64>,
+    /// `FORCE`
+    pub force: bool,
 }
 
 /// A change of columns, keys or the table's name.
@@ -151,11 +153,12 @@ impl Reader {
             options.next_id = Some(next);
         } else if STORAGE.iter().any(|word| self.take(&[word])) {
             self.value()?;
+        } else if self.take(&["FORCE"]) {
+            options.force = true;
         } else {
             return Ok(self.charset(&mut options.default)?
                 || self.take(&["ENABLE", "KEYS"])
-                || self.take(&["DISABLE", "KEYS"])
-                || self.take(&["FORCE"]));
+                || self.take(&["DISABLE", "KEYS"]));
         }
         Ok(true)
     }

@@ -1,7 +1,7 @@
 //! Calls that are one expression of their arguments.
 //!
 //! In a template `$1` is the first argument as it is, `#1` the same as a number and `&1` as text; `*` stands
-//! for all of them as text. `@1` is the first one as a time of day.
+//! for all of them as text. `@1` is the first one as a time of day, and `~1` as a number with all its digits.
 
 /// Name, fewest and most arguments, template, class of the result.
 pub(super) type Row = (&'static str, usize, usize, &'static str, Class);
@@ -58,8 +58,8 @@ pub(super) const CALLS: &[Row] = &[
     ("inet_aton", 1, 1, "mysql_inet_aton(&1)", Integer),
     ("inet_ntoa", 1, 1, "mysql_inet_ntoa(#1)", Text),
     ("conv", 3, 3, "mysql_conv(&1, #2, #3)", Text),
-    ("bin", 1, 1, "mysql_conv(#1, 10, 2)", Text),
-    ("oct", 1, 1, "mysql_conv(#1, 10, 8)", Text),
+    ("bin", 1, 1, "mysql_conv(~1, 10, 2)", Text),
+    ("oct", 1, 1, "mysql_conv(~1, 10, 8)", Text),
     ("sqrt", 1, 1, "sqrt(#1)", Double),
     ("pow", 2, 2, "pow(#1, #2)", Double),
     ("power", 2, 2, "pow(#1, #2)", Double),

@@ -16,7 +16,7 @@ use super::value_type::Collation;
 
 use Class::{Decimal, Double, Integer, Json, Text};
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::definition::{Form, bare};
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 impl Translator<'_> {
@@ -185,6 +185,28 @@ impl Translator<'_> {
             ("floor", [a]) => whole("floor", a),
             ("isnull", [a]) => Typed::new(compose("({} IS NULL)", &[&a.operand()]), Integer),
             ("greatest" | "least", [_, _, ..]) => self.extreme(name, args),
+            ("abs", [a]) if a.form == Form::Unsigned => Typed::unsigned(compose(
+                "mysql_wide(mysql_decimal({}, 0, 'abs', 0, 0))",
+                &[&a.sql],
+            )),
+            ("hex", [a]) if a.form == Form::Unsigned => {
+                Typed::new(compose("mysql_conv({}, 10, 16)", &[&a.text()]), Text)
+            }
+            ("strcmp", [a, b])
+                if a.is_repeatable()
+                    && b.is_repeatable()
+                    && let Collation::Unicode(weights) = self.collation_between(&[a, b]) =>
+            {
+                let [a, b] = [a, b].map(|text| text.key(&weights.to_string()));
+                Typed::new(compose("(({a} > {b}) - ({a} < {b}))", &[&a, &b]), Integer)
+            }
+            (
+                "md5" | "sha" | "sha1" | "sha2" | "crc32" | "hex" | "length" | "octet_length"
+                | "to_base64",
+                [a, rest @ ..],
+            ) if a.class == Text && a.sql.as_stored().is_some() => {
+                self.plain_call(name, &[&[a.as_sent()], rest].concat())?
+            }
             ("abs", [a]) => {
                 if let Some(exact) = Self::signed_exactly("abs", a) {
                     return Ok(exact);
@@ -244,7 +266,12 @@ impl Translator<'_> {
         if name == "pi" {
             return Ok(made.with_decimals(6));
         }
-        Ok(made.with_collation(Collation::counting_case(keeps_case)))
+        let first = args
+            .first()
+            .filter(|arg| *class == Text && arg.class == Text);
+        Ok(made.with_collation(
+            first.map_or(Collation::counting_case(keeps_case), |arg| arg.collation),
+        ))
     }
 
     fn session_call(&mut self, name: &str, args: &[Typed]) -> Option<Typed> {
@@ -284,6 +311,11 @@ pub(super) fn wrong_count(name: &str) -> MysqlError {
 
 /// CEIL and FLOOR.
 pub(super) fn whole(function: &str, inner: &Typed) -> Typed {
+    match (inner.form, shortened(function, inner, &Sql::number(0))) {
+        (Form::Unsigned, _) => return Typed::unsigned(inner.operand()).over([inner]),
+        (Form::Decimal, Some(exact)) => return Typed::of_digits(exact, 0).over([inner]),
+        _ => {}
+    }
     let class = if inner.class == Double {
         Double
     } else {
@@ -315,7 +347,11 @@ fn rounded(name: &str, inner: &Typed, places: &Sql, digits: Option<i64>) -> Type
         _ => 31,
     });
     if let Some(exact) = shortened(name, inner, places) {
-        return Typed::of_digits(exact, digits).over([inner]);
+        return match class {
+            Integer => Typed::unsigned(Sql::of_digits(exact)),
+            _ => Typed::of_digits(exact, digits),
+        }
+        .over([inner]);
     }
     // Halves of doubles go to the even neighbour, those of decimals away from zero.
     let how = if class == Double && name == "round" {
@@ -345,14 +381,15 @@ fn fill(template: &'static str, args: &[Typed]) -> Sql {
         );
     }
     let (mut parts, mut rest) = (Vec::new(), template);
-    while let Some(at) = rest.find(['$', '#', '&', '@']) {
+    while let Some(at) = rest.find(['$', '#', '&', '@', '~']) {
         let [letter, digit] = [rest.as_bytes()[at], rest.as_bytes()[at + 1]];
         let arg = &args[usize::from(digit - b'1')];
         parts.push(Sql::fixed(&rest[..at]));
         parts.push(match letter {
-            b'$' => arg.sql.clone(),
+            b'$' => arg.argument(),
             b'@' => arg.clock(),
-            b'#' => arg.number(),
+            b'~' if arg.may_be_digits() => arg.argument(),
+            b'#' | b'~' => arg.number(),
             _ => arg.text(),
         });
         rest = &rest[at + 2..];

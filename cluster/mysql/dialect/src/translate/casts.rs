@@ -1,9 +1,11 @@
 //! CAST and CONVERT.
 
 use sqlparser::ast::{DataType, Expr};
-use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
+use tidegate_mysql_functions::exact::DOUBLE_DIGITS;
+use tidegate_mysql_functions::fit::{ALL_DIGITS, ColumnLimit, Fit};
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::types::{Content, MysqlError, flags};
 
 use super::Translator;
@@ -21,6 +23,9 @@ impl Translator<'_> {
             T::Unsigned | T::UnsignedInteger => {
                 let mut unsigned = Type::of(Class::Integer);
                 unsigned.kind.flags |= flags::UNSIGNED;
+                if self.has_all_functions() {
+                    unsigned.form = Form::Unsigned;
+                }
                 unsigned
             }
             T::Signed | T::SignedInteger | T::BigInt(None) | T::Int(None) | T::Integer(None) => {
@@ -45,8 +50,14 @@ impl Translator<'_> {
 
     /// It cuts, and never fails.
     fn cast_to_size(&mut self, value: &Typed, declared: &ColumnType) -> Result<Typed, MysqlError> {
-        let to = Type::declared(declared).computed();
-        let size = declared.size.and_then(|size| u32::try_from(size).ok());
+        let mut to = Type::declared(declared).computed();
+        let mut size = declared.size.and_then(|size| u32::try_from(size).ok());
+        if to.class == Class::Decimal
+            && size > Some(DOUBLE_DIGITS as u32)
+            && self.has_all_functions()
+        {
+            (to.form, size) = (Form::Decimal, size.map(|size| size + ALL_DIGITS));
+        }
         let length = declared.size.unwrap_or(u64::from(u32::MAX));
         let limit = match to.class {
             Class::Moment => return Ok(self.cast_value(value, to)),

@@ -10,11 +10,13 @@ use tidegate_mysql_schema::types::{Content, MysqlError};
 
 use super::budget::too_complex;
 use super::convert::{Purpose, compared_as};
+use super::decoding::is_zoned;
 use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
-use super::sets::{column_at, with_further_columns};
+use super::sets::{column_at, numbered, with_further_columns};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed};
+use super::value_type::Collation;
 use super::{Translator, Variant};
 
 /// The longest operand of BETWEEN that holds another one. The engine's work doubles with each such level.
@@ -41,6 +43,25 @@ impl Translator<'_> {
         let is_repeatable = left.is_repeatable() && right.is_repeatable();
         if is_equality {
             self.note_equality(left, right);
+        }
+        if let Some((a, b)) = self.both_in_utc(left, right) {
+            let checks = [
+                self.time_check(left, operator, right),
+                self.time_check(right, operator, left),
+            ];
+            let mut all = Vec::from_iter(checks.into_iter().flatten());
+            all.push(self.compare(&a, operator, &b)?.sql);
+            return Ok(
+                Typed::new(compose("({})", &[&all.joined(" AND ")]), Class::Integer)
+                    .over([left, right]),
+            );
+        }
+        if let Some((a, b)) = self.keys_between(left, right) {
+            self.spend(left.size() + right.size())?;
+            let sql = compose("{} {} {}", &[&a, &operator, &b]);
+            return Ok(Typed::new(sql, Class::Integer)
+                .bound(Bond::Operator)
+                .over([left, right]));
         }
         let is_column = |side: &Typed| side.has_collation() || side.is_derived();
         let (a, b) = match is_equality || operator == "<>" {
@@ -95,6 +116,12 @@ impl Translator<'_> {
     /// Both sides as one kind of value, with the collation that holds between them.
     fn harmonized(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
         self.spend(left.size() + right.size())?;
+        if let Some((a, b)) = self.both_in_utc(left, right) {
+            return self.harmonized(&a, &b);
+        }
+        if let Some(keys) = self.keys_between(left, right) {
+            return Ok(keys);
+        }
         if !left.is_string() || !right.is_string() {
             let common = compared_as(left, right)?;
             let a = self.convert(left, &common, Purpose::Compare(right));
@@ -120,7 +147,8 @@ impl Translator<'_> {
         right: &Typed,
     ) -> Result<(Sql, Sql), MysqlError> {
         let harmonized = self.harmonized(left, right)?;
-        Ok(match are_ordered_as_blobs(left, right) {
+        let has_keys = self.keys_between(left, right).is_some();
+        Ok(match are_ordered_as_blobs(left, right) && !has_keys {
             true => (left.blob(), right.blob()),
             false => harmonized,
         })
@@ -199,6 +227,15 @@ impl Translator<'_> {
 
     /// `NULLIF(value, other)`
     pub(super) fn null_if(&mut self, value: &Typed, other: &Typed) -> Result<Sql, MysqlError> {
+        if let Some(mark) = value.mark().filter(|_| !value.is_repeatable())
+            && let Some((own, key)) = self.keys_between(value, other)
+            && own == value.key(&mark)
+        {
+            return Ok(compose(
+                "mysql_key_nullif({}, '{}', {})",
+                &[&value.sql, &mark, &key],
+            ));
+        }
         if !value.is_repeatable() {
             let (a, b) = self.harmonized(value, other)?;
             let bare = value.operand();
@@ -235,6 +272,7 @@ impl Translator<'_> {
         let has_ranges = (expr.class == Class::Bytes || self.unconverted(&expr).is_some())
             && self.is_indexed(&expr)
             || may_lack_fraction(&expr)
+            || is_zoned(&expr)
             || (self.time_checks != TimeChecks::None && expr.class.is_time());
         let sql = if left == again && !is_nested && !has_ranges {
             compose(
@@ -263,10 +301,12 @@ impl Translator<'_> {
         if let Expr::Tuple(parts) = expr {
             return self.rows_in_list(parts, list, negated);
         }
+        let is_required = self.is_required(expr);
         let expr = self.expression(expr)?;
         let all = self.expressions(list)?;
         let not = if negated { "NOT " } else { "" };
         let is_sought = !negated
+            && !is_zoned(&expr)
             && may_lack_fraction(&expr)
             && self.unconverted(&expr).is_none()
             && all.len() <= SOUGHT_MOMENTS_MAX
@@ -278,6 +318,9 @@ impl Translator<'_> {
             if expr.class == Class::Double {
                 return self.compare(&expr, if negated { "<>" } else { "=" }, only);
             }
+        }
+        if let Some(made) = self.keys_in_list((&expr, is_required), &all, not) {
+            return Ok(made);
         }
         let is_unknown =
             |value: &Typed| value.content.is_none() && may_differ_behind_nul(&expr, value);
@@ -359,12 +402,14 @@ impl Translator<'_> {
         if let Expr::Tuple(parts) = expr {
             return self.row_in_subquery(parts, query, not);
         }
+        let is_required = self.is_required(expr);
         let mut left = self.expression(expr)?;
         let (sql, field) = self.subquery_of_one(query)?;
         if left.is_binary()
             && left.is_string()
             && field.ty.class == Class::Text
             && !field.ty.is_binary()
+            && left.sql.as_stored().is_none()
         {
             // A COLLATE in the subquery would override that of a column.
             left.shape = Shape::Made;
@@ -379,8 +424,13 @@ impl Translator<'_> {
             ),
         };
         let both_forms = self.in_both_forms(&left, &b, &sql);
-        let sql = if let Some(query) = both_forms.filter(|_| are_moments(&left, &right)) {
-            compose("{} {not}IN ({query})", &[&left.sql, &not, &query])
+        let sql = if self.keys_between(&left, &right).is_some() {
+            let keys = compose("SELECT {} AS \"k\" FROM ({})", &[&b, &sql]);
+            let is_own = is_required && left.own_key().as_ref() == Some(&a);
+            let sought = self.rows_with_keys(&left, &keys).filter(|_| is_own);
+            sought.unwrap_or_else(|| among(&a, &b))
+        } else if let Some(query) = both_forms.filter(|_| are_moments(&left, &right)) {
+            compose("{} {not}IN ({query})", &[left.sql.bare(), &not, &query])
         } else if may_differ_behind_nul(&left, &right) {
             let exact = among(&left.folded(), &right.folded());
             // The first test is for an index.
@@ -411,11 +461,29 @@ impl Translator<'_> {
             let message = format!("Operand should contain {} column(s)", parts.len());
             return Err(MysqlError::new(1241, "21000", message));
         }
+        let lefts = self.expressions(parts)?;
+        let rights = fields.iter().enumerate();
+        let rights =
+            Vec::from_iter(rights.map(|(at, field)| Typed::of(column_at(at), field.ty.clone())));
+        let pairs = || lefts.iter().zip(&rights);
+        if pairs().any(|(a, b)| is_zoned(a) || self.keys_between(a, b).is_some()) {
+            let sides = pairs().map(|(a, b)| self.harmonized(a, b));
+            let (row, values): (Vec<Sql>, Vec<Sql>) = sides.collect::<Result<_, _>>()?;
+            let (row, values, rows) = (
+                row.joined(", "),
+                values.joined(", "),
+                numbered(&sql, fields.len()),
+            );
+            let sql = compose(
+                "({}) {}IN (SELECT {} FROM ({}))",
+                &[&row, &not, &values, &rows],
+            );
+            return Ok(Typed::new(sql, Class::Integer).bound(Bond::Operator));
+        }
         let mut row = Vec::with_capacity(parts.len());
         // Texts again by their bytes, on both sides.
         let (mut exact, mut further) = (Vec::new(), Vec::new());
-        for (at, (part, field)) in parts.iter().zip(&fields).enumerate() {
-            let mut left = self.expression(part)?;
+        for (at, (mut left, field)) in lefts.into_iter().zip(&fields).enumerate() {
             if left.class == field.ty.class && left.is_day() {
                 // The subquery's rows may hold the same unconverted default, and cannot be converted here.
                 left.origin = None;
@@ -492,7 +560,11 @@ fn within_scale(left: &Typed, operator: &str, right: &Typed) -> Option<Sql> {
 
 /// True for two texts that NOCASE may take for equal though they are not.
 fn may_differ_behind_nul(left: &Typed, right: &Typed) -> bool {
-    left.may_hold_nul() && right.may_hold_nul() && !Strings::of([left, right]).counts_case
+    let strings = Strings::of([left, right]);
+    left.may_hold_nul()
+        && right.may_hold_nul()
+        && !strings.counts_case
+        && strings.of_result() == Collation::Nocase
 }
 
 /// True for two strings that are compared by their bytes, when one may be stored as a blob.

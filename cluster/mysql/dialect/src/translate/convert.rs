@@ -8,11 +8,11 @@ use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, Parameter, flags};
 
-use super::Translator;
 use super::decimals::shortened;
 use super::sql::{Sql, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::{Family, Type};
+use super::{Translator, wide};
 
 /// What a value is converted for.
 #[derive(Debug, Clone, Copy)]
@@ -56,6 +56,7 @@ impl Translator<'_> {
                 Purpose::Compare(other) => self.compared_number(value, other),
                 Purpose::Store => stored_number(value, to),
                 Purpose::Cast => self.cast_number(value, to),
+                Purpose::Merge if to.may_be_digits() && value.may_be_digits() => value.operand(),
                 Purpose::Merge => value.number(),
             },
             F::Text | F::Bytes | F::Hex | F::Json | F::Members => to_string(value, to, purpose),
@@ -79,7 +80,7 @@ impl Translator<'_> {
                 _ => value.number(),
             },
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double | F::Null => {
-                value.operand()
+                value.number()
             }
             F::Hex | F::Members | F::Json | F::Date | F::Time | F::Moment => value.number(),
         }
@@ -96,6 +97,17 @@ impl Translator<'_> {
 
     fn cast_number(&self, value: &Typed, to: &Type) -> Sql {
         use Family as F;
+        let may_be_large = value.may_be_digits() || value.is_string() || to.may_be_digits();
+        if to.class == Class::Integer && may_be_large && self.has_all_functions() {
+            let number = match value.shape {
+                Shape::Number(_) => compose("mysql_wide({}, 0)", &[&value.sql]),
+                _ => wide::whole(value),
+            };
+            return compose(
+                "mysql_wide_cast({}, {})",
+                &[&number, &u8::from(to.is_unsigned())],
+            );
+        }
         if to.class == Class::Integer {
             let function = if to.is_unsigned() {
                 "unsigned"
@@ -129,6 +141,9 @@ impl Translator<'_> {
             F::Year => Typed::new(compose("({} || '-00-00')", &[&value.text()]), Class::Text),
             F::Json => Typed::new(value.unquoted(), Class::Text),
             // A double cannot hold a datetime with its fraction.
+            F::Decimal if value.digits().is_none() && value.may_be_digits() => {
+                Typed::new(value.argument(), Class::Decimal)
+            }
             F::Decimal if value.is_long_constant() || value.digits().is_some() => {
                 Typed::new(value.with_all_digits(), Class::Text)
             }
@@ -185,7 +200,10 @@ fn stored_number(value: &Typed, to: &Type) -> Sql {
         F::Decimal if !is_bit && !is_year => value.digits().unwrap_or(&value.sql).clone(),
         // Where the engine's bit operators give a negative number, MySQL's give one beyond 2^63.
         F::Integer | F::Year | F::Bit
-            if value.is_unsigned() && value.origin.is_none() && !is_bit =>
+            if value.is_unsigned()
+                && value.origin.is_none()
+                && !is_bit
+                && !value.may_be_digits() =>
         {
             compose("mysql_unsigned({})", &[&value.sql])
         }
@@ -250,6 +268,9 @@ impl Typed {
                 &[value],
             ),
             F::Text | F::Bytes | F::Json => compose("mysql_number({})", &[value]),
+            F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
+                compose("mysql_number({})", &[value])
+            }
             F::Date | F::Time | F::Moment => compose("mysql_as_number({})", &[value]),
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double | F::Null => {
                 self.operand()
@@ -275,6 +296,15 @@ impl Typed {
                 &[&self.operand()],
             ),
             F::Float | F::Double => compose("mysql_text({})", &[value]),
+            F::Integer if is_filled && self.may_be_digits() => compose(
+                "mysql_pad({}, max({}, length({})), '0', 1)",
+                &[
+                    &self.argument(),
+                    &i64::from(self.kind.length),
+                    &self.argument(),
+                ],
+            ),
+            F::Integer | F::Bit if self.may_be_digits() => self.argument(),
             F::Integer | F::Year if is_filled => compose(
                 "(CASE WHEN {value} IS NOT NULL THEN printf('%0{}d', {value}) END)",
                 &[value, &i64::from(self.kind.length)],

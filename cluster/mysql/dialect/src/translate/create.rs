@@ -4,7 +4,9 @@ use sqlparser::ast::{
     CreateIndex, CreateTable, CreateTableLikeKind, ObjectName, ObjectType, Statement,
 };
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Table, bare, hex_literal};
+use tidegate_mysql_schema::definition::{
+    ColumnDefinition, DefaultValue, Form, Table, bare, hex_literal,
+};
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::keys::{Key, KeyKind, key_part};
 use tidegate_mysql_schema::mark::is_temporary;
@@ -13,7 +15,7 @@ use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
 use super::checks::check_sql;
-use super::{Translator, ddl};
+use super::{Translator, ddl, upgrade};
 
 impl Translator<'_> {
     pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, MysqlError> {
@@ -63,6 +65,7 @@ impl Translator<'_> {
             return Err(MysqlError::new(1113, "42000", message));
         }
         check_names(&table)?;
+        upgrade::set_forms(&mut table, self.context.definitions);
         for column in &mut table.columns {
             column.stored_binary = None;
             if create.like.is_none() {
@@ -240,7 +243,8 @@ impl Translator<'_> {
 
 /// The steps that make a table, with its indexes and its definition.
 pub fn create_steps(table: &Table) -> Result<Vec<Step>, MysqlError> {
-    let mut steps = vec![ddl(table_sql(table, &table.name)?)];
+    let mut steps = Vec::from_iter(upgrade::probe(table));
+    steps.push(ddl(table_sql(table, &table.name)?));
     steps.extend(index_steps(table));
     if let Some(next) = table.next_id {
         steps.extend(next_id_steps(&table.name, next));
@@ -416,7 +420,7 @@ pub(super) fn column_sql(table: &Table, column: &ColumnDefinition) -> String {
     if column.auto_increment {
         return format!("{name} INTEGER PRIMARY KEY AUTOINCREMENT");
     }
-    let mut sql = format!("{name} {}", column.kind.declared());
+    let mut sql = format!("{name} {}", column.declared());
     if column.kind.class() == Class::Text && !table.is_binary(column) {
         sql.push_str(" COLLATE NOCASE");
     }
@@ -432,13 +436,21 @@ pub(super) fn column_sql(table: &Table, column: &ColumnDefinition) -> String {
         Some(_) if column.inexact_default().is_some() => return sql,
         Some(DefaultValue::Text(text)) => text.clone(),
         // A blob there would count as another client's default, with which the table is not copied.
-        Some(DefaultValue::Bytes(_)) => return sql,
+        Some(DefaultValue::Bytes(_)) if column.form == Form::Plain => return sql,
+        Some(DefaultValue::Bytes(_)) => String::new(),
         None if column.nullable => return sql,
         None => match column.stored_zero() {
             Value::Text(zero) if column.kind.class() == Class::Moment => zero,
             _ => column.implicit_default().to_owned(),
         },
     };
+    match column.stored_default() {
+        Value::Blob(bytes) => return format!("{sql} DEFAULT {}", hex_literal(&bytes)),
+        Value::Text(text) if column.form == Form::Bytes => {
+            return format!("{sql} DEFAULT {}", hex_literal(text.as_bytes()));
+        }
+        _ => {}
+    }
     let is_number = column.kind.class().is_number() && text.parse::<f64>().is_ok();
     let value = if is_number {
         text

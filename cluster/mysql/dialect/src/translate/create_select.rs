@@ -37,6 +37,7 @@ impl Translator<'_> {
         let wanted = Vec::from_iter(selected.iter().map(|column| column.name.clone()));
         let mut table = Table::read_with(create, self.context.definitions.charset(), selected)?;
         check_names(&table)?;
+        super::upgrade::set_forms(&mut table, self.context.definitions);
         table
             .columns
             .iter_mut()
@@ -144,6 +145,7 @@ fn widest_type(typed: &Typed) -> ColumnType {
     ColumnType {
         size,
         scale,
+        unsigned: typed.class == Class::Integer && typed.may_be_digits() && typed.is_unsigned(),
         ..ColumnType::new(word)
     }
 }

@@ -9,6 +9,7 @@
 
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::Form;
 
 use super::convert::Purpose;
 use super::sql::{Sql, Trait, compose};
@@ -26,7 +27,9 @@ const CHOICES_MAX: usize = 16;
 impl Typed {
     /// A DECIMAL from an expression that gives its digits.
     pub fn of_digits(digits: Sql, scale: u8) -> Self {
-        Self::new(Sql::of_digits(digits), Class::Decimal).with_decimals(scale)
+        Self::new(Sql::of_digits(digits), Class::Decimal)
+            .with_decimals(scale)
+            .with_form_of_digits()
     }
 
     /// The expression that gives all digits, if it was computed exactly.
@@ -40,6 +43,7 @@ impl Typed {
     pub fn with_all_digits(&self) -> Sql {
         match self.digits() {
             Some(digits) => digits.to_owned(),
+            None if self.may_be_digits() => self.operand().marked(Trait::Wide),
             None if self.is_long_constant() => compose("'{}'", &[&self.sql]),
             None => self.number(),
         }
@@ -48,6 +52,7 @@ impl Typed {
     /// This column of a subquery, read as `source`. `has_digits` is what `query_with_digits` said.
     pub fn read_from(&self, source: Sql, has_digits: bool) -> Sql {
         match has_digits && self.digits().is_some() {
+            true if self.may_be_digits() => Sql::of_digits(source.marked(Trait::Wide)),
             true => Sql::of_digits(source),
             false => source,
         }
@@ -80,7 +85,7 @@ impl Typed {
     }
 
     fn needs_digits(&self) -> bool {
-        self.digits().is_some() || self.is_long_constant()
+        self.digits().is_some() || self.is_long_constant() || self.may_be_digits()
     }
 
     fn scale(&self) -> u8 {
@@ -135,7 +140,8 @@ impl Translator<'_> {
     /// GREATEST or LEAST, if it has digits to keep.
     pub(super) fn extreme_exactly(&self, name: &str, args: &[Typed], class: Class) -> Option<Sql> {
         let parts = Vec::from_iter(args);
-        if parts.len() > CHOICES_MAX || !self.chooses_digits(&parts, class) {
+        let is_wide = class == Class::Decimal && args.iter().any(|arg| arg.may_be_digits());
+        if parts.len() > CHOICES_MAX || !(is_wide || self.chooses_digits(&parts, class)) {
             return None;
         }
         let all = parts.iter().map(|part| part.as_digits());
@@ -162,7 +168,10 @@ impl Translator<'_> {
                     || a.needs_digits()
                     || b.needs_digits()
             }
-            Class::Integer => *op == Op::Divide && self.computes_stored_value(),
+            Class::Integer => {
+                *op == Op::Divide
+                    && (self.computes_stored_value() || a.may_be_digits() || b.may_be_digits())
+            }
             _ => false,
         };
         if !is_needed || self.variant == Variant::EarlierPrimary {
@@ -196,8 +205,9 @@ impl Translator<'_> {
             (_, Shape::Number(_)) => (b, a),
             _ => return double,
         };
-        let is_needed =
-            other.class == Class::Decimal && other.is_repeatable() && self.computes_stored_value();
+        let is_needed = (other.class == Class::Decimal || other.may_be_digits())
+            && other.is_repeatable()
+            && self.computes_stored_value();
         match self.exactly(a, op, b, Class::Decimal).filter(|_| is_needed) {
             Some(exact) => Typed {
                 sql: compose(
@@ -213,7 +223,9 @@ impl Translator<'_> {
 
     /// `negate` or `abs` of a value, if it has digits to keep.
     pub(super) fn signed_exactly(how: &str, inner: &Typed) -> Option<Typed> {
-        inner.digits()?;
+        if inner.digits().is_none() && inner.form != Form::Decimal {
+            return None;
+        }
         Some(Typed::of_digits(unary(how, inner), inner.scale()).over([inner]))
     }
 
@@ -224,7 +236,7 @@ impl Translator<'_> {
         arg: &Typed,
         of: impl Fn(&str, Sql) -> Sql,
     ) -> Option<Typed> {
-        if !self.is_write || self.variant == Variant::EarlierPrimary {
+        if !(self.is_write || arg.may_be_digits()) || self.variant == Variant::EarlierPrimary {
             return None;
         }
         let scale = arg.scale();
@@ -232,7 +244,13 @@ impl Translator<'_> {
             .digits()
             .is_some_and(|digits| digits.has(Trait::Quotient));
         let is_mean_of_digits = name == "avg" && arg.digits().is_some();
-        let (sum, least_scale) = if arg.is_wide() || has_quotient || is_mean_of_digits {
+        let (sum, least_scale) = if arg.may_be_digits() {
+            let sum = of("mysql_sum", arg.with_all_digits());
+            (
+                operation(&sum, arg.least_scale(), "same", &Sql::number(0), 0),
+                0,
+            )
+        } else if arg.is_wide() || has_quotient || is_mean_of_digits {
             let terms = of("group_concat", arg.as_digits());
             (compose("mysql_decimal_sum({terms})", &[&terms]), 0)
         } else if name == "avg" {
@@ -248,7 +266,13 @@ impl Translator<'_> {
         };
         Some(match name {
             "avg" => {
-                let mean = operation(&sum, least_scale, "/", &of("count", arg.number()), 0);
+                let mean = operation(
+                    &sum,
+                    least_scale,
+                    "/",
+                    &of("count", arg.with_all_digits()),
+                    0,
+                );
                 Typed::of_digits(mean, (scale + 4).min(30))
             }
             _ => Typed::of_digits(sum, scale),
@@ -256,9 +280,10 @@ impl Translator<'_> {
     }
 }
 
-/// ROUND or TRUNCATE of a value that has digits to keep.
+/// ROUND, TRUNCATE, FLOOR or CEIL of a value that has digits to keep.
 pub(super) fn shortened(name: &str, inner: &Typed, places: &Sql) -> Option<Sql> {
-    Some(operation(inner.digits()?, inner.scale(), name, places, 0))
+    let has_digits = inner.digits().is_some() || inner.may_be_digits();
+    has_digits.then(|| operation(&inner.with_all_digits(), inner.scale(), name, places, 0))
 }
 
 fn unary(how: &str, value: &Typed) -> Sql {

@@ -11,7 +11,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{ForeignKey, KeyKind};
 use tidegate_mysql_schema::types::{Answers, Content, MysqlError, Plan, Step};
-use tidegate_sql::names;
+use tidegate_sql::{forms, names};
 
 use super::Translator;
 use super::moments::may_lack_fraction;
@@ -22,6 +22,9 @@ use super::value_type::Collation;
 /// The length of a datetime with one digit behind the second.
 const WITH_FRACTION_BYTES: usize = 21;
 
+/// How the names of functions begin that an earlier primary lacks, and that a plan can do without.
+const NEWER_FUNCTIONS: [&str; 4] = ["mysql_decimal", "mysql_expect", "mysql_key", "mysql_wide"];
+
 /// Which of a statement's plans to make.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -30,7 +33,8 @@ pub enum Variant {
     Usual,
     /// For such values.
     Exact,
-    /// For a primary of an earlier release, which has neither exact decimals nor `mysql_expect`.
+    /// For a primary of an earlier release, which has neither exact decimals nor `mysql_expect`. Tables get the stored
+    /// forms of that release, so it also serves while a replica runs it.
     EarlierPrimary,
 }
 
@@ -41,7 +45,8 @@ impl Variant {
         match error.number {
             _ if self != Self::Usual => None,
             1235 if error.message == UNEXPECTED => Some(Self::Exact),
-            1305 if names("mysql_decimal") || names("mysql_expect") => Some(Self::EarlierPrimary),
+            1235 if names(forms::FEATURE) => Some(Self::EarlierPrimary),
+            1305 if NEWER_FUNCTIONS.into_iter().any(names) => Some(Self::EarlierPrimary),
             _ => None,
         }
     }

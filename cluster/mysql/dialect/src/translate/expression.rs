@@ -1,6 +1,7 @@
 //! Expressions: names, constants, conditions.
 
 use sqlparser::ast::{Expr, Ident, InTarget, Value as Literal};
+use tidegate_mysql_functions::collation::Collation as Weights;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, wire};
 use tidegate_sql::names;
@@ -8,6 +9,7 @@ use tidegate_sql::value::Value;
 
 use super::Translator;
 use super::budget::{EXPRESSION, NESTING_MAX, too_complex};
+use super::decoding::in_latin1;
 use super::select::not_one_column;
 use super::sql::{Sql, compose};
 use super::typed::{Bond, Shape, Typed};
@@ -28,7 +30,7 @@ impl Translator<'_> {
         self.depth += 1;
         let typed = self.node(bare);
         self.depth -= 1;
-        let typed = typed?;
+        let typed = typed?.with_form_of_digits();
         self.spend(EXPRESSION + typed.size())?;
         Ok(typed)
     }
@@ -195,7 +197,7 @@ impl Translator<'_> {
             .as_ref()
             .map_or(name, |origin| origin.column.as_str());
         Ok(Typed {
-            sql: compose("excluded.{}", &[&Sql::column("", own)]),
+            sql: (column.sql).with_stored(compose("excluded.{}", &[&Sql::column("", own)])),
             ..column
         })
     }
@@ -207,7 +209,9 @@ impl Translator<'_> {
 
     pub(super) fn literal(&mut self, value: &Literal) -> Result<Typed, MysqlError> {
         Ok(match value {
-            Literal::Number(text, _) => number(text)?,
+            Literal::Number(text, _) => {
+                self.wide_constant(text).map_or_else(|| number(text), Ok)?
+            }
             Literal::Placeholder(place) => return self.placeholder(place),
             Literal::Null => Typed::new(Sql::null(), Class::Null).shaped(Shape::Constant),
             Literal::Boolean(on) => {
@@ -247,6 +251,9 @@ impl Translator<'_> {
             return Ok(Typed::new(sql, Class::Double).shaped(Shape::Number(given)));
         }
         let content = self.contents.get(given).copied().unwrap_or(Content::Plain);
+        if content == Content::Latin1 {
+            return Ok(in_latin1(sql));
+        }
         let class = if content == Content::Bytes {
             Class::Bytes
         } else {
@@ -270,7 +277,7 @@ impl Translator<'_> {
         let inner = self.expression(inner)?;
         // A zero date counts as NULL in a NOT NULL column: old MySQL code asks so.
         let test = if wanted { "IS NULL" } else { "IS NOT NULL" };
-        let sql = compose("{} {test}", &[&inner.operand(), &test]);
+        let sql = compose("{} {test}", &[inner.operand().bare(), &test]);
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
             .over([&inner]))
@@ -363,6 +370,10 @@ fn collated(inner: Typed, name: &str) -> Typed {
     // In `utf8mb4_cs_0900_ai_ci`, `cs` is a language.
     let counts_case =
         !name.contains("_ci") && words.any(|word| matches!(word, "bin" | "binary" | "cs"));
+    let collation = match counts_case {
+        true => Collation::Binary,
+        false => Collation::Unicode(Weights::named(name.trim_matches(['`', '\'', '"']))),
+    };
     Typed {
         ty: inner.computed(),
         is_collated: true,
@@ -370,7 +381,7 @@ fn collated(inner: Typed, name: &str) -> Typed {
         origin: None,
         ..inner
     }
-    .with_collation(Collation::counting_case(counts_case))
+    .with_collation(collation)
 }
 
 fn number(text: &str) -> Result<Typed, MysqlError> {

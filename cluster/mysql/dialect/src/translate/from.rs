@@ -309,7 +309,7 @@ impl Translator<'_> {
         }
         let table = table.ok_or_else(|| unknown_table(self.context.database, &own))?;
         let sql = Sql::table(&table.name, alias);
-        let mut source = Source::of_table(table, alias);
+        let mut source = self.source_of(table, alias);
         if let Some(known) = self.view.and_then(|view| view.columns_of(&table.name)) {
             let fields = std::mem::take(&mut source.fields);
             for name in known {
@@ -349,8 +349,13 @@ impl Translator<'_> {
         let Some(filter) = filter else {
             return Ok(None);
         };
-        self.in_clause(clause, |this| this.condition(filter))
-            .map(Some)
+        let known = self.required.len();
+        if clause == "where clause" {
+            self.note_required(filter);
+        }
+        let condition = self.in_clause(clause, |this| this.condition(filter));
+        self.required.truncate(known);
+        condition.map(Some)
     }
 }
 

@@ -11,7 +11,7 @@ use super::Translator;
 use super::change::aliased;
 use super::insert_checks::Rows;
 use super::insert_ids::{Ids, Insertion};
-use super::scope::{Scope, Source, row_id};
+use super::scope::{Scope, row_id};
 use super::sql::{Joined, Sql, compose};
 
 use super::stored::Manner;
@@ -248,7 +248,7 @@ impl Translator<'_> {
     ) -> Result<Scope, MysqlError> {
         let name = called(&table.name);
         let mut scope = Scope {
-            sources: vec![Source::of_table(table, name)],
+            sources: vec![self.source_of(table, name)],
             ..Scope::default()
         };
         self.spend_on_columns(&scope.sources[0])?;
@@ -347,7 +347,7 @@ impl Translator<'_> {
         alias: &str,
         run: impl FnOnce(&mut Self) -> Result<T, MysqlError>,
     ) -> Result<T, MysqlError> {
-        let sources = vec![Source::of_table(table, alias)];
+        let sources = vec![self.source_of(table, alias)];
         self.spend_on_columns(&sources[0])?;
         self.scopes.push(Scope {
             sources,

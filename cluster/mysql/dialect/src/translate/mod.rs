@@ -21,7 +21,9 @@ mod create;
 mod create_select;
 mod database;
 mod decimals;
+mod decoding;
 mod delete;
+mod distinct;
 mod expectations;
 mod explain;
 mod expression;
@@ -30,6 +32,7 @@ mod grouping;
 mod insert;
 mod insert_checks;
 mod insert_ids;
+mod keys;
 mod listed;
 mod moments;
 mod named_locks;
@@ -53,10 +56,12 @@ mod stored;
 mod strings;
 mod table_change;
 mod typed;
+mod upgrade;
 mod upsert;
 mod value_calls;
 mod value_type;
 mod views;
+mod wide;
 mod windows;
 
 use std::cell::Cell;
@@ -84,6 +89,7 @@ pub use listed::filtered;
 use moments::TimeChecks;
 use scope::{Field, Scope};
 use sql::Sql;
+pub use upgrade::check_for_upgrade;
 pub use views::define_view;
 
 /// Writes one statement.
@@ -141,6 +147,8 @@ pub struct Translator<'a> {
     shape: &'a str,
     /// The innermost view that is being expanded.
     view: Option<&'a View>,
+    /// The addresses of the left sides of those IN which a WHERE requires: see [`keys`].
+    required: Vec<usize>,
     /// Views around what is being written.
     views: usize,
     /// The text goes into the engine's schema, where it has only SQLite's functions.
@@ -199,6 +207,7 @@ impl<'a> Translator<'a> {
             id_column: None,
             shape: "",
             view: None,
+            required: Vec::new(),
             views: 0,
             is_in_schema: false,
             work: Cell::new(0),

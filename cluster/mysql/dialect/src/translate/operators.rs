@@ -2,14 +2,15 @@
 
 use sqlparser::ast::{BinaryOperator as Op, Expr, UnaryOperator};
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::types::{MysqlError, flags};
 use tidegate_sql::value::Value;
 
-use super::Translator;
 use super::sql::{Joined, Sql, compose};
 use super::strings::concatenated;
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
+use super::{Translator, wide};
 
 impl Translator<'_> {
     pub(super) fn binary(
@@ -47,7 +48,7 @@ impl Translator<'_> {
                     };
                 }
             }
-            Op::BitwiseAnd => {
+            Op::BitwiseAnd if !self.has_all_functions() => {
                 // Only here is a complement small enough for a signed number.
                 if let Expr::UnaryOp {
                     op: UnaryOperator::BitwiseNot,
@@ -83,6 +84,9 @@ impl Translator<'_> {
     /// Arithmetic, with the digits that MySQL gives the result.
     pub(super) fn computed(&self, a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
         let class = class_of(a, b);
+        if let Some(wide) = self.wide_integer(a, op, b) {
+            return Ok(wide);
+        }
         if let Some(exact) = self.exactly(a, op, b, class) {
             return Ok(exact);
         }
@@ -199,6 +203,9 @@ impl Translator<'_> {
             }
             UnaryOperator::Minus => {
                 let inner = self.expression(inner)?;
+                if inner.form == Form::Unsigned {
+                    return Ok(wide::negated(&inner));
+                }
                 if let Some(exact) = Self::signed_exactly("negate", &inner) {
                     return Ok(exact);
                 }
@@ -225,6 +232,9 @@ impl Translator<'_> {
                 } else {
                     made
                 })
+            }
+            UnaryOperator::BitwiseNot if self.has_all_functions() => {
+                Ok(wide::complement(&self.expression(inner)?))
             }
             UnaryOperator::Plus => self.expression(inner),
             _ => Err(MysqlError::unsupported("this operator")),

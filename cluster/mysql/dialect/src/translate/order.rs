@@ -50,8 +50,11 @@ impl Translator<'_> {
     pub(super) fn order_clause(&self, order: &[Sorted]) -> (Sql, Vec<Typed>) {
         let mut expected = Vec::new();
         let text = order_text(order, |at, typed| match typed.class {
+            _ if let Some(key) = typed.own_key() => key,
             // Equal instants are neighbours in both forms.
-            Class::Moment if at + 1 == order.len() && self.is_indexed(typed) => term(typed),
+            Class::Moment if at + 1 == order.len() && self.is_indexed(typed) => {
+                term(typed).bare().clone()
+            }
             Class::Text | Class::Moment if self.trusts_index(typed) => {
                 expected.extend(self.expectation(typed));
                 term(typed)
@@ -64,6 +67,7 @@ impl Translator<'_> {
     /// What a value is sorted by.
     pub(super) fn sort_key(typed: &Typed) -> Sql {
         match typed.class {
+            _ if let Some(key) = typed.own_key() => key,
             // An ENUM is sorted by the order of its members.
             _ if typed.members.is_some() => typed.number(),
             Class::Bytes => typed.blob(),
@@ -81,7 +85,9 @@ impl Translator<'_> {
         order: &[Sorted],
         count: &Sql,
     ) -> Option<Sql> {
-        let is_split = |typed: &Typed| typed.class == Class::Bytes && self.is_indexed(typed);
+        let is_split = |typed: &Typed| {
+            typed.class == Class::Bytes && self.is_indexed(typed) && typed.sql.as_stored().is_none()
+        };
         let (column, _) = order.iter().find(|(typed, _)| is_split(typed))?;
         let values = order.iter().map(|(typed, _)| typed);
         if !values.chain(condition).all(Typed::is_repeatable) {
@@ -90,6 +96,7 @@ impl Translator<'_> {
         let mut conditions = Vec::from_iter(condition.cloned());
         let order = order_text(order, |_, typed| match typed.class {
             _ if typed.sql == column.sql => column.sql.clone(),
+            _ if let Some(key) = typed.own_key() => key,
             Class::Text | Class::Moment if self.trusts_index(typed) => {
                 conditions.extend(self.expectation(typed));
                 term(typed)
@@ -109,6 +116,9 @@ impl Translator<'_> {
 
     /// What rows with a value are grouped by. What that needs in WHERE is added to `conditions`.
     pub(super) fn group_key(&self, typed: &Typed, conditions: &mut Vec<Typed>) -> Sql {
+        if let Some(key) = typed.own_key() {
+            return key;
+        }
         let is_at_risk = self.is_folded(typed) || may_lack_fraction(typed);
         if is_at_risk
             && self.trusts_index(typed)

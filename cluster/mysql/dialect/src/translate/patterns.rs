@@ -9,6 +9,7 @@ use super::Translator;
 use super::sql::{Sql, compose};
 use super::strings::Strings;
 use super::typed::{Bond, Typed};
+use super::value_type::Collation;
 
 impl Translator<'_> {
     /// The engine's own LIKE stops at NUL, so ours is called, with both sides in lower case where case does not count.
@@ -29,7 +30,13 @@ impl Translator<'_> {
         let strings = Strings::of([&given, &pattern]);
         let (text, like) = (strings.argument(&given), strings.argument(&pattern));
         let not = if negated { "NOT " } else { "" };
-        let sql = if strings.counts_case {
+        let collation = self.collation_between(&[&given, &pattern]);
+        let sql = if let (Collation::Unicode(weights), false) = (collation, strings.may_be_blob) {
+            compose(
+                "{}mysql_like({}, {}, {}, '{}')",
+                &[&not, &text, &like, &escape, &weights.to_string()],
+            )
+        } else if collation == Collation::Binary {
             compose(
                 "{not}mysql_like({text}, {like}, {escape})",
                 &[&not, &text, &like, &escape],

@@ -5,7 +5,6 @@ use tidegate_mysql_schema::types::{Answers, MysqlError, Step};
 use tidegate_sql::names;
 
 use super::create::{index_steps, next_id_steps, table_sql};
-use super::scope::Source;
 use super::sql::{Joined, Sql};
 use super::stored::Manner;
 use super::typed::Typed;
@@ -54,7 +53,7 @@ impl Translator<'_> {
         new: &Table,
         from: &[Option<String>],
     ) -> Result<Step, MysqlError> {
-        let source = Source::of_table(old, &old.name);
+        let source = self.source_of(old, &old.name);
         let (mut targets, mut values) = (Vec::new(), Vec::new());
         for (column, from) in new.columns.iter().zip(from) {
             let mut known = old.columns.iter().zip(&source.fields);
@@ -94,9 +93,10 @@ impl Translator<'_> {
         if is_same && (new.nullable || !old.nullable || strict) {
             // Only the default in the schema tells that rows may hold it unconverted.
             let keeps_default = old.default.is_some() && old.default == new.default;
-            return Ok(match keeps_default {
-                true => value.sql,
-                false => self.in_its_form(&value),
+            return Ok(match old.form == new.form {
+                true if keeps_default || old.form.changes_values() => value.sql.bare().clone(),
+                true => self.in_its_form(&value),
+                false => self.encoded(new, self.in_its_form(&value), false),
             });
         }
         // 0 asks for a number only in a column that had none before.

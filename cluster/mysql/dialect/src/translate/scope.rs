@@ -18,6 +18,8 @@ pub struct Field {
     pub ty: Type,
     /// The table's own name and the column's, for a table's column.
     pub origin: Option<[String; 2]>,
+    /// What stands before and behind a column whose stored value has to be converted.
+    pub decoding: Option<[Sql; 2]>,
     /// USING has made one of it and an earlier one.
     pub merged: bool,
     /// It is that earlier one: `*` has it first.
@@ -61,6 +63,7 @@ impl Field {
             name: name.to_owned(),
             ty,
             origin: None,
+            decoding: None,
             merged: false,
             shared: false,
         }
@@ -90,7 +93,10 @@ impl Source {
     pub fn typed(&self, field: &Field) -> Typed {
         let [table, column] = field.origin.clone().unwrap_or_default();
         let alias = self.alias.clone();
-        let sql = Sql::column(&alias, &field.name);
+        let mut sql = Sql::column(&alias, &field.name);
+        if let Some(around) = &field.decoding {
+            sql = Sql::decoded(around, sql);
+        }
         Typed {
             origin: Some(Origin {
                 alias,
@@ -163,7 +169,7 @@ impl Scope {
         };
         match self.replaced.iter().rev().find(|(id, _)| is_it(id)) {
             Some((_, value)) => Typed {
-                sql: value.clone(),
+                sql: typed.sql.with_stored(value.clone()),
                 ..typed
             }
             .bound(Bond::Operator)

@@ -11,6 +11,7 @@ use tidegate_sql::names;
 
 use super::super::titles;
 use super::budget::STRUCTURE;
+use super::distinct::distinct_rows;
 use super::moments::may_lack_fraction;
 use super::order::{Sorted, output_at};
 use super::scope::{Field, Scope, row_id};
@@ -215,7 +216,7 @@ impl Translator<'_> {
         let outputs = self.projection(&select.projection)?;
         self.scope().aliases.clone_from(&outputs);
         self.scope().uses_aliases = true;
-        let group = self.group_by(&select.group_by, &outputs, &mut conditions)?;
+        let mut group = self.group_by(&select.group_by, &outputs, &mut conditions)?;
         let having = self.filter("having clause", select.having.as_ref())?;
         let aggregates = outputs.iter().any(|(_, typed)| typed.aggregate);
         let mut having = having;
@@ -239,11 +240,24 @@ impl Translator<'_> {
         {
             conditions = vec![first];
         }
+        let needs_keys = select.distinct == Some(Distinct::Distinct) && self.needs_keys(&outputs);
+        let is_plain = |(_, typed): &Output| {
+            !typed.aggregate && !typed.sql.has(Trait::Window) && typed.is_repeatable()
+        };
+        let is_grouped_by_keys =
+            needs_keys && group.is_empty() && having.is_none() && outputs.iter().all(is_plain);
+        if is_grouped_by_keys {
+            let keys = outputs.iter().map(|(_, typed)| {
+                self.group_key(&typed.clone().exact_if_computed(), &mut conditions)
+            });
+            group = compose(" GROUP BY {}", &[&Vec::from_iter(keys).joined(", ")]);
+        }
         let (order, expected) = self.order_clause(&order);
         conditions.extend(expected);
         let values = outputs.iter().map(|(_, typed)| &typed.sql);
         conditions.extend(self.for_each_outer_row(values.chain([&order])));
-        let (mut sql, is_wrapped) = self.select_list(select, &outputs, is_read, selects_digits)?;
+        let (mut sql, is_wrapped) =
+            self.select_list(select, &outputs, is_read, selects_digits, needs_keys)?;
         if !from.is_empty() {
             sql += compose(" FROM {from}", &[&from]);
         }
@@ -264,6 +278,9 @@ impl Translator<'_> {
         sql += order;
         if is_wrapped {
             sql = named_again(&sql, &outputs, &[]);
+        }
+        if needs_keys && !is_grouped_by_keys {
+            sql = distinct_rows(&sql, &outputs);
         }
         Ok((sql, outputs))
     }
@@ -300,17 +317,18 @@ impl Translator<'_> {
     }
 
     /// `SELECT [DISTINCT] …`, and whether it has further columns, which a SELECT around it has to leave out: they
-    /// keep texts apart that differ only behind a NUL.
+    /// keep texts apart that differ only behind a NUL. With `has_keys`, equal rows are merged in another way.
     fn select_list(
         &self,
         select: &Select,
         outputs: &[Output],
         is_read: bool,
         selects_digits: bool,
+        has_keys: bool,
     ) -> Result<(Sql, bool), MysqlError> {
         let is_distinct = match &select.distinct {
             None | Some(Distinct::All) => false,
-            Some(Distinct::Distinct) => true,
+            Some(Distinct::Distinct) => !has_keys,
             Some(Distinct::On(_)) => return Err(MysqlError::unsupported("DISTINCT ON")),
         };
         let values = outputs.iter().map(|(_, typed)| typed);
@@ -325,7 +343,10 @@ impl Translator<'_> {
         let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
             let sql = match typed.class {
                 Class::Decimal if selects_digits => typed.digits().unwrap_or(&typed.sql).to_owned(),
-                _ if self.is_recursive_set && typed.needs_folding() => {
+                _ if self.is_recursive_set
+                    && (typed.needs_folding()
+                        || typed.mark().is_some() && typed.may_hold_nul()) =>
+                {
                     self.without_nul(typed).collated()
                 }
                 // Quotients that look alike are alike.
@@ -334,6 +355,7 @@ impl Translator<'_> {
                 }
                 Class::Moment if is_distinct && may_lack_fraction(typed) => typed.identity(),
                 _ if is_distinct || is_read => typed.collated(),
+                Class::Bytes => typed.sql.bare().clone(),
                 _ => typed.sql.clone(),
             };
             let name = if is_wrapped {

@@ -9,6 +9,7 @@ use super::Translator;
 use super::aggregates::is_descending;
 use super::budget::EXPRESSION;
 use super::convert::Purpose;
+use super::distinct;
 use super::order::order_terms;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Output, Typed};
@@ -96,13 +97,20 @@ impl Translator<'_> {
         let columns: Vec<Typed> = columns.collect();
         let has_fraction = |typed: &Typed| typed.class == Class::Moment && typed.kind.decimals > 0;
         let is_exact = |typed: &Typed| !typed.needs_folding() && !has_fraction(typed);
-        if word == "UNION ALL" || self.is_recursive || columns.iter().all(is_exact) {
+        let has_weights = columns.iter().any(distinct::has_weights);
+        if word == "UNION ALL"
+            || self.is_recursive
+            || (!has_weights && columns.iter().all(is_exact))
+        {
             return Ok(left + compose(" {word} {right}", &[&word, &right]));
         }
         if word == "UNION" && is_repeated {
             return Ok(left + compose(" UNION ALL {right}", &[&right]));
         }
         self.spend(left.len() + right.len())?;
+        if has_weights {
+            return Ok(distinct::combined(&left, word, right, outputs));
+        }
         let values = columns.iter().map(|column| match has_fraction(column) {
             true => compose(
                 "mysql_moment({name}, {}) AS {name}",
@@ -143,6 +151,9 @@ impl Translator<'_> {
                 let counts_case = both.is_binary() && own.class == Class::Text && !own.is_binary();
                 let value = match both.class {
                     Class::Moment => self.convert(&column, both, Purpose::Merge),
+                    _ if own.may_be_digits() && !both.may_be_digits() => {
+                        self.convert(&column, both, Purpose::Merge)
+                    }
                     _ if is_left && counts_case => column.sql.clone() + both.collation.clause(),
                     _ => return None,
                 };
@@ -183,7 +194,7 @@ impl Translator<'_> {
         // The engine sorts a set by its columns only, and these are not in order as they are.
         let needs_keys = terms.iter().map(|(at, _)| &outputs[*at].1).any(|typed| {
             matches!(typed.class, Class::Bytes | Class::Time)
-                || (typed.needs_folding() && !self.is_recursive)
+                || ((typed.needs_folding() || typed.mark().is_some()) && !self.is_recursive)
         });
         let terms = terms.iter().map(|(at, way)| {
             let output = &outputs[*at].1;

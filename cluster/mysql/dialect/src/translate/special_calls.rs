@@ -311,6 +311,7 @@ fn introduced(prefix: &str, inner: Typed) -> Typed {
         "_binary" | "_hex" => Class::Bytes,
         _ => Class::Text,
     };
+    let inner = inner.as_sent();
     Typed {
         ty: Type {
             is_hex: prefix == "_hex",

@@ -35,6 +35,8 @@ pub enum Trait {
     Decodes,
     /// It makes a time that may have a fraction of a second, although its type has none.
     Fraction,
+    /// It computes with a number that may have more digits than a double.
+    Wide,
 }
 
 /// A column of something in FROM.
@@ -74,6 +76,8 @@ enum Meaning {
     Table(Box<str>),
     /// A DECIMAL, whose second part gives its digits.
     Digits,
+    /// A value that is read through a function, whose second part is the value as it is stored.
+    Decoded,
 }
 
 /// What can stand in a template.
@@ -161,12 +165,41 @@ impl Sql {
 
     /// The number for an expression that gives the digits of a DECIMAL.
     pub fn of_digits(digits: Self) -> Self {
-        let parts = vec![
-            Self::fixed("mysql_decimal_number("),
-            digits,
-            Self::fixed(")"),
-        ];
+        let call = match digits.has(Trait::Wide) {
+            true => "mysql_wide(",
+            false => "mysql_decimal_number(",
+        };
+        let parts = vec![Self::fixed(call), digits, Self::fixed(")")];
         Self::node(Meaning::Digits, String::new(), parts, 0)
+    }
+
+    /// A stored value between the two halves of the call that reads it.
+    pub fn decoded([before, after]: &[Self; 2], stored: Self) -> Self {
+        let parts = vec![before.clone(), stored, after.clone()];
+        Self::node(Meaning::Decoded, String::new(), parts, 0)
+    }
+
+    /// What [`Self::decoded`] was given.
+    pub fn as_stored(&self) -> Option<&Self> {
+        let node = self
+            .root()
+            .filter(|node| node.meaning == Meaning::Decoded)?;
+        node.parts.get(1)
+    }
+
+    /// Without the call that reads it, if it has one.
+    pub fn bare(&self) -> &Self {
+        self.as_stored().unwrap_or(self)
+    }
+
+    /// Another stored value, read in the same way as this one.
+    pub fn with_stored(&self, stored: Self) -> Self {
+        match self.root().filter(|node| node.meaning == Meaning::Decoded) {
+            Some(Node { parts, .. }) => {
+                Self::decoded(&[parts[0].clone(), parts[2].clone()], stored)
+            }
+            None => stored,
+        }
     }
 
     /// The same with one more trait.
@@ -214,7 +247,7 @@ impl Sql {
 
     /// The column that it is.
     pub fn as_column(&self) -> Option<&ColumnId> {
-        match &self.root()?.meaning {
+        match &self.bare().root()?.meaning {
             Meaning::Column(id) => Some(id),
             _ => None,
         }

@@ -3,7 +3,7 @@
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue};
+use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form};
 use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 use tidegate_sql::value::Value;
 
@@ -42,18 +42,24 @@ impl Translator<'_> {
         Ok(match &column.default {
             _ if column.auto_increment => Sql::null(),
             Some(DefaultValue::Now) => self.now(column),
-            _ => self.stored_constant(column.stored_default()),
+            // A constant default of a TIMESTAMP is in UTC.
+            _ if column.form == Form::Utc => self.stored_constant(column.stored_default()),
+            _ => {
+                let constant = self.stored_constant(column.stored_default());
+                self.encoded(column, constant, false)
+            }
         })
     }
 
     /// The time of the statement, as this column stores it.
     pub(super) fn now(&mut self, column: &ColumnDefinition) -> Sql {
-        self.bind(match column.kind.class() {
+        let now = self.bind(match column.kind.class() {
             Class::Date => Parameter::Today,
             Class::Time => Parameter::TimeOfDay,
             Class::Moment => Parameter::Now(column.kind.decimals()),
             _ => Parameter::Now(0),
-        })
+        });
+        self.encoded(column, now, false)
     }
 
     /// A value as the column and its keys take it.
@@ -63,7 +69,11 @@ impl Translator<'_> {
         typed: &Typed,
         manner: Manner,
     ) -> Result<Sql, MysqlError> {
-        let sql = self.fitted_to_type(column, typed, manner)?;
+        let sql = match column.kind.class() {
+            Class::Bytes => self.fitted_to_type(column, &typed.as_sent(), manner)?,
+            _ => self.fitted_to_type(column, typed, manner)?,
+        };
+        let sql = self.encoded(column, sql, manner.strict);
         Ok(self.for_keys(column, typed, sql))
     }
 
@@ -81,7 +91,9 @@ impl Translator<'_> {
         // The engine computes in doubles where a number leaves 64 bits or has a fraction.
         let is_made_number =
             matches!(typed.class, Class::Integer | Class::Decimal) && typed.origin.is_none();
-        let is_trusted = !is_made_time && !is_made_number;
+        let is_trusted = !is_made_time
+            && !is_made_number
+            && (!typed.may_be_digits() || typed.form == column.form);
         let (bounds, to) = (
             column_limits::bounds(&column.kind),
             Type::declared(&column.kind),

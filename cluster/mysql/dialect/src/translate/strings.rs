@@ -60,6 +60,13 @@ impl Strings {
             .map(|part| part.collation)
             .max()
             .unwrap_or(Collation::Nocase);
+        // A column of version 1 compares as it always has, and keeps its index.
+        let is_earlier =
+            |part: &&Typed| part.has_collation() && part.collation == Collation::Nocase;
+        let collation = match collation {
+            Collation::Unicode(_) if deciding().any(is_earlier) => Collation::Nocase,
+            other => other,
+        };
         Self {
             are_bytes,
             counts_case: are_bytes || collation == Collation::Binary,
@@ -68,9 +75,14 @@ impl Strings {
         }
     }
 
+    /// The collation of a string that is made of them.
+    pub fn of_result(self) -> Collation {
+        self.collation
+    }
+
     /// One of them as an argument: a blob makes our functions count in bytes.
     pub fn argument(self, part: &Typed) -> Sql {
-        match self.are_bytes && part.class == Class::Bytes {
+        match self.are_bytes && part.as_sent().class == Class::Bytes {
             true => part.blob(),
             false => part.text(),
         }
@@ -112,7 +124,10 @@ impl Typed {
 
     /// Its bytes as a blob.
     pub fn blob(&self) -> Sql {
-        compose("CAST({} AS BLOB)", &[&self.text()])
+        match self.sql.as_stored().filter(|_| self.is_string()) {
+            Some(stored) => compose("CAST({} AS BLOB)", &[stored]),
+            None => compose("CAST({} AS BLOB)", &[&self.text()]),
+        }
     }
 
     /// A value that is equal and ordered as the text is when case does not count.
@@ -130,11 +145,14 @@ impl Typed {
 
     /// True for text of which [`Self::folded`] tells more than its collation.
     pub fn needs_folding(&self) -> bool {
-        self.may_hold_nul() && !Strings::of([self]).counts_case
+        self.may_hold_nul() && !Strings::of([self]).counts_case && self.mark().is_none()
     }
 
     /// A value that is equal where MySQL takes this one for equal.
     pub fn identity(&self) -> Sql {
+        if let Some(key) = self.own_key() {
+            return key;
+        }
         match self.needs_folding() {
             true => self.folded(),
             false if may_lack_fraction(self) => padded(self, &self.sql),
@@ -145,7 +163,7 @@ impl Typed {
     /// `BINARY x`
     pub fn into_binary(self) -> Self {
         let made = match self.is_string() {
-            true => Self::new(self.operand(), Class::Bytes),
+            true => Self::new(self.as_sent().operand(), Class::Bytes),
             false => Self::new(compose("mysql_text({})", &[&self.text()]), Class::Bytes),
         };
         Self {
@@ -215,7 +233,10 @@ pub(super) fn string_arguments(name: &str, args: &[Typed]) -> Option<(Strings, V
     let strings = Strings::of((0..args.len()).filter(is_string).map(|at| &args[at]));
     let mut args = args.to_vec();
     for (at, arg) in args.iter_mut().enumerate() {
-        if is_string(&at) && arg.class == Class::Bytes {
+        if is_string(&at)
+            && (arg.class == Class::Bytes
+                || strings.are_bytes && arg.sql.as_stored().is_some() && arg.is_string())
+        {
             arg.sql = strings.argument(arg);
         }
     }
@@ -266,7 +287,7 @@ pub(super) fn replaced(args: [&Typed; 3]) -> Typed {
 /// `CHAR_LENGTH(x)`
 pub(super) fn char_length(of: &Typed) -> Typed {
     let sql = match of.class {
-        Class::Bytes => compose("octet_length({})", &[&of.sql]),
+        Class::Bytes => compose("octet_length({})", &[of.sql.bare()]),
         // The engine's length() stops at NUL. Its instr() does not, and there is no capital in lower case.
         Class::Text => compose("(instr(lower({}) || 'A', 'A') - 1)", &[&of.sql]),
         _ => compose("length({})", &[&of.text()]),

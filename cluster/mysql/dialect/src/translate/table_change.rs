@@ -1,15 +1,17 @@
 //! What ALTER TABLE does to a definition, column by column.
 
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
-use tidegate_mysql_schema::column_type::ColumnType;
-use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Table, default_value};
+use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::definition::{
+    ColumnDefinition, DefaultValue, Form, Table, default_value,
+};
 use tidegate_mysql_schema::keys::{Check, ForeignKey, Key, KeyKind};
-use tidegate_mysql_schema::types::{MysqlError, Step};
+use tidegate_mysql_schema::types::{Definitions, MysqlError, Step};
 use tidegate_sql::names;
 
 use super::alter_syntax::Options;
 use super::create::{column_sql, drop_key};
-use super::ddl;
+use super::{ddl, upgrade};
 
 /// A table on its way to another definition.
 pub(super) struct Change {
@@ -23,11 +25,17 @@ pub(super) struct Change {
     pub rebuild: bool,
     /// The table's new name.
     pub rename: Option<String>,
+    /// New and changed columns get the current stored forms.
+    has_current_forms: bool,
 }
 
 impl Change {
     /// Begins with the options, since columns that the statement declares take the new character set.
-    pub fn new(old: &Table, options: &Options) -> Result<Self, MysqlError> {
+    pub fn new(
+        old: &Table,
+        options: &Options,
+        definitions: &Definitions,
+    ) -> Result<Self, MysqlError> {
         options.default.check()?;
         options.convert.check()?;
         let mut new = old.clone();
@@ -44,6 +52,7 @@ impl Change {
             steps: Vec::new(),
             rebuild: false,
             rename: None,
+            has_current_forms: definitions.has_current_forms() && old.has_current_forms(),
         })
     }
 
@@ -61,6 +70,31 @@ impl Change {
             self.new.set_default_charset(&options.default);
         }
         self.rebuild |= counts(&self.new) != before;
+        for at in 0..self.new.columns.len() {
+            let column = &self.new.columns[at];
+            let form = self.form_for(column);
+            if column.kind.class() == Class::Text && form != column.form {
+                (self.new.columns[at].form, self.rebuild) = (form, true);
+            }
+        }
+    }
+
+    /// `FORCE`: all columns get the current stored forms.
+    pub fn upgrade(&mut self, definitions: &Definitions) {
+        let forms = |table: &Table| Vec::from_iter(table.columns.iter().map(|column| column.form));
+        let before = forms(&self.new);
+        upgrade::set_forms(&mut self.new, definitions);
+        for (column, before) in self.new.columns.iter_mut().zip(before) {
+            column.stored_binary.take_if(|_| column.form != before);
+            self.rebuild |= column.form != before;
+        }
+    }
+
+    fn form_for(&self, column: &ColumnDefinition) -> Form {
+        match self.has_current_forms {
+            true => self.new.current_form(column),
+            false => Form::Plain,
+        }
     }
 
     pub fn add_column(
@@ -73,6 +107,7 @@ impl Change {
         self.new.column(column)?;
         self.from.push(None);
         let at = self.new.columns.len() - 1;
+        self.new.columns[at].form = self.form_for(&self.new.columns[at]);
         self.new.columns[at].settle_default()?;
         let added = &self.new.columns[at];
         // In place, the rows that exist get the engine's default, which has to be a literal.
@@ -206,6 +241,10 @@ impl Change {
             self.rename_column(name, &column.name)?;
         }
         let mut column = column;
+        column.form = match self.new.current_form(&old) == self.new.current_form(&column) {
+            true => old.form,
+            false => self.form_for(&column),
+        };
         column.settle_default()?;
         let is_primary = self.new.keys.iter().any(|key| {
             key.kind == KeyKind::Primary

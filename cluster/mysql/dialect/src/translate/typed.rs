@@ -177,8 +177,12 @@ impl Typed {
         if self.class != Class::Decimal {
             return self;
         }
+        let call = match self.may_be_digits() {
+            true => "mysql_wide({}, {})",
+            false => "mysql_exact({}, {})",
+        };
         Self {
-            sql: compose("mysql_exact({}, {})", &[&self.sql, &self.kind.decimals]),
+            sql: compose(call, &[&self.sql, &self.kind.decimals]),
             bond: Bond::Whole,
             ..self
         }

@@ -13,10 +13,9 @@ use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::MysqlError;
-use tidegate_sql::names;
+use tidegate_sql::{forms, names};
 
 use super::Translator;
-use super::create::columns_of;
 use super::insert::{is_default, target};
 use super::scope::row_id;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -119,7 +118,9 @@ impl Translator<'_> {
         if matches!(keys.as_slice(), [only] if is_row_id(only)) {
             keys.clear();
         }
-        let targets = keys.iter().map(|key| compose(" ({})", &[&columns_of(key)]));
+        let targets = keys
+            .iter()
+            .map(|key| compose(" ({})", &[&target_of(table, key)]));
         targets.collect()
     }
 
@@ -151,7 +152,7 @@ impl Translator<'_> {
                 Some(self.default_of(column, manner.strict)?)
             } else {
                 let typed = self.expression(&assignment.value)?;
-                match typed.shape == Shape::Column && typed.sql == current(alias, column) {
+                match typed.shape == Shape::Column && *typed.sql.bare() == current(alias, column) {
                     true => None,
                     false => Some(self.fitted(column, &typed, manner)?),
                 }
@@ -224,4 +225,16 @@ impl Translator<'_> {
 /// What the column holds before the statement.
 fn current(alias: &str, column: &ColumnDefinition) -> Sql {
     Sql::column(alias, &column.name)
+}
+
+/// A unique key as the index has it that finds all of its duplicates.
+fn target_of(table: &Table, key: &Key) -> String {
+    let parts = key.parts.iter().map(|(name, _)| {
+        let mark = table.find(name).and_then(|column| column.form.mark());
+        match mark.filter(|mark| forms::has_key(mark)) {
+            Some(mark) => forms::key_sql(name, &mark),
+            None => names::quote(name),
+        }
+    });
+    Vec::from_iter(parts).join(", ")
 }

@@ -1,14 +1,17 @@
 //! Calls whose SQL depends on the types of their arguments.
 
+use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
+use tidegate_sql::forms::DECIMAL;
 
 use super::Translator;
 use super::calls::wrong_count;
+use super::keys;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::Strings;
 use super::typed::{Shape, Typed};
-use super::value_type::Type;
+use super::value_type::{Collation, Type};
 
 impl Translator<'_> {
     /// GREATEST and LEAST: NULL when one is.
@@ -39,6 +42,11 @@ impl Translator<'_> {
             Class::Text | Class::Bytes if strings.counts_case || strings.may_be_blob => {
                 return strings.result(compose("mysql_text({})", &[&of(&Typed::blob)]));
             }
+            Class::Text if let Collation::Unicode(weights) = strings.of_result() => {
+                let of = |values| compose("{}({})", &[&function, &values]);
+                return strings.result(keys::extreme(args, &weights.to_string(), of));
+            }
+            Class::Integer if ty.may_be_digits() => of(&Typed::operand),
             Class::Text | Class::Bytes => {
                 let way = u8::from(name == "greatest");
                 return strings.result(compose(
@@ -56,11 +64,17 @@ impl Translator<'_> {
 
     /// UNIX_TIMESTAMP and FROM_UNIXTIME, which know the session's zone.
     pub(super) fn unix(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
-        let zone = |translator: &mut Self| translator.bind(Parameter::Zone);
+        let zone = |translator: &mut Self| match translator.zone() {
+            Some((name, Zone::Named(_))) => name,
+            _ => translator.bind(Parameter::Zone),
+        };
         Ok(match (name, args) {
             ("unix_timestamp", []) => Typed::new(self.bind(Parameter::UnixNow), Class::Integer),
             ("unix_timestamp", [moment]) => {
-                let zone = zone(self);
+                let (value, zone) = match self.in_utc(&moment.sql).filter(|_| moment.is_day()) {
+                    Some(utc) => (utc, Sql::number(0)),
+                    None => (moment.sql.clone(), zone(self)),
+                };
                 let digits = if moment.class == Class::Moment {
                     moment.kind.decimals.min(6)
                 } else {
@@ -71,11 +85,8 @@ impl Translator<'_> {
                 } else {
                     Class::Integer
                 };
-                Typed::new(
-                    compose("mysql_unix({}, {zone})", &[&moment.sql, &zone]),
-                    class,
-                )
-                .with_decimals(digits)
+                Typed::new(compose("mysql_unix({}, {zone})", &[&value, &zone]), class)
+                    .with_decimals(digits)
             }
             ("from_unixtime", [seconds]) => {
                 let zone = zone(self);
@@ -190,7 +201,13 @@ pub(super) fn field(wanted: &Typed, all: &[Typed]) -> Typed {
     let strings = Strings::of(args());
     let are_numbers = args().all(|arg| arg.class.is_number());
     let texts = args().map(|arg| match arg.class {
+        _ if are_numbers && args().any(|arg| arg.may_be_digits()) => {
+            compose("mysql_hex({})", &[&arg.key(DECIMAL)])
+        }
         _ if are_numbers => arg.operand(),
+        _ if let Collation::Unicode(weights) = strings.of_result() => {
+            compose("mysql_hex({})", &[&arg.key(&weights.to_string())])
+        }
         // The function ignores case, which hexadecimal digits can afford.
         _ if strings.counts_case || strings.may_be_blob => compose("mysql_hex({})", &[&arg.blob()]),
         _ => compose("mysql_text({})", &[&arg.text()]),
@@ -209,5 +226,5 @@ fn marked(value: &Typed) -> Sql {
         (_, Shape::Truth(_)) => 2,
         _ => 0,
     };
-    compose("{}, {mark}", &[&value.sql, &mark])
+    compose("{}, {mark}", &[&value.in_json(), &mark])
 }

@@ -1,7 +1,8 @@
 //! The type of a value, and the type that several values make together.
 
+use tidegate_mysql_functions::collation::Collation as Weights;
 use tidegate_mysql_schema::column_type::{Class, ColumnType, kind_of};
-use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
 use tidegate_mysql_schema::types::{ColumnKind, flags, wire};
 use tidegate_sql::names;
 
@@ -20,6 +21,10 @@ pub struct Type {
     pub members: Option<Sql>,
     /// A hexadecimal literal: bytes, and where a number is wanted the number that they are.
     pub is_hex: bool,
+    /// For a number that may be a blob of its digits, which kind it is. Otherwise plain.
+    pub form: Form,
+    /// Of a column that is part of an index.
+    pub is_in_key: bool,
 }
 
 /// How text compares. Among equals in rank, the later one wins.
@@ -27,6 +32,8 @@ pub struct Type {
 pub enum Collation {
     /// Without the case of ASCII letters. Also for bytes that yield to the collation of a column.
     Nocase,
+    /// By the weights of a collation that ignores case.
+    Unicode(Weights),
     /// By its bytes.
     Binary,
 }
@@ -64,7 +71,7 @@ impl Collation {
     /// What to write behind a value for the engine to compare it so.
     pub fn clause(self) -> Sql {
         let clause = match self {
-            Self::Nocase => " COLLATE NOCASE",
+            Self::Nocase | Self::Unicode(_) => " COLLATE NOCASE",
             Self::Binary => " COLLATE BINARY",
         };
         Sql::fixed(clause).marked(Trait::Collate)
@@ -80,6 +87,8 @@ impl Type {
             collation: Collation::Nocase,
             members: None,
             is_hex: false,
+            form: Form::Plain,
+            is_in_key: false,
         }
     }
 
@@ -101,6 +110,18 @@ impl Type {
     pub fn of_column(table: &Table, column: &ColumnDefinition) -> Self {
         let mut own = Self::declared(&column.kind);
         own.collation = Collation::counting_case(table.is_binary(column));
+        match column.form {
+            Form::Collated(weights) => own.collation = Collation::Unicode(weights),
+            Form::Decimal => own.form = Form::Decimal,
+            Form::Unsigned if column.kind.has_64_bits() => own.form = Form::Unsigned,
+            Form::Unsigned | Form::Plain | Form::Utc | Form::Bytes => {}
+        }
+        let mut parts = table
+            .keys
+            .iter()
+            .filter(|key| key.is_index())
+            .flat_map(|key| &key.parts);
+        own.is_in_key = parts.any(|(name, _)| names::same(name, &column.name));
         let is_binary_text = own.is_binary() && own.class == Class::Text;
         let key = table.key_word(&column.name);
         let mut set = |flag, on| own.kind.flags |= if on { flag } else { 0 };
@@ -150,6 +171,11 @@ impl Type {
     /// True if its text compares by bytes.
     pub fn is_binary(&self) -> bool {
         self.collation == Collation::Binary
+    }
+
+    /// True for a number that may be a blob of its digits.
+    pub fn may_be_digits(&self) -> bool {
+        self.form != Form::Plain
     }
 
     /// True for UNSIGNED.
@@ -221,6 +247,11 @@ impl Type {
         Self {
             kind,
             collation: self.collation.max(other.collation),
+            form: match (class, self.may_be_digits() || other.may_be_digits()) {
+                (C::Integer, true) => Form::Unsigned,
+                (C::Decimal, true) => Form::Decimal,
+                _ => Form::Plain,
+            },
             ..Self::of(class)
         }
     }

@@ -1,7 +1,7 @@
 //! Window functions.
 
 use sqlparser::ast::{
-    FunctionArgumentList, WindowFrame, WindowFrameBound, WindowFrameUnits, WindowType,
+    FunctionArgumentList, WindowFrame, WindowFrameBound, WindowFrameUnits, WindowSpec, WindowType,
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
@@ -84,7 +84,11 @@ impl Translator<'_> {
             for by in &spec.order_by {
                 let typed = self.expression(&by.expr)?;
                 let way = if is_descending(by) { " DESC" } else { "" };
-                terms.push(Self::sort_key(&typed) + way);
+                // The engine adds the distance to what it sorts by, and cannot add to a key.
+                terms.push(match typed.may_be_digits() && has_distance(spec) {
+                    true => typed.number() + way,
+                    false => Self::sort_key(&typed) + way,
+                });
             }
             parts.push(compose("ORDER BY {}", &[&terms.joined(", ")]));
         }
@@ -121,4 +125,13 @@ impl Translator<'_> {
             Some(count) => Ok(compose("{} {way}", &[&self.expression(count)?.sql, &way])),
         }
     }
+}
+
+/// Whether the frame is like `RANGE 3 PRECEDING`.
+fn has_distance(spec: &WindowSpec) -> bool {
+    use WindowFrameBound::{Following, Preceding};
+    (spec.window_frame.iter())
+        .filter(|frame| frame.units == WindowFrameUnits::Range)
+        .flat_map(|frame| frame.end_bound.iter().chain([&frame.start_bound]))
+        .any(|bound| matches!(bound, Preceding(Some(_)) | Following(Some(_))))
 }

@@ -1,5 +1,7 @@
 //! EXPLAIN: the engine's query plan in MySQL's columns. Estimates are NULL, because the engine reports none.
 
+use tidegate_sql::forms::KEY_FUNCTION;
+use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
 use super::{Listing, number, some};
@@ -82,9 +84,16 @@ impl<'p> Access<'p> {
         }
         let rest = rest.trim_end_matches(" LEFT-JOIN");
         let (table, using) = rest.split_once(" USING ").unwrap_or((rest, ""));
-        let (index, bounds) = using.rsplit_once(" (").unwrap_or((using, ""));
-        let key = match index.split_once("INDEX ").map(|(_, name)| name) {
-            None => (!index.is_empty()).then_some("PRIMARY"),
+        // A key is a call, with brackets of its own.
+        let before_key = using.find(KEY_FUNCTION).unwrap_or(using.len());
+        let start = using[..before_key].rfind(" (").unwrap_or(using.len());
+        let (index, bounds) = using.split_at(start);
+        let index = match index.split_once(names::AUXILIARY) {
+            Some((_, companion)) => companion.split_once('.').map(|(_, name)| name),
+            None => index.split_once("INDEX ").map(|(_, name)| name),
+        };
+        let key = match index {
+            None => (!using.is_empty()).then_some("PRIMARY"),
             Some(name) if name.starts_with("sqlite_autoindex_") => Some("PRIMARY"),
             Some(name) if name.starts_with("ephemeral_") => Some("<auto_key>"),
             Some(name) => Some(name.split_once('.').map_or(name, |(_, key)| key)),
@@ -100,7 +109,7 @@ impl<'p> Access<'p> {
             table: table.rsplit(" AS ").next(),
             kind: Some(kind),
             key,
-            extra: Vec::from_iter(index.starts_with("COVERING").then_some("Using index")),
+            extra: Vec::from_iter(using.starts_with("COVERING").then_some("Using index")),
         })
     }
 

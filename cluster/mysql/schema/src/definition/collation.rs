@@ -1,4 +1,4 @@
-//! Character sets and collations. Text is always UTF-8, so all that a name decides is whether case counts.
+//! Character sets and collations. Text is always UTF-8, so a name decides only how it compares.
 
 use super::super::column_type::Class;
 use super::super::spelling::default_collation;
@@ -86,6 +86,7 @@ impl Table {
             if column.kind.class() == Class::Text && is_binary != self.is_binary(column) {
                 self.columns[at].stored_binary = Some(is_binary);
             }
+            self.columns[at].form = known.form;
             self.columns[at].unconverted.clone_from(&known.unconverted);
         }
     }

@@ -5,7 +5,7 @@ use sqlparser::ast::{ColumnOption, Expr, Ident, Value as Literal};
 use super::super::column_type::{Class, ColumnType};
 use super::super::keys::{Check, ForeignKey, KeyKind};
 use super::super::types::MysqlError;
-use super::{bare, same, word_of};
+use super::{Form, bare, same, word_of};
 
 /// A column.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,6 +37,8 @@ pub struct ColumnDefinition {
     pub stored_binary: Option<bool>,
     /// A date or a datetime whose default in the engine's schema is not in the form of the column.
     pub unconverted: Option<Unconverted>,
+    /// How its values are stored.
+    pub form: Form,
 }
 
 /// A default that rows may hold as it was declared: earlier releases and other clients do not convert it.
@@ -79,6 +81,7 @@ impl ColumnDefinition {
             checks: Vec::new(),
             stored_binary: None,
             unconverted: None,
+            form: Form::Plain,
         }
     }
 

@@ -136,6 +136,7 @@ impl ColumnDefinition {
         };
         match self.stored_default() {
             Value::Text(text) => text == declared,
+            Value::Blob(_) => false,
             number => convert::number(&number) == declared.parse().ok(),
         }
     }

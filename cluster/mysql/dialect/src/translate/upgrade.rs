@@ -1,0 +1,176 @@
+//! Which stored forms a table gets, and the conversion of one of version 1 (ADR 205).
+//!
+//! `CHECK TABLE t FOR UPGRADE` says whether a table needs it and lists the rows in its way. `ALTER TABLE t FORCE`
+//! converts it, or changes nothing.
+
+use tidegate_mysql_functions::error_text;
+use tidegate_mysql_schema::catalogue::Listing;
+use tidegate_mysql_schema::column_type::quote_name;
+use tidegate_mysql_schema::definition::{Form, Table};
+use tidegate_mysql_schema::keys::{ForeignKey, Key, KeyKind};
+use tidegate_mysql_schema::types::{Answers, Context, Definitions, MysqlError, Plan, Step};
+use tidegate_sql::names;
+
+use super::ddl;
+
+/// Groups of colliding rows that CHECK TABLE lists for one key.
+const LISTED_MAX: usize = 1_000;
+/// Characters of one group.
+const GROUP_CHARS_MAX: usize = 400;
+
+/// Gives the columns of a new or converted table their forms.
+pub(super) fn set_forms(table: &mut Table, definitions: &Definitions) {
+    table.set_forms(definitions.has_current_forms());
+    for name in kept_by_foreign_keys(table, definitions) {
+        let columns = table.columns.iter_mut();
+        for column in columns.filter(|column| names::same(&column.name, &name)) {
+            column.form = Form::Plain;
+        }
+    }
+}
+
+/// Fails on a primary of release 0.1.0, which would take a mark for a part of a type's name.
+pub(super) fn probe(table: &Table) -> Option<Step> {
+    let has_mark = table
+        .columns
+        .iter()
+        .any(|column| column.form != Form::Plain);
+    has_mark.then(|| ddl("SELECT mysql_key(NULL, NULL) LIMIT 0"))
+}
+
+/// Refuses a foreign key between columns that store one value differently.
+pub(super) fn check_foreign_keys(
+    table: &Table,
+    definitions: &Definitions,
+) -> Result<(), MysqlError> {
+    let differ = |[own, other]: &[Form; 2]| own.changes_values() != other.changes_values();
+    match joined(table, definitions).find(|(_, forms)| differ(forms)) {
+        Some((column, _)) => {
+            let message = format!(
+                "Column '{column}' and the other column of its foreign key have different types or stored forms \
+                 (convert both tables with ALTER TABLE … FORCE, then add the foreign key)"
+            );
+            Err(MysqlError::new(3780, "HY000", message))
+        }
+        None => Ok(()),
+    }
+}
+
+/// The columns whose values must stay as those of version 1 in another table.
+fn kept_by_foreign_keys(table: &Table, definitions: &Definitions) -> Vec<String> {
+    let kept = joined(table, definitions);
+    let kept = kept.filter(|(_, [own, other])| own.changes_values() && *other == Form::Plain);
+    kept.map(|(name, _)| name.clone()).collect()
+}
+
+/// The columns that a foreign key joins to another table, with the forms of both sides.
+fn joined<'t>(
+    table: &'t Table,
+    definitions: &'t Definitions,
+) -> impl Iterator<Item = (&'t String, [Form; 2])> {
+    let to_parent = |key: &'t ForeignKey| {
+        let parent = definitions.table(&key.parent)?;
+        Some((&key.columns, parent, &key.parent_columns))
+    };
+    let to_children = definitions.references_to(&table.name);
+    let to_children = to_children.map(|(child, key)| (&key.parent_columns, child, &key.columns));
+    let keys = table.foreign_keys.iter().filter_map(to_parent);
+    let keys = keys.chain(to_children);
+    let keys = keys.filter(|(_, other, _)| !names::same(&other.name, &table.name));
+    keys.flat_map(move |(own, other, theirs)| {
+        own.iter().zip(theirs).filter_map(move |(own, theirs)| {
+            Some((own, [table.find(own)?.form, other.find(theirs)?.form]))
+        })
+    })
+}
+
+/// For a table that is about to be copied: steps that fail if its new collations make rows duplicates, and name some.
+pub(super) fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
+    let check = |(key, rows): (&Key, String)| {
+        let (table, name) = (quote_name(&old.name), &key.name);
+        let head = names::literal(&error_text::build(1062, "23000", "Duplicate entries "));
+        let tail = names::literal(&format!(
+            " for key '{name}'. Nothing was changed: CHECK TABLE {table} FOR UPGRADE lists the rows to change first"
+        ));
+        Step {
+            must_be_empty: true,
+            ..ddl(format!(
+                "SELECT {head} || \"rows\" || {tail} FROM ({rows}) LIMIT 1"
+            ))
+        }
+    };
+    collisions(old, new).map(check).collect()
+}
+
+/// For each unique key that compares otherwise in `new`, a query of `old` for the groups of rows that collide there.
+fn collisions<'t>(old: &'t Table, new: &'t Table) -> impl Iterator<Item = (&'t Key, String)> {
+    let unique = |key: &&Key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
+    new.keys.iter().filter(unique).filter_map(move |key| {
+        let (mut groups, mut values, mut present) = (Vec::new(), Vec::new(), Vec::new());
+        let mut changes = false;
+        for (name, _) in &key.parts {
+            let (before, after) = (old.find(name)?, new.find(name)?);
+            let column = format!("\"t\".{}", names::quote(name));
+            changes |= before.form != after.form;
+            groups.push(match after.form {
+                Form::Collated(collation) => format!("mysql_key({column}, '{collation}')"),
+                Form::Bytes => format!("CAST({column} AS BLOB)"),
+                _ => column.clone(),
+            });
+            values.push(match after.form {
+                Form::Bytes => format!("quote(CAST({column} AS BLOB))"),
+                _ => format!("quote({column})"),
+            });
+            present.push(format!("{column} IS NOT NULL"));
+        }
+        let rows = format!(
+            "SELECT substr(group_concat({}, ', '), 1, {GROUP_CHARS_MAX}) AS \"rows\" FROM {} AS \"t\" WHERE {} \
+             GROUP BY {} HAVING count(*) > 1 LIMIT {LISTED_MAX}",
+            values.join(" || '-' || "),
+            names::quote(&old.name),
+            present.join(" AND "),
+            groups.join(", ")
+        );
+        changes.then_some((key, rows))
+    })
+}
+
+/// `CHECK TABLE … FOR UPGRADE`
+pub fn check_for_upgrade(tables: &[&Table], context: &Context<'_>) -> Plan {
+    let mut parts = Vec::new();
+    for old in tables {
+        let mut new = (*old).clone();
+        new.set_forms(true);
+        let kept = kept_by_foreign_keys(&new, context.definitions);
+        set_forms(&mut new, context.definitions);
+        let name = names::literal(&format!("{}.{}", context.database, old.name));
+        let mut tell = |kind: &str, text: String| {
+            parts.push(format!("SELECT {name}, 'check', '{kind}', {text}"));
+        };
+        for (key, rows) in collisions(old, &new) {
+            let head = names::literal(&format!("Duplicate entries for key '{}': ", key.name));
+            tell("error", format!("{head} || \"rows\" FROM ({rows})"));
+        }
+        for column in &kept {
+            let text = format!(
+                "Column '{column}' keeps its stored form because of a foreign key. Drop the key, convert both \
+                 tables, and add it again"
+            );
+            tell("note", names::literal(&text));
+        }
+        let mut both = old.columns.iter().zip(&new.columns);
+        if both.all(|(old, new)| old.form == new.form) {
+            tell("status", "'OK'".into());
+        } else {
+            let table = quote_name(&old.name);
+            let text = format!("Table upgrade required. Run ALTER TABLE {table} FORCE");
+            tell("error", names::literal(&text));
+        }
+    }
+    let columns = Listing::new("Table Op Msg_type Msg_text").wire_columns();
+    Plan::Run(vec![Step {
+        answers: Answers::Rows(columns),
+        is_ddl: false,
+        ..ddl(parts.join(" UNION ALL "))
+    }])
+}

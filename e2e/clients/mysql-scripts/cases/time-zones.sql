@@ -1,0 +1,88 @@
+-- A TIMESTAMP is an instant, shown in the session's zone. A DATETIME is not converted.
+SET time_zone = '+02:00'
+=> ok
+CREATE TABLE t (id INT PRIMARY KEY, ts TIMESTAMP NULL, f TIMESTAMP(3) NULL, d DATETIME, KEY (ts), KEY (f))
+=> ok
+INSERT INTO t VALUES (1, '2024-06-01 12:00:00', '2024-06-01 12:00:00.120', '2024-06-01 12:00:00'),
+  (2, '2024-06-02 01:00:00', 20240602010000, '2024-06-01 23:00:00'), (3, NULL, NULL, NULL)
+=> 3 affected
+SELECT * FROM t ORDER BY ts
+=> '3' | NULL | NULL | NULL
+=> '1' | '2024-06-01 12:00:00' | '2024-06-01 12:00:00.120' | '2024-06-01 12:00:00'
+=> '2' | '2024-06-02 01:00:00' | '2024-06-02 01:00:00.000' | '2024-06-01 23:00:00'
+SELECT id, ts = d, ts > d, f > ts, UNIX_TIMESTAMP(ts), UNIX_TIMESTAMP(f), DATE(ts), HOUR(f), ts + INTERVAL 1 HOUR, ts + 0 FROM t ORDER BY id
+=> '1' | '1' | '0' | '1' | '1717236000' | '1717236000.120' | '2024-06-01' | '12' | '2024-06-01 13:00:00' | '20240601120000'
+=> '2' | '0' | '1' | '0' | '1717282800' | '1717282800.000' | '2024-06-02' | '1' | '2024-06-02 02:00:00' | '20240602010000'
+=> '3' | NULL | NULL | NULL | NULL | NULL | NULL | NULL | NULL | NULL
+SELECT id FROM t WHERE ts = '2024-06-01 12:00' AND f = '2024-06-01 12:00:00.12'
+=> '1'
+SELECT id FROM t WHERE ts >= '2024-06-02' AND f < DATE '2024-06-03' AND ts > 20240602005959
+=> '2'
+SELECT id FROM t WHERE ts BETWEEN '2024-06-01 11:00' AND '2024-06-01 12:00' AND f IN ('2024-06-01 12:00:00.120', '2024-01-01')
+=> '1'
+SELECT id FROM t WHERE ts IN ('2024-06-02 01:00:00', '2024-01-01') AND f IN (SELECT ts FROM t) AND ts IN (SELECT f FROM t)
+=> '2'
+SELECT id FROM t WHERE ts IS NULL OR d IN (SELECT ts FROM t) ORDER BY f DESC
+=> '1'
+=> '3'
+SELECT ts, MAX(f), COUNT(*) FROM t GROUP BY ts ORDER BY ts
+=> NULL | NULL | '1'
+=> '2024-06-01 12:00:00' | '2024-06-01 12:00:00.120' | '1'
+=> '2024-06-02 01:00:00' | '2024-06-02 01:00:00.000' | '1'
+SELECT x FROM (SELECT ts AS x FROM t UNION SELECT d FROM t) AS u ORDER BY x
+=> NULL
+=> '2024-06-01 12:00:00'
+=> '2024-06-01 23:00:00'
+=> '2024-06-02 01:00:00'
+UPDATE t SET ts = ts + INTERVAL 1 MINUTE, d = ts WHERE id = 2
+=> 1 affected
+INSERT INTO t (id, ts) VALUES (1, '2024-06-01 13:00:00') ON DUPLICATE KEY UPDATE ts = VALUES(ts), d = VALUES(ts)
+=> 2 affected
+INSERT INTO t SELECT id + 10, ts, d, ts FROM t WHERE id = 1
+=> 1 affected
+[utc] SET time_zone = '+00:00'
+=> ok
+[utc] SELECT * FROM t ORDER BY id
+=> '1' | '2024-06-01 11:00:00' | '2024-06-01 10:00:00.120' | '2024-06-01 13:00:00'
+=> '2' | '2024-06-01 23:01:00' | '2024-06-01 23:00:00.000' | '2024-06-02 01:01:00'
+=> '3' | NULL | NULL | NULL
+=> '11' | '2024-06-01 11:00:00' | '2024-06-01 11:00:00.000' | '2024-06-01 13:00:00'
+ALTER TABLE t MODIFY d TIMESTAMP NULL, MODIFY f DATETIME(3)
+=> ok
+[utc] SELECT * FROM t ORDER BY id
+=> '1' | '2024-06-01 11:00:00' | '2024-06-01 12:00:00.120' | '2024-06-01 11:00:00'
+=> '2' | '2024-06-01 23:01:00' | '2024-06-02 01:00:00.000' | '2024-06-01 23:01:00'
+=> '3' | NULL | NULL | NULL
+=> '11' | '2024-06-01 11:00:00' | '2024-06-01 13:00:00.000' | '2024-06-01 11:00:00'
+SET timestamp = 1717243200
+=> ok
+CREATE TABLE s (id INT, made TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP, changed TIMESTAMP NULL ON UPDATE CURRENT_TIMESTAMP, n TIMESTAMP NULL)
+=> ok
+INSERT INTO s (id, n) VALUES (1, NOW())
+=> 1 affected
+UPDATE s SET id = 2 WHERE made = NOW()
+=> 1 affected
+SELECT * FROM s
+=> '2' | '2024-06-01 14:00:00' | '2024-06-01 14:00:00' | '2024-06-01 14:00:00'
+[utc] SELECT * FROM s
+=> '2' | '2024-06-01 12:00:00' | '2024-06-01 12:00:00' | '2024-06-01 12:00:00'
+
+-- Named zones. MariaDB knows none until its tables are loaded.
+SET time_zone = 'Europe/Berlin'
+=> error 1298
+=! ok
+INSERT INTO s (id, n) VALUES (3, '2024-01-15 12:00:00'), (4, '2024-07-15 12:00:00')
+=> 2 affected
+[utc] SELECT n FROM s WHERE id > 2 ORDER BY id
+=> '2024-01-15 10:00:00'
+=> '2024-07-15 10:00:00'
+=! '2024-01-15 11:00:00'
+=! '2024-07-15 10:00:00'
+INSERT INTO s (id, n) VALUES (5, '2024-03-31 02:30:00')
+=> 1 affected
+=! error 1292
+SELECT FROM_UNIXTIME(1705316400), UNIX_TIMESTAMP('2024-01-15 12:00:00'), CONVERT_TZ('2024-07-15 12:00:00', 'America/New_York', 'Asia/Kolkata')
+=> '2024-01-15 13:00:00' | '1705312800' | NULL
+=! '2024-01-15 12:00:00' | '1705316400' | '2024-07-15 21:30:00'
+SET time_zone = 'Europe/Atlantis'
+=> error 1298
