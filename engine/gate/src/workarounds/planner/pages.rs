@@ -88,16 +88,19 @@ fn bound(
         }
         None if !terms().any(|term| contains(term, summarizes)) => {
             let all: Option<Vec<Own>> = order_by.iter().map(sorted).collect();
-            let is_given = all.is_some_and(|all| {
-                let names: Vec<&str> = all.iter().map(|column| column.name.as_str()).collect();
-                scope.facts.is_ordered_by(table, &names)
-            });
+            let is_one_way = order_by
+                .iter()
+                .all(|term| descends(term) == descends(first));
+            let is_given = is_one_way
+                && all.is_some_and(|all| {
+                    let names: Vec<&str> = all.iter().map(|column| column.name.as_str()).collect();
+                    scope.facts.is_ordered_by(table, &names)
+                });
             (!is_given && !scope.facts.table(table)?.is_row_id(&column.name)).then(String::new)?
         }
         _ => return None,
     };
-    let descends = first.order == Some(SortOrder::Desc);
-    let (extreme, within, beyond) = if descends {
+    let (extreme, within, beyond) = if descends(first) {
         ("min", ">=", "<")
     } else {
         ("max", "<=", ">")
@@ -125,4 +128,8 @@ fn bound(
         || values(columns).any(|value| contains(value, is_subquery));
     // Rows with NULL stay, wherever they sort.
     (is_wide && where_clause.is_none()).then(|| format!("({name} {beyond} {last}) IS NOT TRUE"))
+}
+
+fn descends(term: &SortedColumn) -> bool {
+    term.order == Some(SortOrder::Desc)
 }
