@@ -177,6 +177,10 @@ impl Forwarder {
 
     async fn open_new(&self, url: &str) -> Result<RemoteSession, WireError> {
         let cluster = self.status.borrow().cluster_id.clone();
+        // A new replica knows its primary before its cluster, and would be refused for good as a node of another one.
+        if cluster.is_empty() {
+            return Err(not_ready("this node has not copied the primary's data yet"));
+        }
         let mut client = self.client(url).await?;
         let opened = RemoteSession::open(&mut client, &cluster, &self.node, &self.settings).await;
         match opened {
