@@ -3,6 +3,8 @@
 //! The health listener answers GET only, so that nobody who may look may also change. Work
 //! that takes time is started here and watched in `/status`.
 
+mod members;
+
 use std::sync::Arc;
 
 use axum::Router;
@@ -63,6 +65,7 @@ pub fn router(admin: Arc<Admin>) -> Router {
         .route("/admin/v1/copy", get(copy))
         .route("/admin/v1/backup", post(backup))
         .route("/admin/v1/base-backup", post(base_backup))
+        .merge(members::router(admin.control.clone()))
         .with_state(admin)
         .merge(compaction)
 }

@@ -55,7 +55,7 @@ use crate::front::local::{LocalListener, SOCKET};
 use crate::front::session::{ForwardLimits, Forwarder};
 use crate::front::{self, Frontend, listener};
 use crate::guards::Guards;
-use crate::health::{self, Health, PeerVersions};
+use crate::health::{self, Health, MemberDetails, PeerVersions};
 use crate::metrics::Metrics;
 use crate::monitor;
 use crate::mounted::EngineSlot;
@@ -161,6 +161,7 @@ struct Node {
     dashboard: Option<Arc<Dashboard>>,
     frontend: OnceLock<Arc<Frontend>>,
     health: OnceLock<Arc<Health>>,
+    members: MemberDetails,
     /// Everything but those below.
     tasks: Tasks,
     /// What feeds replicas. It stops after the clients: their writes may wait for replicas.
@@ -223,6 +224,7 @@ impl Node {
             bounds: LagBounds::default(),
             frontend: OnceLock::new(),
             health: OnceLock::new(),
+            members: MemberDetails::default(),
             tasks: Tasks::new(),
             feeding: Tasks::new(),
             probes: Tasks::new(),
@@ -261,6 +263,7 @@ impl Node {
             keep_alive: Duration::from_secs(30),
         };
         let router = health::router(health.clone()).layer(self.peer_versions());
+        let router = router.layer(Extension(self.members.clone()));
         let serve = listener::serve(socket, router, limits, self.probes.clone());
         self.probes.spawn("health listener", serve);
         let monitor = monitor::run(
@@ -291,7 +294,12 @@ impl Node {
             keeper: (!cluster.is_witness).then_some(charges),
             tasks: self.tasks.clone(),
         };
-        Control::start(&self.config, parts).await.map(Some)
+        let control = Control::start(&self.config, parts).await?;
+        self.members.0.set(control.clone()).ok();
+        let (status, tasks) = (self.status.subscribe(), self.tasks.clone());
+        let watch = self.asker().watch_members(status, tasks);
+        self.tasks.spawn("member watch", watch);
+        Ok(Some(control))
     }
 
     /// What enters this node's role, and what others need of it.
@@ -480,6 +488,7 @@ impl Node {
             backup: self.config.backup.clone(),
         });
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
+        let probes = probes.layer(Extension(self.members.clone()));
         let others = probes.merge(admin::router(admin));
         let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));

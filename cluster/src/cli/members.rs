@@ -1,5 +1,7 @@
 //! `tidegate members`: who belongs to a managed cluster, and what each is there.
 
+mod change;
+
 use clap::Args;
 use comfy_table::Table;
 use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
@@ -8,15 +10,21 @@ use serde_json::{Value, json};
 use super::address::{Address, HEALTH_DEFAULT};
 use super::{Exit, Failure, Output};
 
-/// Which node to ask.
+/// Which node to ask, or what to change.
 #[derive(Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub struct MembersArgs {
+    #[command(subcommand)]
+    change: Option<change::ChangeCommand>,
     #[command(flatten)]
     address: Address,
 }
 
 /// Shows them. Exit code 3 when the node belongs to no managed cluster.
 pub async fn run(args: MembersArgs, output: Output) -> Result<Exit, Failure> {
+    if let Some(command) = args.change {
+        return change::run(command, output).await;
+    }
     let node = args.address.node(HEALTH_DEFAULT)?;
     let status = node.get_json("/status").await?;
     let control = &status["control"];
@@ -28,6 +36,7 @@ pub async fn run(args: MembersArgs, output: Output) -> Result<Exit, Failure> {
     }
     if output == Output::Text && control["members"].as_array().is_none_or(Vec::is_empty) {
         println!("no members yet: a managed cluster forms when every listed node is running");
+        println!("to add this node to a running cluster, use `tidegate members add`");
         return Ok(Exit::Success);
     }
     match output {
@@ -40,11 +49,15 @@ pub async fn run(args: MembersArgs, output: Output) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// `control`, with `reachable` in each member: null for one that is not among the node's peers.
+/// `control`, with `reachable` in each member: null if that is not known. Nodes of earlier versions report it only for
+/// their peers.
 fn with_reachable(status: &Value) -> Value {
     let mut control = status["control"].clone();
     let members = control.get_mut("members").and_then(Value::as_array_mut);
     for member in members.into_iter().flatten() {
+        if member["reachable"].is_boolean() {
+            continue;
+        }
         let mut peers = status["peers"].as_array().into_iter().flatten();
         let peer =
             peers.find(|peer| peer["node"] == member["node"] || peer["url"] == member["url"]);
@@ -56,9 +69,27 @@ fn with_reachable(status: &Value) -> Value {
     control
 }
 
-/// Which members the node that was asked cannot reach, and what follows from that. Empty in a static cluster.
+/// Who is down, why there is no primary, and what an operator has turned off. Empty in a static cluster.
 pub(super) fn outages(status: &Value) -> Vec<String> {
     let control = with_reachable(status);
+    let asked = status["node"].as_str().unwrap_or("this node");
+    if control["removed"] == true {
+        return vec![format!(
+            "{asked} was removed from the cluster, so its view is out of date"
+        )];
+    }
+    let mut lines = unreachable(&control, asked);
+    if let Some(why) = control["no_primary"].as_str() {
+        lines.push(format!("no primary: {why}"));
+    } else if control["failover_paused"] == true {
+        lines
+            .push("automatic failover is paused: `tidegate members resume` turns it on".to_owned());
+    }
+    lines
+}
+
+/// The members that `asked` cannot reach, and what follows from that.
+fn unreachable(control: &Value, asked: &str) -> Vec<String> {
     let members = control["members"].as_array().into_iter().flatten();
     let down: Vec<&Value> = members
         .clone()
@@ -71,7 +102,6 @@ pub(super) fn outages(status: &Value) -> Vec<String> {
         .iter()
         .filter_map(|member| member["node"].as_str())
         .collect();
-    let asked = status["node"].as_str().unwrap_or("this node");
     let mut lines = vec![format!(
         "down, or unreachable from {asked}: {}",
         names.join(", ")
@@ -86,7 +116,7 @@ pub(super) fn outages(status: &Value) -> Vec<String> {
         lines.push(format!(
             "no quorum: {up} of {voters} voters reachable; writes and elections need {needed}"
         ));
-    } else if down.iter().any(|member| member["leads"] == true) {
+    } else if control["no_primary"].is_null() && down.iter().any(|member| member["leads"] == true) {
         let mut coordinators =
             members.filter(|member| member["coordinates"] == true && member["reachable"] != false);
         let coordinator = coordinators.find_map(|member| member["node"].as_str());
@@ -108,6 +138,8 @@ fn show(control: &Value) -> String {
         let mut is = match (yes("leads"), yes("is_witness")) {
             (true, _) => "primary",
             (_, true) => "witness",
+            _ if yes("never_primary") && !yes("votes") => "read replica",
+            _ if yes("never_primary") => "replica, never primary",
             _ => "replica",
         }
         .to_owned();

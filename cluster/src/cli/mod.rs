@@ -76,7 +76,7 @@ enum Command {
     Demote(roles::RoleArgs),
     /// Moves the primary role to another node without losing writes
     Switchover(roles::SwitchoverArgs),
-    /// Lists the members of a managed cluster
+    /// Lists, adds, promotes and removes the members of a managed cluster, and pauses automatic failover
     Members(members::MembersArgs),
     /// Marks a node as not ready, so that load balancers stop using it; it keeps serving
     Drain(roles::DrainArgs),

@@ -3,6 +3,7 @@
 //! It has a port and connections of its own, so that it answers when clients have used up
 //! theirs, and it reads nothing but the status value and counters: no SQL runs for a probe.
 
+mod members;
 mod query;
 mod versions;
 
@@ -25,6 +26,7 @@ use crate::mounted::EngineSlot;
 use crate::status::readiness::{self, Bounds, CHECKS, Check, LagBound};
 use crate::status::replication_status;
 use crate::status::{NodeStatus, Position, Role, StatusReceiver, Verdict};
+pub(crate) use members::MemberDetails;
 use query::Query;
 pub(crate) use versions::PeerVersions;
 
@@ -360,10 +362,17 @@ async fn convergence(State(view): Shared) -> Response<Body> {
     json_answer(code, &body)
 }
 
-async fn status(State(view): Shared, versions: Option<Extension<PeerVersions>>) -> Response<Body> {
+async fn status(
+    State(view): Shared,
+    versions: Option<Extension<PeerVersions>>,
+    members: Option<Extension<MemberDetails>>,
+) -> Response<Body> {
     let mut body = view.health.status_json(&view.status());
     if let Some(Extension(versions)) = versions {
         versions.add_to(&mut body["peers"]);
+    }
+    if let Some(Extension(members)) = members {
+        members.add_to(&mut body["control"]);
     }
     json_answer(StatusCode::OK, &body)
 }

@@ -9,9 +9,10 @@ use std::collections::BTreeSet;
 
 use openraft::ChangeMembers;
 
-use super::founding::{self, Introduction, Member, Unfinished};
+use super::founding::{self, Introduction, Unfinished};
+use super::membership::{self, Record};
 use super::quorum::MemberId;
-use super::wire::{Answer, Question};
+use super::wire::{Answer, Greeting, Question};
 use super::{ANSWER_MAX, Control};
 
 impl Control {
@@ -21,31 +22,32 @@ impl Control {
         if members.all.contains_key(&newcomer.id) {
             return Ok("already a member".to_owned());
         }
-        let former = members.named(&newcomer.name).map(|(_, former)| former);
+        let former = members.named(&newcomer.name);
         let url = self.listed_at(&newcomer.name).or_else(|| {
             // Nobody is asked to list a node again that was a member before.
-            former.map(|former| former.url.clone())
+            former.map(|(_, former)| former.url.clone())
         });
         let url = url.ok_or_else(|| {
             format!(
-                "{} does not list {} in its cluster.peers: add it to every node's",
-                self.name, newcomer.name
+                "{} does not list {name} in its cluster.peers: run `tidegate members add {name} PEER_URL`",
+                self.name,
+                name = newcomer.name
             )
         })?;
         let found = self.who_is_at(&url).await?;
-        if found.id != newcomer.id {
+        if found.introduction.id != newcomer.id {
             return Err(format!(
                 "another node with the name {} answers at {url}: give each its own node.id",
-                found.name
+                found.introduction.name
             ));
         }
         let is_new = former.is_none();
-        let member = Member {
-            name: newcomer.name.clone(),
-            url,
-            is_witness: newcomer.is_witness,
+        let record = Record {
+            never_primary: former.is_some_and(|(id, _)| members.is_never_primary(id)),
+            failover_paused: membership::is_paused(&members.records),
+            ..found.record(url)
         };
-        let added = self.raft.add_learner(newcomer.id, member, false).await;
+        let added = self.raft.add_learner(newcomer.id, record, false).await;
         added.map_err(|error| error.to_string())?;
         if is_new {
             tracing::info!(node = newcomer.name, "a new member joined");
@@ -63,7 +65,7 @@ impl Control {
             .named(name)
             .ok_or_else(|| format!("no member is named {name}"))?;
         let at_its_address = self.who_is_at(&self.url(member)).await;
-        if at_its_address.is_ok_and(|found| found.id == id) {
+        if at_its_address.is_ok_and(|found| found.introduction.id == id) {
             return Err(format!(
                 "{name} is running, and would join again at once: stop it first"
             ));
@@ -84,10 +86,11 @@ impl Control {
             .keys()
             .filter(|member| **member != id)
             .partition(|member| members.quorum.contains(**member));
-        let heir = others.first().ok_or_else(|| {
+        let heir = others.iter().find(|id| !members.is_never_primary(**id));
+        let heir = heir.ok_or_else(|| {
             format!(
-                "{name} is a voter, and no other member can take its vote: start the new node first, and list it \
-                 in every node's cluster.peers"
+                "{name} is a voter, and no other member can take its vote: use `tidegate members add`, `promote` \
+                 and `remove`"
             )
         })?;
         let heirs_name = members.all[heir].name.clone();
@@ -106,10 +109,13 @@ impl Control {
         match founding::unfinished(&members.all, members.quorum.sets()) {
             None => Ok(()),
             Some(Unfinished::Voters(voters)) => {
-                self.change(ChangeMembers::ReplaceAllVoters(voters)).await
+                // A member that loses its vote may be meant to stay as a read replica.
+                let voters = ChangeMembers::ReplaceAllVoters(voters);
+                let changed = self.raft.change_membership(voters, true).await;
+                changed.map(drop).map_err(|error| error.to_string())
             }
             Some(Unfinished::Twins(twin)) => {
-                let found = self.who_is_at(&self.url(&twin)).await?;
+                let found = self.who_is_at(&self.url(&twin)).await?.introduction;
                 let is_twin = members
                     .all
                     .get(&found.id)
@@ -149,7 +155,7 @@ impl Control {
         Ok(())
     }
 
-    async fn change(&self, change: ChangeMembers<MemberId, Member>) -> Result<(), String> {
+    async fn change(&self, change: ChangeMembers<MemberId, Record>) -> Result<(), String> {
         let changed = self.raft.change_membership(change, false).await;
         changed.map(drop).map_err(|error| error.to_string())
     }
@@ -161,7 +167,7 @@ impl Control {
     }
 
     /// Two nodes may have one name; where it is dialled one of them answers.
-    async fn who_is_at(&self, url: &str) -> Result<Introduction, String> {
+    pub(super) async fn who_is_at(&self, url: &str) -> Result<Greeting, String> {
         let question = Question::Meet {
             name: self.name.clone(),
         };

@@ -9,11 +9,13 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::founding::{self, Beginning, Introduction};
-use super::wire::{Answer, Question};
+use super::membership::{LEVEL, Record, Records};
+use super::wire::{Answer, Greeting, NOT_COORDINATOR, Question};
 use super::{ANSWER_MAX, Control};
 
 /// The others are asked this often.
 const PERIOD: Duration = Duration::from_millis(250);
+const NO_ANSWER: &str = "no member of the cluster answers";
 
 /// Runs until this node stops; there is something to do only at its first start.
 pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Result<(), Infallible> {
@@ -42,7 +44,15 @@ pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Resul
 
 impl Control {
     /// This member as it introduces itself to a node of this name.
-    pub(super) async fn introduction(&self, to: &str) -> Introduction {
+    pub(super) async fn greeting(&self, to: &str) -> Greeting {
+        Greeting {
+            introduction: self.introduction(to).await,
+            level: LEVEL,
+            members: self.records().into_keys().collect(),
+        }
+    }
+
+    async fn introduction(&self, to: &str) -> Introduction {
         let members = self.members().await;
         let listed = self.peers.iter().map(|(name, _)| name);
         Introduction {
@@ -57,13 +67,24 @@ impl Control {
 
     async fn try_to_begin(&self) -> Result<(), String> {
         let own = self.introduction("").await;
-        let answers = self.meet().await;
+        let greetings = self.meet().await;
+        let answers = greetings.iter();
+        let answers = answers.map(|(name, greeting)| (name.clone(), greeting.introduction.clone()));
+        let answers = answers.collect();
         match founding::begin(&own, &self.peers, &answers) {
             Beginning::Wait(why) => Err(why),
             Beginning::Found(members) => {
                 let names: Vec<_> = members.values().map(|m| m.name.clone()).collect();
                 tracing::info!(members = names.join(", "), "bootstrapping the cluster");
-                let founded = self.raft.initialize(members).await;
+                let records = members.into_iter().map(|(id, member)| {
+                    let record = Record {
+                        level: greetings.get(&member.name).map_or(LEVEL, |g| g.level),
+                        member,
+                        ..Record::default()
+                    };
+                    (id, record)
+                });
+                let founded = self.raft.initialize(records.collect::<Records>()).await;
                 founded.map_err(|error| error.to_string())
             }
             Beginning::Join => self.ask_to_join(&own, &answers).await,
@@ -71,7 +92,7 @@ impl Control {
     }
 
     /// Everybody who answers, by the name under which this node lists it.
-    async fn meet(&self) -> BTreeMap<String, Introduction> {
+    async fn meet(&self) -> BTreeMap<String, Greeting> {
         let mut asking = JoinSet::new();
         for (name, url) in self.peers.clone() {
             let (links, own) = (self.parts.links.clone(), self.name.clone());
@@ -92,7 +113,7 @@ impl Control {
         own: &Introduction,
         answers: &BTreeMap<String, Introduction>,
     ) -> Result<(), String> {
-        let mut why = "no member of the cluster answers".to_owned();
+        let mut why = NO_ANSWER.to_owned();
         for (name, url) in &self.peers {
             if !answers.get(name).is_some_and(|peer| peer.is_member) {
                 continue;
@@ -102,6 +123,8 @@ impl Control {
             let answer: Answer = answer.unwrap_or_else(|error| Err(error.to_string()));
             match answer {
                 Ok(_) => return Ok(()),
+                // Only the coordinator knows the reason.
+                Err(refusal) if refusal == NOT_COORDINATOR && why != NO_ANSWER => {}
                 Err(refusal) => why = refusal,
             }
         }

@@ -61,6 +61,8 @@ impl Consensus {
                 self.may_lead(!fails);
             }
             if fails {
+                // A coordinator that has resigned turns its heartbeats on again.
+                self.may_lead(false);
                 // Nobody else may write for a long time, and show that it works again.
                 let written = store::replace(&self.files, "probe", ()).await;
                 written.map_err(|error| error.to_string())?;

@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 use super::ballot::{Ballot, Choice, Sealed};
 use super::founding::Member;
 use super::low_disk_failover::low_disk_move;
+use super::membership;
 use super::quorum::MemberId;
 use super::state::{Command, Grant, State};
 use super::wire::{Answer, CountOn, Looked, Move, Question, SealedWord, Word, WordCall};
@@ -107,10 +108,17 @@ impl Coordinator {
         if state.epoch != self.seen.0 {
             self.seen = (state.epoch, now);
         }
-        if !self.control.coordinates() || now < self.next_try {
+        let coordinates = self.control.coordinates();
+        if coordinates && now < self.next_try {
             return;
         }
-        let is_due = state.epoch == 0 || self.is_missed(&state).await;
+        let is_due = coordinates && (state.epoch == 0 || self.is_missed(&state).await);
+        if !is_due {
+            self.control.no_primary.send_replace(None);
+        }
+        if !coordinates {
+            return;
+        }
         let need = match is_due {
             true => Some(Need::AnEpoch),
             false => self.survey(&state).await,
@@ -131,6 +139,8 @@ impl Coordinator {
         if self.next_try == tried {
             self.next_try = Instant::now() + PAUSE;
         }
+        let why = elected.as_ref().err().filter(|_| is_due);
+        self.control.no_primary.send_replace(why.cloned());
         if let Err(why) = elected
             && why != self.told
         {
@@ -180,6 +190,7 @@ impl Coordinator {
         }
         let members = self.control.members().await.ok()?;
         let looked = self.look(&members, state.epoch, |_| false).await;
+        self.control.record_levels(&looked).await;
         let with_rows = members.all.iter().filter(|(_, member)| !member.is_witness);
         let mut promised =
             with_rows.filter_map(|(id, m)| Some((&m.name, looked.get(id)?.promised)));
@@ -190,6 +201,9 @@ impl Coordinator {
                 "a member waits for an epoch that was never granted: starting a new epoch"
             );
             return Some(Need::AnEpoch);
+        }
+        if membership::is_paused(&members.records) {
+            return None;
         }
         let free = looked
             .iter()
@@ -255,11 +269,21 @@ impl Coordinator {
     async fn elect(&mut self, wanted: Wanted) -> Result<Grant, String> {
         let state = self.control.agreed();
         let members = self.control.members().await?;
+        let is_ordered = wanted.primary.is_some() && wanted.company.is_none();
+        let is_paused = membership::is_paused(&members.records) && !is_ordered;
+        // A primary that restarts needs a new epoch, which is no failover.
+        let only = state.primary.filter(|_| is_paused);
+        if let Some(primary) = only {
+            let answers = |all: &BTreeMap<MemberId, Looked>| all.contains_key(&primary);
+            if !answers(&self.look(&members, state.epoch, answers).await) {
+                return Err(paused(&members, primary));
+            }
+        }
         self.highest = self.highest.max(self.control.local_voter.promised());
         let ballot = Ballot {
             epoch: self.highest.max(state.epoch + 1),
             quorum: members.quorum.clone(),
-            candidates: candidates(&members),
+            candidates: membership::candidates(&members.records, &state, wanted.primary),
             wanted: wanted.primary,
             accepts_loss: wanted.accepts_loss,
             company: wanted.company,
@@ -267,7 +291,7 @@ impl Coordinator {
             state,
         };
         let begun = Instant::now();
-        let grant = self.vote(ballot, &members).await?;
+        let grant = self.vote(ballot, &members, only).await?;
         let name = members.all.get(&grant.primary).map(|m| m.name.clone());
         let name = name.unwrap_or_default();
         let granted = self.control.propose(Command::Grant(grant.clone())).await;
@@ -283,8 +307,14 @@ impl Coordinator {
         Ok(grant)
     }
 
-    /// Collects promises until a member may lead, and until the old lease is over.
-    async fn vote(&mut self, mut ballot: Ballot, members: &Members) -> Result<Grant, String> {
+    /// Collects promises until a member may lead, and until the old lease is over. `only` is the one member that may be
+    /// chosen while automatic failover is paused.
+    async fn vote(
+        &mut self,
+        mut ballot: Ballot,
+        members: &Members,
+        only: Option<MemberId>,
+    ) -> Result<Grant, String> {
         let epoch = ballot.epoch;
         let patience = self.control.terms.hold() * 2;
         let deadline = Instant::now() + patience;
@@ -294,7 +324,10 @@ impl Coordinator {
         let (mut own_is_over, mut others_are_over, mut possible_since) = (false, false, None);
         loop {
             let is_over = own_is_over && others_are_over;
-            let choice = ballot.choose();
+            let choice = ballot.choose().and_then(|choice| match only {
+                Some(only) if only != choice.grant.primary => Err(paused(members, only)),
+                _ => Ok(choice),
+            });
             let wait_until = match &choice {
                 Ok(choice) if is_over || ballot.is_complete() => due(choice, None),
                 Ok(choice) => {
@@ -316,7 +349,7 @@ impl Coordinator {
                 answer = &mut own, if !own_is_over => {
                     own_is_over = true;
                     match answer.map_err(|error| error.to_string()).flatten() {
-                        Ok(own) => drop(ballot.answers.insert(self.control.id, sealed(own))),
+                        Ok(own) => note(&mut ballot, self.control.id, own),
                         // The others may be enough.
                         Err(why) => tracing::warn!("this member cannot promise an epoch: {why}"),
                     }
@@ -324,7 +357,7 @@ impl Coordinator {
                 answer = answers.recv(), if !others_are_over => match answer {
                     Some((member, answer)) => {
                         self.highest = self.highest.max(answer.promised);
-                        ballot.answers.insert(member, sealed(answer));
+                        note(&mut ballot, member, answer);
                     }
                     None => others_are_over = true,
                 },
@@ -363,6 +396,10 @@ impl Coordinator {
                 let dismissed = self.control.take_out(&name).await;
                 answer.send(dismissed).ok();
             }
+            Wish::Change(probed, answer) => {
+                let progress = self.control.step(*probed).await;
+                answer.send(progress).ok();
+            }
             Wish::Admit(newcomer, answer) => {
                 let admitted = self.control.admit(&newcomer).await;
                 answer.send(admitted).ok();
@@ -398,6 +435,12 @@ impl Coordinator {
         };
         if member.is_witness {
             return Err(format!("{} is a witness and holds no rows", wanted.to));
+        }
+        if members.is_never_primary(to) && !wanted.accepts_loss {
+            return Err(format!(
+                "{0} is a read replica, or is kept from becoming the primary: run `tidegate members promote {0}` first",
+                wanted.to
+            ));
         }
         if state.primary == Some(to)
             && self
@@ -504,18 +547,23 @@ fn due(choice: &Choice, stragglers: Option<Instant>) -> Instant {
     latest.unwrap_or_else(Instant::now)
 }
 
-/// Members that hold rows, by name.
-fn candidates(members: &Members) -> BTreeMap<MemberId, String> {
-    let with_rows = members.all.iter().filter(|(_, member)| !member.is_witness);
-    with_rows.map(|(id, m)| (*id, m.name.clone())).collect()
-}
-
-fn sealed(word: SealedWord) -> Sealed {
-    Sealed {
+fn note(ballot: &mut Ballot, member: MemberId, word: SealedWord) {
+    let sealed = Sealed {
         promised: word.promised,
         holds_until: Instant::now() + Duration::from_millis(word.hold_left_ms),
-        holding: word.holding,
-    }
+        holding: word
+            .holding
+            .filter(|_| ballot.candidates.contains_key(&member)),
+    };
+    ballot.answers.insert(member, sealed);
+}
+
+fn paused(members: &Members, primary: MemberId) -> String {
+    let name = members.all.get(&primary).map_or("the primary", |m| &m.name);
+    format!(
+        "automatic failover is paused, and {name} is unavailable. Start it, run `tidegate switchover --to NODE`, or \
+         run `tidegate members resume`"
+    )
 }
 
 fn is_short(silence: Duration) -> bool {

@@ -118,6 +118,10 @@ pub struct Holder {
     epoch: u64,
     /// When the newest question was sent that each has answered, and until when that counts.
     renewed: BTreeMap<MemberId, (Instant, Instant)>,
+    /// The voters of the newest round of questions.
+    quorum: Quorum,
+    /// The latest end of its lease so far.
+    granted: Option<Instant>,
 }
 
 impl Holder {
@@ -126,6 +130,8 @@ impl Holder {
         Self {
             epoch,
             renewed: BTreeMap::new(),
+            quorum: Quorum::default(),
+            granted: None,
         }
     }
 
@@ -139,6 +145,18 @@ impl Holder {
     pub fn renewed(&mut self, voter: MemberId, sent: Instant, terms: Terms) {
         let (asked, until) = self.renewed.entry(voter).or_insert((sent, sent));
         (*asked, *until) = (sent.max(*asked), (*until).max(sent + terms.lease));
+    }
+
+    /// Begins a round of questions to these voters. A late answer to an earlier round is counted by them too: new
+    /// answers and old voters together would give a lease that neither membership has granted.
+    pub fn count_by(&mut self, quorum: Quorum) {
+        self.quorum = quorum;
+    }
+
+    /// When it last asked with success, and when its lease ends. A change of the voters does not shorten a lease.
+    pub fn lease(&mut self) -> Option<(Instant, Instant)> {
+        self.granted = self.granted.max(self.until(&self.quorum));
+        self.asked(&self.quorum).zip(self.granted)
     }
 
     /// When its lease ends; `None` while it has none.
@@ -182,6 +200,21 @@ mod tests {
         holder.renewed(2, start + ms(900), Terms { lease });
         assert_eq!(holder.until(&quorum), Some(start + ms(1_300)));
         assert_eq!(holder.asked(&quorum), Some(start + ms(900)));
+    }
+
+    #[test]
+    fn a_late_answer_is_counted_by_the_present_voters() {
+        let start = Instant::now();
+        let mut holder = Holder::new(4);
+        holder.count_by(Quorum::new(vec![[1, 2, 3].into()]));
+        holder.renewed(1, start + ms(100), TERMS);
+        holder.renewed(2, start + ms(100), TERMS);
+        assert_eq!(holder.lease(), Some((start + ms(100), start + ms(1_100))));
+        holder.count_by(Quorum::new(vec![[1, 2, 3, 4, 5].into()]));
+        holder.renewed(1, start + ms(900), TERMS);
+        holder.renewed(2, start + ms(900), TERMS);
+        holder.renewed(3, start, TERMS);
+        assert_eq!(holder.lease(), Some((start, start + ms(1_100))));
     }
 
     #[test]

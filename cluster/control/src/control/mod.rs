@@ -18,23 +18,27 @@
 //! [`lease`]. What keeps an answered write from being lost is from whom the next primary is
 //! chosen: see [`ballot`] and [`in_sync`].
 //!
-//! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`. They take the time
-//! and what was heard, and give back decisions; the rest asks, stores and obeys.
+//! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`.
+//! They take the time and what was heard, and give back decisions; the rest asks, stores and obeys.
 
 pub mod ack_quorum;
 mod admission;
 pub mod assignment;
 pub mod ballot;
 mod bootstrap;
+mod changes;
 mod consensus;
 mod coordinator;
 pub mod files;
+mod former_members;
 pub mod founding;
 pub mod in_sync;
 pub mod lease;
 mod links;
 mod low_disk_failover;
+pub mod membership;
 mod network;
+mod probes;
 pub mod quorum;
 mod replica;
 mod reporting;
@@ -54,7 +58,7 @@ pub use assignment as charge;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use openraft::{Raft, ServerState, SnapshotPolicy};
 use serde::{Deserialize, Serialize};
@@ -77,12 +81,13 @@ use files::Files;
 use founding::{Introduction, Member};
 use lease::Terms;
 pub use links::Links;
+use membership::{Change, Newcomer, Records, Running};
 use network::{Network, url_of};
 use quorum::{MemberId, Quorum};
 use state::{Command, State};
 use store::Types;
 use voter::{Listed, LocalVoter};
-use wire::{Answer, CountOn, Move, Question};
+use wire::{Answer, CountOn, Looked, Move, Progress, Question};
 
 /// Wishes that may wait for the coordinator; more are refused.
 const WISHES_MAX: usize = 8;
@@ -128,6 +133,12 @@ pub struct Control {
     counted_in: Mutex<u64>,
     /// The last epoch that this node was to lead in, and whether it does.
     led: watch::Sender<Option<(u64, Result<(), String>)>>,
+    /// The last answer of each member; `None` if it gave none.
+    probes: watch::Sender<BTreeMap<MemberId, Option<Looked>>>,
+    /// The others have removed this member.
+    removed: watch::Sender<bool>,
+    /// On the coordinator: why its last attempt to replace a missing primary failed.
+    no_primary: watch::Sender<Option<String>>,
     parts: Parts,
 }
 
@@ -137,6 +148,15 @@ enum Wish {
     Count(CountOn, oneshot::Sender<Answer>),
     Admit(Introduction, oneshot::Sender<Answer>),
     Dismiss(String, oneshot::Sender<Answer>),
+    Change(Box<Probed>, oneshot::Sender<Progress>),
+}
+
+/// A membership change, with what the coordinator found out before it queued it.
+struct Probed {
+    change: Change,
+    running: BTreeMap<MemberId, Running>,
+    newcomer: Option<Newcomer>,
+    at: Instant,
 }
 
 /// Who belongs to the cluster, as this member knows it at one moment.
@@ -146,6 +166,8 @@ struct Members {
     /// Of the last list that is agreed on; the one above may still be taken back.
     agreed: Quorum,
     all: BTreeMap<MemberId, Member>,
+    /// The same members, with what operators have set.
+    records: Records,
 }
 
 /// Who this data directory is.
@@ -195,6 +217,9 @@ impl Control {
             wishes,
             counted_in: Mutex::default(),
             led: watch::Sender::new(None),
+            probes: watch::Sender::default(),
+            removed: watch::Sender::new(false),
+            no_primary: watch::Sender::new(None),
             parts,
         });
         control.spawn(wished, files);
@@ -219,7 +244,12 @@ impl Control {
         tasks.spawn("coordinator", coordinator.run(wished, stop.clone()));
         tasks.spawn("beginning", bootstrap::run(self.clone(), stop.clone()));
         tasks.spawn("control status", reporting::run(self.clone(), stop.clone()));
+        tasks.spawn("member probes", self.clone().keep_probing(stop.clone()));
         if self.parts.keeper.is_some() {
+            tasks.spawn(
+                "former members",
+                self.clone().drop_former_slots(stop.clone()),
+            );
             tasks.spawn("lease", tenure::renew(self.clone(), stop.clone()));
             tasks.spawn("tenure", tenure::obey(self.clone(), stop.clone()));
             tasks.spawn("in-sync set", tenure::keep_in_sync(self.clone(), stop));
@@ -253,7 +283,11 @@ impl Control {
             listed: *lists.effective().log_id(),
             quorum: voters(membership),
             agreed: voters(lists.committed().membership()),
-            all: membership.nodes().map(|(id, m)| (*id, m.clone())).collect(),
+            all: membership
+                .nodes()
+                .map(|(id, r)| (*id, r.member.clone()))
+                .collect(),
+            records: membership.nodes().map(|(id, r)| (*id, r.clone())).collect(),
         })
     }
 
@@ -288,6 +322,10 @@ impl Control {
 }
 
 impl Members {
+    fn is_never_primary(&self, id: MemberId) -> bool {
+        self.records.get(&id).is_some_and(|r| r.never_primary)
+    }
+
     fn named(&self, name: &str) -> Option<(MemberId, &Member)> {
         let mut all = self.all.iter();
         let found = all.find(|(_, member)| member.name == name)?;

@@ -15,6 +15,7 @@ use serde::de::DeserializeOwned;
 
 use super::founding::Member;
 use super::links::Links;
+use super::membership::Record;
 use super::quorum::MemberId;
 use super::store::Types;
 use super::wire::{Consensus, ConsensusCall};
@@ -46,16 +47,16 @@ pub fn url_of(peers: &[(String, String)], member: &Member) -> String {
 impl RaftNetworkFactory<Types> for Network {
     type Network = Way;
 
-    async fn new_client(&mut self, target: MemberId, node: &Member) -> Way {
+    async fn new_client(&mut self, target: MemberId, node: &Record) -> Way {
         Way {
             links: self.links.clone(),
             to: target,
-            url: url_of(&self.peers, node),
+            url: url_of(&self.peers, &node.member),
         }
     }
 }
 
-type Failure<E> = RPCError<MemberId, Member, RaftError<MemberId, E>>;
+type Failure<E> = RPCError<MemberId, Record, RaftError<MemberId, E>>;
 
 impl Way {
     async fn call<A, E>(&self, call: ConsensusCall, option: RPCOption) -> Result<A, Failure<E>>
@@ -78,7 +79,7 @@ impl RaftNetwork<Types> for Way {
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<MemberId>, RPCError<MemberId, Member, RaftError<MemberId>>>
+    ) -> Result<AppendEntriesResponse<MemberId>, RPCError<MemberId, Record, RaftError<MemberId>>>
     {
         self.call(ConsensusCall::Append(rpc), option).await
     }
@@ -89,7 +90,7 @@ impl RaftNetwork<Types> for Way {
         option: RPCOption,
     ) -> Result<
         InstallSnapshotResponse<MemberId>,
-        RPCError<MemberId, Member, RaftError<MemberId, InstallSnapshotError>>,
+        RPCError<MemberId, Record, RaftError<MemberId, InstallSnapshotError>>,
     > {
         self.call(ConsensusCall::Snapshot(rpc), option).await
     }
@@ -98,7 +99,7 @@ impl RaftNetwork<Types> for Way {
         &mut self,
         rpc: VoteRequest<MemberId>,
         option: RPCOption,
-    ) -> Result<VoteResponse<MemberId>, RPCError<MemberId, Member, RaftError<MemberId>>> {
+    ) -> Result<VoteResponse<MemberId>, RPCError<MemberId, Record, RaftError<MemberId>>> {
         self.call(ConsensusCall::Vote(rpc), option).await
     }
 

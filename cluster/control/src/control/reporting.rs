@@ -30,12 +30,13 @@ impl Control {
         let Ok(members) = self.members().await else {
             return;
         };
-        let agreed = self.agreed();
+        let (agreed, is_removed) = (self.agreed(), *self.removed.borrow());
         let leader = self.raft.metrics().borrow().current_leader;
         let named = |id| members.all.get(&id).map(|member| member.name.clone());
         let mut told: Vec<MemberStatus> = members
             .all
             .iter()
+            .filter(|(id, _)| !(is_removed && **id == self.id))
             .map(|(id, member)| MemberStatus {
                 node: member.name.clone(),
                 url: self.url(member),

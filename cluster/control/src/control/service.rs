@@ -19,9 +19,11 @@ use tonic::{Request, Response, Status};
 
 use super::assignment::Assignment;
 use super::lease::Terms;
+use super::membership::LEVEL;
 use super::quorum::MemberId;
 use super::wire::{
-    Answer, Consensus, ConsensusCall, CountOn, Looked, Move, Question, SealedWord, Word, WordCall,
+    Answer, Consensus, ConsensusCall, CountOn, Looked, Move, NOT_COORDINATOR, Question, SealedWord,
+    Word, WordCall,
 };
 use super::{Control, MOVE_MAX, Wish};
 use crate::orders::{self, AdminCommand, Asked, Outcome};
@@ -129,7 +131,8 @@ impl Served for Service {
         }
         let control = self.control()?;
         match question {
-            Question::Meet { name } => encode(&control.introduction(&name).await),
+            Question::Meet { name } => encode(&control.greeting(&name).await),
+            Question::Change(change) => encode(&control.probe_and_step(change).await),
             // Nothing is passed on: two members may each take the other for the leader.
             Question::Propose(_)
             | Question::Admit(_)
@@ -201,7 +204,12 @@ impl Control {
     pub(super) fn looked(&self, epoch: u64) -> Looked {
         let silence = self.local_voter.silence(epoch);
         let disk = self.parts.status.borrow().disk;
+        let no_primary = self.no_primary.borrow().clone();
         Looked {
+            level: LEVEL,
+            lease: self.terms.lease,
+            members: self.committed_list(),
+            no_primary: no_primary.filter(|_| self.coordinates()),
             free_bytes: (disk.total_bytes > 0).then_some(disk.free_bytes),
             promised: self.local_voter.promised(),
             silence_ms: silence.map(|s| u64::try_from(s.as_millis()).unwrap_or(u64::MAX)),
@@ -300,7 +308,7 @@ impl Control {
 }
 
 fn not_leader() -> Answer {
-    Err("this member is no longer the coordinator; try again".to_owned())
+    Err(NOT_COORDINATOR.to_owned())
 }
 
 /// Who asks, and what. A peer that has a certificate must say which node it is, and be it.

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::files::Files;
-use super::founding::Member;
+use super::membership::Record;
 use super::quorum::MemberId;
 use super::state::{Command, State};
 
@@ -33,7 +33,7 @@ openraft::declare_raft_types!(
         D = Command,
         R = Outcome,
         NodeId = MemberId,
-        Node = Member,
+        Node = Record,
         Entry = Entry<Types>,
         SnapshotData = Cursor<Vec<u8>>,
 );
@@ -69,7 +69,7 @@ pub struct Machine {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Agreed {
     applied: Option<LogId<MemberId>>,
-    membership: StoredMembership<MemberId, Member>,
+    membership: StoredMembership<MemberId, Record>,
     state: State,
 }
 
@@ -195,7 +195,7 @@ impl RaftStateMachine<Types> for Machine {
 
     async fn applied_state(
         &mut self,
-    ) -> Result<(Option<LogId<MemberId>>, StoredMembership<MemberId, Member>)> {
+    ) -> Result<(Option<LogId<MemberId>>, StoredMembership<MemberId, Record>)> {
         Ok((self.agreed.applied, self.agreed.membership.clone()))
     }
 
@@ -234,7 +234,7 @@ impl RaftStateMachine<Types> for Machine {
 
     async fn install_snapshot(
         &mut self,
-        meta: &SnapshotMeta<MemberId, Member>,
+        meta: &SnapshotMeta<MemberId, Record>,
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<()> {
         let state = serde_json::from_slice(snapshot.get_ref());

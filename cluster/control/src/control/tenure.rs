@@ -45,14 +45,17 @@ struct Reign {
 /// Has the keeper of this node's role do what is agreed on.
 pub(super) async fn obey(control: Arc<Control>, stop: CancellationToken) -> Result<(), Infallible> {
     let mut state = control.state.clone();
-    let mut done = (0, None);
+    let mut removed = control.removed.subscribe();
+    let mut done = (0, None, false);
     loop {
         let agreed = state.borrow_and_update().clone();
-        let duty = (agreed.epoch, agreed.primary);
-        let other = |state: &State| (state.epoch, state.primary) != duty;
+        let is_removed = *removed.borrow_and_update();
+        let duty = (agreed.epoch, agreed.primary, is_removed);
+        let other = |state: &State| (state.epoch, state.primary, is_removed) != duty;
         let moved_on = async { state.wait_for(other).await.is_ok() };
         tokio::select! {
-            () = control.obey_once(&agreed), if duty != done => done = duty,
+            () = control.obey_once(&agreed, is_removed), if duty != done => done = duty,
+            _ = removed.changed() => {}
             is_open = moved_on => if !is_open { stop.cancelled().await },
             () = stop.cancelled() => return Ok(()),
         }
@@ -122,17 +125,17 @@ impl Control {
             && self.local_voter.holds() == Some(epoch)
     }
 
-    async fn obey_once(&self, agreed: &State) {
+    async fn obey_once(&self, agreed: &State, is_removed: bool) {
         let Some(primary) = agreed.primary else {
             return;
         };
-        if primary == self.id {
+        if primary == self.id && !is_removed {
             return self.lead(agreed).await;
         }
         self.local_voter.leave();
         let members = self.members().await;
         let leader = members.ok().and_then(|members| {
-            let member = members.all.get(&primary)?;
+            let member = members.all.get(&primary).filter(|_| !is_removed)?;
             Some(self.url(member))
         });
         self.charge(Assignment::Follow {
@@ -195,6 +198,7 @@ impl Control {
         let Ok(members) = self.members().await else {
             return;
         };
+        self.local_voter.count_by(members.quorum.clone());
         let sent = Instant::now();
         if members.quorum.contains(self.id)
             && let Some(terms) = self
@@ -202,7 +206,7 @@ impl Control {
                 .renew(epoch, members.listed, members.listed)
         {
             let own = (self.id, terms);
-            self.local_voter.renewed(epoch, own, sent, &members.quorum);
+            self.local_voter.renewed(epoch, own, sent);
         }
         let voters = members.all.iter();
         let others = voters.filter(|(id, _)| **id != self.id && members.quorum.contains(**id));
@@ -215,11 +219,11 @@ impl Control {
                 },
             };
             let (links, url) = (self.parts.links.clone(), self.url(member));
-            let (local_voter, quorum) = (self.local_voter.clone(), members.quorum.clone());
+            let local_voter = self.local_voter.clone();
             let deadline = self.terms.lease;
             tokio::spawn(async move {
                 if let Ok(Some(terms)) = links.ask(&url, &word, deadline).await {
-                    local_voter.renewed(epoch, (word.to, terms), sent, &quorum);
+                    local_voter.renewed(epoch, (word.to, terms), sent);
                 }
             });
         }
@@ -259,7 +263,10 @@ impl Control {
             let all = self.parts.followers.status();
             let all = all.borrow();
             // One that was forgotten may follow still, but nobody will ask it who leads next.
-            let all = all.values().filter(|s| members.all.contains_key(&s.member));
+            // One that must never be the primary is taken to be gone, so it leaves the set and does not join.
+            let all = all.values().filter(|s| {
+                members.all.contains_key(&s.member) && !members.is_never_primary(s.member)
+            });
             all.map(|status| reign.see(status, head)).collect()
         };
         let wish = counting.next(state, &replicas(), engine.held(), reign.since.elapsed());

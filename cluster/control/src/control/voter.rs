@@ -165,18 +165,24 @@ impl LocalVoter {
         self.lock().holder.as_ref().map(Holder::epoch)
     }
 
+    /// It asks these voters from now on.
+    pub fn count_by(&self, quorum: Quorum) {
+        if let Some(holder) = &mut self.lock().holder {
+            holder.count_by(quorum);
+        }
+    }
+
     /// A voter holds others off for it on these terms, since it was asked at `sent`.
-    pub fn renewed(&self, epoch: u64, voter: (MemberId, Terms), sent: Instant, quorum: &Quorum) {
+    pub fn renewed(&self, epoch: u64, voter: (MemberId, Terms), sent: Instant) {
         let mut word = self.lock();
         let Some(holder) = word.holder.as_mut().filter(|h| h.epoch() == epoch) else {
             return;
         };
         let (voter, theirs) = voter;
         holder.renewed(voter, sent, self.terms.min(theirs));
-        if let Some(until) = holder.until(quorum) {
-            let asked = holder.asked(quorum);
+        if let Some((asked, until)) = holder.lease() {
             self.lease.set(until);
-            word.asked = asked;
+            word.asked = word.asked.max(Some(asked));
             self.extended.notify_waiters();
         }
     }
@@ -222,8 +228,9 @@ mod tests {
         assert!(local_voter.take(5) && !lease.is_valid());
         local_voter.renew(5, None, None).unwrap();
         assert_eq!(local_voter.silence(5), None, "it hears only itself");
+        local_voter.count_by(quorum);
         for voter in [1, 2] {
-            local_voter.renewed(5, (voter, TERMS), Instant::now(), &quorum);
+            local_voter.renewed(5, (voter, TERMS), Instant::now());
         }
         assert!(lease.is_valid() && local_voter.silence(5).is_some());
         assert_eq!(local_voter.promise(5, None).unwrap().epoch, 5);
@@ -233,7 +240,7 @@ mod tests {
         assert!(!lease.is_valid() && local_voter.holds().is_none());
         assert_eq!(promise.epoch(), Epoch::new(6));
         // An answer that comes late does not bring it back.
-        local_voter.renewed(5, (3, TERMS), Instant::now(), &quorum);
+        local_voter.renewed(5, (3, TERMS), Instant::now());
         assert!(!lease.is_valid() && !local_voter.take(5));
         drop(local_voter);
         let promise = Promise::default();
@@ -261,9 +268,9 @@ mod tests {
         let local_voter = open(TERMS, &lease);
         local_voter.promise(1, None).unwrap();
         assert!(local_voter.take(1));
-        let quorum = Quorum::new(vec![[1, 2].into()]);
+        local_voter.count_by(Quorum::new(vec![[1, 2].into()]));
         for voter in [(1, TERMS), (2, short)] {
-            local_voter.renewed(1, voter, Instant::now(), &quorum);
+            local_voter.renewed(1, voter, Instant::now());
         }
         assert!(lease.left(Instant::now()).unwrap() <= short.lease);
         drop(local_voter);

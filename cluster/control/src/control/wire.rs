@@ -1,12 +1,14 @@
 //! What members of the control plane say to each other: JSON in the bodies of three calls.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use openraft::raft::{AppendEntriesRequest, InstallSnapshotRequest, VoteRequest};
 use serde::{Deserialize, Serialize};
 
 use super::ballot::Holding;
-use super::founding::Introduction;
+use super::founding::{Introduction, Member};
+use super::membership::{Change, Record, Running};
 use super::quorum::MemberId;
 use super::state::Command;
 use super::store::Types;
@@ -74,6 +76,76 @@ pub struct Looked {
     /// What its disk can still take; `None` if it does not know.
     #[serde(default)]
     pub free_bytes: Option<u64>,
+    /// Its [`LEVEL`](super::membership::LEVEL).
+    #[serde(default)]
+    pub level: u32,
+    /// Its `cluster.lease`.
+    #[serde(default)]
+    pub lease: Duration,
+    /// The log index and the ids of its member list, if that is committed.
+    #[serde(default)]
+    pub members: Option<(u64, BTreeSet<MemberId>)>,
+    /// From the coordinator: why it cannot replace the missing primary.
+    #[serde(default)]
+    pub no_primary: Option<String>,
+}
+
+impl Looked {
+    /// What a membership change depends on.
+    pub fn running(&self) -> Running {
+        Running {
+            level: self.level,
+            lease: self.lease,
+        }
+    }
+}
+
+/// The answer to `Meet`. Earlier versions send and read only the introduction.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Greeting {
+    /// Who it is.
+    #[serde(flatten)]
+    pub introduction: Introduction,
+    /// Its [`LEVEL`](super::membership::LEVEL).
+    #[serde(default)]
+    pub level: u32,
+    /// The members that it knows.
+    #[serde(default)]
+    pub members: BTreeSet<MemberId>,
+}
+
+impl Greeting {
+    /// The node as a member at this address.
+    pub fn record(&self, url: String) -> Record {
+        Record {
+            member: Member {
+                name: self.introduction.name.clone(),
+                url,
+                is_witness: self.introduction.is_witness,
+            },
+            level: self.level,
+            ..Record::default()
+        }
+    }
+}
+
+/// The answer to `Change`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Progress {
+    /// The cluster is as requested.
+    Done(String),
+    /// The change is not possible.
+    Refused(String),
+    /// Too few voters answered.
+    NoQuorum(String),
+    /// There is no such member to remove.
+    NotAMember(String),
+    /// One step was committed: ask again.
+    Stepped,
+    /// Nothing was changed: ask again later.
+    Waiting(String),
+    /// A step may have been committed: ask again later.
+    InDoubt(String),
 }
 
 /// A member's answer to `Seal`.
@@ -90,7 +162,7 @@ pub struct SealedWord {
 /// Everything else.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Question {
-    /// Who are you? Answered with an [`Introduction`].
+    /// Who are you? Answered with a [`Greeting`].
     Meet {
         /// Who asks.
         name: String,
@@ -102,6 +174,8 @@ pub enum Question {
         /// Its name.
         name: String,
     },
+    /// Takes one step of a membership change. For the consensus' leader. Answered with [`Progress`].
+    Change(Change),
     /// Commits a command. For the consensus' leader.
     Propose(Command),
     /// Another node shall lead. For the consensus' leader.
@@ -144,6 +218,9 @@ pub struct Move {
     /// Whatever is lost by it.
     pub accepts_loss: bool,
 }
+
+/// The refusal of a question that is for the coordinator.
+pub const NOT_COORDINATOR: &str = "this member is no longer the coordinator; try again";
 
 /// What became of it: text for people, either way.
 pub type Answer = Result<String, String>;

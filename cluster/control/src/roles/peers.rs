@@ -11,6 +11,7 @@
 #[cfg(test)]
 pub(crate) mod testing;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,6 +19,7 @@ use std::time::{Duration, Instant};
 use tidegate_engine::Role;
 use tidegate_node::identity;
 use tidegate_node::mounted::EngineSlot;
+use tidegate_node::status::StatusReceiver;
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::backoff::Backoff;
 use tidegate_replica::ids::NodeId;
@@ -70,6 +72,48 @@ impl Asker {
             let watch = self.clone().watch(url.to_owned(), tasks.stopping());
             tasks.spawn("peer watch", watch);
         }
+    }
+
+    /// Asks the members of a managed cluster that `cluster.peers` does not list, for as long as they are members.
+    pub async fn watch_members(
+        self,
+        status: StatusReceiver,
+        tasks: Tasks,
+    ) -> Result<(), std::convert::Infallible> {
+        let stopping = tasks.stopping();
+        let mut added = BTreeMap::new();
+        while stopping
+            .run_until_cancelled(tokio::time::sleep(PERIOD))
+            .await
+            .is_some()
+        {
+            let control = status.borrow().control.clone();
+            let mut members = control.map_or_else(Vec::new, |control| control.members);
+            members.retain(|member| member.node != self.node.as_str());
+            self.sightings.send_if_modified(|seen| {
+                let mut has_changed = false;
+                added.retain(|(url, node): &(String, String), _| {
+                    let stays = members.iter().any(|m| m.url == *url && m.node == *node);
+                    has_changed |= !stays && seen.peers.remove(url).is_some();
+                    stays
+                });
+                for member in members {
+                    let (url, node) = (member.url, member.node);
+                    if seen.peers.contains_key(&url) {
+                        continue;
+                    }
+                    let sighting = Sighting::new(url.clone(), Some(node.clone()));
+                    seen.peers.insert(url.clone(), sighting);
+                    let stop = stopping.child_token();
+                    let watch = self.clone().watch(url.clone(), stop.clone());
+                    tasks.spawn_until("peer watch", stop.clone(), watch);
+                    added.insert((url, node), stop.drop_guard());
+                    has_changed = true;
+                }
+                has_changed
+            });
+        }
+        Ok(())
     }
 
     /// Asks all of them now, and comes back when each has answered or is known not to: within
@@ -185,8 +229,10 @@ async fn noted(
     let late = |_| Err(Error::network(format!("{url} did not answer in time")));
     let answer = answer.unwrap_or_else(late).map(Arc::new);
     sightings.send_if_modified(|seen| {
-        let sighting = seen.peers.get_mut(url);
-        let sighting = sighting.expect("a peer that was known once stays known");
+        let Some(sighting) = seen.peers.get_mut(url) else {
+            // It was removed from the cluster meanwhile.
+            return false;
+        };
         if sighting.asked > Some(asked) {
             // A later question was answered before.
             return false;

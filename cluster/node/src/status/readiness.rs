@@ -326,6 +326,12 @@ fn role(status: &NodeStatus, now: Instant) -> Outcome {
             "the primary has lost contact with the majority and serves no requests".to_owned(),
         );
     }
+    if is_outside(status) {
+        return Err(
+            "this node is not a member of the cluster: stop it, or run `tidegate members add`"
+                .to_owned(),
+        );
+    }
     // An operator who replaces one node after the other waits for this, or loses the majority.
     if status.role != Role::Primary && has_former_self(status) {
         return Err(
@@ -341,6 +347,11 @@ fn role(status: &NodeStatus, now: Instant) -> Outcome {
         }
         (role, _) => Ok(format!("{} in epoch {}", role.as_str(), status.epoch)),
     }
+}
+
+fn is_outside(status: &NodeStatus) -> bool {
+    let mut members = status.control.iter().flat_map(|control| &control.members);
+    members.clone().next().is_some() && members.all(|member| member.node != status.node)
 }
 
 fn has_former_self(status: &NodeStatus) -> bool {

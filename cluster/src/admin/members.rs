@@ -1,0 +1,79 @@
+//! `POST /admin/v1/members`: changes the membership of a managed cluster.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::{StatusCode, Uri};
+use axum::routing::post;
+use axum::{Json, Router};
+use serde_json::{Value, json};
+use tidegate_replica::ids::NodeId;
+
+use crate::control::Control;
+use crate::control::membership::Change;
+use crate::orders::Outcome;
+
+/// Every member stores each address.
+const URL_BYTES_MAX: usize = 300;
+
+/// `control` is `None` in a static cluster.
+pub(super) fn router<S>(control: Option<Arc<Control>>) -> Router<S> {
+    Router::new()
+        .route("/admin/v1/members", post(change))
+        .with_state(control)
+}
+
+/// Takes a [`Change`], such as `{"action": "promote", "node": "n4"}`, on any member. 409 if it is refused and nothing
+/// was changed; 503 if it is not finished, and should be repeated.
+async fn change(
+    State(control): State<Option<Arc<Control>>>,
+    body: String,
+) -> (StatusCode, Json<Value>) {
+    let told = |code, message: String| (code, Json(json!({"message": message})));
+    let change: Change = match serde_json::from_str(&body) {
+        Ok(change) => change,
+        Err(error) => {
+            let why = format!("invalid request body: {error}");
+            return told(StatusCode::BAD_REQUEST, why);
+        }
+    };
+    if let Some(why) = problem(&change) {
+        return told(StatusCode::BAD_REQUEST, why);
+    }
+    let Some(control) = control else {
+        let why = "this node belongs to a static cluster (cluster.mode), which has no members: list nodes in \
+                   cluster.peers, and remove them with `tidegate forget`";
+        return told(StatusCode::CONFLICT, why.to_owned());
+    };
+    let done = control.change_membership(change).await;
+    let code = match done.outcome {
+        Outcome::Done => StatusCode::OK,
+        Outcome::Refused => StatusCode::CONFLICT,
+        Outcome::Failed => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    told(code, done.message)
+}
+
+fn problem(change: &Change) -> Option<String> {
+    if let Some(Err(error)) = change.node().map(NodeId::new) {
+        return Some(error.to_string());
+    }
+    match change {
+        Change::Add { url, .. } if !is_peer_url(url) => Some(format!(
+            "the peer address must have the form http://host:9070 or https://host:9070, in at most {URL_BYTES_MAX} \
+             bytes"
+        )),
+        _ => None,
+    }
+}
+
+fn is_peer_url(url: &str) -> bool {
+    let Ok(uri) = url.parse::<Uri>() else {
+        return false;
+    };
+    url.len() <= URL_BYTES_MAX
+        && matches!(uri.scheme_str(), Some("http" | "https"))
+        && uri.host().is_some_and(|host| !host.is_empty())
+        && uri.path_and_query().is_none_or(|rest| rest == "/")
+        && !url.contains(['@', '#'])
+}

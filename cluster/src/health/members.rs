@@ -1,0 +1,19 @@
+//! Adds what the control plane knows of its members to `/status`.
+
+use std::sync::{Arc, OnceLock};
+
+use serde_json::Value;
+
+use crate::control::Control;
+
+/// A request extension of the routes that serve `/status`. Empty in a static cluster, and while the node starts.
+#[derive(Clone, Default)]
+pub(crate) struct MemberDetails(pub(crate) Arc<OnceLock<Arc<Control>>>);
+
+impl MemberDetails {
+    pub(super) fn add_to(&self, control: &mut Value) {
+        if let Some(details) = self.0.get() {
+            details.add_to_status(control);
+        }
+    }
+}
