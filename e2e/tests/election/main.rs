@@ -11,32 +11,62 @@ mod invariants;
 mod member;
 mod world;
 
-use world::{Tally, World};
+use world::{Flaw, Tally, World};
 
 /// Seeds at every change: a few seconds.
 const SEEDS: u64 = 200;
 
 #[test]
 fn members_with_wrong_clocks_choose_one_primary_at_a_time_that_holds_what_was_answered() {
+    run_all(World::new);
+}
+
+#[test]
+fn membership_changes_keep_one_primary_at_a_time_and_every_acknowledged_write() {
+    if let Some(all) = run_all(World::changing) {
+        assert!(all.voter_changes > 0 && all.removed > 0 && all.refused_changes > 0);
+        assert!(all.partitions > 0 && all.discarded_lists > 0);
+    }
+}
+
+#[test]
+fn the_simulation_notices_planted_faults() {
+    for (flaw, words) in [
+        (Flaw::FormerVoters, "all speak for the cluster"),
+        (Flaw::ReadReplicasAcknowledge, "without Answer"),
+    ] {
+        let noticed = (0..SEEDS).find_map(|seed| {
+            let mut world = World::changing(seed);
+            world.flaw = Some(flaw);
+            let problem = world.run().err()?;
+            problem.contains(words).then_some((seed, problem))
+        });
+        assert!(noticed.is_some(), "{flaw:?} goes unnoticed");
+        println!("{flaw:?}: {noticed:?}");
+    }
+}
+
+/// The sum of all seeds, unless only one is asked for.
+fn run_all(world: fn(u64) -> World) -> Option<Tally> {
     if let Some(seed) = number("TIDEGATE_SIM_SEED") {
-        println!("seed {seed}: {:?}", run(seed, true));
-        return;
+        println!("seed {seed}: {:?}", run(world(seed), seed, true));
+        return None;
     }
     let seeds = number("TIDEGATE_SIM_SEEDS").unwrap_or(SEEDS);
     let mut all = Tally::default();
     for seed in 0..seeds {
-        all.add(&run(seed, false));
+        all.add(&run(world(seed), seed, false));
     }
     let hours = all.seconds as f64 / 3_600.0;
     println!("{seeds} schedules, {hours:.1} simulated hours: {all:?}");
     assert!(all.answered > 0 && all.epochs > seeds && all.in_sync_changes > 0);
     assert!(all.alone > 0 && all.alone < all.answered);
     assert!(all.cuts > 0 && all.crashes > 0 && all.freezes > 0);
+    Some(all)
 }
 
 /// One world. Tells its story if it ends badly.
-fn run(seed: u64, tells: bool) -> Tally {
-    let mut world = World::new(seed);
+fn run(mut world: World, seed: u64, tells: bool) -> Tally {
     let outcome = world.run();
     if tells || outcome.is_err() {
         for line in &world.story {

@@ -7,7 +7,7 @@ use tidegate::control::ballot::Holding;
 use tidegate::control::company::Asked;
 use tidegate::control::in_sync::Counting;
 use tidegate::control::lease::{Holder, Terms, Voter};
-use tidegate::control::quorum::{MemberId, Quorum};
+use tidegate::control::quorum::MemberId;
 use tidegate::control::state::State;
 
 /// A write: the epoch in which it was made, and its number. Number 0 opens the epoch.
@@ -30,6 +30,10 @@ pub struct Member {
     pub state: State,
     /// Commands that it has applied.
     pub known: usize,
+    /// The newest member list in its log.
+    pub list: usize,
+    /// Its side of a partition.
+    pub side: bool,
     /// Neither runs nor reads until then, milliseconds.
     pub frozen_until: u64,
     /// Runs, and neither hears others nor is heard until then, milliseconds.
@@ -39,7 +43,7 @@ pub struct Member {
 
 /// What a crash takes.
 pub struct Run {
-    pub voter: Voter<()>,
+    pub voter: Voter<usize>,
     pub holder: Option<Holder>,
     pub lease_until: Option<Instant>,
     /// When it last asked for a lease and got one.
@@ -79,6 +83,8 @@ impl Member {
             promised: 0,
             state: State::default(),
             known: 0,
+            list: 0,
+            side: false,
             frozen_until: 0,
             cut_off_until: 0,
             run: None,
@@ -92,7 +98,7 @@ impl Member {
 
     pub fn start(&mut self, now: Instant, asked: Asked) {
         self.run = Some(Run {
-            voter: Voter::new(self.promised, (), now),
+            voter: Voter::new(self.promised, self.list, now),
             holder: None,
             lease_until: None,
             asked: None,
@@ -133,20 +139,15 @@ impl Member {
         run.is_some_and(|run| run.leads.is_some() && run.lease_until.is_some_and(|t| t > now))
     }
 
-    pub fn renewed(
-        &mut self,
-        epoch: u64,
-        voter: MemberId,
-        sent: Instant,
-        quorum: &Quorum,
-        terms: Terms,
-    ) {
+    pub fn renewed(&mut self, epoch: u64, voter: MemberId, sent: Instant, terms: Terms) {
         let Some(run) = &mut self.run else { return };
         let Some(holder) = run.holder.as_mut().filter(|h| h.epoch() == epoch) else {
             return;
         };
         holder.renewed(voter, sent, self.terms.min(terms));
-        (run.lease_until, run.asked) = (holder.until(quorum), holder.asked(quorum));
+        if let Some((asked, until)) = holder.lease() {
+            (run.lease_until, run.asked) = (Some(until), run.asked.max(Some(asked)));
+        }
     }
 
     pub fn holding(&self, asked: Asked) -> Option<Holding> {

@@ -3,9 +3,11 @@
 //! leader at will. Then it heals, and a write must be answered and reach everybody.
 //!
 //! The consensus itself is a list that only grows, to which its present leader alone adds; each
-//! member knows a part of it. What members do in a turn is in [`duties`].
+//! member knows a part of it. What members do in a turn is in [`duties`], and how the members change in
+//! [`operator`].
 
 mod duties;
+mod operator;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -13,12 +15,14 @@ use std::time::{Duration, Instant};
 use tidegate::control::ballot::{Ballot, Holding, Sealed};
 use tidegate::control::company::Asked;
 use tidegate::control::lease::Terms;
-use tidegate::control::quorum::{MemberId, Quorum};
+use tidegate::control::membership::Change;
+use tidegate::control::quorum::MemberId;
 use tidegate::control::state::{Command, State};
 use tidegate_e2e::rng::Rng;
 
 use crate::invariants;
 use crate::member::{Member, Row};
+use operator::List;
 
 const TERMS: Terms = Terms {
     lease: Duration::from_millis(1_500),
@@ -29,6 +33,8 @@ const LONG_TERMS: Terms = Terms {
 /// Simulated time of the storm, and limit for the cluster to be well again after it.
 const STORM_MS: u64 = 30_000;
 const HEAL_MS: u64 = 30_000;
+/// Nodes of a world whose membership changes.
+const NODES: u64 = 7;
 
 #[derive(Debug, Default, Clone)]
 pub struct Tally {
@@ -42,6 +48,11 @@ pub struct Tally {
     pub freezes: u64,
     pub cuts: u64,
     pub rolled_back: u64,
+    pub partitions: u64,
+    pub voter_changes: u64,
+    pub removed: u64,
+    pub refused_changes: u64,
+    pub discarded_lists: u64,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -53,7 +64,17 @@ pub struct Answer {
     pub write: u64,
 }
 
+/// A bug that a world can be given, to show that its invariants notice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Flaw {
+    /// A primary counts its lease by the voters that the cluster was founded with.
+    FormerVoters,
+    /// The acknowledgements of read replicas count.
+    ReadReplicasAcknowledge,
+}
+
 pub struct World {
+    pub flaw: Option<Flaw>,
     pub base: Instant,
     pub now_ms: u64,
     pub members: Vec<Member>,
@@ -62,9 +83,18 @@ pub struct World {
     pub tally: Tally,
     rng: Rng,
     asked: Asked,
-    quorum: Quorum,
-    agreed: Vec<Command>,
-    latest: State,
+    /// Every member list that was proposed, and which of them are in force.
+    pub lists: Vec<List>,
+    pub committed: usize,
+    proposed: Option<usize>,
+    has_operator: bool,
+    /// The share of kills, freezes and cuts that happen. Few changes get through a full storm.
+    storm_percent: u64,
+    /// What the operator is waiting for, and until when.
+    request: Option<(Change, u64)>,
+    partitioned_until: u64,
+    agreed: Vec<Entry>,
+    pub latest: State,
     coordinator: MemberId,
     ballot: Option<(MemberId, Ballot, Option<Instant>)>,
     messages: Vec<(u64, MemberId, Message)>,
@@ -73,8 +103,14 @@ pub struct World {
     is_calm: bool,
 }
 
+enum Entry {
+    Command(Command),
+    List(usize),
+}
+
 enum Message {
     Renew {
+        list: usize,
         from: MemberId,
         epoch: u64,
         sent: Instant,
@@ -132,9 +168,16 @@ impl World {
             member.start(member.clock(base, 0), asked);
         }
         Self {
+            flaw: None,
             base,
             now_ms: 0,
-            quorum: Quorum::new(vec![members.iter().map(|m| m.id).collect()]),
+            lists: vec![List::founding(&members)],
+            committed: 0,
+            proposed: None,
+            has_operator: false,
+            storm_percent: 100,
+            request: None,
+            partitioned_until: 0,
             members,
             answers: Vec::new(),
             story: Vec::new(),
@@ -152,12 +195,28 @@ impl World {
         }
     }
 
+    /// The same, with spare nodes, an operator and partitions. Voters change only between equal leases.
+    pub fn changing(seed: u64) -> Self {
+        let mut world = Self::new(seed);
+        world.has_operator = true;
+        world.storm_percent = [10, 30, 100][seed as usize % 3];
+        for id in world.members.len() as u64 + 1..=NODES {
+            let rate = 90 + world.rng.below(21);
+            world.members.push(Member::new(id, false, rate, TERMS));
+        }
+        for member in &mut world.members {
+            member.terms = TERMS;
+            member.start(world.base, world.asked);
+        }
+        world
+    }
+
     pub fn run(&mut self) -> Result<(), String> {
         while self.now_ms < STORM_MS {
             self.misfortune();
             self.turn()?;
         }
-        self.is_calm = true;
+        (self.is_calm, self.partitioned_until) = (true, 0);
         for member in 0..self.members.len() {
             let m = &mut self.members[member];
             (m.frozen_until, m.cut_off_until) = (self.now_ms, self.now_ms);
@@ -177,7 +236,8 @@ impl World {
     }
 
     fn is_well(&self, answered: usize) -> bool {
-        let with_rows: Vec<_> = self.members.iter().filter(|m| !m.is_witness).collect();
+        let has_rows = |m: &&Member| !m.is_witness && self.is_member(m.id);
+        let with_rows: Vec<_> = self.members.iter().filter(has_rows).collect();
         let newest = self.answers.last().map(|a| (a.epoch, a.write));
         let holds = |m: &&Member| newest.is_some_and(|row| m.rows.contains(&row));
         self.answers.len() > answered + 5 && with_rows.iter().all(holds)
@@ -210,6 +270,7 @@ impl World {
         let member = self.rng.below(self.members.len() as u64) as usize;
         let id = self.members[member].id;
         match self.rng.below(2_000) {
+            0..=5 | 27..=30 if self.has_operator && !self.rng.percent(self.storm_percent) => {}
             0..=3 if self.members[member].run.is_some() => {
                 self.members[member].crash();
                 self.tally.crashes += 1;
@@ -233,7 +294,7 @@ impl World {
                 self.members[member].start(now, self.asked);
                 self.tell(format!("{id} starts"));
             }
-            21..=26 if !self.is_cut_off(id) => self.coordinator = id,
+            21..=26 if !self.is_cut_off(id) => self.make_coordinator(id),
             27..=30 => {
                 let ms = self.rng.below(6_000);
                 self.members[member].cut_off_until = self.now_ms + ms;
@@ -241,11 +302,29 @@ impl World {
                 self.tell(format!("{id} is cut off for {ms} ms"));
                 if self.coordinator == id {
                     // The nodes that still have a majority elect another leader.
-                    self.coordinator = id % self.members.len() as u64 + 1;
+                    self.make_coordinator(id % self.members.len() as u64 + 1);
                 }
+            }
+            31..=36 if self.has_operator && self.partitioned_until + 1_000 < self.now_ms => {
+                self.partition()
             }
             _ => {}
         }
+    }
+
+    /// Splits the nodes in two. The primary tends to be on a small side, with members that must not count for it.
+    fn partition(&mut self) {
+        for member in &mut self.members {
+            let is_in_sync = self.latest.in_sync.contains(&member.id);
+            let percent = if is_in_sync { 15 } else { 60 };
+            member.side = self.latest.primary == Some(member.id) || self.rng.percent(percent);
+        }
+        let ms = self.rng.below(6_000);
+        self.partitioned_until = self.now_ms + ms;
+        self.tally.partitions += 1;
+        let side = self.members.iter().filter(|m| m.side);
+        let side: Vec<_> = side.map(|m| m.id).collect();
+        self.tell(format!("{side:?} are partitioned for {ms} ms"));
     }
 
     /// Another node holds what was answered, and nobody else lacks what it once held: more than
@@ -270,6 +349,9 @@ impl World {
             }
         }
         self.coordinate();
+        if self.has_operator {
+            self.operate();
+        }
         invariants::check(self)
     }
 
@@ -277,9 +359,15 @@ impl World {
         self.members[member as usize - 1].cut_off_until > self.now_ms
     }
 
+    fn connects(&self, a: MemberId, b: MemberId) -> bool {
+        let side = |id: MemberId| self.members[id as usize - 1].side;
+        let is_split = self.partitioned_until > self.now_ms && side(a) != side(b);
+        !is_split && !self.is_cut_off(a) && !self.is_cut_off(b)
+    }
+
     fn send(&mut self, from: MemberId, to: MemberId, message: Message) {
         let is_lost = !self.is_calm && self.rng.percent(5);
-        if is_lost || self.is_cut_off(from) || self.is_cut_off(to) {
+        if is_lost || !self.connects(from, to) {
             return;
         }
         let slow = !self.is_calm && self.rng.percent(3);
@@ -311,10 +399,16 @@ impl World {
     fn receive(&mut self, to: usize, message: Message) {
         let (id, now) = (self.members[to].id, self.clock(to));
         match message {
-            Message::Renew { from, epoch, sent } => {
-                let terms = self.members[to].terms;
+            Message::Renew {
+                list,
+                from,
+                epoch,
+                sent,
+            } => {
+                let (terms, own) = (self.members[to].terms, self.members[to].list);
                 let run = self.members[to].run.as_mut().expect("it runs");
-                if run.voter.renew(epoch, now) {
+                run.voter.see(own, now);
+                if list == own && run.voter.renew(epoch, now) {
                     self.send(
                         id,
                         from,
@@ -333,8 +427,7 @@ impl World {
                 sent,
                 terms,
             } => {
-                let quorum = self.quorum.clone();
-                self.members[to].renewed(epoch, by, sent, &quorum, terms);
+                self.members[to].renewed(epoch, by, sent, terms);
             }
             Message::Seal { from, epoch } => {
                 let sealed = self.seal(to, epoch);
@@ -346,12 +439,12 @@ impl World {
                 hold_left,
                 answer,
             } => {
-                let answer = Sealed {
-                    promised,
-                    holds_until: now + hold_left,
-                    holding: answer,
-                };
                 if let Some((_, ballot, _)) = self.ballot.as_mut().filter(|b| b.0 == id) {
+                    let answer = Sealed {
+                        promised,
+                        holds_until: now + hold_left,
+                        holding: answer.filter(|_| ballot.candidates.contains_key(&by)),
+                    };
                     ballot.answers.insert(by, answer);
                 }
             }
@@ -402,6 +495,7 @@ impl World {
         let m = &mut self.members[member];
         m.promise(epoch);
         let run = m.run.as_mut().expect("it runs");
+        run.voter.see(m.list, now);
         let hold_left = run.voter.hold_left(m.terms, now);
         let (promised, rests) = (run.voter.promised(), run.charged < epoch);
         if rests {
@@ -419,11 +513,15 @@ impl World {
     }
 
     fn commit(&mut self, command: Command) {
+        // Behind a proposed list it would be refused, or discarded with the list.
+        if self.has_operator && (self.proposed.is_some() || !self.has_quorum(self.coordinator)) {
+            return;
+        }
         if let Command::Grant(grant) = &command {
             self.tell(format!("{grant:?}"));
         }
         self.latest.apply(&command).ok();
-        self.agreed.push(command);
+        self.agreed.push(Entry::Command(command));
     }
 }
 
@@ -438,5 +536,10 @@ impl Tally {
         self.freezes += other.freezes;
         self.cuts += other.cuts;
         self.rolled_back += other.rolled_back;
+        self.partitions += other.partitions;
+        self.voter_changes += other.voter_changes;
+        self.removed += other.removed;
+        self.refused_changes += other.refused_changes;
+        self.discarded_lists += other.discarded_lists;
     }
 }

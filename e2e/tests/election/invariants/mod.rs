@@ -2,6 +2,7 @@
 //! as a sentence.
 
 mod answered_is_held;
+mod holders_are_members;
 mod one_primary_an_epoch;
 mod one_speaks;
 
@@ -10,5 +11,6 @@ use crate::world::World;
 pub fn check(world: &World) -> Result<(), String> {
     one_speaks::check(world)?;
     one_primary_an_epoch::check(world)?;
+    holders_are_members::check(world)?;
     answered_is_held::check(world)
 }

@@ -8,25 +8,39 @@ use std::time::{Duration, Instant};
 use tidegate::control::ballot::Ballot;
 use tidegate::control::in_sync::{Replica, Wish};
 use tidegate::control::lease::Holder;
+use tidegate::control::membership;
 use tidegate::control::quorum::MemberId;
 use tidegate::control::state::{Command, Grant, InSync};
 use tidegate_engine::Seq;
 
-use super::{Answer, Message, TERMS, World};
+use super::{Answer, Entry, Flaw, Message, TERMS, World};
 
 impl World {
     /// Hears more of what was agreed on.
     pub(super) fn learn(&mut self, member: usize) {
-        if self.is_cut_off(self.members[member].id) {
+        let id = self.members[member].id;
+        let is_reached = !self.has_operator || self.connects(self.coordinator, id);
+        if self.is_cut_off(id) || !is_reached || !self.is_member(id) {
             return;
         }
         let (all, m) = (self.agreed.len(), &mut self.members[member]);
         while m.known < all && self.rng.percent(70) {
-            if m.state.apply(&self.agreed[m.known]).is_ok() {
-                self.tally.in_sync_changes +=
-                    u64::from(matches!(self.agreed[m.known], Command::InSync(_)));
+            match &self.agreed[m.known] {
+                Entry::Command(command) => {
+                    let is_done = m.state.apply(command).is_ok();
+                    self.tally.in_sync_changes +=
+                        u64::from(is_done && matches!(command, Command::InSync(_)));
+                }
+                Entry::List(list) => {
+                    m.state.members_changed();
+                    m.list = m.list.max(*list);
+                }
             }
             m.known += 1;
+        }
+        let newest = self.proposed.unwrap_or(self.committed);
+        if m.known == all && m.list != newest && self.rng.percent(10) {
+            m.list = newest;
         }
     }
 
@@ -75,10 +89,10 @@ impl World {
     }
 
     pub(super) fn renew(&mut self, member: usize) {
-        let (id, now, quorum) = (
+        let (id, now, list) = (
             self.members[member].id,
             self.clock(member),
-            self.quorum.clone(),
+            self.members[member].list,
         );
         let run = self.members[member].run.as_mut().expect("it runs");
         let Some(epoch) = run.holder.as_ref().map(Holder::epoch) else {
@@ -88,15 +102,24 @@ impl World {
             return;
         }
         run.next_renewal = now + TERMS.renewal();
+        let holder = run.holder.as_mut().expect("it has an epoch");
+        let voters = if self.flaw == Some(Flaw::FormerVoters) {
+            0
+        } else {
+            list
+        };
+        holder.count_by(self.lists[voters].quorum.clone());
+        run.voter.see(list, now);
         if run.voter.renew(epoch, now) {
             let terms = self.members[member].terms;
-            self.members[member].renewed(epoch, id, now, &quorum, terms);
+            self.members[member].renewed(epoch, id, now, terms);
         }
         for other in self.others(id) {
             self.send(
                 id,
                 other,
                 Message::Renew {
+                    list,
                     from: id,
                     epoch,
                     sent: now,
@@ -163,7 +186,11 @@ impl World {
         let m = &mut self.members[member];
         let state = m.state.clone();
         let run = m.run.as_mut().expect("it leads");
-        let counted = run.counting.counted(&state);
+        let mut counted = run.counting.counted(&state);
+        if self.flaw == Some(Flaw::ReadReplicasAcknowledge) {
+            let records = self.lists[m.list].records.iter();
+            counted.extend(records.filter(|(_, r)| r.never_primary).map(|(id, _)| *id));
+        }
         let mut held: Vec<usize> = run
             .followers
             .iter()
@@ -225,7 +252,9 @@ impl World {
                 silence,
             }
         };
-        let replicas: Vec<Replica> = run.followers.iter().map(replica).collect();
+        let records = &self.lists[m.list].records;
+        let may_join = |r: &Replica| records.get(&r.member).is_some_and(|r| !r.never_primary);
+        let replicas: Vec<Replica> = run.followers.iter().map(replica).filter(may_join).collect();
         let held = Seq::new(run.held as u64);
         let (id, joins) = match run.counting.next(&state, &replicas, held, led_for) {
             None => return self.look_for_company(member, &replicas, led_for),
@@ -292,11 +321,11 @@ impl World {
         let (id, now) = (self.members[at].id, self.clock(at));
         let epoch = self.members[at].state.epoch;
         let promised = self.members.iter().map(|m| m.promised).max().unwrap_or(0);
-        let with_rows = self.members.iter().filter(|m| !m.is_witness);
+        let (list, state) = (self.list(), &self.members[at].state);
         let ballot = Ballot {
-            state: self.members[at].state.clone(),
-            quorum: self.quorum.clone(),
-            candidates: with_rows.map(|m| (m.id, m.id.to_string())).collect(),
+            state: state.clone(),
+            quorum: list.quorum.clone(),
+            candidates: membership::candidates(&list.records, state, None),
             epoch: promised.max(epoch + 1),
             wanted: None,
             accepts_loss: false,
@@ -308,7 +337,9 @@ impl World {
         let own = self.seal(at, epoch);
         self.receive(at, own);
         for other in self.others(id) {
-            self.send(id, other, Message::Seal { from: id, epoch });
+            if self.is_member(other) {
+                self.send(id, other, Message::Seal { from: id, epoch });
+            }
         }
     }
 
@@ -325,7 +356,10 @@ impl World {
             return false;
         }
         self.next_survey = self.now_ms + 5_000;
-        let mut with_rows = self.members.iter().filter(|m| !m.is_witness);
+        let mut with_rows = self
+            .members
+            .iter()
+            .filter(|m| !m.is_witness && self.is_member(m.id));
         with_rows.any(|m| m.run.is_some() && m.promised > epoch)
     }
 

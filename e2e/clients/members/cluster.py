@@ -1,0 +1,114 @@
+"""A managed cluster of n1, n2 and n3, and further nodes that the three do not list and that a test starts."""
+
+import json
+import subprocess
+import time
+from collections.abc import Callable
+from contextlib import ExitStack
+from http.client import HTTPConnection, HTTPException
+from typing import Any, Self
+
+from network import Network
+from servers import DEADLINE_SECONDS, HOST, Node
+
+FOUNDERS = ("n1", "n2", "n3")
+
+
+def wait_for(what: str, condition: Callable[[], object]) -> None:
+    """Polls slowly: the relays share this interpreter."""
+    deadline = time.monotonic() + DEADLINE_SECONDS
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"waited {DEADLINE_SECONDS} s for {what}")
+        time.sleep(0.2)
+
+
+class Member(Node):
+    def is_running(self) -> bool:
+        return hasattr(self, "process") and self.process.poll() is None
+
+    def launch(self) -> None:
+        if not self.is_running():
+            self.start()
+        wait_for(f"{self.name} to start", self.control)
+
+    def kill(self) -> None:
+        if self.is_running():
+            super().kill()
+
+    def call(self, path: str, body: object = None, timeout: float = 60) -> tuple[int, Any]:
+        """Status 0 if there is no response."""
+        connection = HTTPConnection(HOST, self.client_port, timeout=timeout)
+        try:
+            connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body))
+            response = connection.getresponse()
+            return response.status, json.load(response)
+        except (OSError, HTTPException):
+            return 0, {}
+        finally:
+            connection.close()
+
+    def execute(self, sql: str, timeout: float = 60) -> tuple[int, Any]:
+        return self.call("/v1/execute", {"stmt": {"sql": sql}}, timeout)
+
+    def control(self) -> dict[str, Any]:
+        return self.call("/status")[1].get("control") or {}
+
+    def members(self, having: str = "node") -> set[str]:
+        return {member["node"] for member in self.control().get("members", []) if member[having]}
+
+    def run(self, *arguments: str) -> tuple[int, str]:
+        """The exit code and output of a command that is sent to this node."""
+        command = [self.command[0], *arguments, f"--url=http://{HOST}:{self.client_port}"]
+        ran = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        return ran.returncode, ran.stdout
+
+
+class Cluster:
+    def __init__(self, size: int, *arguments: str, has_relays: bool = False) -> None:
+        self.has_relays = has_relays
+        self.nodes = {f"n{n}": Member(f"n{n}", "--mode=managed", *arguments) for n in range(1, size + 1)}
+        self.network = Network(lambda: {node.name: node.process.pid for node in self.running()})
+        self.stack = ExitStack()
+
+    def __enter__(self) -> Self:
+        with ExitStack() as stack:
+            stack.enter_context(self.network)
+            for node in self.nodes.values() if self.has_relays else ():
+                node.peer_url = self.network.relay(node.name, int(node.peer_url.rpartition(":")[2]))
+            for node in self.nodes.values():
+                node.command += [f"--peer={name}={self[name].peer_url}" for name in FOUNDERS]
+                stack.push(node)
+                if node.name in FOUNDERS:
+                    node.start()
+            for name in FOUNDERS:
+                wait_for(f"{name} to be ready", self[name].is_ready)
+            self.write("CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY)")
+            self.stack = stack.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stack.close()
+
+    def __getitem__(self, name: str) -> Member:
+        return self.nodes[name]
+
+    def running(self) -> list[Member]:
+        return [node for node in self.nodes.values() if node.is_running()]
+
+    def primary(self) -> Member:
+        found: list[Member] = []
+
+        def look() -> bool:
+            found.extend(node for node in self.running() if node.is_primary())
+            return bool(found)
+
+        wait_for("a primary", look)
+        return found[0]
+
+    def write(self, sql: str) -> None:
+        """Repeats an idempotent statement until it is acknowledged."""
+        wait_for(sql, lambda: self.primary().execute(sql)[0] == 200)
+
+    def logs(self) -> str:
+        return "\n".join(f"--- {node.name}: {node.control()}\n{node.log()[-1500:]}" for node in self.running())
