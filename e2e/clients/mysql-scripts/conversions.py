@@ -45,7 +45,7 @@ def stable(value: str, source: str, target: str) -> str:
     is_time = source in ("TIME", "TIME(3)")
     if is_time and target in ("DATE", "YEAR"):
         return f"{value} > 0"
-    return f"TIME({value})" if is_time and target.startswith(("DATETIME", "TIMESTAMP")) else value
+    return f"CAST({value} AS TIME(3))" if is_time and target.startswith(("DATETIME", "TIMESTAMP")) else value
 
 
 def of_columns(source: str, target: str) -> Iterator[Case]:

@@ -27,6 +27,9 @@ pub struct Moment {
 /// Microseconds of a day.
 pub const DAY_US: i64 = 86_400_000_000;
 
+/// The largest TIME, in microseconds.
+pub(super) const SPAN_MAX: i64 = (838 * 3_600 + 59 * 60 + 59) * 1_000_000;
+
 impl Moment {
     /// The moment that is so many microseconds behind the beginning of 1970. Years from 0 to 9999 only.
     pub fn from_micros(micros: i64) -> Option<Self> {
@@ -198,8 +201,7 @@ pub fn civil(days: i64) -> (i64, i64, i64) {
 
 /// `-838:59:59` to `838:59:59`, from microseconds.
 pub fn print_span(micros: i64, digits: usize) -> String {
-    const MAX: i64 = (838 * 3_600 + 59 * 60 + 59) * 1_000_000;
-    let clamped = micros.clamp(-MAX, MAX);
+    let clamped = micros.clamp(-SPAN_MAX, SPAN_MAX);
     let (sign, left) = if clamped < 0 {
         ("-", -clamped)
     } else {

@@ -4,7 +4,7 @@
 //! serves values that the MySQL server binds and `mysql_fit(value, '…')` around expressions.
 
 use super::convert::{bytes, print_double, text};
-use super::dates::{Moment, print_span};
+use super::dates::{Moment, SPAN_MAX, print_span};
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
 use super::{Function, error_text, function, read_date};
@@ -105,6 +105,7 @@ impl Fit {
     pub fn apply(&self, value: Value) -> Result<Value, Misfit> {
         let value = match (value, self.for_null) {
             (Value::Null, None) => return Ok(Value::Null),
+            (Value::Null, Some(_)) if self.room == YEAR => Value::Integer(0),
             (Value::Null, Some(text)) => Value::from(text),
             (value, _) => value,
         };
@@ -122,10 +123,7 @@ impl Fit {
             ColumnLimit::Text(most) => self.text(value, *most),
             ColumnLimit::Bytes(most, fill) => self.bytes(&value, *most, *fill),
             ColumnLimit::Date | ColumnLimit::Moment(_) => self.moment(&value),
-            ColumnLimit::Time(digits) => match read_date::span(&value) {
-                Some(span) => Ok(Value::Text(print_span(span, *digits as usize))),
-                None => self.misfit_value("time", &value, || Value::from("00:00:00")),
-            },
+            ColumnLimit::Time(digits) => self.time(&value, (*digits).min(6)),
             ColumnLimit::Enum(members) => self.member(&value, members),
             ColumnLimit::Set(members) => self.members(&value, members),
             ColumnLimit::JsonText(most) => {
@@ -240,7 +238,7 @@ impl Fit {
         Ok(Value::from(&given[..end]))
     }
 
-    fn too_long(&self) -> Misfit {
+    pub(super) fn too_long(&self) -> Misfit {
         misfit(1406, "22001", format!("Data too long {}", self.at_column()))
     }
 
@@ -280,6 +278,18 @@ impl Fit {
             given.resize(most, 0);
         }
         Ok(super::convert::from_bytes(given))
+    }
+
+    /// Halves of the last digit go away from zero.
+    fn time(&self, value: &Value, digits: u32) -> Result<Value, Misfit> {
+        let (span, is_whole) = read_date::span_and_end(value).unwrap_or((0, false));
+        let unit = 10_i64.pow(6 - digits);
+        let rounded = (span + span.signum() * unit / 2) / unit * unit;
+        let fitted = Value::Text(print_span(rounded, digits as usize));
+        match is_whole && rounded.abs() <= SPAN_MAX {
+            true => Ok(fitted),
+            false => self.misfit_value("time", value, || fitted),
+        }
     }
 
     fn moment(&self, value: &Value) -> Result<Value, Misfit> {
@@ -327,9 +337,13 @@ impl Fit {
         let names = given.split(',').filter(|name| !name.is_empty());
         let places: Vec<Option<usize>> = names.map(|name| place_among(members, name)).collect();
         // A number has a bit for each member.
-        let is_named = !matches!(value, Value::Integer(_)) && !places.contains(&None);
-        let places = match given.parse::<u64>() {
-            Ok(bits) if !is_named => {
+        let bits = match value {
+            Value::Integer(bits) => Some(bits.cast_unsigned()),
+            Value::Real(bits) => Some((*bits as i64).cast_unsigned()),
+            _ => given.parse().ok().filter(|_| places.contains(&None)),
+        };
+        let places = match bits {
+            Some(bits) => {
                 let set = (0..64_usize).filter(|at| (bits >> at) & 1 == 1);
                 set.map(|at| (at < members.len()).then_some(at)).collect()
             }

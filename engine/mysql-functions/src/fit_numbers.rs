@@ -193,6 +193,9 @@ impl Fit {
                 })
             }
         };
+        if self.strict && (0..i64::MAX).contains(&most) && number > i128::from(most) {
+            return Err(self.too_long());
+        }
         self.whole(number, 0, most)
     }
 

@@ -141,6 +141,9 @@ impl<'t> Reader<'t> {
         while let Some(letter) = letters.next() {
             self.rest = self.rest.trim_start();
             match letter {
+                // What the text ends before is zero.
+                '%' if self.rest.is_empty() => self.note(letters.next()?),
+                _ if self.rest.is_empty() => {}
                 '%' => self.part(letters.next()?)?,
                 c if c.is_whitespace() => {}
                 c => self.rest = self.rest.strip_prefix(c)?,
@@ -149,9 +152,13 @@ impl<'t> Reader<'t> {
         Some(())
     }
 
-    fn part(&mut self, letter: char) -> Option<()> {
+    fn note(&mut self, letter: char) {
         self.has_date |= "YymcdeMbDjaW".contains(letter);
         self.has_time |= "HkhIliSsfpTr".contains(letter);
+    }
+
+    fn part(&mut self, letter: char) -> Option<()> {
+        self.note(letter);
         match letter {
             'Y' => self.found.year = self.number(4)?,
             'y' => {
@@ -234,7 +241,7 @@ impl<'t> Reader<'t> {
             let (_, month, day) = super::dates::civil(days);
             (self.found.month, self.found.day) = (month, day);
         }
-        if !self.found.is_storable() || (self.has_date && self.found.is_zero_date()) {
+        if !self.found.is_storable() {
             return None;
         }
         Some(match (self.has_date, self.has_time) {

@@ -127,7 +127,7 @@ fn compound(amount: &str, unit: &str) -> Option<Span> {
     } else {
         1
     };
-    let numbers: Vec<i64> = amount
+    let mut numbers: Vec<i64> = amount
         .split(|c: char| !c.is_ascii_digit())
         .filter(|part| !part.is_empty())
         .map(|part| part.parse().ok())
@@ -145,12 +145,20 @@ fn compound(amount: &str, unit: &str) -> Option<Span> {
             has_time: false,
         });
     }
+    // Behind other parts, microseconds are a fraction: `1.5` has 500,000.
+    let last = amount
+        .rsplit(|c: char| !c.is_ascii_digit())
+        .find(|part| !part.is_empty());
+    if let ("MICROSECOND", Some(last), Some(micros)) = (to, last, numbers.last_mut()) {
+        *micros *= 10_i64.pow(6 - u32::try_from(last.len().min(6)).ok()?);
+    }
     let place = |name: &str| PARTS.iter().position(|(known, _)| *known == name);
     let parts = &PARTS[place(from)?..=place(to)?];
     // With fewer numbers than parts the smallest parts are meant.
     let skipped = parts.len().checked_sub(numbers.len())?;
     let parts = parts[skipped..].iter().zip(&numbers);
-    let micros = parts.map(|((_, each), number)| each * number).sum::<i64>();
+    let mut parts = parts.map(|((_, each), number)| each.checked_mul(*number));
+    let micros = parts.try_fold(0_i64, |sum, part| sum.checked_add(part?))?;
     Some(Span {
         months: 0,
         micros: sign * micros,

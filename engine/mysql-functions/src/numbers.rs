@@ -33,7 +33,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         unless_null(a, |a| {
             let (places, is_double) = (digits(&a[1]), a.len() == 3);
             Ok(match &a[0] {
-                Value::Integer(i) if places >= 0 => Value::Integer(*i),
+                Value::Integer(i) if !is_double || places >= 0 => to_tens(*i, places, 5),
                 Value::Real(real) if is_double && places.abs() < 16 => {
                     let unit = 10_f64.powi(places.abs());
                     whole_if_it_is(match places >= 0 {
@@ -84,6 +84,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_truncate", (2, 2), |a| {
         unless_null(a, |a| {
             let digits = digits(&a[1]);
+            if let Value::Integer(whole) = a[0] {
+                return Ok(to_tens(whole, digits, 0));
+            }
             let given = number(&a[0]).unwrap_or(0.0);
             let rounded = round_to(given, digits);
             let step = 10_f64.powi(-digits);
@@ -122,6 +125,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
 fn digits(value: &Value) -> i32 {
     let digits = integer(value).unwrap_or(0).clamp(-30, 30);
     i32::try_from(digits).unwrap_or(0)
+}
+
+/// An integer without its last `-places` digits. `tenths` of the last one that stays are added first.
+fn to_tens(number: i64, places: i32, tenths: i128) -> Value {
+    let (number, unit) = (
+        i128::from(number),
+        10_i128.pow(places.min(0).unsigned_abs()),
+    );
+    let cut = (number + number.signum() * unit * tenths / 10) / unit * unit;
+    i64::try_from(cut).map_or(Value::Real(cut as f64), Value::Integer)
 }
 
 /// Whole numbers stay ones where they fit.

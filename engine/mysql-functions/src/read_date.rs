@@ -45,6 +45,7 @@ fn parts_of(value: &Value) -> Option<Read> {
     match value {
         Value::Null => None,
         Value::Integer(number) => from_number(*number),
+        Value::Real(number) if *number < 0.0 => None,
         Value::Real(number) => {
             let mut read = from_number(number.trunc() as i64)?;
             if read.has_time {
@@ -64,10 +65,15 @@ fn parts_of_text(text: &str) -> Option<Read> {
     if text.len() >= 5 && text.bytes().all(|b| b.is_ascii_digit()) {
         return compact(text);
     }
-    if let Some((digits, rest)) = text.split_at_checked(14)
-        && digits.bytes().all(|b| b.is_ascii_digit())
-        && rest.starts_with('.')
+    if let Some((day, time)) = text.split_once('T')
+        && day.len() == 8
+        && time.len() == 6
+        && (day.bytes().chain(time.bytes())).all(|b| b.is_ascii_digit())
     {
+        return compact(&format!("{day}{time}"));
+    }
+    let (digits, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
+    if matches!(digits.len(), 12 | 14) && rest.starts_with('.') {
         let (mut read, mut parts) = (compact(digits)?, Parts { rest });
         read.moment.micros = parts.fraction();
         read.is_whole = parts.rest.is_empty();
@@ -75,9 +81,10 @@ fn parts_of_text(text: &str) -> Option<Read> {
     }
     let mut parts = Parts { rest: text };
     let (year, width) = parts.number()?;
-    let year = if width <= 2 { two_digits(year) } else { year };
     let month = parts.after(is_between)?;
     let day = parts.after(is_between)?;
+    let is_short = width <= 2 && (year, month, day) != (0, 0, 0);
+    let year = if is_short { two_digits(year) } else { year };
     let mut found = Moment {
         year,
         month,
@@ -135,33 +142,24 @@ fn from_number(number: i64) -> Option<Read> {
     })
 }
 
-/// `YYYYMMDD`, `YYMMDD`, `YYYYMMDDhhmmss`, `YYMMDDhhmmss`.
+/// `YYYYMMDD`, `YYYYMMDDhhmmss`, and with any other count of digits `YYMMDDhhmmss` as far as they go.
 fn compact(digits: &str) -> Option<Read> {
-    let digits = match digits.len() {
-        5 | 11 | 7 | 13 => format!("0{digits}"),
-        _ => digits.to_owned(),
-    };
-    let at = |from: usize, to: usize| digits.get(from..to)?.parse::<i64>().ok();
-    let (year, next) = match digits.len() {
-        8 | 14 => (at(0, 4)?, 4),
-        6 | 12 => (two_digits(at(0, 2)?), 2),
+    let next = match digits.len() {
+        8 | 14 => 4,
+        5..=12 => 2,
         _ => return None,
     };
-    let has_time = digits.len() > 8;
-    let time = |from: usize| {
-        if has_time {
-            at(next + from, next + from + 2)
-        } else {
-            Some(0)
-        }
-    };
+    let at = |from: usize, to: usize| digits.get(from..to.min(digits.len()))?.parse::<i64>().ok();
+    let part = |place: usize| at(next + 2 * place, next + 2 * place + 2).unwrap_or(0);
+    let (year, has_time) = (at(0, next)?, digits.len() > next + 4);
+    let is_short = next == 2 && digits.bytes().any(|digit| digit != b'0');
     let found = Moment {
-        year,
-        month: at(next, next + 2)?,
-        day: at(next + 2, next + 4)?,
-        hour: time(4)?,
-        minute: time(6)?,
-        second: time(8)?,
+        year: if is_short { two_digits(year) } else { year },
+        month: part(0),
+        day: part(1),
+        hour: part(2),
+        minute: part(3),
+        second: part(4),
         micros: 0,
     };
     Some(Read {
@@ -173,6 +171,11 @@ fn compact(digits: &str) -> Option<Read> {
 
 /// A span of time in microseconds: `-12:30:00`, `1 02:00`, `123000`, or the time in a moment.
 pub fn span(value: &Value) -> Option<i64> {
+    span_and_end(value).map(|(span, _)| span)
+}
+
+/// The same, and whether nothing was left behind it.
+pub(super) fn span_and_end(value: &Value) -> Option<(i64, bool)> {
     let text = match value {
         Value::Null => return None,
         Value::Text(text) => text.trim().to_owned(),
@@ -180,10 +183,16 @@ pub fn span(value: &Value) -> Option<i64> {
         Value::Integer(number) => number.to_string(),
         Value::Real(number) => number.to_string(),
     };
+    // Too many digits for hours, minutes and seconds are a date.
+    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
+    let is_number = matches!(value, Value::Integer(_) | Value::Real(_));
+    if digits >= if is_number { 8 } else { 12 } && !text.contains(':') {
+        return moment(value).map(|read| (read.moment.time_micros(), read.is_whole));
+    }
     let dashes = text.bytes().skip(1).filter(|b| *b == b'-').count();
     // Of a day alone MySQL reads the year, as minutes and seconds.
     if dashes >= 2 && text.len() > 11 {
-        return from_text(&text).map(|read| read.moment.time_micros());
+        return from_text(&text).map(|read| (read.moment.time_micros(), read.is_whole));
     }
     let (sign, text) = match text.strip_prefix('-') {
         Some(rest) => (-1, rest),
@@ -195,25 +204,30 @@ pub fn span(value: &Value) -> Option<i64> {
     if let Some(hour) = parts.after(|c| c == ' ') {
         (days, first) = (first, hour);
     }
+    // Far beyond the largest TIME, and short of an overflow.
+    let (days, hours) = (days.min(1_000_000), |hours: i64| {
+        hours.min(1_000_000) * 3_600
+    });
     let seconds = if parts.rest.starts_with(':') {
         let minute = parts.after(|c| c == ':')?;
         let second = parts.after(|c| c == ':').unwrap_or(0);
         if minute > 59 || second > 59 {
             return None;
         }
-        first * 3_600 + minute * 60 + second
+        hours(first) + minute * 60 + second
     } else if width > 2 {
         let (minute, second) = (first / 100 % 100, first % 100);
         if minute > 59 || second > 59 {
             return None;
         }
-        first / 10_000 * 3_600 + minute * 60 + second
+        hours(first / 10_000) + minute * 60 + second
     } else if days > 0 {
-        first * 3_600
+        hours(first)
     } else {
-        first
+        first.min(1_000_000_000)
     };
-    Some(sign * ((days * 86_400 + seconds) * 1_000_000 + parts.fraction()))
+    let micros = (days * 86_400 + seconds) * 1_000_000 + parts.fraction();
+    Some((sign * micros, parts.rest.is_empty()))
 }
 
 /// A span as text, with a fraction where there is one.

@@ -226,7 +226,11 @@ fn substring_index(args: &[Value]) -> Outcome {
             let end = text.match_indices(separator.as_ref()).nth(wanted - 1);
             end.map_or(text.as_ref(), |(end, _)| &text[..end])
         } else {
-            let start = text.rmatch_indices(separator.as_ref()).nth(wanted - 1);
+            // Separators that overlap are counted from the left, too.
+            let all = text.matches(separator.as_ref()).count();
+            let start = all
+                .checked_sub(wanted)
+                .and_then(|at| text.match_indices(separator.as_ref()).nth(at));
             start.map_or(text.as_ref(), |(start, found)| &text[start + found.len()..])
         };
         Ok(Value::from(part))

@@ -13,7 +13,7 @@
 
 mod parsing;
 mod stored_programs;
-mod titles;
+
 mod translate;
 mod upkeep;
 
@@ -27,13 +27,13 @@ use tidegate_mysql_schema::catalogue::show::{self, Shown};
 pub use tidegate_mysql_schema::definition::Table;
 pub use tidegate_mysql_schema::definitions::TABLE as DEFINITIONS_TABLE;
 use tidegate_mysql_schema::grammar::syntax;
-use tidegate_mysql_schema::limits;
 pub use tidegate_mysql_schema::mark::{Mark, called};
 pub use tidegate_mysql_schema::types::{
     Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
     Parameter, Place, Plan, Step, Temporary, flags, wire,
 };
 pub use tidegate_mysql_schema::{introducer, quoting};
+use tidegate_mysql_schema::{limits, titles};
 pub use translate::{Variant, create_steps, drop_steps};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;

@@ -45,6 +45,7 @@ pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, 
     casts_without_charset(&mut tokens)?;
     joined_in_brackets(&mut tokens);
     select_in_brackets(&mut tokens);
+
     without_modifiers(&mut tokens)?;
     joined_update(&mut tokens);
     let statements = parser(tokens, modes)

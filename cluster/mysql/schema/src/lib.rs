@@ -5,6 +5,8 @@
 //! | [`types`] | plans, result columns, SQL modes and errors |
 //! | [`definition`], [`definitions`], [`keys`] | a table as MySQL declared it; all tables of a database |
 //! | [`column_type`], [`column_limits`] | column types, and the values that each accepts |
+//! | [`value_type`], [`titles`] | the type of an expression, and its name in a result |
+//! | [`sql`], [`places`] | the engine's SQL as a tree; the numbering of its parameters |
 //! | [`catalogue`] | SHOW, DESCRIBE and `information_schema` |
 //! | [`grammar`], [`introducer`], [`limits`] | the parser's dialect, and limits on nesting |
 //! | [`quoting`], [`spelling`], [`mark`] | literals and names as text; the names of temporary tables |
@@ -23,8 +25,12 @@ pub mod introducer;
 pub mod keys;
 pub mod limits;
 pub mod mark;
+pub mod places;
 pub mod quoting;
 pub mod spelling;
+pub mod sql;
 #[doc(hidden)]
 pub mod testing;
+pub mod titles;
 pub mod types;
+pub mod value_type;

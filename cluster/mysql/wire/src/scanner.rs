@@ -479,7 +479,10 @@ impl<'a> Scanner<'a> {
 
     /// A whole number that stands where any other could: the statement has the same plan with all of them.
     fn value_of(&self, word: &[u8]) -> Option<Value> {
+        // The plan of a LATERAL subquery depends on its having one row.
+        let is_one_row = word == b"1" && self.depth > 0 && numbers::follows(&self.shape, "LIMIT");
         if self.verb != Verb::Rows
+            || is_one_row
             || !word[0].is_ascii_digit()
             || self.text.len() > NUMBERS_BYTES_MAX
         {

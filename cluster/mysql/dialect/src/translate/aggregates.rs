@@ -116,6 +116,13 @@ impl Translator<'_> {
                 Typed::new(of(name, arg.number()), Class::Double).with_decimals(digits)
             }
             "stddev_samp" => Typed::new(of("stddev", arg.number()), Class::Double),
+            "json_arrayagg" if arg.class == Class::Json => Typed::new(
+                compose(
+                    "mysql_json(json_group_array(json({})){})",
+                    &[&arg.sql, over],
+                ),
+                Class::Json,
+            ),
             "json_arrayagg" => Typed::new(
                 compose(
                     "mysql_json(json_group_array({}){over})",
@@ -212,6 +219,11 @@ impl Translator<'_> {
                 self.spend(key.len())?;
                 row.push(key);
                 directions.push(if is_descending(by) { '-' } else { '+' });
+            }
+            if order.is_empty() {
+                // DISTINCT sorts in MySQL.
+                row.extend(args.iter().map(as_json_key));
+                directions.push_str(&"+".repeat(args.len()));
             }
             if let (Collation::Unicode(weights), true) = (strings.of_result(), is_distinct(list)) {
                 // Its key follows, for telling equal ones.

@@ -9,6 +9,10 @@ pub(super) type Row = (&'static str, usize, usize, &'static str, Class);
 use Class::{Date, Double, Integer, Json, Moment, Text, Time};
 use tidegate_mysql_schema::column_type::Class;
 
+/// Those whose arguments are dates.
+pub(super) const OF_DAYS: &str = "date_format date year month day dayofmonth quarter dayofweek weekday dayofyear week \
+    weekofyear yearweek last_day to_days monthname dayname datediff";
+
 /// All of them.
 pub(super) const CALLS: &[Row] = &[
     ("length", 1, 1, "octet_length(&1)", Integer),
@@ -34,6 +38,8 @@ pub(super) const CALLS: &[Row] = &[
     ("instr", 2, 2, "mysql_locate(&2, &1)", Integer),
     ("lpad", 3, 3, "mysql_pad(&1, #2, &3, 1)", Text),
     ("rpad", 3, 3, "mysql_pad(&1, #2, &3, 0)", Text),
+    ("lpad", 2, 2, "mysql_pad(&1, #2, ' ', 1)", Text),
+    ("rpad", 2, 2, "mysql_pad(&1, #2, ' ', 0)", Text),
     ("ord", 1, 1, "mysql_ascii(&1)", Integer),
     ("repeat", 2, 2, "mysql_repeat(&1, #2)", Text),
     ("space", 1, 1, "mysql_repeat(' ', #1)", Text),
@@ -70,6 +76,7 @@ pub(super) const CALLS: &[Row] = &[
     ("sin", 1, 1, "sin(#1)", Double),
     ("cos", 1, 1, "cos(#1)", Double),
     ("tan", 1, 1, "tan(#1)", Double),
+    ("cot", 1, 1, "(1.0 / tan(#1))", Double),
     ("asin", 1, 1, "asin(#1)", Double),
     ("acos", 1, 1, "acos(#1)", Double),
     ("atan", 1, 1, "atan(#1)", Double),

@@ -6,13 +6,14 @@ use sqlparser::ast::{
 };
 
 use super::Translator;
-use super::call_table::CALLS;
+use super::call_table::{CALLS, OF_DAYS};
+use super::convert::Purpose;
 use super::decimals::shortened;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::{char_length, concatenated, replaced, string_arguments};
-use super::typed::{Shape, Typed};
+use super::typed::{Shape, Typed, not_as_wide};
 use super::value_calls::{counting_case, field};
-use super::value_type::Collation;
+use super::value_type::{Collation, Type};
 
 use Class::{Decimal, Double, Integer, Json, Text};
 use tidegate_mysql_schema::column_type::Class;
@@ -87,6 +88,10 @@ impl Translator<'_> {
             ("values", [Expr::Identifier(column)]) if self.excluded => {
                 self.excluded_column(&column.value)?
             }
+            ("values", [Expr::CompoundIdentifier(parts)]) if self.excluded && !parts.is_empty() => {
+                self.excluded_column(&parts[parts.len() - 1].value)?
+            }
+            ("row", _) => return Err(not_as_wide(1)),
             ("values", _) => {
                 return Err(MysqlError::unsupported(
                     "VALUES() outside of ON DUPLICATE KEY UPDATE",
@@ -158,7 +163,15 @@ impl Translator<'_> {
             }
             ("char_length" | "character_length", [a]) => char_length(a),
             ("timestamp", [a]) if a.class == Class::Moment => self.one_of(&[a], |_| a.operand()),
-            ("char", [_, ..]) => self.char_call(args),
+            ("char", [_, ..]) | ("chr", [_]) => self.char_call(args),
+            ("time", [a]) if a.class.is_time() => {
+                let mut time = Type::of(Class::Time);
+                time.kind.decimals = a.kind.decimals;
+                let value = self.convert(a, &time, Purpose::Cast);
+                Typed::of(self.limited_to(value, &time), time)
+            }
+            ("str_to_date", [_, _]) => self.parsed_time(args)?,
+            ("format", [_, _, _]) => return Err(MysqlError::unsupported("FORMAT() with a locale")),
             ("replace" | "char_length" | "character_length", _) => return Err(wrong_count(name)),
             ("if", [test, yes, no]) => self.one_of(&[yes, no], |both| {
                 compose(
@@ -235,6 +248,24 @@ impl Translator<'_> {
         Ok(made.over(args))
     }
 
+    /// STR_TO_DATE. A date with zeros is NULL where `sql_mode` forbids it.
+    fn parsed_time(&mut self, args: &[Typed]) -> Result<Typed, MysqlError> {
+        let mut parsed = self.by_table("str_to_date", args)?;
+        parsed.is_parsed_time = true;
+        let zeros = match self.context.modes {
+            modes if modes.no_zero_in_date => "-00",
+            modes if modes.no_zero_date => "0000-00-00",
+            _ => return Ok(parsed),
+        };
+        if parsed.is_repeatable() {
+            parsed.sql = compose(
+                "(CASE WHEN instr({value}, '{}') = 0 THEN {value} END)",
+                &[&parsed.sql, &zeros],
+            );
+        }
+        Ok(parsed)
+    }
+
     fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
         if let Some(typed) = self.session_call(name, args) {
             return Ok(typed);
@@ -250,6 +281,16 @@ impl Translator<'_> {
         let Some((_, _, _, template, class)) = row else {
             return Err(wrong_count(name));
         };
+        // Where a date is wanted, a TIME is one of today.
+        let mut args = args.to_vec();
+        if OF_DAYS.split(' ').any(|known| known == name) {
+            for arg in args.iter_mut().filter(|arg| arg.class == Class::Time) {
+                let mut moment = Type::of(Class::Moment);
+                moment.kind.decimals = arg.kind.decimals;
+                *arg = self.cast_value(arg, moment);
+            }
+        }
+        let args = &args;
         let sql = match name {
             "unhex" | "from_base64" => fill(template, args).marked(Trait::Decodes),
             "addtime" | "timestamp" | "convert_tz" => fill(template, args).marked(Trait::Fraction),
@@ -341,7 +382,8 @@ fn rounded(name: &str, inner: &Typed, places: &Sql, digits: Option<i64>) -> Type
         exact @ (Integer | Decimal) => exact,
         _ => Double,
     };
-    let digits = digits.map(|digits| u8::try_from(digits.clamp(0, 30)).unwrap_or(0));
+    let digits = digits
+        .map(|digits| u8::try_from(digits.clamp(0, 30 + i64::from(class == Double))).unwrap_or(0));
     let digits = digits.unwrap_or(match inner.class {
         Decimal | Double => inner.kind.decimals,
         _ => 31,

@@ -15,7 +15,7 @@ use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
 use super::sets::{column_at, numbered, with_further_columns};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::Strings;
-use super::typed::{Bond, Shape, Typed};
+use super::typed::{Bond, Shape, Typed, not_as_wide};
 use super::value_type::Collation;
 use super::{Translator, Variant};
 
@@ -27,6 +27,9 @@ const SOUGHT_MOMENTS_MAX: usize = 1_000;
 
 /// The longest list of computed texts that is compared one by one, which tells them apart behind a NUL.
 const EXACT_TEXTS_MAX: usize = 32;
+
+/// The widest row for which the engine's IN tells NULL from false.
+const ROW_COLUMNS_MAX: usize = 3;
 
 /// The longest subquery that is written again for an index.
 const SOUGHT_QUERY_BYTES_MAX: usize = 16 << 10;
@@ -75,6 +78,8 @@ impl Translator<'_> {
         };
         let before = [
             self.time_check(left, operator, right),
+            self.sought_time(left, operator, right),
+            self.sought_time(right, operator, left),
             self.time_check(right, operator, left),
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
@@ -116,6 +121,7 @@ impl Translator<'_> {
     /// Both sides as one kind of value, with the collation that holds between them.
     fn harmonized(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
         self.spend(left.size() + right.size())?;
+
         if let Some((a, b)) = self.both_in_utc(left, right) {
             return self.harmonized(&a, &b);
         }
@@ -250,6 +256,28 @@ impl Translator<'_> {
         ))
     }
 
+    /// BETWEEN compares all three as one type: a string among them is a date if another is, or else a number.
+    fn of_one_type(&mut self, [value, low, high]: [Typed; 3]) -> [Typed; 3] {
+        let bounds = [low, high];
+        let value = with_collation_of(value, &bounds);
+        let has = |is_it: fn(&Typed) -> bool| {
+            value.is_string()
+                && bounds.iter().any(is_it)
+                && bounds.iter().any(|bound| bound.is_string())
+        };
+        let value = if has(|bound| bound.is_day()) {
+            Typed::new(self.longest_moment(&value), Class::Moment)
+                .with_decimals(6)
+                .over([&value])
+        } else if has(|bound| bound.class.is_number()) {
+            Typed::new(value.number(), Class::Double).over([&value])
+        } else {
+            value
+        };
+        let [low, high] = bounds;
+        [value, low, high]
+    }
+
     pub(super) fn between(
         &mut self,
         expr: &Expr,
@@ -257,11 +285,12 @@ impl Translator<'_> {
         low: &Expr,
         high: &Expr,
     ) -> Result<Typed, MysqlError> {
-        let (expr, low, high) = (
+        let all = [
             self.expression(expr)?,
             self.expression(low)?,
             self.expression(high)?,
-        );
+        ];
+        let [expr, low, high] = self.of_one_type(all);
         let is_nested = expr.sql.has(Trait::Between);
         if is_nested && expr.sql.len() > NESTED_BETWEEN_BYTES_MAX {
             return Err(too_complex("BETWEEN is nested too deeply"));
@@ -298,13 +327,14 @@ impl Translator<'_> {
         list: &[Expr],
         negated: bool,
     ) -> Result<Typed, MysqlError> {
-        if let Expr::Tuple(parts) = expr {
-            return self.rows_in_list(parts, list, negated);
-        }
         let is_required = self.is_required(expr);
-        let expr = self.expression(expr)?;
-        let all = self.expressions(list)?;
         let not = if negated { "NOT " } else { "" };
+        let expr = match <[Typed; 1]>::try_from(self.row_of(expr)?) {
+            Ok([only]) => only,
+            Err(row) => return self.row_in_list(&row, list, not),
+        };
+        let all = self.expressions(list)?;
+        let expr = with_collation_of(expr, &all);
         let is_sought = !negated
             && !is_zoned(&expr)
             && may_lack_fraction(&expr)
@@ -355,43 +385,6 @@ impl Translator<'_> {
             .over(&all))
     }
 
-    /// `(a, b) IN ((1, 2), (3, 4))`
-    fn rows_in_list(
-        &mut self,
-        parts: &[Expr],
-        list: &[Expr],
-        negated: bool,
-    ) -> Result<Typed, MysqlError> {
-        let mut rows = Vec::with_capacity(list.len());
-        for row in list {
-            let Expr::Tuple(values) = row else {
-                return Err(MysqlError::new(
-                    1241,
-                    "21000",
-                    format!("Operand should contain {} column(s)", parts.len()),
-                ));
-            };
-            rows.push(compose("({})", &[&self.rows_equal(parts, values)?]));
-        }
-        let not = if negated { "NOT " } else { "" };
-        let sql = compose("{not}({})", &[&not, &rows.joined(" OR ")]);
-        Ok(Typed::new(sql, Class::Integer).bound(Bond::Operator))
-    }
-
-    /// `a = 1 AND b = 2`
-    pub(super) fn rows_equal(&mut self, left: &[Expr], right: &[Expr]) -> Result<Sql, MysqlError> {
-        if left.len() != right.len() {
-            let message = format!("Operand should contain {} column(s)", left.len());
-            return Err(MysqlError::new(1241, "21000", message));
-        }
-        let mut tests = Vec::with_capacity(left.len());
-        for (a, b) in left.iter().zip(right) {
-            let (a, b) = (self.expression(a)?, self.expression(b)?);
-            tests.push(self.compare(&a, "=", &b)?.sql);
-        }
-        Ok(tests.joined(" AND "))
-    }
-
     pub(super) fn in_subquery(
         &mut self,
         expr: &Expr,
@@ -399,11 +392,11 @@ impl Translator<'_> {
         negated: bool,
     ) -> Result<Typed, MysqlError> {
         let not = if negated { "NOT " } else { "" };
-        if let Expr::Tuple(parts) = expr {
-            return self.row_in_subquery(parts, query, not);
-        }
         let is_required = self.is_required(expr);
-        let mut left = self.expression(expr)?;
+        let mut left = match <[Typed; 1]>::try_from(self.row_of(expr)?) {
+            Ok([only]) => only,
+            Err(row) => return self.row_in_subquery(&row, query, not),
+        };
         let (sql, field) = self.subquery_of_one(query)?;
         if left.is_binary()
             && left.is_string()
@@ -449,23 +442,30 @@ impl Translator<'_> {
             .over([&left]))
     }
 
-    /// `(a, b) IN (SELECT …)`, where no column has to be converted.
+    /// `(a, b) IN (SELECT …)`
     fn row_in_subquery(
         &mut self,
-        parts: &[Expr],
+        parts: &[Typed],
         query: &sqlparser::ast::Query,
         not: &str,
     ) -> Result<Typed, MysqlError> {
         let (sql, fields) = self.subquery(query)?;
         if fields.len() != parts.len() {
-            let message = format!("Operand should contain {} column(s)", parts.len());
-            return Err(MysqlError::new(1241, "21000", message));
+            return Err(not_as_wide(parts.len()));
         }
-        let lefts = self.expressions(parts)?;
-        let rights = fields.iter().enumerate();
-        let rights =
-            Vec::from_iter(rights.map(|(at, field)| Typed::of(column_at(at), field.ty.clone())));
-        let pairs = || lefts.iter().zip(&rights);
+        let columns = fields
+            .iter()
+            .enumerate()
+            .map(|(at, field)| Typed::of(column_at(at), field.ty.clone()));
+        let columns = Vec::from_iter(columns);
+        // A search can use the indexes of neither side, so it is for what the engine's IN gets wrong.
+        let can_search = !parts.iter().any(|part| part.aggregate)
+            && can_repeat(&sql)
+            && (!not.is_empty() || self.clause != "where clause");
+        let pairs = || parts.iter().zip(&columns);
+        if can_search && parts.len() > ROW_COLUMNS_MAX {
+            return self.row_exists(parts, &sql, &columns, not);
+        }
         if pairs().any(|(a, b)| is_zoned(a) || self.keys_between(a, b).is_some()) {
             let sides = pairs().map(|(a, b)| self.harmonized(a, b));
             let (row, values): (Vec<Sql>, Vec<Sql>) = sides.collect::<Result<_, _>>()?;
@@ -483,7 +483,8 @@ impl Translator<'_> {
         let mut row = Vec::with_capacity(parts.len());
         // Texts again by their bytes, on both sides.
         let (mut exact, mut further) = (Vec::new(), Vec::new());
-        for (at, (mut left, field)) in lefts.into_iter().zip(&fields).enumerate() {
+        for (at, (part, field)) in parts.iter().zip(&fields).enumerate() {
+            let mut left = part.clone();
             if left.class == field.ty.class && left.is_day() {
                 // The subquery's rows may hold the same unconverted default, and cannot be converted here.
                 left.origin = None;
@@ -499,16 +500,30 @@ impl Translator<'_> {
             }
             let (a, b) = self.harmonized(&left, &right)?;
             if b != right.sql {
-                return Err(MysqlError::unsupported(
-                    "columns of other types IN a subquery",
-                ));
+                return self.row_exists(parts, &sql, &columns, not);
             }
             row.push(a);
+        }
+        if can_search && row.len() + exact.len() > ROW_COLUMNS_MAX {
+            return self.row_exists(parts, &sql, &columns, not);
         }
         let sql = with_further_columns(sql, fields.len(), &further);
         row.append(&mut exact);
         let sql = compose("({}) {not}IN ({sql})", &[&row.joined(", "), &not, &sql]);
         Ok(Typed::new(sql, Class::Integer).bound(Bond::Operator))
+    }
+}
+
+/// A COLLATE behind one of the values that an operand is compared with holds for all of them.
+fn with_collation_of(operand: Typed, values: &[Typed]) -> Typed {
+    match values.iter().find(|value| value.is_collated) {
+        Some(value) if operand.class == Class::Text && !operand.is_collated => Typed {
+            is_collated: true,
+            shape: Shape::Made,
+            origin: None,
+            ..operand.with_collation(value.collation)
+        },
+        _ => operand,
     }
 }
 

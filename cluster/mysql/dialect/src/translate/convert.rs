@@ -69,11 +69,14 @@ impl Translator<'_> {
     fn compared_number(&mut self, value: &Typed, other: &Typed) -> Sql {
         use Family as F;
         let is_year = other.is_year() && value.is_constant();
+        if value.is_year() && value.kind.length == 2 && other.is_constant() {
+            return compose("({} % 100)", &[&value.operand()]);
+        }
         match value.family() {
             F::Integer | F::Decimal | F::Float | F::Double | F::Text | F::Bytes | F::Hex
                 if is_year =>
             {
-                self.with_century(value)
+                self.beside_year(value, other)
             }
             F::Text | F::Bytes => match value.shape {
                 Shape::Given(given) => self.bind(Parameter::Number(given)),
@@ -86,12 +89,18 @@ impl Translator<'_> {
         }
     }
 
-    /// A constant beside a YEAR: one or two digits are the year that would be stored for them.
-    fn with_century(&mut self, constant: &Typed) -> Sql {
+    /// A constant beside a YEAR is the year that would be stored for it, if there is one.
+    fn beside_year(&mut self, constant: &Typed, year: &Type) -> Sql {
         let (number, rule) = (constant.number(), self.bind_text(&Fit::of_year().print()));
+        let given = if constant.is_hex {
+            &number
+        } else {
+            &constant.sql
+        };
+        let digits = if year.kind.length == 2 { " % 100" } else { "" };
         compose(
-            "(CASE WHEN {number} >= 0 AND {number} < 99.5 THEN mysql_fit({}, {rule}) ELSE {number} END)",
-            &[&number, &constant.sql, &rule],
+            "(CASE WHEN {number} >= 0 AND {number} < 99.5 OR {number} BETWEEN 1901 AND 2155 THEN mysql_fit({}, {}){} ELSE {number} END)",
+            &[&number, given, &rule, &digits],
         )
     }
 
@@ -138,7 +147,10 @@ impl Translator<'_> {
                 let moment = compose("mysql_addtime(mysql_moment({}), {})", &[&today, &value.sql]);
                 Typed::new(moment, Class::Moment).with_decimals(value.kind.decimals)
             }
-            F::Year => Typed::new(compose("({} || '-00-00')", &[&value.text()]), Class::Text),
+            F::Year if !matches!(purpose, Purpose::Store) => {
+                let day = compose("(substr(10000 + {}, 2) || '-00-00')", &[&value.operand()]);
+                Typed::new(day, Class::Date)
+            }
             F::Json => Typed::new(value.unquoted(), Class::Text),
             // A double cannot hold a datetime with its fraction.
             F::Decimal if value.digits().is_none() && value.may_be_digits() => {
@@ -147,7 +159,7 @@ impl Translator<'_> {
             F::Decimal if value.is_long_constant() || value.digits().is_some() => {
                 Typed::new(value.with_all_digits(), Class::Text)
             }
-            F::Integer | F::Bit | F::Decimal | F::Float | F::Double => value.clone(),
+            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.clone(),
             F::Text | F::Bytes | F::Hex | F::Members | F::Date | F::Moment => value.clone(),
             F::Null => return value.operand(),
         };
@@ -169,6 +181,7 @@ impl Translator<'_> {
         let readable = match value.family() {
             F::Date => compose("({} || ' 00:00:00')", &[&value.operand()]),
             F::Json => value.unquoted(),
+            F::Decimal if value.is_long_constant() => value.with_all_digits(),
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.operand(),
             F::Text | F::Bytes | F::Hex | F::Members | F::Time | F::Moment => value.operand(),
             F::Null => return value.operand(),
@@ -179,14 +192,20 @@ impl Translator<'_> {
             Purpose::Merge if value.kind.decimals == to.kind.decimals => readable,
             Purpose::Merge => self.limited_to(readable, to),
             // As texts, 101 hours would come before 12.
-            Purpose::Compare(_) if value.class == Class::Time || value.class.is_number() => {
-                value.number()
-            }
+            Purpose::Compare(_) if value.class == Class::Time => value.number(),
             Purpose::Compare(_) => match value.shape {
                 Shape::Given(given) => {
                     compose("mysql_as_number({})", &[&self.bind(Parameter::Span(given))])
                 }
-                _ => compose("mysql_as_number(mysql_time({}))", &[&readable]),
+                _ => {
+                    // What is no time counts as zero.
+                    let mut longest = to.clone();
+                    longest.kind.decimals = 6;
+                    compose(
+                        "mysql_as_number({})",
+                        &[&self.limited_to(readable, &longest)],
+                    )
+                }
             },
         }
     }
@@ -207,6 +226,7 @@ fn stored_number(value: &Typed, to: &Type) -> Sql {
         {
             compose("mysql_unsigned({})", &[&value.sql])
         }
+        F::Date | F::Time | F::Moment if is_bit => value.sql.clone(),
         F::Date | F::Moment if is_year => compose("mysql_year({})", &[&value.sql]),
         F::Date | F::Time | F::Moment if to.class == Class::Decimal => value.time_digits(),
         F::Date | F::Time | F::Moment | F::Members => value.number(),

@@ -3,16 +3,16 @@
 use sqlparser::ast::{Expr, Ident, InTarget, Value as Literal};
 use tidegate_mysql_functions::collation::Collation as Weights;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, wire};
+use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags, wire};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
 use super::Translator;
 use super::budget::{EXPRESSION, NESTING_MAX, too_complex};
 use super::decoding::in_latin1;
-use super::select::not_one_column;
+use super::rows::as_operand;
 use super::sql::{Sql, compose};
-use super::typed::{Bond, Shape, Typed};
+use super::typed::{Bond, Shape, Typed, not_as_wide};
 use super::value_type::Collation;
 
 impl Translator<'_> {
@@ -22,17 +22,26 @@ impl Translator<'_> {
         while let Expr::Nested(inner) = bare {
             bare = inner;
         }
+        let typed = self
+            .nested_once_more(|this| this.node(bare))?
+            .with_form_of_digits();
+        self.spend(EXPRESSION + typed.size())?;
+        Ok(typed)
+    }
+
+    pub(super) fn nested_once_more<T>(
+        &mut self,
+        bind: impl FnOnce(&mut Self) -> Result<T, MysqlError>,
+    ) -> Result<T, MysqlError> {
         if self.depth >= NESTING_MAX {
             return Err(too_complex(&format!(
                 "it is more than {NESTING_MAX} expressions deep"
             )));
         }
         self.depth += 1;
-        let typed = self.node(bare);
+        let bound = bind(self);
         self.depth -= 1;
-        let typed = typed?.with_form_of_digits();
-        self.spend(EXPRESSION + typed.size())?;
-        Ok(typed)
+        bound
     }
 
     /// Several, in their order.
@@ -93,7 +102,7 @@ impl Translator<'_> {
                 ..
             } => self.case(operand.as_deref(), conditions, else_result.as_deref()),
             Expr::Exists { subquery, negated } => {
-                let (sql, _) = self.subquery(subquery)?;
+                let sql = as_operand(subquery, self.subquery(subquery)?.0);
                 let not = if *negated { "NOT " } else { "" };
                 let bond = if *negated {
                     Bond::Operator
@@ -106,7 +115,9 @@ impl Translator<'_> {
                 )
                 .bound(bond))
             }
-            Expr::Subquery(query) => self.scalar_subquery(query),
+            Expr::Subquery(query) => <[Typed; 1]>::try_from(self.first_row(query)?)
+                .map(|[only]| only)
+                .map_err(|_| not_as_wide(1)),
             Expr::Collate { expr, collation } => {
                 let inner = self.expression(expr)?;
                 Ok(collated(inner, &collation.to_string().to_lowercase()))
@@ -147,10 +158,40 @@ impl Translator<'_> {
             return Ok(typed);
         }
         self.spend_on_search()?;
-        for scope in self.scopes.iter().rev() {
-            if let Some(typed) = scope.find(&name.value, self.clause)? {
-                return Ok(typed);
+        for (passed, scope) in self.scopes.iter().rev().enumerate() {
+            // A subquery also sees the aliases that stand before it in the select list.
+            let alias = || {
+                let mut aliases = scope
+                    .aliases
+                    .iter()
+                    .filter(|(_, typed)| passed > 0 && !typed.aggregate && typed.is_repeatable());
+                Some(
+                    aliases
+                        .find(|(alias, _)| names::same(alias, &name.value))?
+                        .1
+                        .clone(),
+                )
+            };
+            let Some(typed) = scope.find(&name.value, self.clause)?.or_else(alias) else {
+                continue;
+            };
+            let mut inner = self
+                .scopes
+                .iter()
+                .rev()
+                .take(passed)
+                .flat_map(|scope| &scope.sources);
+            if typed
+                .sql
+                .as_column()
+                .is_none_or(|id| !names::same(&id.name, &name.value))
+                && inner.any(|source| typed.sql.reads_column_of(&source.alias))
+            {
+                return Err(MysqlError::unsupported(
+                    "an alias in a subquery whose table goes by the same name as the outer one",
+                ));
             }
+            return Ok(typed);
         }
         Err(self.unknown_column(&name.value))
     }
@@ -275,9 +316,19 @@ impl Translator<'_> {
 
     fn is_null(&mut self, inner: &Expr, wanted: bool) -> Result<Typed, MysqlError> {
         let inner = self.expression(inner)?;
-        // A zero date counts as NULL in a NOT NULL column: old MySQL code asks so.
         let test = if wanted { "IS NULL" } else { "IS NOT NULL" };
-        let sql = compose("{} {test}", &[inner.operand().bare(), &test]);
+        let mut sql = compose("{} {test}", &[inner.operand().bare(), &test]);
+        // In WHERE a zero date counts as NULL in a NOT NULL column: old MySQL code asks so.
+        let has_zeros = inner.is_day()
+            && inner.shape == Shape::Column
+            && inner.kind.flags & flags::NOT_NULL != 0;
+        if wanted && has_zeros && self.clause == "where clause" {
+            let zero = Typed::new(Sql::number(0), Class::Integer).shaped(Shape::Constant);
+            sql = compose(
+                "({} OR {})",
+                &[&sql, &self.compare(&inner, "=", &zero)?.sql],
+            );
+        }
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
             .over([&inner]))
@@ -338,17 +389,6 @@ impl Translator<'_> {
             .over(&operand)
             .over(&tests)
             .over(&results))
-    }
-
-    fn scalar_subquery(&mut self, query: &sqlparser::ast::Query) -> Result<Typed, MysqlError> {
-        let (sql, outputs, has_digits) = self.query_with_digits(query)?;
-        let [(_, value)] = outputs.as_slice() else {
-            return Err(not_one_column());
-        };
-        Ok(Typed::of(
-            value.read_from(compose("({sql})", &[&sql]), has_digits),
-            value.computed(),
-        ))
     }
 
     /// The value of a constant, where one is needed: LIMIT, the digits of ROUND.

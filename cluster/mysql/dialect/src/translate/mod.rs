@@ -32,6 +32,7 @@ mod grouping;
 mod insert;
 mod insert_checks;
 mod insert_ids;
+mod joins;
 mod keys;
 mod listed;
 mod moments;
@@ -41,17 +42,18 @@ mod options;
 mod order;
 mod outer_joins;
 mod patterns;
-mod places;
+
 mod quantified;
 mod random;
 mod rebuild;
+mod rows;
 mod scope;
 mod search;
 mod select;
 mod sets;
 mod sizes;
 mod special_calls;
-mod sql;
+
 mod stored;
 mod strings;
 mod table_change;
@@ -59,7 +61,7 @@ mod typed;
 mod upgrade;
 mod upsert;
 mod value_calls;
-mod value_type;
+
 mod views;
 mod wide;
 mod windows;
@@ -77,6 +79,7 @@ use tidegate_mysql_schema::types::{
     Answers, Content, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database,
     unknown_table,
 };
+use tidegate_mysql_schema::{places, sql, value_type};
 use tidegate_sql::value::Value;
 
 pub use alter::alter_table;

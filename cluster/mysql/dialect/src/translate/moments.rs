@@ -4,6 +4,7 @@
 //! as their instants do. So one side keeps its form, a column if there is one, and the other side is brought into it.
 //! Earlier releases left two exceptions: a default that rows hold [`Unconverted`], and values that lack their fraction.
 
+use tidegate_mysql_functions::dates::print_span;
 use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
 use tidegate_mysql_functions::read_date::{self, COMPARED, COMPARED_STRICTLY};
 use tidegate_mysql_schema::column_type::Class;
@@ -146,6 +147,58 @@ impl Translator<'_> {
         }
     }
 
+    /// For `column = value` of a TIME with an index: the same with the value in the column's form, so that it serves.
+    pub(super) fn sought_time(
+        &mut self,
+        column: &Typed,
+        operator: &str,
+        value: &Typed,
+    ) -> Option<Sql> {
+        if column.class != Class::Time
+            || operator != "="
+            || !self.is_indexed(column)
+            || !value.is_repeatable()
+            || value.is_day()
+            || value.class == Class::Json
+        {
+            return None;
+        }
+        // Rows may hold a default as an earlier release stored it.
+        let origin = column.origin.as_ref()?;
+        let declared = self
+            .context
+            .definitions
+            .table(&origin.table)?
+            .find(&origin.column)?;
+        if !declared.has_plain_default() {
+            return None;
+        }
+        let whole = self.limited_to(value.operand(), column);
+        // Earlier releases stored computed values without a fraction of zeros, or with six digits.
+        Some(match column.kind.decimals {
+            0 => compose("{} = {}", &[&column.sql, &whole]),
+            _ => compose(
+                "{} IN ({whole}, mysql_time({whole}))",
+                &[&column.sql, &whole],
+            ),
+        })
+    }
+
+    /// The result of STR_TO_DATE and another string. The format, which is bound later, makes them dates or times.
+    pub(super) fn beside_parsed_time(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
+        let parsed = [left, right].into_iter().find(|side| side.is_parsed_time)?;
+        let read = |side: &Typed| {
+            compose(
+                "(CASE WHEN instr({}, '-') THEN {} ELSE mysql_time({}) END)",
+                &[&parsed.sql, &self.longest_moment(side), &side.sql],
+            )
+        };
+        [left, right]
+            .iter()
+            .all(|side| side.is_string() && side.is_repeatable())
+            .then(|| (read(left), read(right)))
+    }
+
     /// In a strict write, a condition that is true, or fails if `other` cannot be read as a value like `time`.
     pub(super) fn time_check(
         &mut self,
@@ -284,7 +337,7 @@ impl Translator<'_> {
                 "DATETIME",
             ),
             Class::Time => (
-                read_date::span(&text.into()).map(read_date::span_text),
+                read_date::span(&text.into()).map(|span| print_span(span, digits)),
                 "TIME",
             ),
             _ => (Some(text.to_owned()), ""),
@@ -294,7 +347,9 @@ impl Translator<'_> {
         let sql = self.bind_text(&written.ok_or_else(incorrect)?);
         let constant = Typed::new(sql, class).shaped(Shape::Constant);
         Ok(match class {
-            Class::Moment => constant.with_decimals(u8::try_from(digits).unwrap_or(6)),
+            Class::Moment | Class::Time => {
+                constant.with_decimals(u8::try_from(digits).unwrap_or(6))
+            }
             _ => constant,
         })
     }

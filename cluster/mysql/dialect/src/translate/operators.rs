@@ -30,24 +30,6 @@ impl Translator<'_> {
                     return Ok(moved);
                 }
             }
-            Op::Eq if matches!(left, Expr::Tuple(_)) => {
-                let (Expr::Tuple(a), Expr::Tuple(b)) = (left, right) else {
-                    return Err(MysqlError::unsupported("a row compared with a subquery"));
-                };
-                let sql = self.rows_equal(a, b)?;
-                return Ok(Typed::new(sql, Class::Integer).bound(Bond::And));
-            }
-            Op::NotEq | Op::Lt | Op::LtEq | Op::Gt | Op::GtEq => {
-                if let (Expr::Tuple(a), Expr::Tuple(b)) = (left, right) {
-                    return match op {
-                        Op::NotEq => Ok(Typed::new(
-                            compose("(NOT ({}))", &[&self.rows_equal(a, b)?]),
-                            Class::Integer,
-                        )),
-                        _ => self.rows_ordered(a, &op.to_string(), b),
-                    };
-                }
-            }
             Op::BitwiseAnd if !self.has_all_functions() => {
                 // Only here is a complement small enough for a signed number.
                 if let Expr::UnaryOp {
@@ -64,7 +46,6 @@ impl Translator<'_> {
             }
             _ => {}
         }
-        let (a, b) = (self.expression(left)?, self.expression(right)?);
         let compared = match op {
             Op::Eq => Some("="),
             Op::NotEq => Some("<>"),
@@ -76,8 +57,10 @@ impl Translator<'_> {
             _ => None,
         };
         if let Some(operator) = compared {
-            return self.compare(&a, operator, &b);
+            let (a, b) = (self.row_of(left)?, self.row_of(right)?);
+            return self.compare_rows(&a, operator, &b);
         }
+        let (a, b) = (self.expression(left)?, self.expression(right)?);
         self.computed(&a, op, &b)
     }
 

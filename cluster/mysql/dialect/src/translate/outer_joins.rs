@@ -8,6 +8,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::Translator;
+use super::joins::Kind;
 use super::scope::row_id;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Bond;
@@ -21,10 +22,10 @@ impl Translator<'_> {
     ) -> Result<Sql, MysqlError> {
         let first = self.sources().len();
         let (mut tables, mut conditions) = (vec![self.factor(&inner.relation)?], Vec::new());
-        self.note_outer("LEFT JOIN");
+        self.note_outer(Kind::Left, first);
         for join in &inner.joins {
             tables.push(self.factor(&join.relation)?);
-            self.note_outer("LEFT JOIN");
+            self.note_outer(Kind::Left, first);
             if let JoinOperator::Join(on) | JoinOperator::Inner(on) | JoinOperator::CrossJoin(on) =
                 &join.join_operator
             {

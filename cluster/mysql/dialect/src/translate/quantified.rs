@@ -1,13 +1,14 @@
-//! Comparisons with ANY and ALL of a subquery, and of rows.
+//! Comparisons with ANY and ALL of a subquery.
 
 use sqlparser::ast::{BinaryOperator as Op, Expr};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
+use super::rows::as_operand;
 use super::sql::{Sql, Trait, compose};
 use super::strings::Strings;
-use super::typed::{Bond, Typed};
+use super::typed::Typed;
 
 impl Translator<'_> {
     /// `left op ALL (…)`, or with ANY. As in MySQL, `left` is compared with the largest or the smallest value.
@@ -36,6 +37,7 @@ impl Translator<'_> {
         if sql.has(Trait::Random) || left.sql.has(Trait::Random) {
             return Err(MysqlError::unsupported("a random value with ANY or ALL"));
         }
+        let sql = as_operand(query, sql);
         self.spend(4 * sql.len())?;
         let right = field.unqualified();
         let (a, mut b) = self.ordered(&left, &right)?;
@@ -58,43 +60,5 @@ impl Translator<'_> {
             ],
         );
         Ok(Typed::new(sql, Class::Integer).over([&left]))
-    }
-
-    /// `(a, b) > (1, 2)`: the first pair that differs decides. `operator` is `<`, `<=`, `>` or `>=`.
-    pub(super) fn rows_ordered(
-        &mut self,
-        left: &[Expr],
-        operator: &str,
-        right: &[Expr],
-    ) -> Result<Typed, MysqlError> {
-        if left.len() != right.len() {
-            let message = format!("Operand should contain {} column(s)", left.len());
-            return Err(MysqlError::new(1241, "21000", message));
-        }
-        let (left, right) = (self.expressions(left)?, self.expressions(right)?);
-        let strictly = operator.trim_end_matches('=');
-        let mut rest: Option<Sql> = None;
-        for (a, b) in left.iter().zip(&right).rev() {
-            let sql = match rest {
-                None => self.compare(a, operator, b)?.within(Bond::Operator),
-                // The first test is for an index.
-                Some(rest) => compose(
-                    "{} AND ({} OR {rest})",
-                    &[
-                        &self
-                            .compare(a, &format!("{strictly}="), b)?
-                            .within(Bond::Operator),
-                        &self.compare(a, strictly, b)?.within(Bond::Operator),
-                        &rest,
-                    ],
-                ),
-            };
-            self.spend(sql.len())?;
-            rest = Some(sql);
-        }
-        Ok(Typed::new(rest.unwrap_or_default(), Class::Integer)
-            .bound(Bond::And)
-            .over(&left)
-            .over(&right))
     }
 }

@@ -20,10 +20,10 @@ pub struct Field {
     pub origin: Option<[String; 2]>,
     /// What stands before and behind a column whose stored value has to be converted.
     pub decoding: Option<[Sql; 2]>,
-    /// USING has made one of it and an earlier one.
+    /// USING has made one of it and another, which the name means.
     pub merged: bool,
-    /// It is that earlier one: `*` has it first.
-    pub shared: bool,
+    /// What stands for it, where its table is not in the engine's FROM.
+    pub value: Option<Sql>,
 }
 
 /// Something in FROM.
@@ -42,7 +42,11 @@ pub struct Source {
 pub struct Scope {
     /// In the order of FROM.
     pub sources: Vec<Source>,
-    /// Of the select list.
+    /// The columns of `*`, in its order.
+    pub star: Vec<Place>,
+    /// In an ON: the first of the sources that it joins. Their columns come before those of earlier ones.
+    pub joined_from: usize,
+    /// Of the select list, as far as it has been read.
     pub aliases: Vec<(String, Typed)>,
     /// Aliases may be used where this stands: HAVING, GROUP BY, ORDER BY.
     pub uses_aliases: bool,
@@ -65,7 +69,7 @@ impl Field {
             origin: None,
             decoding: None,
             merged: false,
-            shared: false,
+            value: None,
         }
     }
 
@@ -93,7 +97,10 @@ impl Source {
     pub fn typed(&self, field: &Field) -> Typed {
         let [table, column] = field.origin.clone().unwrap_or_default();
         let alias = self.alias.clone();
-        let mut sql = Sql::column(&alias, &field.name);
+        let mut sql = field
+            .value
+            .clone()
+            .unwrap_or_else(|| Sql::column(&alias, &field.name));
         if let Some(around) = &field.decoding {
             sql = Sql::decoded(around, sql);
         }
@@ -129,12 +136,23 @@ impl Scope {
         {
             return Ok(Some(typed));
         }
-        let mut found = self.sources.iter().flat_map(|source| {
-            let fields = source.fields.iter().filter(|field| !field.merged);
-            let fields = fields.filter(|field| names::same(&field.name, name));
-            fields.map(move |field| source.typed(field))
-        });
+        let has_it = |source: &Source| {
+            source
+                .fields
+                .iter()
+                .any(|field| names::same(&field.name, name))
+        };
+        let first = Some(self.joined_from)
+            .filter(|first| *first > 0 && self.sources[*first..].iter().any(has_it));
+        let mut found = self.sources[first.unwrap_or(0)..]
+            .iter()
+            .flat_map(|source| {
+                let fields = source.fields.iter().filter(|field| !field.merged);
+                let fields = fields.filter(|field| names::same(&field.name, name));
+                fields.map(move |field| source.typed(field))
+            });
         match (found.next(), found.next()) {
+            (Some(_), Some(_)) if alias().is_some() => Ok(alias()),
             (Some(_), Some(_)) => {
                 let message = format!("Column '{name}' in {clause} is ambiguous");
                 Err(MysqlError::new(1052, "23000", message))
@@ -191,3 +209,6 @@ pub fn row_id(table: &Table) -> &'static str {
 
 /// A column, and the one that it equals; `None` for any other value.
 pub(super) type Equality = (ColumnId, Option<ColumnId>);
+
+/// The place of a column: that of its table among the sources, and its own there.
+pub(super) type Place = (usize, usize);

@@ -17,7 +17,7 @@ use super::order::{Sorted, output_at};
 use super::scope::{Field, Scope, row_id};
 use super::sets::{column_at, named_again};
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Bond, Origin, Output, Shape, Typed};
+use super::typed::{Bond, Origin, Output, Shape, Typed, not_as_wide};
 use super::value_type::Type;
 use super::{Translator, Variant};
 
@@ -79,7 +79,7 @@ impl Translator<'_> {
         let (sql, fields) = self.subquery(query)?;
         match <[Field; 1]>::try_from(fields) {
             Ok([field]) => Ok((sql, field)),
-            Err(_) => Err(not_one_column()),
+            Err(_) => Err(not_as_wide(1)),
         }
     }
 
@@ -373,7 +373,7 @@ impl Translator<'_> {
         ))
     }
 
-    fn scope(&mut self) -> &mut Scope {
+    pub(super) fn scope(&mut self) -> &mut Scope {
         self.scopes.last_mut().expect("called inside of a SELECT")
     }
 
@@ -387,7 +387,11 @@ impl Translator<'_> {
                     outputs.push((title, self.expression(expr)?));
                 }
                 SelectItem::ExprWithAlias { expr, alias } => {
-                    outputs.push((alias.value.clone(), self.expression(expr)?));
+                    let output = (alias.value.clone(), self.expression(expr)?);
+                    if let Some(scope) = self.scopes.last_mut() {
+                        scope.aliases.push(output.clone());
+                    }
+                    outputs.push(output);
                 }
                 SelectItem::Wildcard(_) => self.star(None, &mut outputs)?,
                 SelectItem::QualifiedWildcard(
@@ -406,19 +410,21 @@ impl Translator<'_> {
         let before = outputs.len();
         let sources = self.scopes.last().map_or(&[][..], |scope| &scope.sources);
         self.spend(sources.len())?;
-        for shared in [true, false] {
-            for source in sources {
-                if of.is_some_and(|of| !names::same(of, &source.alias)) {
-                    continue;
-                }
-                if shared {
-                    self.spend_on_columns(source)?;
-                }
-                let fields = source.fields.iter().filter(|field| match of {
-                    Some(_) => !shared,
-                    None => !field.merged && field.shared == shared,
-                });
-                outputs.extend(fields.map(|field| (field.name.clone(), source.typed(field))));
+        let sources = sources
+            .iter()
+            .filter(|source| of.is_none_or(|of| names::same(of, &source.alias)));
+        for source in sources {
+            self.spend_on_columns(source)?;
+            let fields = source.fields.iter().filter(|_| of.is_some());
+            outputs.extend(fields.map(|field| (field.name.clone(), source.typed(field))));
+        }
+        if let Some(scope) = self.scopes.last().filter(|_| of.is_none()) {
+            for (source, field) in &scope.star {
+                let (source, field) = (
+                    &scope.sources[*source],
+                    &scope.sources[*source].fields[*field],
+                );
+                outputs.push((field.name.clone(), source.typed(field)));
             }
         }
         match (outputs.len() > before, of) {
@@ -460,11 +466,6 @@ impl Translator<'_> {
         let parts = Vec::from_iter(parts.iter().map(|typed| self.group_key(typed, conditions)));
         Ok(compose(" GROUP BY {}", &[&parts.joined(", ")]))
     }
-}
-
-/// 1241
-pub(super) fn not_one_column() -> MysqlError {
-    MysqlError::new(1241, "21000", "Operand should contain 1 column(s)")
 }
 
 fn check_plain(select: &Select) -> Result<(), MysqlError> {
@@ -517,6 +518,7 @@ pub(super) fn field((name, typed): Output) -> Field {
         &name,
         Type {
             is_hex: false,
+            is_parsed_time: false,
             ..typed.ty
         },
     )

@@ -11,7 +11,8 @@ use super::budget::EXPRESSION;
 use super::convert::Purpose;
 use super::distinct;
 use super::order::order_terms;
-use super::sql::{Joined, Sql, compose};
+use super::scope::Scope;
+use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Output, Typed};
 use super::value_type::Type;
 
@@ -96,7 +97,10 @@ impl Translator<'_> {
         });
         let columns: Vec<Typed> = columns.collect();
         let has_fraction = |typed: &Typed| typed.class == Class::Moment && typed.kind.decimals > 0;
-        let is_exact = |typed: &Typed| !typed.needs_folding() && !has_fraction(typed);
+        // Of texts that differ in case, the engine's UNION keeps the last, and MySQL's the first.
+        let ignores_case = |typed: &Typed| typed.class == Class::Text && !typed.is_binary();
+        let is_exact =
+            |typed: &Typed| !typed.needs_folding() && !ignores_case(typed) && !has_fraction(typed);
         let has_weights = columns.iter().any(distinct::has_weights);
         if word == "UNION ALL"
             || self.is_recursive
@@ -150,7 +154,10 @@ impl Translator<'_> {
                 let column = Typed::of(column_at(at), own.computed());
                 let counts_case = both.is_binary() && own.class == Class::Text && !own.is_binary();
                 let value = match both.class {
-                    Class::Moment => self.convert(&column, both, Purpose::Merge),
+                    Class::Moment | Class::Time => self.convert(&column, both, Purpose::Merge),
+                    Class::Text | Class::Bytes if own.class.is_number() => {
+                        self.convert(&column, both, Purpose::Merge) + both.collation.clause()
+                    }
                     _ if own.may_be_digits() && !both.may_be_digits() => {
                         self.convert(&column, both, Purpose::Merge)
                     }
@@ -167,9 +174,9 @@ impl Translator<'_> {
         Ok(named_again(&numbered(&sql, own.len()), own, &changes))
     }
 
-    /// Behind a UNION only the result's columns can be sorted by.
+    /// ORDER BY behind a UNION.
     pub(super) fn ordered_set(
-        &self,
+        &mut self,
         sql: Sql,
         order: &OrderBy,
         outputs: &[Output],
@@ -185,9 +192,7 @@ impl Translator<'_> {
                     .and_then(|at| usize::try_from(at).ok()?.checked_sub(1)),
             };
             let Some(at) = at.filter(|at| *at < outputs.len()) else {
-                return Err(MysqlError::unsupported(
-                    "ORDER BY an expression behind UNION",
-                ));
+                return self.ordered_by_expressions(&sql, order, outputs);
             };
             terms.push((at, if is_descending(term) { " DESC" } else { "" }));
         }
@@ -210,6 +215,37 @@ impl Translator<'_> {
             false => sql,
         };
         Ok(compose("{sql} ORDER BY {terms}", &[&sql, &terms]))
+    }
+
+    /// The expressions see the result's columns.
+    fn ordered_by_expressions(
+        &mut self,
+        sql: &Sql,
+        order: &OrderBy,
+        outputs: &[Output],
+    ) -> Result<Sql, MysqlError> {
+        let columns = outputs.iter().enumerate().map(|(at, (name, typed))| {
+            let column = compose("\"_\".{}", &[&column_at(at)]);
+            (name.clone(), Typed::of(column, typed.computed()))
+        });
+        let aliases = Vec::from_iter(columns);
+        self.scopes.push(Scope {
+            aliases: aliases.clone(),
+            uses_aliases: true,
+            ..Scope::default()
+        });
+        let terms = self.order_by(order, &aliases);
+        self.scopes.pop();
+        let terms = terms?;
+        if terms
+            .iter()
+            .any(|(term, _)| term.aggregate || term.sql.has(Trait::Query))
+        {
+            return Err(MysqlError::unsupported(
+                "ORDER BY an aggregate or a subquery behind UNION",
+            ));
+        }
+        Ok(named_again(&numbered(sql, outputs.len()), outputs, &[]) + self.order_clause(&terms).0)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::ops::{Deref, DerefMut};
 
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::Content;
+use tidegate_mysql_schema::types::{Content, MysqlError};
 use tidegate_sql::value::Value;
 
 use super::sql::{Sql, Trait, compose};
@@ -206,4 +206,10 @@ impl DerefMut for Typed {
     fn deref_mut(&mut self) -> &mut Type {
         &mut self.ty
     }
+}
+
+/// 1241
+pub(super) fn not_as_wide(columns: usize) -> MysqlError {
+    let message = format!("Operand should contain {columns} column(s)");
+    MysqlError::new(1241, "21000", message)
 }

@@ -147,8 +147,10 @@ impl ColumnDefinition {
 
     fn fitted(&self, text: &str, strict: bool) -> Result<Value, Misfit> {
         // A definition keeps numbers as text, which means something else to a BIT, and to a date if it is 0.
-        let is_number =
-            |number: &i64| self.kind.word == "bit" || (*number == 0 && self.kind.class().is_time());
+        let is_number = |number: &i64| {
+            self.kind.word == "bit"
+                || (*number == 0 && (self.kind.class().is_time() || self.kind.word == "year"))
+        };
         let number = text.parse().ok().filter(is_number);
         let value = number.map_or_else(|| text.into(), Value::Integer);
         let fit = fit_for(self, &MODES, strict);

@@ -3,10 +3,10 @@
 //! A value is bound when it is met, and again when it turns out that it has to be converted. Only what the
 //! text still names is kept, so that a large one is not sent twice.
 
-use tidegate_mysql_schema::types::Parameter;
+use super::types::Parameter;
 
 /// The text with its parameters numbered from one in their order, and those that it names.
-pub(super) fn compact(sql: &str, all: Vec<Parameter>) -> (String, Vec<Parameter>) {
+pub fn compact(sql: &str, all: Vec<Parameter>) -> (String, Vec<Parameter>) {
     let mut text = String::with_capacity(sql.len());
     let mut places: Vec<usize> = Vec::new();
     // By the old number, counted from one.

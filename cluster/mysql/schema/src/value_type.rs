@@ -1,9 +1,9 @@
 //! The type of a value, and the type that several values make together.
 
+use super::column_type::{Class, ColumnType, kind_of};
+use super::definition::{ColumnDefinition, Form, Table};
+use super::types::{ColumnKind, flags, wire};
 use tidegate_mysql_functions::collation::Collation as Weights;
-use tidegate_mysql_schema::column_type::{Class, ColumnType, kind_of};
-use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
-use tidegate_mysql_schema::types::{ColumnKind, flags, wire};
 use tidegate_sql::names;
 
 use super::sql::{Sql, Trait};
@@ -25,6 +25,8 @@ pub struct Type {
     pub form: Form,
     /// Of a column that is part of an index.
     pub is_in_key: bool,
+    /// The result of STR_TO_DATE: a text that compares as the date or the time that it is.
+    pub is_parsed_time: bool,
 }
 
 /// How text compares. Among equals in rank, the later one wins.
@@ -40,6 +42,7 @@ pub enum Collation {
 
 /// Types that convert alike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs)]
 pub enum Family {
     Integer,
     Year,
@@ -89,6 +92,7 @@ impl Type {
             is_hex: false,
             form: Form::Plain,
             is_in_key: false,
+            is_parsed_time: false,
         }
     }
 
@@ -224,7 +228,7 @@ impl Type {
             (x, y) if x == y => x,
             (C::Integer, C::Decimal) | (C::Decimal, C::Integer) => C::Decimal,
             (x, y) if x.is_number() && y.is_number() => C::Double,
-            (C::Date, C::Moment) | (C::Moment, C::Date) => C::Moment,
+            (x, y) if x.is_time() && y.is_time() => C::Moment,
             (C::Bytes, _) | (_, C::Bytes) => C::Bytes,
             _ => C::Text,
         };
@@ -240,6 +244,14 @@ impl Type {
         }
         if class == C::Integer && self.kind.wire != other.kind.wire {
             kind.wire = wire::LONGLONG;
+        }
+        if class == C::Double
+            && self.kind.wire != other.kind.wire
+            && ![self, other]
+                .iter()
+                .any(|part| part.class == C::Integer && part.kind.length < 10)
+        {
+            kind.wire = wire::DOUBLE;
         }
         if !self.is_unsigned() || !other.is_unsigned() {
             kind.flags &= !flags::UNSIGNED;
