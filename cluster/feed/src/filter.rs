@@ -4,10 +4,7 @@ use std::collections::BTreeSet;
 
 use tidegate_engine::names;
 use tidegate_mysql_schema::mark::Mark;
-use tidegate_sql::builtins::DEFINITIONS_TABLE;
-
-/// Tidegate's own tables without a reserved prefix. The last two exist only while an ALTER TABLE copies rows.
-const HIDDEN: [&str; 3] = [DEFINITIONS_TABLE, "mysql_rebuilt", "tidegate_rebuild"];
+use tidegate_sql::builtins::OWN_TABLES;
 
 /// What one subscriber wants, or several together.
 #[derive(Debug, Clone, Default)]
@@ -59,6 +56,6 @@ impl Tables {
 pub(crate) fn is_public(table: &str) -> bool {
     names::is_user(table)
         && !names::is_auxiliary(table)
-        && !HIDDEN.contains(&table)
+        && !OWN_TABLES.contains(&table)
         && Mark::read(table).is_none()
 }

@@ -154,8 +154,8 @@ const COMPILE_OPTIONS: &str = "sqlite_compileoption_get sqlite_compileoption_use
 
 /// Ours, for what statements of MySQL clients become. A schema with one could only be read by us.
 const MYSQL: &str = "\
-    mysql_add mysql_addtime mysql_as_number mysql_ascii mysql_char mysql_concat_ws mysql_conv \
-    mysql_convert_tz mysql_crc32 mysql_date mysql_date_format mysql_datediff mysql_day \
+    mysql_add mysql_addtime mysql_as_number mysql_ascii mysql_assign mysql_char mysql_concat_ws mysql_conv \
+    mysql_convert_tz mysql_crc32 mysql_cut mysql_date mysql_date_format mysql_datediff mysql_day \
     mysql_dayname mysql_dayofweek mysql_dayofyear mysql_decimal mysql_decimal_number \
     mysql_decimal_sum mysql_diff mysql_divisor mysql_elt mysql_exact mysql_expect \
     mysql_extreme mysql_field mysql_find_in_set mysql_fit mysql_fixed mysql_format \
@@ -176,7 +176,8 @@ const MYSQL: &str = "\
     mysql_substring_index mysql_sum mysql_text mysql_time mysql_time_format mysql_time_to_sec mysql_timediff \
     mysql_to_base64 mysql_to_days mysql_to_utc \
     mysql_trim mysql_truncate mysql_unhex mysql_unix mysql_unkeyed mysql_unsigned \
-    mysql_upper mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast mysql_wide_integer mysql_wide_text \
+    mysql_upper mysql_variable mysql_variables \
+    mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast mysql_wide_integer mysql_wide_text \
     mysql_xor mysql_year mysql_yearweek";
 
 /// True for functions that must not be stored in a view, a trigger, an index or a default.

@@ -3,7 +3,7 @@
 //! They are pure: values in, a value out, no clock and no session. What changes with time (`NOW`, `RAND`)
 //! is a parameter of the statement instead, so that the engine may compute a call once. Their names begin
 //! with `mysql_`, and the gate keeps them out of the schema: a file must stay one that SQLite reads.
-//! Only the two of `upserts` remember something, for the length of a row.
+//! Only those of `upserts` and `variables` remember something, for the length of a row or of a query.
 //!
 //! Days and times are texts, as MySQL prints them, zero dates included.
 //!
@@ -35,6 +35,7 @@ mod search;
 mod soundex;
 mod texts;
 pub mod upserts;
+mod variables;
 pub mod wide;
 pub mod zones;
 
@@ -66,6 +67,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         latin1::FUNCTIONS,
         wide::FUNCTIONS,
         zones::FUNCTIONS,
+        variables::FUNCTIONS,
     ]
     .into_iter()
     .flatten()

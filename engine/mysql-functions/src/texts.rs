@@ -6,6 +6,18 @@ use super::{Function, MANY, Outcome, TEXT_MAX, function, too_large, unless_null}
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
+    // At most so many bytes, and of a text whole characters.
+    function("mysql_cut", (2, 2), |args| {
+        let most = args[1]
+            .as_integer()
+            .and_then(|most| usize::try_from(most).ok());
+        let most = most.unwrap_or(usize::MAX);
+        Ok(match &args[0] {
+            Value::Text(text) => text[..text.floor_char_boundary(most)].into(),
+            Value::Blob(bytes) => Value::Blob(bytes[..most.min(bytes.len())].to_vec()),
+            other => other.clone(),
+        })
+    }),
     function("mysql_text", (1, 1), |a| Ok(stored(&a[0]))),
     function("mysql_concat_ws", (2, MANY), |a| bytewise(a, concat_ws)),
     function("mysql_field", (2, MANY), field),

@@ -7,6 +7,15 @@ use crate::names;
 /// The table in which the MySQL listener keeps its definitions of tables. Its rows are part of the schema.
 pub const DEFINITIONS_TABLE: &str = "mysql_schema";
 
+/// The new table while a MySQL client's ALTER TABLE copies rows.
+pub const MYSQL_REBUILD_TABLE: &str = "mysql_rebuilt";
+
+/// The new table while a DROP COLUMN copies rows.
+pub const REBUILD_TABLE: &str = "tidegate_rebuild";
+
+/// Tidegate's own tables without a reserved prefix.
+pub const OWN_TABLES: [&str; 3] = [DEFINITIONS_TABLE, MYSQL_REBUILD_TABLE, REBUILD_TABLE];
+
 /// The compile-time options of SQLite that are true of a node. Drivers ask for them to find out what they can use.
 pub const COMPILE_OPTIONS: [&str; 4] = [
     "ENABLE_MATH_FUNCTIONS",

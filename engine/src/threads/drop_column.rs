@@ -142,7 +142,7 @@ impl<'f> KeyColumn<'f> {
 
     fn unused_name(&self, connection: &mut Connection) -> Result<String> {
         let sql = "SELECT 1 FROM sqlite_schema WHERE name = ? COLLATE NOCASE";
-        let mut name = "tidegate_rebuild".to_owned();
+        let mut name = tidegate_sql::builtins::REBUILD_TABLE.to_owned();
         while !connection
             .query_all(sql, &[name.as_str().into()])?
             .is_empty()

@@ -11,29 +11,27 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
-mod parsing;
+mod ddl;
 mod stored_programs;
-
 mod translate;
 mod upkeep;
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use parsing::{parse, parser, tokens, without_locations};
+use parsing::{parse, tokens};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
 #[doc(hidden)]
 pub use tidegate_mysql_schema::catalogue::query_plan;
 use tidegate_mysql_schema::catalogue::show::{self, Shown};
 pub use tidegate_mysql_schema::definition::Table;
 pub use tidegate_mysql_schema::definitions::TABLE as DEFINITIONS_TABLE;
-use tidegate_mysql_schema::grammar::syntax;
 pub use tidegate_mysql_schema::mark::{Mark, called};
 pub use tidegate_mysql_schema::types::{
     Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
     Parameter, Place, Plan, Step, Temporary, flags, wire,
 };
 pub use tidegate_mysql_schema::{introducer, quoting};
-use tidegate_mysql_schema::{limits, titles};
+use tidegate_mysql_schema::{limits, parsing, titles};
 pub use translate::{Variant, create_steps, drop_steps};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;
@@ -90,6 +88,9 @@ fn plan_tokens(
     if let Some(plan) = stored_programs::plan(shape, &tokens, context) {
         return plan;
     }
+    if let Some(ddl) = ddl::read(&tokens, context.modes)? {
+        return translate::define(shape, &ddl, context, variant);
+    }
     let words: Vec<Token> = tokens.iter().map(|token| token.token.clone()).collect();
     if let Some(plan) = upkeep::plan(&words, context) {
         return plan;
@@ -98,9 +99,9 @@ fn plan_tokens(
         None => {}
         Some(Ok(Shown::Plan(plan))) => return Ok(plan),
         Some(Ok(Shown::Where(listing, condition))) => {
-            let condition = (!condition.is_empty())
-                .then(|| parser(without_locations(condition), context.modes).parse_expr());
-            let condition = condition.transpose().map_err(|error| syntax(&error))?;
+            let condition =
+                (!condition.is_empty()).then(|| parsing::expression(condition, context.modes));
+            let condition = condition.transpose()?;
             return translate::filtered(&listing, condition.as_ref(), context);
         }
         Some(Err(refusal)) => return Err(refusal),

@@ -11,18 +11,18 @@ pub(super) fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan
     let [Token::Word(first), Token::Word(second), rest @ ..] = words else {
         return None;
     };
+    // There is no binary log.
+    if let [_, _, Token::Word(_), ..] = words
+        && ["LOCAL", "NO_WRITE_TO_BINLOG"].contains(&second.value.to_ascii_uppercase().as_str())
+    {
+        return plan(&[&words[..1], rest].concat(), context);
+    }
     let [first, second] = [first, second].map(|word| word.value.to_ascii_uppercase());
     Some(match (first.as_str(), second.as_str()) {
         ("CHECK" | "ANALYZE" | "OPTIMIZE" | "REPAIR", "TABLE" | "TABLES") => {
-            Ok(checked(&first.to_lowercase(), rest, context))
+            check_options(rest).map(|()| checked(&first.to_lowercase(), rest, context))
         }
-        ("ALTER", "DATABASE" | "SCHEMA") => translate::alter_database(rest, context),
-        ("ALTER", "TABLE") => translate::alter_table(rest, context),
-        ("CREATE", "FULLTEXT") => match fulltext_key(rest) {
-            Some(words) => translate::alter_table(&words, context),
-            None => return None,
-        },
-        ("CREATE", "SPATIAL") | ("LOAD", _) | ("CHECKSUM", "TABLE") => {
+        ("LOAD", _) | ("CHECKSUM", "TABLE") => {
             Err(MysqlError::unsupported(&format!("{first} {second}")))
         }
         ("HANDLER" | "XA" | "PREPARE" | "GRANT" | "REVOKE", _) => {
@@ -78,19 +78,25 @@ fn checked(operation: &str, names: &[Token], context: &Context<'_>) -> Plan {
     }
 }
 
-/// `INDEX k ON t (…)` as the words behind ALTER TABLE.
-fn fulltext_key(words: &[Token]) -> Option<Vec<Token>> {
-    let [index, name, Token::Word(on), rest @ ..] = words else {
-        return None;
-    };
-    let columns = rest.iter().position(|token| *token == Token::LParen)?;
-    let key = [
-        Token::make_keyword("ADD"),
-        Token::make_keyword("FULLTEXT"),
-        index.clone(),
-        name.clone(),
-    ];
-    on.value
-        .eq_ignore_ascii_case("ON")
-        .then(|| [&rest[..columns], &key, &rest[columns..]].concat())
+/// Behind a table's name stand only words that say how thoroughly it is checked.
+fn check_options(names: &[Token]) -> Result<(), MysqlError> {
+    const OPTIONS: &str = "ALL CHANGED EXTENDED FAST FOR MEDIUM PERSISTENT QUICK UPGRADE USE_FRM ;";
+    for name in names.split(|token| *token == Token::Comma) {
+        let length = if name.get(1) == Some(&Token::Period) {
+            3
+        } else {
+            1
+        };
+        for word in name.iter().skip(length).map(Token::to_string) {
+            if !OPTIONS
+                .split(' ')
+                .any(|known| known.eq_ignore_ascii_case(&word))
+            {
+                return Err(MysqlError::unsupported(&format!(
+                    "{word:.64} behind the table's name"
+                )));
+            }
+        }
+    }
+    Ok(())
 }

@@ -271,6 +271,24 @@ impl ColumnType {
         }
     }
 
+    /// True when `wider` takes all values of this type, and stores them in the same way.
+    pub fn widens_to(&self, wider: &Self) -> bool {
+        if let (Some(own), Some(other)) = (self.range(), wider.range()) {
+            return other.0 <= own.0 && other.1 >= own.1;
+        }
+        let most = |kind: &Self| kind.length_max().unwrap_or(u64::MAX);
+        let both = |end: &str| self.word.ends_with(end) && wider.word.ends_with(end);
+        let is_same_word = self.word == wider.word;
+        let has_length = both("text")
+            || both("blob")
+            || (is_same_word && matches!(self.word, "varchar" | "char" | "varbinary"));
+        self == wider
+            || (has_length && most(wider) >= most(self))
+            || (is_same_word
+                && !self.members.is_empty()
+                && wider.members.starts_with(&self.members))
+    }
+
     /// The smallest and the largest whole number.
     pub fn range(&self) -> Option<(i64, i64)> {
         let bits = match self.word {
@@ -326,7 +344,17 @@ impl ColumnType {
         };
         let class = self.class();
         let is_text = class == Class::Text;
-        let size = self.size.and_then(|size| u32::try_from(size).ok());
+        let lengths = self
+            .members
+            .iter()
+            .map(|member| member.chars().count() as u64);
+        let size = match self.word {
+            "enum" => lengths.max(),
+            "set" => lengths.reduce(|sum, next| sum + 1 + next),
+            "tinytext" | "text" | "mediumtext" => self.length_max(),
+            _ => self.size,
+        };
+        let size = size.and_then(|size| u32::try_from(size).ok());
         let length = match (size, is_text) {
             (Some(size), true) => size.saturating_mul(4),
             (Some(size), false) if class.is_time() => length + size + u32::from(size > 0),

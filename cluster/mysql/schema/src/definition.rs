@@ -201,7 +201,7 @@ impl Table {
                 };
                 (name([&key.opt_index_name, &None]), kind, &key.columns)
             }
-            C::ForeignKey(key) => {
+            C::ForeignKey(key) if key.characteristics.is_none() => {
                 self.foreign_keys.push(ForeignKey {
                     name: name([&key.name, &key.index_name]),
                     columns: names(&key.columns),
@@ -359,6 +359,20 @@ impl Table {
             .into_iter()
             .find(|name| !taken(name))
             .unwrap_or_default()
+    }
+
+    /// Gives a column another name, also in keys and foreign keys.
+    pub fn rename_column(&mut self, from: &str, to: &str) {
+        let columns = self.columns.iter_mut().map(|column| &mut column.name);
+        let parts = self.keys.iter_mut().flat_map(|key| &mut key.parts);
+        let own = self
+            .foreign_keys
+            .iter_mut()
+            .flat_map(|key| &mut key.columns);
+        let all = columns.chain(parts.map(|part| &mut part.0)).chain(own);
+        for name in all.filter(|name| same(name, from)) {
+            to.clone_into(name);
+        }
     }
 
     /// A column by name.

@@ -1,8 +1,8 @@
 //! All tables, as MySQL knows them.
 //!
 //! A table that came through the MySQL server has a row with its definition. Other clients can change tables and rows
-//! alike, so a definition counts only as long as its columns are those that the table has; else the
-//! table is described from its own text. Foreign keys are always those of that text, where the engine follows renames.
+//! alike, so each table is first described from its own text, and its definition then adds what still holds.
+//! Foreign keys are always those of that text, where the engine follows renames.
 //!
 //! A view and the database's default collation are only such rows. What release 0.1.0 cannot read of a definition stands
 //! in a comment on its last line, so that it still reads the rest.
@@ -19,6 +19,7 @@ use tidegate_sql::{forms, names};
 
 use super::column_type::{ColumnType, quote_name, quote_text};
 use super::definition::{Charset, ColumnDefinition, DefaultValue, Form, Table};
+use super::following::{Stored, last_part, without_affinity, written_type};
 use super::grammar::GRAMMAR;
 use super::keys::{ForeignKey, Key, KeyKind};
 use super::mark::{called, is_temporary};
@@ -142,7 +143,7 @@ impl Index {
         table
             .keys
             .iter()
-            .find(|key| names::same(&key.name, key_name(&self.name)))
+            .find(|key| names::same(&key.name, last_part(&self.name)))
     }
 }
 
@@ -159,6 +160,8 @@ impl Definitions {
         let mut found = Self::default();
         let tables = Arc::make_mut(&mut found.tables);
         let [schema, definitions] = answers;
+        // Of the tables that have not met their definition yet.
+        let mut undefined = BTreeMap::new();
         for row in schema {
             let (kind, name, sql) = (text(row.first()), text(row.get(1)), text(row.get(3)));
             let hidden =
@@ -166,16 +169,26 @@ impl Definitions {
             found.is_kept |= kind == "table" && names::same(&name, TABLE);
             if kind == "trigger" && !hidden {
                 found.triggers.push((text(row.get(2)), sql));
-            } else if kind == "table" && !hidden {
-                tables.extend(described(&name, &sql).map(|table| (name.to_lowercase(), table)));
+            } else if kind == "table"
+                && !hidden
+                && let Some((table, types)) = described(&name, &sql)
+            {
+                tables.insert(name.to_lowercase(), table);
+                let indexes = Vec::new();
+                undefined.insert(name.to_lowercase(), Stored { types, indexes });
             }
         }
         for row in schema.iter().filter(|row| text(row.first()) == "index") {
-            let table = tables.get_mut(&text(row.get(2)).to_lowercase());
+            let of = text(row.get(2)).to_lowercase();
+            if let Some(stored) = undefined.get_mut(&of) {
+                stored.indexes.push(text(row.get(1)));
+            }
+            let table = tables.get_mut(&of);
             if let Some((table, key)) = table.zip(index_key(&text(row.get(1)), &text(row.get(3)))) {
                 table.keys.push(key);
             }
         }
+        let mut orphans = Vec::new();
         for row in definitions {
             let (name, definition) = (text(row.first()), text(row.get(1)));
             let Some(known) = tables.get_mut(&name.to_lowercase()) else {
@@ -189,18 +202,22 @@ impl Definitions {
                 }
                 let view = View::read(&definition).map(|view| (name.to_lowercase(), view));
                 Arc::make_mut(&mut found.views).extend(view);
+                orphans.extend(read_table(&definition));
                 continue;
             };
-            let whole = split_comment(&definition).map(|(_, whole)| whole);
-            if let Some(mut table) = parse(whole.as_ref().unwrap_or(&definition))
-                && definition.starts_with("CREATE TABLE")
-                && has_same_columns(known, &table)
+            if let Some(table) = read_table(&definition)
+                && let Some(stored) = undefined.remove(&name.to_lowercase())
             {
-                table.compare_as(known);
-                *known = Table {
-                    name: known.name.clone(),
-                    ..table
-                };
+                *known = stored.follow(known, table);
+            }
+        }
+        // Another client has renamed their tables, or dropped them.
+        for (name, stored) in undefined {
+            if let Some(known) = tables.get_mut(&name)
+                && let [table] =
+                    Vec::from_iter(orphans.iter().filter(|old| stored.was(known, old)))[..]
+            {
+                *known = stored.follow(known, table.clone());
             }
         }
         for row in schema {
@@ -319,6 +336,13 @@ impl Definitions {
         !self.has_older_member
     }
 
+    /// The same without one of them.
+    pub fn without_temporary(&self, stored: &str) -> Self {
+        let mut definitions = self.clone();
+        definitions.temporary.retain(|name| name != stored);
+        definitions
+    }
+
     /// The table that a client means. A temporary one hides another of its name even when it was lost:
     /// what was meant for it must not reach the other.
     pub fn table(&self, name: &str) -> Option<&Table> {
@@ -427,18 +451,20 @@ fn parse(definition: &str) -> Option<Table> {
     }
 }
 
-/// In any order: MySQL's is the definition's, and `ADD COLUMN … AFTER` moves nothing in the file.
-fn has_same_columns(known: &Table, defined: &Table) -> bool {
-    known.columns.len() == defined.columns.len()
-        && known
-            .columns
-            .iter()
-            .all(|column| defined.find(&column.name).is_some())
+/// The table of a row of the definitions, if it is a table's.
+fn read_table(stored: &str) -> Option<Table> {
+    let whole = split_comment(stored.starts_with("CREATE TABLE").then_some(stored)?);
+    parse(whole.as_ref().map_or(stored, |(_, whole)| whole))
 }
 
-/// A table of another client, in MySQL's words.
-fn described(name: &str, sql: &str) -> Option<Table> {
+/// A table of another client, in MySQL's words, and the declared types of its columns.
+fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
     let (shape, columns) = declared_columns(sql).ok()??;
+    let types = Vec::from_iter(
+        columns
+            .iter()
+            .map(|column| unmarked(&column.declared).to_owned()),
+    );
     let columns: Vec<ColumnDefinition> = columns
         .iter()
         .enumerate()
@@ -473,7 +499,7 @@ fn described(name: &str, sql: &str) -> Option<Table> {
         kind: KeyKind::Primary,
         parts,
     };
-    Some(Table {
+    let table = Table {
         name: name.to_owned(),
         columns,
         keys: if shape.primary_key.is_empty() {
@@ -485,7 +511,8 @@ fn described(name: &str, sql: &str) -> Option<Table> {
         collation: "utf8mb4_0900_ai_ci".into(),
         engine: "InnoDB".into(),
         ..Table::default()
-    })
+    };
+    Some((table, types))
 }
 
 fn default_of(column: &DeclaredColumn) -> Option<DefaultValue> {
@@ -496,28 +523,22 @@ fn default_of(column: &DeclaredColumn) -> Option<DefaultValue> {
     })
 }
 
+/// A declared type without the mark of its stored form.
+fn unmarked(declared: &str) -> &str {
+    let mark = forms::mark(declared).unwrap_or_default();
+    declared[..declared.len() - mark.len()].trim_end()
+}
+
 /// The type that a declared one stands for: ours say it behind a word for the engine.
 fn kind_of(declared: &str) -> ColumnType {
-    let mark = forms::mark(declared).unwrap_or_default();
-    let lower = declared[..declared.len() - mark.len()]
-        .trim_end()
-        .to_ascii_lowercase();
-    let ours = ["text ", "numeric ", "real ", "blob ", "integer "];
-    let inner = ours
-        .iter()
-        .find_map(|word| lower.strip_prefix(word))
-        .unwrap_or(&lower);
-    if matches!(inner, "numeric" | "decimal" | "dec") {
+    let declared = unmarked(declared);
+    let lower = declared.to_ascii_lowercase();
+    if matches!(without_affinity(&lower), "numeric" | "decimal" | "dec") {
         // Any number in SQLite, and a whole one in MySQL.
         return ColumnType::new("double");
     }
-    let read = |text: &str| {
-        let parser = Parser::new(GRAMMAR).try_with_sql(text).ok();
-        let data = parser.and_then(|mut parser| parser.parse_data_type().ok());
-        data.and_then(|data| ColumnType::read(&data).ok())
-    };
-    if let Some(kind) =
-        read(inner).filter(|kind| kind.word != "int" && !matches!(kind.word, "enum" | "set"))
+    if let Some(kind) = written_type(declared)
+        .filter(|kind| kind.word != "int" && !matches!(kind.word, "enum" | "set"))
     {
         return kind;
     }
@@ -555,7 +576,7 @@ fn index_key(name: &str, sql: &str) -> Option<Key> {
             )
         });
     Some(Key {
-        name: key_name(name).to_owned(),
+        name: last_part(name).to_owned(),
         kind: if head.to_ascii_uppercase().contains("UNIQUE") {
             KeyKind::Unique
         } else {
@@ -563,8 +584,4 @@ fn index_key(name: &str, sql: &str) -> Option<Key> {
         },
         parts: parts.collect(),
     })
-}
-
-fn key_name(index: &str) -> &str {
-    index.rsplit('.').next().unwrap_or(index)
 }

@@ -28,6 +28,9 @@ pub const GRAMMAR_WITH_PIPES: &Grammar = &Grammar {
     pipes_as_concat: true,
 };
 
+/// With a number, what the scanner writes before the `?` of a variable that its statement assigns.
+pub const VARIABLE: &str = "_assigned_variable_";
+
 const PARSERS_OWN: MySqlDialect = MySqlDialect {};
 
 /// Behind what stands in front of its operand: `!`, BINARY, `||` as CONCAT.
@@ -97,6 +100,9 @@ impl Dialect for Grammar {
             Token::Word(word) if word.keyword == Keyword::BINARY => false,
             Token::Word(word) if matches!(&*word.value, "_binary" | "_hex") => {
                 return bytes(parser);
+            }
+            Token::Word(word) if word.value.starts_with(VARIABLE) => {
+                return Some(bytes(parser)?.and_then(|variable| assigned(parser, variable)));
             }
             Token::Word(word) if word.keyword == Keyword::INTERVAL => {
                 parser.next_token();
@@ -341,6 +347,18 @@ fn bytes(parser: &mut Parser) -> Option<Result<Expr, ParserError>> {
     }))
 }
 
+/// `:=` takes all that follows it, wherever its variable stands.
+fn assigned(parser: &mut Parser, variable: Expr) -> Result<Expr, ParserError> {
+    if !parser.consume_token(&Token::Assignment) {
+        return Ok(variable);
+    }
+    Ok(Expr::Nested(Box::new(Expr::BinaryOp {
+        left: Box::new(variable),
+        op: BinaryOperator::Assignment,
+        right: Box::new(parser.parse_expr()?),
+    })))
+}
+
 /// `INTERVAL 1 DAY`, `INTERVAL '1:30' MINUTE_SECOND`
 fn interval(parser: &mut Parser) -> Result<Expr, ParserError> {
     let value = Box::new(parser.parse_expr()?);
@@ -352,6 +370,12 @@ fn interval(parser: &mut Parser) -> Result<Expr, ParserError> {
         last_field: None,
         fractional_seconds_precision: None,
     }))
+}
+
+impl From<ParserError> for MysqlError {
+    fn from(error: ParserError) -> Self {
+        syntax(&error)
+    }
 }
 
 /// 1064

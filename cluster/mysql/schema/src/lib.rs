@@ -8,7 +8,7 @@
 //! | [`value_type`], [`titles`] | the type of an expression, and its name in a result |
 //! | [`sql`], [`places`] | the engine's SQL as a tree; the numbering of its parameters |
 //! | [`catalogue`] | SHOW, DESCRIBE and `information_schema` |
-//! | [`grammar`], [`introducer`], [`limits`] | the parser's dialect, and limits on nesting |
+//! | [`grammar`], [`parsing`], [`introducer`], [`limits`] | the parser's dialect, and limits on nesting |
 //! | [`quoting`], [`spelling`], [`mark`] | literals and names as text; the names of temporary tables |
 //!
 //! There is no I/O or connection here.
@@ -20,11 +20,13 @@ pub mod column_limits;
 pub mod column_type;
 pub mod definition;
 pub mod definitions;
+mod following;
 pub mod grammar;
 pub mod introducer;
 pub mod keys;
 pub mod limits;
 pub mod mark;
+pub mod parsing;
 pub mod places;
 pub mod quoting;
 pub mod spelling;

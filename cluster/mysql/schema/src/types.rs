@@ -501,10 +501,17 @@ pub const LOCK_CALL: &str = "/*named lock*/SELECT ";
 
 /// How the step of `LAST_INSERT_ID(x)` ends.
 pub const CHOSEN_ID: &str = " /*last insert id*/";
+/// How a query that assigns variables ends.
+pub const ASSIGNED: &str = " /*assigned*/";
 /// How the step of an EXPLAIN begins.
 pub const EXPLAIN: &str = "EXPLAIN QUERY PLAN ";
 
 impl Step {
+    /// Its last row, behind the columns that the client sees, has the values of the variables that it assigns.
+    pub fn assigns_variables(&self) -> bool {
+        self.sql.ends_with(ASSIGNED) && !self.explains()
+    }
+
     /// The value in its row, if it has one, is `LAST_INSERT_ID()` from now on. It is not kept.
     pub fn chooses_id(&self) -> bool {
         self.sql.ends_with(CHOSEN_ID)

@@ -204,8 +204,10 @@ impl Connection {
                 return Ok(());
             }
             Command::ResetConnection => {
-                let client = self.session.client.clone();
+                let (client, database) =
+                    (self.session.client.clone(), self.session.database.take());
                 self.session.renew(client).await;
+                self.session.database = database;
             }
             Command::ChangeUser(body) => self.change_user(body).await?,
             Command::Unknown(_) => {

@@ -178,6 +178,10 @@ async fn let_in(
                        (this server requires TLS: tls.client_mode)";
         return Err(MysqlError::new(3159, "HY000", message).into());
     }
+    // PHP asks for it although it was not offered, and would compress everything behind the login.
+    if login.can & login::can::COMPRESS != 0 {
+        return Err(MysqlError::unsupported("the compressed protocol (connect without it)").into());
+    }
     let proof = Proof {
         server,
         nonce: &nonce,
@@ -245,9 +249,7 @@ impl Proof<'_> {
             wire.send(|out| out.extend(SAY_IT)).await?;
             let said = login::said(&wire.login_packet().await?).unwrap_or_default();
             return Ok(match authenticator.identify(Some(&said)) {
-                Ok(who) if who.name.as_deref() == Some(&login.user) => {
-                    Ok((who, Credential::Said(said)))
-                }
+                Ok(who) if is_called(&who, &login.user) => Ok((who, Credential::Said(said))),
                 Ok(_) => Err(Unknown::Wrong),
                 Err(why) => Err(why),
             });
@@ -258,6 +260,12 @@ impl Proof<'_> {
         }
         Ok(known.map(|(who, hash)| (who, Credential::Proven(hash))))
     }
+}
+
+/// The user of a JWT is its subject, with or without the prefix that logs show.
+fn is_called(who: &Who, user: &str) -> bool {
+    let name = who.name.as_deref();
+    name.is_some_and(|name| name == user || name.strip_prefix("jwt:") == Some(user))
 }
 
 impl Credential {

@@ -396,7 +396,7 @@ async fn a_table_is_altered_and_keeps_its_rows() {
         .split("; ")
         .map(|row| row.split('|').nth(2).unwrap())
         .collect();
-    assert_eq!(names, ["PRIMARY", "slug", "t", "made"]);
+    assert_eq!(names, ["PRIMARY", "slug", "made"]);
     server.ok("DROP TABLE articles, meta").await;
     assert_eq!(server.rows("SHOW TABLES").await, "");
 }
@@ -437,4 +437,79 @@ async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index()
         let is_in_order = explained.contains("INDEX") && !explained.contains("SORTER");
         assert!(is_in_order, "{sql}: {explained}");
     }
+}
+
+#[tokio::test]
+async fn a_definition_follows_the_changes_of_other_clients_column_by_column() {
+    let mut server = Server::start();
+    for sql in [
+        "CREATE TABLE t (id int PRIMARY KEY, e enum('a','b'), s varchar(5), n tinyint, KEY k (n), UNIQUE KEY u (e))",
+        "ALTER TABLE t MODIFY s varchar(50) FIRST",
+    ] {
+        server.ok(sql).await;
+    }
+    for (change, columns, keys) in [
+        (
+            "ALTER TABLE t ADD x REAL",
+            "s varchar(50),id int,e enum('a','b'),n tinyint,x double",
+            "PRIMARY id,k n,u e",
+        ),
+        (
+            "ALTER TABLE t RENAME e TO f",
+            "s varchar(50),id int,f enum('a','b'),n tinyint,x double",
+            "PRIMARY id,k n,u f",
+        ),
+        (
+            "DROP INDEX \"t.k\"; ALTER TABLE t DROP n",
+            "s varchar(50),id int,f enum('a','b'),x double",
+            "PRIMARY id,u f",
+        ),
+        (
+            "CREATE INDEX own ON t (x); CREATE INDEX part ON t (lower(s))",
+            "s varchar(50),id int,f enum('a','b'),x double",
+            "PRIMARY id,u f,own x",
+        ),
+        (
+            "DROP INDEX part; ALTER TABLE t DROP s; ALTER TABLE t ADD s TEXT",
+            "s text,id int,f enum('a','b'),x double",
+            "PRIMARY id,u f,own x",
+        ),
+        (
+            "DROP TABLE t; CREATE TABLE t (id TEXT, f TEXT, s TEXT, n INTEGER)",
+            "id text,f text,s text,n bigint",
+            "",
+        ),
+    ] {
+        for sql in change.split("; ") {
+            server
+                .session
+                .execute(sql, Params::default(), false)
+                .await
+                .expect(sql);
+        }
+        server.read_definitions().await;
+        assert_eq!(outline(&server, "t"), [columns, keys], "{change}");
+    }
+
+    server
+        .ok("CREATE TABLE r (e enum('a','b') NOT NULL, KEY k (e))")
+        .await;
+    let rename = server
+        .session
+        .execute("ALTER TABLE r RENAME TO q", Params::default(), false);
+    rename.await.unwrap();
+    server.read_definitions().await;
+    assert_eq!(outline(&server, "q"), ["e enum('a','b')", "k e"]);
+}
+
+/// A table's columns and its keys.
+fn outline(server: &Server, table: &str) -> [String; 2] {
+    let table = server.definitions.table(table).unwrap();
+    let columns =
+        (table.columns.iter()).map(|column| format!("{} {}", column.name, column.kind.text()));
+    let keys = (table.keys.iter()).map(|key| format!("{} {}", key.name, key.parts[0].0));
+    [
+        Vec::from_iter(columns).join(","),
+        Vec::from_iter(keys).join(","),
+    ]
 }

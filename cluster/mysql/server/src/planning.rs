@@ -263,6 +263,7 @@ impl Session {
             foreign_key_checks: self.variables.usual().foreign_key_checks,
             zone: self.variables.zone_name().map(str::to_owned),
             collation: self.variables.collation().map(str::to_owned),
+            concat_bytes_max: self.variables.usual().concat_bytes_max,
             variant: self.variant,
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(content).collect(),

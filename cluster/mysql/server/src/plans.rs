@@ -44,6 +44,8 @@ pub struct Key {
     pub zone: Option<String>,
     /// Its `collation_connection`, unless that is the default.
     pub collation: Option<String>,
+    /// `group_concat_max_len`.
+    pub concat_bytes_max: Option<i64>,
     /// Which of its plans.
     pub variant: Variant,
     /// Which parameters are numbers.
@@ -236,6 +238,9 @@ mod tests {
             modes: Modes::DEFAULT,
             found_rows: false,
             foreign_key_checks: true,
+            zone: None,
+            collation: None,
+            concat_bytes_max: None,
             variant: Variant::Usual,
             numbers: Vec::new(),
             contents: Vec::new(),

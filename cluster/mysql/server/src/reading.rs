@@ -7,7 +7,7 @@
 use std::sync::{Arc, OnceLock};
 
 use tidegate_engine::locking::Isolation;
-use tidegate_engine::{ResultSet, Value};
+use tidegate_engine::{ResultSet, Value, names};
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::error::ends_transaction;
 use super::session::Session;
-use super::transaction::{no_savepoint, quoted};
+use super::transaction::no_savepoint;
 
 /// What a transaction remembers of its reads, and of its savepoints.
 const BYTES_MAX: usize = 256 << 10;
@@ -90,7 +90,7 @@ impl Session {
         let mut begun = self.run(Isolation::ReadCommitted.begin_sql()).await;
         for name in &reading.savepoints {
             if begun.is_ok() {
-                begun = self.run(&format!("SAVEPOINT {}", quoted(name))).await;
+                begun = self.run(&format!("SAVEPOINT {}", names::quote(name))).await;
             }
         }
         if begun.is_err() {

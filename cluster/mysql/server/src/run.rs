@@ -97,7 +97,9 @@ impl Session {
                     Ok(outcome.answer.unwrap_or(Answer::NOTHING))
                 }
                 Plan::Run(steps) => self.take(&[(steps, given)], schema.read_at).await,
-                Plan::Temporary(change) => self.change_temporary(change).await,
+                Plan::Temporary(change) => {
+                    self.change_temporary(change, (schema, shape, given)).await
+                }
             };
         }
     }
@@ -178,6 +180,9 @@ impl Session {
         &mut self,
         statement: &Statement,
     ) -> Result<Vec<Column>, MysqlError> {
+        if !statement.into.is_empty() {
+            return Ok(Vec::new());
+        }
         match SessionCommand::read(statement)? {
             Some(
                 order @ (SessionCommand::Ask(_)
@@ -501,6 +506,14 @@ impl Session {
             Ok(mut result) if step.explains() => {
                 if let Answers::Rows(columns) = &step.answers {
                     result.rows = query_plan::rows(&result.rows, columns);
+                }
+                self.note(&step.answers, result, given, outcome)
+            }
+            Ok(mut result) if step.assigns_variables() => {
+                if let Answers::Rows(columns) = &step.answers {
+                    let last = result.rows.pop().unwrap_or_default();
+                    self.assigned = Vec::from_iter(last.into_iter().skip(columns.len()));
+                    (result.rows.iter_mut()).for_each(|row| row.truncate(columns.len()));
                 }
                 self.note(&step.answers, result, given, outcome)
             }

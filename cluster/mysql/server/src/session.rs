@@ -58,6 +58,8 @@ pub struct Session {
     pub(super) activity: Activity,
     pub(super) variables: Variables,
     pub(super) user_variables: UserVariables,
+    /// What the running query has assigned with `:=`, by the numbers of its variables.
+    pub(super) assigned: Vec<Value>,
     pub(super) prepared: Prepared,
     pub(super) transaction: Transaction,
     /// Where the schema was read for the steps that are being taken, if the engine is to check that.
@@ -66,7 +68,7 @@ pub struct Session {
     pub(super) is_released: bool,
     /// Its temporary tables.
     pub(super) temporary: Vec<Claim>,
-    database: Option<String>,
+    pub(super) database: Option<String>,
     /// Open while the engine is, from the first statement that needs it.
     pub(super) rows: Option<RowSession>,
     /// It held locks when it had to let go of the engine.
@@ -119,6 +121,7 @@ impl Session {
             transaction: Transaction::default(),
             schema_read_at: None,
             is_released: false,
+            assigned: Vec::new(),
             temporary: Vec::new(),
             database: None,
             rows: None,
@@ -245,7 +248,7 @@ impl Session {
         if answer.as_ref().is_err_and(ends_transaction) {
             self.lose().await;
         }
-        let answer = answer?;
+        let answer = self.assign(statement, answer)?;
         match &answer {
             Answer::Done { changes, .. } => self.row_count = changes.cast_signed(),
             Answer::Rows { .. } => self.row_count = -1,

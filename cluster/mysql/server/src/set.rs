@@ -2,7 +2,7 @@
 
 use tidegate_engine::Value;
 use tidegate_engine::functions::convert::{from_bytes, print_fixed};
-use tidegate_mysql_dialect::{MysqlError, wire};
+use tidegate_mysql_dialect::{ColumnKind, MysqlError, wire};
 use tidegate_mysql_wire::literals::{self, Rules, Slot, Statement};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand, syntax_error};
@@ -47,6 +47,34 @@ impl Session {
             self.commit_open().await?;
         }
         self.pass_on_foreign_keys().await
+    }
+
+    /// Sets the variables that a query has assigned, and those of its INTO.
+    pub(super) fn assign(
+        &mut self,
+        statement: &Statement,
+        answer: Result<Answer, MysqlError>,
+    ) -> Result<Answer, MysqlError> {
+        let assigned = std::mem::take(&mut self.assigned)
+            .into_iter()
+            .map(UserValue::from);
+        let mut answer = answer?;
+        if statement.assigned.is_empty() && statement.into.is_empty() {
+            return Ok(answer);
+        }
+        let mut values = Vec::from_iter(statement.assigned.iter().zip(assigned));
+        if !statement.into.is_empty() {
+            let row = only_row(answer, statement.into.len())?;
+            answer = Answer::Done {
+                changes: u64::from(!row.is_empty()),
+                last_id: 0,
+            };
+            values.extend(statement.into.iter().zip(row));
+        }
+        let mut values = values.into_iter();
+        let staged = values.try_for_each(|(name, value)| self.user_variables.stage(name, value));
+        self.user_variables.settle(staged.is_ok());
+        staged.map(|()| answer)
     }
 
     /// Stages the user variables, and gives the others.
@@ -158,6 +186,9 @@ impl Session {
         }
         // In brackets, what follows the expression is a syntax error, and no alias or clause.
         let statement = scan(&format!("SELECT ({written})"))?;
+        if !statement.assigned.is_empty() {
+            return Err(MysqlError::unsupported(":= inside the value of a SET"));
+        }
         let count = prepared::given(&statement).min(given.len());
         let own = given.split_off(..count).unwrap_or_default();
         match (statement.shape.as_str(), &statement.slots[..]) {
@@ -228,7 +259,31 @@ fn first_value(answer: Answer) -> UserValue {
         return Value::Null.into();
     };
     let value = rows.into_iter().flatten().next().unwrap_or(Value::Null);
-    let kind = columns.first().map(|column| column.kind);
+    user_value(value, columns.first().map(|column| column.kind))
+}
+
+/// For `SELECT … INTO` with so many variables. Empty when there is no row.
+fn only_row(answer: Answer, variables: usize) -> Result<Vec<UserValue>, MysqlError> {
+    match answer {
+        Answer::Rows { rows, .. } if rows.len() > 1 => Err(MysqlError::new(
+            1172,
+            "42000",
+            "Result consisted of more than one row",
+        )),
+        Answer::Rows { columns, rows } if columns.len() == variables => {
+            let row = rows.into_iter().flatten().zip(columns);
+            Ok(Vec::from_iter(row.map(|(value, column)| {
+                user_value(value, Some(column.kind))
+            })))
+        }
+        _ => {
+            let message = "The used SELECT statements have a different number of columns";
+            Err(MysqlError::new(1222, "21000", message))
+        }
+    }
+}
+
+fn user_value(value: Value, kind: Option<ColumnKind>) -> UserValue {
     if let Some(digits) = kind.and_then(|kind| wide_number(&value, &kind)) {
         return from_bytes(digits).into();
     }

@@ -11,17 +11,16 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use tidegate_engine::Params;
+use tidegate_engine::{Params, Value};
 use tokio::sync::Notify;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::MysqlServer;
+use super::planning::Schema;
 use super::session::Session;
 use tidegate_access::auth::Who;
 use tidegate_front::error::WireError;
-use tidegate_mysql_dialect::{
-    DEFINITIONS_TABLE, Mark, MysqlError, Table, Temporary, create_steps, drop_steps,
-};
+use tidegate_mysql_dialect::{DEFINITIONS_TABLE, Mark, MysqlError, Temporary, drop_steps};
 use tidegate_mysql_wire::reply::Answer;
 
 /// Of one connection; one more is refused.
@@ -91,9 +90,18 @@ impl Session {
     pub(super) async fn change_temporary(
         &mut self,
         change: &Temporary,
+        (schema, shape, given): (&Schema, &str, &[Value]),
     ) -> Result<Answer, MysqlError> {
         match change {
-            Temporary::Create(table) => self.create_temporary(table).await?,
+            Temporary::Create(table) => {
+                // Claimed before it exists: no sweep finds it without a claim. With the claim, the plan makes it.
+                self.temporary.push(self.claim(&table.name)?);
+                let made = Box::pin(self.planned_for(schema, shape, given)).await;
+                if made.is_err() {
+                    self.temporary.pop();
+                }
+                return made;
+            }
             Temporary::Drop { stored, steps } => {
                 if !steps.is_empty() {
                     self.take(&[(steps, &[])], None).await?;
@@ -113,7 +121,7 @@ impl Session {
             .collect()
     }
 
-    async fn create_temporary(&mut self, table: &Table) -> Result<(), MysqlError> {
+    fn claim(&self, name: &str) -> Result<Claim, MysqlError> {
         // In MySQL it neither commits nor is rolled back. Here it would have to do one of the two.
         if self.is_in_transaction() {
             let what = "CREATE TEMPORARY TABLE inside a transaction or LOCK TABLES";
@@ -123,15 +131,7 @@ impl Session {
             let what = format!("more than {TABLES_MAX} temporary tables in a connection");
             return Err(MysqlError::unsupported(&what));
         }
-        // Claimed before it exists: no sweep finds it without a claim.
-        let claim = Claim::new(&self.server, &table.name)?;
-        let table = Table {
-            name: claim.stored.clone(),
-            ..table.clone()
-        };
-        self.take(&[(&create_steps(&table)?, &[])], None).await?;
-        self.temporary.push(claim);
-        Ok(())
+        Claim::new(&self.server, name)
     }
 }
 

@@ -12,9 +12,9 @@
 
 use std::sync::Arc;
 
-use tidegate_engine::Rights;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::session::SessionState;
+use tidegate_engine::{Rights, names};
 use tidegate_mysql_dialect::{Definitions, Mark, MysqlError, Plan};
 use tidegate_mysql_wire::session_commands::Begin;
 
@@ -295,7 +295,7 @@ impl Session {
             return Ok(());
         }
         self.begin_writing().await?;
-        let ran = self.run(&format!("{words} {}", quoted(name))).await;
+        let ran = self.run(&format!("{words} {}", names::quote(name))).await;
         ran.map_err(
             |refusal| match refusal.message.contains("no such savepoint") {
                 true => no_savepoint(name),
@@ -314,10 +314,6 @@ impl Session {
 }
 
 /// A name of a savepoint as the engine reads it.
-pub(super) fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
-}
-
 pub(super) fn no_savepoint(name: &str) -> MysqlError {
     MysqlError::new(1305, "42000", format!("SAVEPOINT {name} does not exist"))
 }

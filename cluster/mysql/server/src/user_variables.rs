@@ -7,7 +7,7 @@ use tidegate_engine::Value;
 use super::error::out_of_memory;
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
-use tidegate_mysql_wire::literals::{Slot, Statement};
+use tidegate_mysql_wire::literals::{Slot, Statement, variable_key};
 use tidegate_mysql_wire::words::words;
 
 /// Most variables of one session, and most bytes of one value.
@@ -70,13 +70,13 @@ impl UserVariables {
 
     /// NULL for one that was never set.
     pub fn get(&self, written: &str) -> UserValue {
-        let found = self.values.get(&name_of(written));
+        let found = self.values.get(&variable_key(written));
         found.cloned().unwrap_or_else(|| Value::Null.into())
     }
 
     /// Takes a value that counts from [`Self::settle`] on.
     pub fn stage(&mut self, written: &str, value: UserValue) -> Result<(), MysqlError> {
-        let name = name_of(written);
+        let name = variable_key(written);
         let is_new = |name: &&String| !self.values.contains_key(*name);
         let count = self.values.len() + self.staged.keys().chain([&name]).filter(is_new).count();
         if count > COUNT_MAX || value.value.size_bytes() > BYTES_MAX {
@@ -114,7 +114,7 @@ impl UserVariables {
     pub fn inlined(&self, statement: &Statement) -> Option<Statement> {
         let digits = |slot: &Slot| match slot {
             Slot::Variable(written) if is_user_variable(written) => {
-                self.values.get(&name_of(written))?.digits.as_deref()
+                self.values.get(&variable_key(written))?.digits.as_deref()
             }
             _ => None,
         };
@@ -137,12 +137,4 @@ impl UserVariables {
         inlined.shape += &shape[from..];
         Some(inlined)
     }
-}
-
-fn name_of(written: &str) -> String {
-    let quotes = ['`', '\'', '"'];
-    written
-        .trim_start_matches('@')
-        .trim_matches(quotes)
-        .to_lowercase()
 }

@@ -69,6 +69,16 @@ pub struct Statement {
     pub edits: Vec<(Range<usize>, String)>,
     /// The time limit that its text sets; zero for none.
     pub time_limit: Option<Duration>,
+    /// The variables that it assigns with `:=`, by their numbers in the shape.
+    pub assigned: Vec<String>,
+    /// The variables of `SELECT … INTO`, which the shape lacks.
+    pub into: Vec<String>,
+}
+
+/// The name of a user variable without `@` and quotes, in lower case.
+pub fn variable_key(written: &str) -> String {
+    let name = written.trim_start_matches('@');
+    name.trim_matches(['`', '\'', '"']).to_lowercase()
 }
 
 /// Reads the next statement from `at` on, which then is behind it. `None` when there is no more.
@@ -90,6 +100,13 @@ pub fn next_within(
             reserve(VALUES_AT_ONCE)?;
             reserved += VALUES_AT_ONCE;
         }
+    }
+    if !scanner.assigned.is_empty() {
+        // A variable may be read before the place that assigns it.
+        let assigned = std::mem::take(&mut scanner.assigned);
+        scanner = Scanner::new(text, *at, rules);
+        scanner.assigned = assigned;
+        while scanner.step()? {}
     }
     *at = scanner.at;
     scanner.finish()

@@ -113,7 +113,6 @@ fn what_does_not_end_is_refused() {
         "SELECT 'a\\",
         "SELECT `a",
         "SELECT /* a",
-        "SELECT @a := 1",
         "SELECT x'0g'",
     ] {
         assert!(

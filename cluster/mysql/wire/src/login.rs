@@ -35,6 +35,7 @@ pub mod can {
     pub const FOUND_ROWS: u32 = 1 << 1;
     pub const LONG_FLAG: u32 = 1 << 2;
     pub const CONNECT_WITH_DB: u32 = 1 << 3;
+    pub const COMPRESS: u32 = 1 << 5;
     pub const IGNORE_SPACE: u32 = 1 << 8;
     pub const PROTOCOL_41: u32 = 1 << 9;
     pub const INTERACTIVE: u32 = 1 << 10;
@@ -154,7 +155,7 @@ pub fn read_hello(packet: &[u8]) -> Option<Hello> {
         false => None,
     };
     Some(Hello::Login(Login {
-        can: can & can::ALL,
+        can: can & (can::ALL | can::COMPRESS),
         collation,
         user,
         proof,

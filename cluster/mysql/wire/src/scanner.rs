@@ -4,7 +4,9 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::time::Duration;
 
+use super::literals::variable_key;
 use tidegate_mysql_functions::latin1;
+use tidegate_mysql_schema::grammar::VARIABLE;
 use tidegate_mysql_schema::introducer::not_utf8;
 use tidegate_mysql_schema::quoting::{is_blank, is_word, put_name, unquoted};
 use tidegate_mysql_schema::types::MysqlError;
@@ -78,6 +80,9 @@ const BEFORE_A_VALUE: [&str; 31] = [
 /// In longer texts numbers stay where they are: an INSERT of thousands of rows has no plan to be found again.
 const NUMBERS_BYTES_MAX: usize = 8 << 10;
 
+/// Variables that one statement assigns.
+const ASSIGNED_MAX: usize = 64;
+
 /// The kind of a statement, by its first word.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verb {
@@ -124,6 +129,9 @@ pub struct Scanner<'a> {
     /// The depth of the select list that is open.
     select_list: Option<usize>,
     time_limit: Option<Duration>,
+    /// The variables that were assigned so far, or in all of the statement when it is read the second time.
+    pub assigned: Vec<String>,
+    into: Vec<String>,
 }
 
 impl<'a> Scanner<'a> {
@@ -143,6 +151,8 @@ impl<'a> Scanner<'a> {
             list: None,
             select_list: None,
             time_limit: None,
+            assigned: Vec::new(),
+            into: Vec::new(),
         }
     }
 
@@ -157,6 +167,8 @@ impl<'a> Scanner<'a> {
             slots: self.slots,
             edits: self.edits,
             time_limit: self.time_limit,
+            assigned: self.assigned,
+            into: self.into,
         }))
     }
 
@@ -433,6 +445,9 @@ impl<'a> Scanner<'a> {
             Some(b'?') if !word[0].is_ascii_alphabetic() => self.separate(),
             _ => {}
         }
+        if self.verb == Verb::Rows && self.depth == 0 && is(&"INTO") && self.take_into()? {
+            return Ok(());
+        }
         if self.constant(word)? {
             return Ok(());
         }
@@ -505,6 +520,66 @@ impl<'a> Scanner<'a> {
 
     fn variable(&mut self) -> Result<(), MysqlError> {
         let start = self.at;
+        let name = self.variable_name()?;
+        let is_it = |known: &String| variable_key(known) == variable_key(&name);
+        let mut number = self
+            .assigned
+            .iter()
+            .position(is_it)
+            .filter(|_| !name.starts_with("@@"));
+        if number.is_none() && self.text[self.past_blanks(self.at)..].starts_with(b":=") {
+            if name.starts_with("@@") || self.assigned.len() == ASSIGNED_MAX {
+                let what =
+                    format!(":= for a system variable, or for more than {ASSIGNED_MAX} variables");
+                return Err(MysqlError::unsupported(&what));
+            }
+            number = Some(self.assigned.len());
+            self.assigned.push(name.clone());
+        }
+        self.slots.push(Slot::Variable(name));
+        match number {
+            Some(number) => {
+                let is_apart = self.shape.last().is_none_or(|byte| !is_word(*byte));
+                let blank = if is_apart { "" } else { " " };
+                self.write(start, format!("{blank}{VARIABLE}{number} ?").as_bytes())
+            }
+            None => self.write(start, b"?"),
+        };
+        self.last = Last::Named;
+        Ok(())
+    }
+
+    /// Takes `INTO @a, @b` out of a query. False for another INTO.
+    fn take_into(&mut self) -> Result<bool, MysqlError> {
+        let mut next = self.past_blanks(self.at + "INTO".len());
+        let is_file = |word: &&str| self.word_at(next).eq_ignore_ascii_case(word.as_bytes());
+        let is_query = self
+            .shape
+            .trim_ascii_start()
+            .get(..6)
+            .is_some_and(|first| first.eq_ignore_ascii_case(b"SELECT"));
+        if is_query && ["OUTFILE", "DUMPFILE"].iter().any(is_file) {
+            return Err(MysqlError::unsupported("SELECT … INTO OUTFILE"));
+        }
+        if !self.into.is_empty() {
+            return Ok(false);
+        }
+        while matches!(self.text.get(next..next + 2), Some([b'@', second]) if *second != b'@') {
+            self.at = next;
+            let name = self.variable_name()?;
+            self.into.push(name);
+            let comma = self.past_blanks(self.at);
+            if self.text.get(comma) != Some(&b',') || self.into.len() == ASSIGNED_MAX {
+                break;
+            }
+            next = self.past_blanks(comma + 1);
+        }
+        Ok(!self.into.is_empty())
+    }
+
+    /// With its `@` or `@@`.
+    fn variable_name(&mut self) -> Result<String, MysqlError> {
+        let start = self.at;
         while self.peek(0) == b'@' {
             self.at += 1;
         }
@@ -523,14 +598,7 @@ impl<'a> Scanner<'a> {
                 self.text[start..self.at].to_vec()
             }
         };
-        if self.text[self.past_blanks(self.at)..].starts_with(b":=") {
-            return Err(MysqlError::unsupported("@variable := value inside a query"));
-        }
-        let name = String::from_utf8(name).map_err(|_| not_utf8())?;
-        self.slots.push(Slot::Variable(name));
-        self.write(start, b"?");
-        self.last = Last::Named;
-        Ok(())
+        String::from_utf8(name).map_err(|_| not_utf8())
     }
 
     pub fn unfinished(&self, what: &str) -> MysqlError {

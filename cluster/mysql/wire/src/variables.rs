@@ -71,7 +71,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ),
     ("foreign_key_checks", "1", Rule::Switch),
     ("ft_min_word_len", "3", Rule::Fact),
-    ("group_concat_max_len", "1024", Rule::Number),
+    ("group_concat_max_len", "18446744073709551615", Rule::Number),
     ("gtid_executed", "", Rule::Fact),
     ("gtid_mode", "OFF", Rule::Fact),
     ("gtid_purged", "", Rule::Fact),
@@ -90,7 +90,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("interactive_timeout", "28800", Rule::Number),
     ("lc_messages", "en_US", Rule::Free),
     ("lc_time_names", "en_US", Rule::Only(&["en_us"])),
-    ("license", "Apache-2.0", Rule::Fact),
+    ("license", env!("CARGO_PKG_LICENSE"), Rule::Fact),
     ("lock_wait_timeout", TABLE_LOCK_WAIT_DEFAULT, Rule::Number),
     ("log_bin", "0", Rule::Fact),
     ("log_bin_trust_function_creators", "0", Rule::Fact),
@@ -184,6 +184,8 @@ pub struct Usual {
     pub lock_wait: Duration,
     /// `lock_wait_timeout`, unless it has its default.
     pub table_lock_wait: Option<Duration>,
+    /// `group_concat_max_len`, unless it is beyond any length.
+    pub concat_bytes_max: Option<i64>,
     /// `sql_select_limit`.
     pub select_limit: Option<i64>,
     /// `max_execution_time`.
@@ -374,6 +376,7 @@ impl Variables {
             select_time_max: select_time.ok().filter(|time| !time.is_zero()),
             statement_time_max: statement_time.filter(|time| !time.is_zero()),
             slow_from: time_limit::seconds(text("long_query_time")).unwrap_or(Duration::MAX),
+            concat_bytes_max: text("group_concat_max_len").parse().ok(),
             select_limit: text("sql_select_limit").parse().ok(),
             autocommit: self.is_on("autocommit"),
             read_only: self.is_on("transaction_read_only"),

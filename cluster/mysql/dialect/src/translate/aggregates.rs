@@ -242,6 +242,13 @@ impl Translator<'_> {
         } else {
             sql
         };
+        let mut variables = self.context.variables.iter();
+        let most = variables.find(|(name, _)| name == "group_concat_max_len");
+        let sql = match most.and_then(|(_, most)| most.parse::<i64>().ok()) {
+            // MySQL takes no limit below 4.
+            Some(most) => compose("mysql_cut({sql}, {})", &[&sql, &most.max(4)]),
+            None => sql,
+        };
         Ok(Typed {
             aggregate: true,
             ..strings.result(sql)

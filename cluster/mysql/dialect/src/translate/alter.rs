@@ -4,38 +4,36 @@
 //! all that is written; keys and columns are added in place; everything else is a rebuild:
 //! make, copy, drop, rename, then indexes and triggers again.
 
-use sqlparser::ast::{
-    AlterTableOperation as Op, RenameTable, RenameTableNameKind, TableConstraint,
-};
-use sqlparser::tokenizer::Token;
+use sqlparser::ast::{AlterTableOperation as Op, RenameTableNameKind, TableConstraint};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
-use tidegate_mysql_schema::definitions::TABLE;
-use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::keys::{Key, KeyKind};
-use tidegate_mysql_schema::mark::is_temporary;
-use tidegate_mysql_schema::types::{Context, MysqlError, Plan, Step};
+use tidegate_mysql_schema::types::{MysqlError, Plan};
 use tidegate_sql::names;
 
-use super::alter_syntax::{Alteration, Clause, Reader};
-use super::create::{check_name, check_names, drop_key, index_steps, next_id_steps};
+use super::Translator;
+use super::create::{check_names, drop_key, next_id_steps};
 use super::table_change::{Change, unknown_key};
-use super::{Translator, ddl, upgrade};
-
-/// `words` are those behind `ALTER TABLE`.
-pub fn alter_table(words: &[Token], context: &Context<'_>) -> Result<Plan, MysqlError> {
-    let alteration = Reader::new(words).table().map_err(|error| syntax(&error))?;
-    Translator::new(context, Vec::new()).plan_alter(&alteration)
-}
+use super::upgrade;
+use crate::ddl::{Alteration, Clause};
 
 impl Translator<'_> {
-    fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, MysqlError> {
-        let old = self.table(&alter.table)?.clone();
+    pub(super) fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, MysqlError> {
+        let old = match self.table(&alter.table) {
+            Err(MysqlError { number: 1146, .. }) if alter.if_exists => return Ok(Plan::Nothing),
+            table => table?.clone(),
+        };
         let mut change = Change::new(&old, &alter.options, self.context.definitions)?;
-        for clause in &alter.clauses {
+        let mut is_idle = true;
+        for (clause, is_conditional) in &alter.clauses {
+            if *is_conditional && is_needless(clause, &change.new) {
+                continue;
+            }
+            is_idle &= matches!(clause, Clause::Order(_));
             match clause {
                 Clause::Operation(operation) => self.alter(&mut change, operation)?,
                 Clause::RenameKey(from, to) => self.rename_key(&mut change, from, to)?,
                 Clause::DropCheck(name) => change.drop_check(name)?,
+                Clause::Order(columns) => change.check_order(columns)?,
             }
         }
         change.convert(&alter.options);
@@ -48,7 +46,7 @@ impl Translator<'_> {
             change.upgrade(self.context.definitions);
         }
         // Dumps send `DISABLE KEYS` for each table, which must not cost a change of the schema.
-        if alter.clauses.is_empty() && change.new == old {
+        if is_idle && change.new == old {
             return Ok(Plan::Nothing);
         }
         let Change {
@@ -79,7 +77,7 @@ impl Translator<'_> {
         }
         steps.extend(self.keep_definition(&new));
         if let Some(name) = rename {
-            steps.extend(self.rename(&new, &name)?);
+            steps.extend(self.rename(&new, name)?);
         }
         Ok(Plan::Run(if rebuild {
             self.without_foreign_keys(steps)
@@ -114,13 +112,9 @@ impl Translator<'_> {
                 column_position,
                 ..
             } => change.add_column(column_def, column_position.as_ref()),
-            Op::DropColumn {
-                column_names,
-                if_exists,
-                ..
-            } => column_names
+            Op::DropColumn { column_names, .. } => column_names
                 .iter()
-                .try_for_each(|name| change.drop_column(&name.value, *if_exists)),
+                .try_for_each(|name| change.drop_column(&name.value)),
             Op::ModifyColumn {
                 col_name,
                 data_type,
@@ -149,6 +143,7 @@ impl Translator<'_> {
             Op::DropIndex { name } => {
                 let step = drop_key(&mut change.new, &name.value)?;
                 change.steps.push(step);
+                change.rebuild |= names::same(&name.value, "PRIMARY");
                 Ok(())
             }
             Op::DropPrimaryKey { .. } => {
@@ -156,15 +151,14 @@ impl Translator<'_> {
                 change.rebuild = true;
                 Ok(())
             }
-            Op::DropConstraint {
-                name, if_exists, ..
-            } if change
-                .new
-                .foreign_keys
-                .iter()
-                .all(|key| !names::same(&key.name, &name.value)) =>
+            Op::DropConstraint { name, .. }
+                if change
+                    .new
+                    .foreign_keys
+                    .iter()
+                    .all(|key| !names::same(&key.name, &name.value)) =>
             {
-                change.drop_constraint(&name.value, *if_exists)
+                change.drop_constraint(&name.value)
             }
             Op::DropForeignKey { name, .. } | Op::DropConstraint { name, .. } => {
                 let before = change.new.foreign_keys.len();
@@ -241,44 +235,55 @@ impl Translator<'_> {
         }
         Ok(())
     }
+}
 
-    fn rename(&self, table: &Table, to: &str) -> Result<Vec<Step>, MysqlError> {
-        if is_temporary(&table.name) {
-            return Err(MysqlError::unsupported("RENAME of a temporary table"));
+/// True when what a clause adds exists already, or what it changes does not.
+fn is_needless(clause: &Clause, table: &Table) -> bool {
+    let has_key = |name: &str| table.keys.iter().any(|key| names::same(&key.name, name));
+    let has_check = |name: &str| table.checks().any(|check| names::same(&check.name, name));
+    let has_reference =
+        |name: &str| (table.foreign_keys.iter()).any(|key| names::same(&key.name, name));
+    let operation = match clause {
+        Clause::Operation(operation) => &**operation,
+        Clause::RenameKey(name, _) => return !has_key(name),
+        Clause::DropCheck(name) => return !has_check(name),
+        Clause::Order(_) => return false,
+    };
+    match operation {
+        Op::AddColumn { column_def, .. } => table.find(&column_def.name.value).is_some(),
+        Op::DropColumn { column_names, .. } => {
+            (column_names.iter()).all(|name| table.find(&name.value).is_none())
         }
-        check_name(to)?;
-        if self.context.definitions.is_taken(to) && !names::same(&table.name, to) {
-            let message = format!("Table '{to}' already exists");
-            return Err(MysqlError::new(1050, "42S01", message));
+        Op::ModifyColumn { col_name: name, .. }
+        | Op::ChangeColumn { old_name: name, .. }
+        | Op::AlterColumn {
+            column_name: name, ..
         }
-        let mut steps = Vec::new();
-        // Indexes are called after their table, and cannot be renamed.
-        for key in &table.keys {
-            let mut table = table.clone();
-            steps.push(drop_key(&mut table, &key.name)?);
+        | Op::RenameColumn {
+            old_column_name: name,
+            ..
+        } => table.find(&name.value).is_none(),
+        Op::DropIndex { name } => !has_key(&name.value),
+        Op::DropForeignKey { name, .. } => !has_reference(&name.value),
+        Op::DropConstraint { name, .. } => {
+            !has_key(&name.value) && !has_check(&name.value) && !has_reference(&name.value)
         }
-        let (from, new) = (names::quote(&table.name), names::quote(to));
-        steps.push(ddl(format!("ALTER TABLE {from} RENAME TO {new}")));
-        let renamed = Table {
-            name: to.to_owned(),
-            ..table.clone()
-        };
-        steps.extend(index_steps(&renamed));
-        let old = names::literal(&table.name);
-        if self.context.definitions.is_kept {
-            steps.push(ddl(format!("DELETE FROM {TABLE} WHERE name = {old}")));
+        Op::AddConstraint { constraint, .. } => {
+            let mut added = Table {
+                columns: table.columns.clone(),
+                ..Table::default()
+            };
+            added.retain_checks(|_| false);
+            // A key without a name is called after its first column.
+            let is_known = |key: &Key| match key.name.as_str() {
+                "" => has_key(&key.parts[0].0),
+                name => has_key(name),
+            };
+            added.constraint(constraint).is_ok()
+                && (added.keys.iter().any(is_known)
+                    || added.checks().any(|check| has_check(&check.name))
+                    || (added.foreign_keys.iter()).any(|key| has_reference(&key.name)))
         }
-        steps.extend(self.keep_definition(&renamed));
-        Ok(steps)
-    }
-
-    pub(super) fn plan_renames(&mut self, renames: &[RenameTable]) -> Result<Plan, MysqlError> {
-        let mut steps = Vec::new();
-        for rename in renames {
-            let table = self.table(&rename.old_name)?.clone();
-            let to = self.table_name(&rename.new_name)?;
-            steps.extend(self.rename(&table, &to)?);
-        }
-        Ok(Plan::Run(steps))
+        _ => false,
     }
 }

@@ -15,7 +15,7 @@ use tidegate_sql::value::Value;
 
 use super::Translator;
 use super::expectations::Variant;
-use crate::parsing::{is, parser, without_locations};
+use crate::parsing::{is, parser};
 
 const FUNCTIONS: [&str; 10] = [
     "CAST", "abs", "coalesce", "instr", "length", "lower", "nullif", "replace", "rtrim", "substr",
@@ -87,7 +87,7 @@ pub(super) fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlErr
 /// The condition with parameters for its strings, and without the table's name in front of columns.
 fn with_parameters(check: &Check) -> (Vec<TokenWithSpan>, Vec<Value>) {
     let (mut tokens, mut given) = (Vec::new(), Vec::new());
-    for mut token in without_locations(check.tokens()) {
+    for mut token in check.tokens().into_iter().map(TokenWithSpan::wrap) {
         let last = tokens.len().saturating_sub(1);
         let is_typed = ["DATE", "TIME", "TIMESTAMP"]
             .iter()

@@ -1,16 +1,12 @@
-//! CREATE TABLE, CREATE INDEX and DROP.
+//! CREATE TABLE and DROP TABLE, and the text of tables and indexes for the engine.
 
-use sqlparser::ast::{
-    CreateIndex, CreateTable, CreateTableLikeKind, ObjectName, ObjectType, Statement,
-};
+use sqlparser::ast::{CreateTable, CreateTableLikeKind, Ident, ObjectName};
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{
-    ColumnDefinition, DefaultValue, Form, Table, bare, hex_literal,
-};
+use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form, Table, hex_literal};
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
-use tidegate_mysql_schema::keys::{Key, KeyKind, key_part};
+use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::is_temporary;
-use tidegate_mysql_schema::types::{MysqlError, Parameter, Place, Plan, Step, Temporary};
+use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, Step, Temporary};
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
@@ -19,21 +15,84 @@ use super::{Translator, ddl, upgrade};
 
 impl Translator<'_> {
     pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, MysqlError> {
-        if create.or_replace || create.partition_by.is_some() {
-            return Err(MysqlError::unsupported("this form of CREATE TABLE"));
-        }
+        let definitions = self.context.definitions;
         let name = self.table_name(&create.name)?;
         check_name(&name)?;
-        let exists = match create.temporary {
-            true => self.context.definitions.temporary(&name).is_some(),
-            false => self.context.definitions.is_taken(&name),
-        };
-        if exists {
-            if create.if_not_exists {
-                return Ok(Plan::Nothing);
+        let exists = match (create.temporary, definitions.temporary(&name)) {
+            (true, Some(stored)) if definitions.stored(stored).is_none() => {
+                return self.plan_claimed(create, stored);
             }
-            let message = format!("Table '{name}' already exists");
-            return Err(MysqlError::new(1050, "42S01", message));
+            (true, stored) => stored.is_some(),
+            (false, _) => definitions.is_taken(&name),
+        };
+        match exists {
+            true if create.if_not_exists => Ok(Plan::Nothing),
+            true if create.or_replace => self.plan_replacement(create, name),
+            true => {
+                let message = format!("Table '{name}' already exists");
+                Err(MysqlError::new(1050, "42S01", message))
+            }
+            false => self.plan_new_table(create, name),
+        }
+    }
+
+    /// The session has chosen the stored name of a temporary table. Until that exists, it hides no other.
+    fn plan_claimed(&self, create: &CreateTable, stored: &str) -> Result<Plan, MysqlError> {
+        let definitions = self.context.definitions.without_temporary(stored);
+        let context = Context {
+            definitions: &definitions,
+            ..*self.context
+        };
+        let mut translator = Translator::new(&context, Vec::new());
+        (translator.shape, translator.variant) = (self.shape, self.variant);
+        translator.is_write = true;
+        let create = CreateTable {
+            name: vec![Ident::new(stored)].into(),
+            temporary: false,
+            ..create.clone()
+        };
+        translator.plan_new_table(&create, stored.to_owned())
+    }
+
+    /// CREATE OR REPLACE TABLE of one that exists.
+    fn plan_replacement(&mut self, create: &CreateTable, name: String) -> Result<Plan, MysqlError> {
+        let definitions = self.context.definitions;
+        let Some(old) = definitions.lasting(&name).filter(|_| !create.temporary) else {
+            let what = "CREATE OR REPLACE TABLE of a view or a temporary table";
+            return Err(MysqlError::unsupported(what));
+        };
+        if self.context.foreign_key_checks {
+            self.check_parents(std::slice::from_ref(old))?;
+        }
+        let mut steps = match self.plan_new_table(create, name)? {
+            Plan::Run(steps) => steps,
+            other => return Ok(other),
+        };
+        // The query would read the new, empty table. Views are expanded by now.
+        let source = format!("{} AS \"", names::quote(&old.name));
+        let reads_it = |step: &Step| {
+            let before = [" FROM ", " JOIN ", ", "];
+            (before.iter()).any(|word| step.sql.contains(&format!("{word}{source}")))
+        };
+        if create.query.is_some() && steps.iter().any(reads_it) {
+            let message = format!(
+                "Table '{}' is specified twice, both as a target for 'CREATE' and as a separate source for data",
+                old.name
+            );
+            return Err(MysqlError::new(1093, "HY000", message));
+        }
+        steps.splice(..0, drop_steps(&[&old.name], definitions.is_kept));
+        Ok(Plan::Run(steps))
+    }
+
+    fn plan_new_table(&mut self, create: &CreateTable, name: String) -> Result<Plan, MysqlError> {
+        if create.temporary && create.query.is_some() {
+            // Its columns are worked out when the session has claimed it.
+            let table = Table {
+                name,
+                ..Table::default()
+            };
+            return Ok(Plan::Temporary(Temporary::Create(Box::new(table))));
         }
         if let Some(query) = &create.query {
             return self.plan_create_select(create, query);
@@ -96,30 +155,6 @@ impl Translator<'_> {
         steps
     }
 
-    pub(super) fn plan_create_index(&mut self, create: &CreateIndex) -> Result<Plan, MysqlError> {
-        if create.predicate.is_some() || create.if_not_exists {
-            return Err(MysqlError::unsupported("this form of CREATE INDEX"));
-        }
-        let mut table = self.table(&create.table_name)?.clone();
-        let parts = create
-            .columns
-            .iter()
-            .map(key_part)
-            .collect::<Result<Vec<_>, _>>()?;
-        let key = Key {
-            name: create.name.as_ref().map(bare).unwrap_or_default(),
-            kind: if create.unique {
-                KeyKind::Unique
-            } else {
-                KeyKind::Plain
-            },
-            parts,
-        };
-        let mut steps = vec![self.add_key(&mut table, key)?];
-        steps.extend(self.keep_definition(&table));
-        Ok(Plan::Run(steps))
-    }
-
     /// Adds a key to the definition, and gives the step that makes its index.
     pub(super) fn add_key(&self, table: &mut Table, key: Key) -> Result<Step, MysqlError> {
         let name = key.name.clone();
@@ -142,35 +177,7 @@ impl Translator<'_> {
         Ok(ddl(index_sql(table, key)))
     }
 
-    pub(super) fn plan_drop(&mut self, statement: &Statement) -> Result<Plan, MysqlError> {
-        let Statement::Drop {
-            object_type,
-            if_exists,
-            names: dropped,
-            temporary,
-            table,
-            ..
-        } = statement
-        else {
-            return Err(MysqlError::unsupported("this DROP"));
-        };
-        match (object_type, table) {
-            (ObjectType::Table, _) => {}
-            (ObjectType::Index, Some(table)) => {
-                let mut table = self.table(table)?.clone();
-                let name = dropped.first().map(bare).unwrap_or_default();
-                let mut steps = vec![drop_key(&mut table, &name)?];
-                self.check_keys_stay(&table)?;
-                steps.extend(self.keep_definition(&table));
-                return Ok(Plan::Run(steps));
-            }
-            (ObjectType::View, _) => return self.drop_views(dropped, *if_exists),
-            (other, _) => return Err(MysqlError::unsupported(&format!("DROP {other}"))),
-        }
-        self.drop_tables(dropped, *if_exists, *temporary)
-    }
-
-    fn drop_tables(
+    pub(super) fn drop_tables(
         &self,
         dropped: &[ObjectName],
         if_exists: bool,
@@ -266,7 +273,7 @@ pub fn drop_steps(tables: &[&str], is_kept: bool) -> Vec<Step> {
     steps
 }
 
-fn definitions_step() -> Step {
+pub(super) fn definitions_step() -> Step {
     ddl(format!(
         "CREATE TABLE IF NOT EXISTS {TABLE} (name TEXT PRIMARY KEY, definition TEXT)"
     ))
@@ -292,7 +299,7 @@ fn schema_moving_steps() -> [Step; 2] {
     ]
 }
 
-fn definition_step(table: &Table) -> Step {
+pub(super) fn definition_step(table: &Table) -> Step {
     row_step(&table.name, stored_text(table))
 }
 

@@ -19,11 +19,6 @@ impl Translator<'_> {
         create: &CreateTable,
         query: &Query,
     ) -> Result<Plan, MysqlError> {
-        if create.temporary || create.like.is_some() {
-            return Err(MysqlError::unsupported(
-                "CREATE TEMPORARY TABLE … SELECT (create it, then INSERT … SELECT)",
-            ));
-        }
         self.refuses_zero = self.context.modes.strict && self.context.modes.division_errors;
         let tokens = parsing::tokens(self.shape)?;
         let start = (0..tokens.len()).find(|at| {

@@ -54,6 +54,7 @@ impl Translator<'_> {
 
     fn node(&mut self, expr: &Expr) -> Result<Typed, MysqlError> {
         match expr {
+            _ if super::variables::is_variable(expr) => self.assigned_variable(expr),
             Expr::Identifier(name) => self.name(name),
             Expr::CompoundIdentifier(parts) => self.qualified(parts),
             Expr::Value(value) => self.literal(&value.value),

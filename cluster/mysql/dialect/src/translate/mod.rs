@@ -7,7 +7,6 @@
 
 mod aggregates;
 mod alter;
-mod alter_syntax;
 mod budget;
 mod call_table;
 mod calls;
@@ -46,6 +45,7 @@ mod patterns;
 mod quantified;
 mod random;
 mod rebuild;
+mod rename;
 mod rows;
 mod scope;
 mod search;
@@ -61,7 +61,7 @@ mod typed;
 mod upgrade;
 mod upsert;
 mod value_calls;
-
+mod variables;
 mod views;
 mod wide;
 mod windows;
@@ -82,9 +82,7 @@ use tidegate_mysql_schema::types::{
 use tidegate_mysql_schema::{places, sql, value_type};
 use tidegate_sql::value::Value;
 
-pub use alter::alter_table;
 pub use create::{create_steps, drop_steps};
-pub use database::alter_database;
 pub use expectations::Variant;
 use expectations::WrittenKeys;
 pub use explain::explained;
@@ -94,6 +92,8 @@ use scope::{Field, Scope};
 use sql::Sql;
 pub use upgrade::check_for_upgrade;
 pub use views::define_view;
+
+use crate::ddl::Ddl;
 
 /// Writes one statement.
 pub struct Translator<'a> {
@@ -146,6 +146,8 @@ pub struct Translator<'a> {
     chosen_id: Option<Sql>,
     /// The column, in quotes, to which an upsert assigns such a call.
     id_column: Option<String>,
+    /// Those that the query assigns with `:=`.
+    variables: Option<variables::Variables>,
     /// The statement, or the query of the view that is being expanded.
     shape: &'a str,
     /// The innermost view that is being expanded.
@@ -180,6 +182,33 @@ pub fn translate(
     Ok(translator.with_key_checks(plan))
 }
 
+/// Writes a statement that defines tables or the database.
+pub fn define(
+    shape: &str,
+    ddl: &Ddl,
+    context: &Context<'_>,
+    variant: Variant,
+) -> Result<Plan, MysqlError> {
+    let mut translator = Translator::new(context, Vec::new());
+    (translator.shape, translator.variant) = (shape, variant);
+    translator.is_write = matches!(ddl, Ddl::CreateTable(_));
+    match ddl {
+        Ddl::CreateTable(create) => {
+            let plan = translator.plan_create_table(create)?;
+            Ok(translator.with_key_checks(plan))
+        }
+        Ddl::AlterTable(alteration) => translator.plan_alter(alteration),
+        Ddl::AlterDatabase(change) => database::alter_database(change, context),
+        Ddl::DropTables {
+            names,
+            if_exists,
+            only_temporary,
+        } => translator.drop_tables(names, *if_exists, *only_temporary),
+        Ddl::DropViews { names, if_exists } => translator.drop_views(names, *if_exists),
+        Ddl::RenameTables(renames) => translator.plan_renames(renames),
+    }
+}
+
 impl<'a> Translator<'a> {
     fn new(context: &'a Context<'a>, titles: Vec<String>) -> Self {
         Self {
@@ -208,6 +237,7 @@ impl<'a> Translator<'a> {
             id_call: None,
             chosen_id: None,
             id_column: None,
+            variables: None,
             shape: "",
             view: None,
             required: Vec::new(),
@@ -239,11 +269,7 @@ impl<'a> Translator<'a> {
             Statement::Insert(insert) => self.plan_insert(insert),
             Statement::Update(update) => self.plan_update(update),
             Statement::Delete(delete) => self.plan_delete(delete),
-            Statement::CreateTable(create) => self.plan_create_table(create),
-            Statement::CreateIndex(create) => self.plan_create_index(create),
-            Statement::RenameTable(renames) => self.plan_renames(renames),
             Statement::Truncate(truncate) => self.plan_truncate(truncate),
-            Statement::Drop { .. } => self.plan_drop(statement),
             Statement::CreateDatabase { .. } | Statement::CreateSchema { .. } => {
                 options::create_database(statement, self.context)
             }

@@ -11,6 +11,9 @@ pub(super) fn without_effect(statement: &Statement) -> Result<Plan, MysqlError> 
         Statement::Analyze(_) | Statement::OptimizeTable { .. } | Statement::Flush { .. } => {
             Ok(Plan::Nothing)
         }
+        Statement::Drop { object_type, .. } => {
+            Err(MysqlError::unsupported(&format!("DROP {object_type}")))
+        }
         other => {
             let text = other.to_string();
             let words: Vec<&str> = text.split_whitespace().take(2).collect();

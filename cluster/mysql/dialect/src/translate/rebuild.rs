@@ -2,6 +2,7 @@
 
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::types::{Answers, MysqlError, Step};
+use tidegate_sql::builtins::MYSQL_REBUILD_TABLE as REBUILT;
 use tidegate_sql::names;
 
 use super::create::{index_steps, next_id_steps, table_sql};
@@ -9,9 +10,6 @@ use super::sql::{Joined, Sql};
 use super::stored::Manner;
 use super::typed::Typed;
 use super::{Translator, ddl};
-
-/// The name of the new table while the old one is there.
-const REBUILT: &str = "mysql_rebuilt";
 
 impl Translator<'_> {
     /// The steps that give a table another text. `from` has the old name of each new column.

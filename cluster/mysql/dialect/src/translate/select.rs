@@ -26,6 +26,8 @@ type Tail<'q> = (Option<&'q OrderBy>, Option<&'q LimitClause>);
 
 impl Translator<'_> {
     pub(super) fn plan_query(&mut self, query: &Query) -> Result<Plan, MysqlError> {
+        let arranged = self.with_variables(query)?;
+        let query = arranged.as_ref().unwrap_or(query);
         let titles = std::mem::take(&mut self.titles);
         let counts = match query.body.as_ref() {
             SetExpr::Select(select) => select
@@ -35,6 +37,11 @@ impl Translator<'_> {
             _ => false,
         };
         let mut steps = self.lock_steps(query)?;
+        if arranged.is_some() && (counts || !steps.is_empty()) {
+            return Err(MysqlError::unsupported(
+                ":= beside SQL_CALC_FOUND_ROWS or a lock function",
+            ));
+        }
         if !steps.is_empty() && self.variant == Variant::Usual {
             // A second run would take the locks again.
             self.variant = Variant::Exact;
@@ -42,6 +49,7 @@ impl Translator<'_> {
         self.allow_chosen_id_in_query(query);
         let (sql, mut outputs) = self.query(query, false)?;
         steps.extend(self.chosen_id_step(&Sql::EMPTY)?);
+        let sql = self.between_variables(sql, outputs.len())?;
         for (at, title) in titles::placed(titles, outputs.len()) {
             outputs[at].0 = title;
         }

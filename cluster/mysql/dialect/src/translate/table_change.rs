@@ -1,7 +1,7 @@
 //! What ALTER TABLE does to a definition, column by column.
 
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
-use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{
     ColumnDefinition, DefaultValue, Form, Table, default_value,
 };
@@ -9,9 +9,9 @@ use tidegate_mysql_schema::keys::{Check, ForeignKey, Key, KeyKind};
 use tidegate_mysql_schema::types::{Definitions, MysqlError, Step};
 use tidegate_sql::names;
 
-use super::alter_syntax::Options;
 use super::create::{column_sql, drop_key};
 use super::{ddl, upgrade};
+use crate::ddl::Options;
 
 /// A table on its way to another definition.
 pub(super) struct Change {
@@ -156,12 +156,21 @@ impl Change {
         Ok(())
     }
 
-    pub fn drop_column(&mut self, name: &str, if_exists: bool) -> Result<(), MysqlError> {
-        let at = match self.position(name) {
-            Ok(at) => at,
-            Err(_) if if_exists => return Ok(()),
-            Err(_) => return Err(unknown_key(name)),
-        };
+    /// `ORDER BY`, which InnoDB ignores for a table with a primary key.
+    pub fn check_order(&self, columns: &[String]) -> Result<(), MysqlError> {
+        for name in columns {
+            self.position(name)?;
+        }
+        match self.new.keys.iter().any(|key| key.kind == KeyKind::Primary) {
+            true => Ok(()),
+            false => Err(MysqlError::unsupported(
+                "ALTER TABLE … ORDER BY (sort in the query)",
+            )),
+        }
+    }
+
+    pub fn drop_column(&mut self, name: &str) -> Result<(), MysqlError> {
+        let at = self.position(name).map_err(|_| unknown_key(name))?;
         self.drop_checks_of(name)?;
         self.new.columns.remove(at);
         self.from.remove(at);
@@ -213,7 +222,7 @@ impl Change {
     }
 
     /// DROP CONSTRAINT of a CHECK or a unique key.
-    pub fn drop_constraint(&mut self, name: &str, if_exists: bool) -> Result<(), MysqlError> {
+    pub fn drop_constraint(&mut self, name: &str) -> Result<(), MysqlError> {
         let is_it = |key: &Key| key.kind == KeyKind::Unique && names::same(&key.name, name);
         if self
             .new
@@ -222,7 +231,7 @@ impl Change {
             self.rebuild = true;
         } else if self.new.keys.iter().any(is_it) {
             self.steps.push(drop_key(&mut self.new, name)?);
-        } else if !if_exists {
+        } else {
             return Err(unknown_key(name));
         }
         Ok(())
@@ -281,18 +290,9 @@ impl Change {
             };
             column_sql(&self.new, &plain)
         };
-        let fits = match (old.kind.range(), new.kind.range()) {
-            (Some(a), Some(b)) => b.0 <= a.0 && b.1 >= a.1,
-            _ => {
-                let most = |column: &ColumnDefinition| column.kind.length_max().unwrap_or(u64::MAX);
-                old.kind == new.kind
-                    || has_more_members(&old.kind, &new.kind)
-                    || (old.kind.word == new.kind.word
-                        && matches!(new.kind.word, "varchar" | "char" | "varbinary")
-                        && most(new) >= most(old))
-            }
-        };
-        fits && sql(old) == sql(new) && (old.checks_json || !new.checks_json)
+        old.kind.widens_to(&new.kind)
+            && sql(old) == sql(new)
+            && (old.checks_json || !new.checks_json)
     }
 
     pub fn rename_column(&mut self, from: &str, to: &str) -> Result<(), MysqlError> {
@@ -310,29 +310,18 @@ impl Change {
         if let Some(check) = self.new.checks().find(|check| check.uses(from)) {
             return Err(used_by_check(check, from));
         }
-        self.new.columns[at].name = to.to_owned();
-        let parts = self
-            .new
-            .keys
-            .iter_mut()
-            .flat_map(|key| &mut key.parts)
-            .map(|part| &mut part.0);
-        let own = self
-            .new
-            .foreign_keys
-            .iter_mut()
-            .flat_map(|key| &mut key.columns);
-        for name in parts.chain(own).filter(|name| names::same(name, from)) {
-            *name = to.to_owned();
+        self.new.rename_column(from, to);
+        let table = names::quote(&self.new.name);
+        // For the engine, a name in another case is taken.
+        let path = match names::same(from, to) {
+            true => vec![from, "mysql_renamed", to],
+            false => vec![from, to],
+        };
+        for pair in path.windows(2) {
+            let (old, new) = (names::quote(pair[0]), names::quote(pair[1]));
+            let sql = format!("ALTER TABLE {table} RENAME COLUMN {old} TO {new}");
+            self.steps.push(ddl(sql));
         }
-        let (table, old, new) = (
-            names::quote(&self.new.name),
-            names::quote(from),
-            names::quote(to),
-        );
-        self.steps.push(ddl(format!(
-            "ALTER TABLE {table} RENAME COLUMN {old} TO {new}"
-        )));
         Ok(())
     }
 
@@ -359,7 +348,7 @@ impl Change {
             .map(|column| is_plain(column).then(|| column_sql(&self.new, column)));
         self.rebuild |= before != after || before.is_none_or(|sql| sql.contains("CAST("));
         // Another client's NOT NULL column has no default in the engine either.
-        self.rebuild |= old.default.is_none();
+        self.rebuild |= old.default.is_none() && !old.nullable;
         Ok(())
     }
 }
@@ -368,11 +357,6 @@ impl Change {
 pub(super) fn unknown_key(name: &str) -> MysqlError {
     let message = format!("Can't DROP '{name}'; check that column/key exists");
     MysqlError::new(1091, "42000", message)
-}
-
-/// True for an ENUM or a SET with the same members first.
-fn has_more_members(old: &ColumnType, new: &ColumnType) -> bool {
-    old.word == new.word && !old.members.is_empty() && new.members.starts_with(&old.members)
 }
 
 fn used_by_check(check: &Check, column: &str) -> MysqlError {

@@ -64,6 +64,14 @@ impl Words<'_> {
             .all(|token| *token == Token::SemiColon)
     }
 
+    /// The answer, unless words are left over.
+    fn ended(&self, shown: Shown) -> Result<Shown, MysqlError> {
+        match self.is_done() {
+            true => Ok(shown),
+            false => Err(MysqlError::unsupported("this form of SHOW")),
+        }
+    }
+
     /// `t`, `db.t`, `t FROM db`
     fn table(&mut self, context: &Context<'_>) -> Result<String, MysqlError> {
         let syntax = || {
@@ -99,7 +107,9 @@ impl Words<'_> {
             let rest = self.tokens[self.at..]
                 .iter()
                 .filter(|token| **token != Token::SemiColon);
-            return Ok(Shown::Where(listing, rest.cloned().collect()));
+            let condition = rest.cloned().collect();
+            self.at = self.tokens.len();
+            return Ok(Shown::Where(listing, condition));
         }
         let mut listing = listing;
         if self.take("LIKE") {
@@ -109,9 +119,6 @@ impl Words<'_> {
                     .as_text()
                     .is_some_and(|text| matches_like(text, &pattern))
             });
-        }
-        if !self.is_done() {
-            return Err(MysqlError::unsupported("this form of SHOW"));
         }
         Ok(match listing.has_sizes() {
             true => Shown::Where(listing, Vec::new()),
@@ -139,7 +146,7 @@ fn plan(listing: &Listing) -> Plan {
 pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, MysqlError>> {
     let mut words = Words { tokens, at: 0 };
     if words.take("SHOW") {
-        return Some(show(&mut words, context));
+        return Some(show(&mut words, context).and_then(|shown| words.ended(shown)));
     }
     if words.take_one(&["DESCRIBE", "DESC", "EXPLAIN"]) {
         let is_plan = matches!(
@@ -158,7 +165,7 @@ pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, Mys
         if is_plan {
             return Some(Err(MysqlError::unsupported("this form of EXPLAIN")));
         }
-        return Some(describe(&mut words, context));
+        return Some(describe(&mut words, context).and_then(|shown| words.ended(shown)));
     }
     None
 }
@@ -240,6 +247,10 @@ fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlErro
         "CHARACTER" if words.take("SET") => words.filter(lists::charsets(), 0),
         "COLLATION" => words.filter(lists::collations(), 0),
         "GRANTS" => {
+            // Any user: the answer is that for the session.
+            if words.take("FOR") {
+                words.at = words.tokens.len();
+            }
             let mut listing = Listing::new("Grants");
             listing.push(vec![
                 format!(

@@ -124,7 +124,11 @@ impl ColumnDefinition {
             ColumnOption::Null => self.nullable = true,
             ColumnOption::NotNull => self.nullable = false,
             ColumnOption::Default(value) => self.default = default_value(value)?,
-            ColumnOption::OnUpdate(_) => self.on_update_now = true,
+            ColumnOption::OnUpdate(value)
+                if default_value(value) == Ok(Some(DefaultValue::Now)) =>
+            {
+                self.on_update_now = true;
+            }
             ColumnOption::Comment(text) => self.comment.clone_from(text),
             ColumnOption::Collation(name) => {
                 self.collation = Some(bare(name).to_ascii_lowercase());
@@ -132,11 +136,10 @@ impl ColumnDefinition {
             ColumnOption::CharacterSet(name) => {
                 self.charset = Some(bare(name).to_ascii_lowercase());
             }
-            ColumnOption::DialectSpecific(tokens) => {
-                self.auto_increment |= tokens
-                    .iter()
-                    .any(|token| same(&token.to_string(), "AUTO_INCREMENT"));
-                self.nullable &= !self.auto_increment;
+            ColumnOption::DialectSpecific(tokens)
+                if (tokens.iter()).all(|token| same(&token.to_string(), "AUTO_INCREMENT")) =>
+            {
+                (self.auto_increment, self.nullable) = (true, false);
             }
             ColumnOption::Generated { .. } => {
                 return Err(MysqlError::unsupported("generated columns"));

@@ -1,12 +1,13 @@
 //! From a shape to the parser's tree. Forms that the parser does not know are respelled as forms that it does.
 
-use sqlparser::ast::Statement;
+use sqlparser::ast::{Expr, Statement};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
-use tidegate_mysql_schema::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
-use tidegate_mysql_schema::limits;
-use tidegate_mysql_schema::types::{Modes, MysqlError};
+
+use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
+use crate::limits;
+use crate::types::{Modes, MysqlError};
 
 /// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.
 pub fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {
@@ -26,6 +27,7 @@ pub fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {
     Ok(tokens)
 }
 
+/// A parser of these tokens.
 pub fn parser(tokens: Vec<TokenWithSpan>, modes: Modes) -> Parser<'static> {
     let grammar = match modes.pipes_as_concat {
         true => GRAMMAR_WITH_PIPES,
@@ -36,16 +38,19 @@ pub fn parser(tokens: Vec<TokenWithSpan>, modes: Modes) -> Parser<'static> {
         .with_tokens_with_locations(tokens)
 }
 
-pub fn without_locations(tokens: Vec<Token>) -> Vec<TokenWithSpan> {
-    tokens.into_iter().map(TokenWithSpan::wrap).collect()
+/// An expression that takes all of these tokens.
+pub fn expression(tokens: Vec<Token>, modes: Modes) -> Result<Expr, MysqlError> {
+    let mut parser = parser(tokens.into_iter().map(TokenWithSpan::wrap).collect(), modes);
+    let expression = parser.parse_expr()?;
+    parser.expect_token(&Token::EOF)?;
+    Ok(expression)
 }
 
+/// The one statement that these tokens are.
 pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, MysqlError> {
     respell_share_locks(&mut tokens);
     casts_without_charset(&mut tokens)?;
     joined_in_brackets(&mut tokens);
-    select_in_brackets(&mut tokens);
-
     without_modifiers(&mut tokens)?;
     joined_update(&mut tokens);
     let statements = parser(tokens, modes)
@@ -201,17 +206,6 @@ fn joined_in_brackets(tokens: &mut [TokenWithSpan]) {
             Token::Comma if are_tables.last() == Some(&true) => tokens[at] = keyword("JOIN"),
             _ => {}
         }
-    }
-}
-
-/// `CREATE TABLE t (SELECT …)`
-fn select_in_brackets(tokens: &mut Vec<TokenWithSpan>) {
-    if is(tokens, 0, "CREATE")
-        && let Some(at) = tokens.iter().position(|token| token.token == Token::LParen)
-        && is(tokens, at + 1, "SELECT")
-        && !(0..at).any(|at| is(tokens, at, "AS") || is(tokens, at, "SELECT"))
-    {
-        tokens.insert(at, keyword("AS"));
     }
 }
 

@@ -1,0 +1,91 @@
+//! RENAME TABLE. Each name means the table that has it after the renames before it, so that two can be swapped.
+
+use sqlparser::ast::ObjectName;
+use tidegate_mysql_schema::definition::Table;
+use tidegate_mysql_schema::definitions::TABLE;
+use tidegate_mysql_schema::mark::is_temporary;
+use tidegate_mysql_schema::types::{MysqlError, Plan, Step, unknown_table};
+use tidegate_sql::names;
+
+use super::create::{check_name, definition_step, definitions_step, drop_key, index_steps};
+use super::{Translator, ddl};
+
+/// A table, and the name that it has by now.
+type Moved = (Table, String);
+
+impl Translator<'_> {
+    pub(super) fn plan_renames(
+        &self,
+        renames: &[(ObjectName, ObjectName)],
+    ) -> Result<Plan, MysqlError> {
+        let (mut moved, mut steps) = (Vec::<Moved>::new(), Vec::new());
+        for (from, to) in renames {
+            let name = self.table_name(from)?;
+            let at = match moved.iter().position(|(_, now)| names::same(now, &name)) {
+                Some(at) => at,
+                None if has_left(&moved, &name) => {
+                    return Err(unknown_table(self.context.database, &name));
+                }
+                None => {
+                    let table = self.table(from)?;
+                    moved.push((table.clone(), table.name.clone()));
+                    moved.len() - 1
+                }
+            };
+            steps.push(self.rename_step(&mut moved, at, self.table_name(to)?)?);
+        }
+        Ok(Plan::Run(self.around_renames(&moved, steps)?))
+    }
+
+    /// The steps that give one table another name.
+    pub(super) fn rename(&self, table: &Table, to: String) -> Result<Vec<Step>, MysqlError> {
+        let mut moved = [(table.clone(), table.name.clone())];
+        let step = self.rename_step(&mut moved, 0, to)?;
+        self.around_renames(&moved, vec![step])
+    }
+
+    fn rename_step(&self, moved: &mut [Moved], at: usize, to: String) -> Result<Step, MysqlError> {
+        let from = &moved[at].1;
+        if is_temporary(from) {
+            return Err(MysqlError::unsupported("RENAME of a temporary table"));
+        }
+        check_name(&to)?;
+        let is_taken = moved.iter().any(|(_, now)| names::same(now, &to))
+            || (self.context.definitions.is_taken(&to) && !has_left(moved, &to));
+        if is_taken && !names::same(from, &to) {
+            let message = format!("Table '{to}' already exists");
+            return Err(MysqlError::new(1050, "42S01", message));
+        }
+        let (old, new) = (names::quote(from), names::quote(&to));
+        moved[at].1 = to;
+        Ok(ddl(format!("ALTER TABLE {old} RENAME TO {new}")))
+    }
+
+    /// Indexes are called after their table, and the engine cannot rename them. Those of other clients stay.
+    fn around_renames(&self, moved: &[Moved], renames: Vec<Step>) -> Result<Vec<Step>, MysqlError> {
+        let (mut before, mut after) = (vec![definitions_step()], Vec::new());
+        for (table, name) in moved {
+            let mut own = table.clone();
+            for index in self.context.definitions.indexes_of_others(&table.name) {
+                own.keys.retain(|key| Some(key) != index.key_in(table));
+            }
+            for key in &own.keys {
+                before.push(drop_key(&mut own.clone(), &key.name)?);
+            }
+            let old = names::literal(&table.name);
+            before.push(ddl(format!("DELETE FROM {TABLE} WHERE name = {old}")));
+            own.name.clone_from(name);
+            after.extend(index_steps(&own));
+            own.keys.clone_from(&table.keys);
+            after.push(definition_step(&own));
+        }
+        Ok([before, renames, after].concat())
+    }
+}
+
+/// True when the table that had this name at the beginning is among those that were renamed.
+fn has_left(moved: &[Moved], name: &str) -> bool {
+    moved
+        .iter()
+        .any(|(table, _)| names::same(&table.name, name))
+}

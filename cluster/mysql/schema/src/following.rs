@@ -1,0 +1,187 @@
+//! Brings a stored definition up to date with what other clients have done to its table (ADR 210).
+//!
+//! The engine's schema says which columns and indexes exist. The definition adds what only MySQL can say, for each
+//! column that it still describes.
+
+use sqlparser::parser::Parser;
+use tidegate_sql::names;
+
+use super::column_type::ColumnType;
+use super::definition::{ColumnDefinition, Table};
+use super::grammar::GRAMMAR;
+use super::keys::{Key, KeyKind};
+
+/// What the engine's schema has of a table beside its description.
+#[derive(Debug, Default)]
+pub(crate) struct Stored {
+    /// The declared type of each column.
+    pub types: Vec<String>,
+    /// The names of its indexes.
+    pub indexes: Vec<String>,
+}
+
+/// The type that a column was declared with. Ours say it behind a word for the engine.
+pub(crate) fn written_type(declared: &str) -> Option<ColumnType> {
+    let lower = declared.to_ascii_lowercase();
+    let mut parser = Parser::new(GRAMMAR)
+        .try_with_sql(without_affinity(&lower))
+        .ok()?;
+    ColumnType::read(&parser.parse_data_type().ok()?).ok()
+}
+
+/// `lower` is a declared type in lower case.
+pub(crate) fn without_affinity(lower: &str) -> &str {
+    let words = ["text ", "numeric ", "real ", "blob ", "integer "];
+    let inner = words.iter().find_map(|word| lower.strip_prefix(word));
+    inner.unwrap_or(lower)
+}
+
+impl Stored {
+    /// The table that `described` says in the engine's words, with all that still holds of `defined`.
+    pub fn follow(&self, described: &Table, mut defined: Table) -> Table {
+        self.follow_renames(described, &mut defined);
+        let (mut columns, mut kept) = (Vec::new(), Vec::new());
+        for mut column in std::mem::take(&mut defined.columns) {
+            let mut all = self.columns(described);
+            let Some((now, declared)) = all.find(|(now, _)| names::same(&now.name, &column.name))
+            else {
+                continue;
+            };
+            if describes(&column, now, declared) {
+                column.nullable = now.nullable;
+                // Only a copy changes a default, and that writes the type in our way.
+                if !is_ours(&column, now, declared) {
+                    column.default.clone_from(&now.default);
+                }
+                kept.push(column.name.clone());
+                columns.push(column);
+            } else {
+                columns.push(now.clone());
+            }
+        }
+        if kept.is_empty() {
+            return described.clone();
+        }
+        defined.columns = columns;
+        for column in &described.columns {
+            if defined.find(&column.name).is_none() {
+                defined.columns.push(column.clone());
+            }
+        }
+        self.follow_keys(described, &mut defined);
+        defined.compare_as(described);
+        defined.name.clone_from(&described.name);
+        defined
+    }
+
+    /// True when `defined` is the definition of this table under its former name.
+    pub fn was(&self, described: &Table, defined: &Table) -> bool {
+        described.columns.len() == defined.columns.len()
+            && self.columns(described).all(|(now, declared)| {
+                (defined.find(&now.name)).is_some_and(|column| is_same(column, now, declared))
+            })
+    }
+
+    fn columns<'t>(
+        &'t self,
+        described: &'t Table,
+    ) -> impl Iterator<Item = (&'t ColumnDefinition, &'t str)> {
+        (described.columns.iter()).zip(self.types.iter().map(String::as_str))
+    }
+
+    /// A column that is gone was renamed if exactly one new column is the same but for its name.
+    fn follow_renames(&self, described: &Table, defined: &mut Table) {
+        let is_gone = |column: &&ColumnDefinition| described.find(&column.name).is_none();
+        let gone = Vec::from_iter(defined.columns.iter().filter(is_gone).cloned());
+        if gone.is_empty() {
+            return;
+        }
+        let is_new = |(now, _): &(&ColumnDefinition, &str)| defined.find(&now.name).is_none();
+        let new = Vec::from_iter(self.columns(described).filter(is_new));
+        for column in &gone {
+            defined.retain_checks(|check| !check.uses(&column.name));
+            let mut like = new
+                .iter()
+                .filter(|(now, declared)| is_same(column, now, declared));
+            if let (Some((now, declared)), None) = (like.next(), like.next())
+                && gone
+                    .iter()
+                    .filter(|old| is_same(old, now, declared))
+                    .count()
+                    == 1
+            {
+                defined.rename_column(&column.name, &now.name);
+            }
+        }
+    }
+
+    fn follow_keys(&self, described: &Table, table: &mut Table) {
+        let has_columns =
+            |key: &Key| (key.parts.iter()).all(|part| described.find(&part.0).is_some());
+        let is_primary = |key: &Key| key.kind == KeyKind::Primary;
+        let numbered = table.auto_increment().map(|column| column.name.clone());
+        let references = &table.foreign_keys;
+        table.keys.retain(|key| {
+            let leads_with = |column: &String| names::same(column, &key.parts[0].0);
+            let needs_no_index = !key.is_index()
+                || (key.parts.len() == 1 && numbered.as_ref().is_some_and(leads_with))
+                || (key.kind == KeyKind::Plain
+                    && (references.iter()).any(|to| to.columns.first().is_some_and(leads_with)));
+            let is_table_key = is_primary(key)
+                && (described.keys.iter()).any(|now| is_primary(now) && has_same_parts(now, key));
+            has_columns(key) && (needs_no_index || is_table_key || self.has_index(&key.name))
+        });
+        for key in described.keys.iter().filter(|key| has_columns(key)) {
+            let is_known = |known: &Key| names::same(last_part(&known.name), &key.name);
+            // The engine's primary key is the numbered column, whatever key MySQL has on it.
+            let is_number = is_primary(key)
+                && (table.keys.iter()).any(|known| names::same(&known.parts[0].0, &key.parts[0].0));
+            if !is_number && !table.keys.iter().any(is_known) {
+                table.keys.push(key.clone());
+            }
+        }
+        table.keys.sort_by_key(|key| !is_primary(key));
+    }
+
+    fn has_index(&self, key: &str) -> bool {
+        (self.indexes.iter()).any(|index| names::same(last_part(index), last_part(key)))
+    }
+}
+
+/// The name of the key that an index stands for.
+pub(crate) fn last_part(index: &str) -> &str {
+    index.rsplit('.').next().unwrap_or(index)
+}
+
+/// True when a MySQL client could have left the engine's column `now` with this definition.
+fn describes(column: &ColumnDefinition, now: &ColumnDefinition, declared: &str) -> bool {
+    column.auto_increment == now.auto_increment
+        && (column.auto_increment
+            || is_spelled(&column.kind, declared)
+            || now.kind.widens_to(&column.kind)
+            || written_type(declared).is_some_and(|kind| kind.widens_to(&column.kind)))
+}
+
+fn is_ours(column: &ColumnDefinition, now: &ColumnDefinition, declared: &str) -> bool {
+    now.auto_increment
+        || is_spelled(&column.kind, declared)
+        || without_affinity(&declared.to_ascii_lowercase()).len() < declared.len()
+        || written_type(declared).is_some_and(|kind| is_spelled(&kind, declared))
+}
+
+fn is_spelled(kind: &ColumnType, declared: &str) -> bool {
+    kind.declared().trim_matches('"') == declared
+}
+
+/// True when nothing but the name tells the two apart.
+fn is_same(column: &ColumnDefinition, now: &ColumnDefinition, declared: &str) -> bool {
+    describes(column, now, declared)
+        && is_ours(column, now, declared)
+        && column.nullable == now.nullable
+        && (column.default == now.default || (column.default.is_none() && !column.nullable))
+}
+
+fn has_same_parts(a: &Key, b: &Key) -> bool {
+    a.parts.len() == b.parts.len()
+        && (a.parts.iter().zip(&b.parts)).all(|(a, b)| names::same(&a.0, &b.0))
+}

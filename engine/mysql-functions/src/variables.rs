@@ -1,0 +1,66 @@
+//! User variables while the query runs that assigns them with `:=` (ADR 211).
+//!
+//! A query begins with `mysql_variables`, so a second run of it starts afresh. It stays on its thread, where others may
+//! overtake it, so each call names its run. The second argument of each is `random()`: a constant call is made only
+//! once.
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+
+use super::{Function, MANY, Outcome, error_text, function};
+use crate::value::Value;
+
+/// Of one thread. A query that fails leaves its variables behind, until later ones push them out.
+const RUNS_MAX: usize = 4;
+/// Of all variables of one query.
+const BYTES_MAX: usize = 1 << 20;
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    // The run, and the value of each variable. False, so that its SELECT gives no row.
+    function("mysql_variables", (2, MANY), |args| {
+        check_size(args.iter())?;
+        RUNS.with_borrow_mut(|runs| {
+            runs.retain(|(run, _)| *run != args[0]);
+            runs.truncate(RUNS_MAX - 1);
+            runs.push_front((args[0].clone(), args[2..].to_vec()));
+        });
+        Ok(Value::Integer(0))
+    }),
+    function("mysql_variable", (3, 3), |args| {
+        with_variable(args, |values, at| Ok(values[at].clone()))
+    }),
+    function("mysql_assign", (4, 4), |args| {
+        with_variable(args, |values, at| {
+            values[at] = Value::Null;
+            check_size(values.iter().chain(&args[3..]))?;
+            values[at] = args[3].clone();
+            Ok(args[3].clone())
+        })
+    }),
+];
+
+thread_local! {
+    static RUNS: RefCell<VecDeque<(Value, Vec<Value>)>> = const { RefCell::new(VecDeque::new()) };
+}
+
+fn check_size<'v>(values: impl Iterator<Item = &'v Value>) -> Outcome {
+    if values.map(Value::size_bytes).sum::<usize>() > BYTES_MAX {
+        let message = format!("the variables that a query assigns may hold {BYTES_MAX} bytes");
+        return Err(error_text::build(1231, "42000", &message));
+    }
+    Ok(Value::Null)
+}
+
+fn with_variable(args: &[Value], call: impl FnOnce(&mut [Value], usize) -> Outcome) -> Outcome {
+    let at = args[2].as_integer().and_then(|at| usize::try_from(at).ok());
+    RUNS.with_borrow_mut(
+        |runs| match (runs.iter_mut().find(|(run, _)| *run == args[0]), at) {
+            (Some((_, values)), Some(at)) if at < values.len() => call(values, at),
+            _ => Err(error_text::build(
+                1105,
+                "HY000",
+                "the variables of this query were lost: run it again",
+            )),
+        },
+    )
+}
