@@ -205,7 +205,9 @@ CREATE TABLE fmt(a, b AS (a + 1) STORED);
 
 -- ## virtual tables
 -- expect: refused virtual_table
-CREATE VIRTUAL TABLE fmt USING fts5(body);
+CREATE VIRTUAL TABLE fmt USING fts4(body);
+-- expect: refused virtual_table
+CREATE VIRTUAL TABLE fmt USING fts5(body, content = '', contentless_delete = 1);
 -- expect: refused virtual_table
 CREATE VIRTUAL TABLE fmt USING rtree(id, a, b);
 

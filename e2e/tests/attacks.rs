@@ -87,7 +87,7 @@ const SHORT: &[(&str, Expected)] = &[
     ("CREATE TABLE d (a DEFAULT (nextval('s')))", Refused),
     ("CREATE TEMP TABLE x (a)", Refused),
     ("CREATE TABLE temp.x (a)", Refused),
-    ("CREATE VIRTUAL TABLE x USING fts5(a)", Refused),
+    ("CREATE VIRTUAL TABLE x USING fts4(a)", Refused),
     (
         "CREATE TABLE x (a INTEGER PRIMARY KEY) WITHOUT ROWID",
         Refused,

@@ -11,6 +11,7 @@
 //! A [`Connection`] has one user at a time (`&mut`), which also keeps the engine's rule that
 //! a connection runs one writing statement at a time.
 
+mod cursor;
 pub(crate) mod data_file;
 mod dialect;
 pub(crate) mod functions;
@@ -44,6 +45,7 @@ use turso_core as tc;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::value::{Value, ValueRef};
+pub(crate) use cursor::{Nested, RowCursor, RowFunction};
 pub use interrupt::InterruptHandle;
 pub use listing::{Inside, Listing};
 use log_file::{Disk, Log};
@@ -54,6 +56,7 @@ use statements::{
     StatementCache, bind_all, describe_parameters, first_word, lacks_undo, step_to_end,
 };
 pub(crate) use supervised::Interval;
+pub(crate) use translate::real_as_text;
 use translate::{contain, from_core, not_utf8, to_core};
 
 /// An open database file.

@@ -55,6 +55,7 @@ pub mod result;
 pub mod rights;
 pub mod schema;
 pub mod schema_position;
+mod search;
 pub mod session;
 pub mod snapshot;
 pub mod sqlite_file;

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use axum::body::Bytes;
 use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES};
 use tidegate_engine::schema::TableShape;
+use tidegate_engine::statement_gate::search::SearchTable;
 use tidegate_engine::{Error, ReadView, Result, names};
 
 use crate::events::{self, RowEvents};
@@ -83,6 +84,7 @@ impl Rows {
     /// Writes the `schema` event.
     pub(crate) fn define(&mut self, view: &mut ReadView<'_>) -> Result<()> {
         let sql = view.declared_text(&self.table)?.unwrap_or_default();
+        let sql = SearchTable::declared(&sql).unwrap_or(sql);
         let event = events::schema(&self.shape, &sql);
         for out in [&mut self.rowids, &mut self.rows].into_iter().flatten() {
             out.push_str(&event);

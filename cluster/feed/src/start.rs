@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidegate_engine::log::openings::openings;
+use tidegate_engine::statement_gate::search::{SearchTable, Shadow};
 use tidegate_engine::{Error, ReadView, Result, Role};
 use tidegate_front::error::WireError;
 use tidegate_node::status::StatusReceiver;
@@ -83,6 +84,13 @@ fn anew(view: &mut ReadView<'_>, filter: &Filter, since: Since) -> Result<Cursor
         _ => Cursor::after(view.head()),
     };
     for table in filter.named() {
+        let text = view.declared_text(table)?.unwrap_or_default();
+        if let Some(search) = SearchTable::of_text(&text) {
+            let instead = search.content().map(|(content, _)| content);
+            let instead = instead.unwrap_or_else(|| search.shadow(Shadow::Data));
+            let message = format!("`{table}` is an FTS5 table: name `{instead}` instead");
+            return Err(Error::refused("view", message));
+        }
         if view.declared_shape(table)?.is_some() {
             continue;
         }

@@ -119,7 +119,7 @@ fn kinds() -> [Kind; 12] {
         (
             "full text search",
             false,
-            format!("{rows} CREATE VIRTUAL TABLE f USING fts5 (body)"),
+            format!("{rows} CREATE VIRTUAL TABLE f USING fts4 (body)"),
             Some("virtual_table"),
         ),
         (

@@ -4,4 +4,5 @@ mod deploy;
 mod dump;
 mod import;
 mod names;
+mod search;
 mod shell;

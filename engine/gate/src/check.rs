@@ -14,7 +14,7 @@ use super::walk::{self, Visitor};
 use super::weights::Weigher;
 use super::workarounds::Suspects;
 use super::workarounds::planner::Signs;
-use super::{objects, pragmas, rewrite};
+use super::{objects, pragmas, rewrite, search};
 use crate::error::Result;
 use crate::names;
 
@@ -31,6 +31,8 @@ pub(super) struct Inspector<'f> {
     pub parameters: bool,
     /// It has a subquery in an expression.
     pub subqueries: bool,
+    /// It reads an FTS5 table.
+    pub searches: bool,
     /// Signs that the engine would answer it wrongly.
     pub suspects: Suspects,
     /// Signs that it would answer it slowly.
@@ -47,6 +49,7 @@ impl<'f> Inspector<'f> {
             session_values: false,
             parameters: false,
             subqueries: false,
+            searches: false,
             suspects: Suspects::default(),
             slow: Signs::default(),
         }
@@ -64,6 +67,9 @@ impl<'f> Inspector<'f> {
             return Err(refusals::FUNCTION.refuse(name));
         }
         if self.place == Place::Statement && name == forms::KEY_FUNCTION && arguments == 2 {
+            return Ok(());
+        }
+        if search::is_auxiliary_function(name) {
             return Ok(());
         }
         match function_rule(name) {
@@ -108,6 +114,7 @@ impl<'f> Inspector<'f> {
         } else if key(name).starts_with("pragma_") && !is_table_function_allowed(name) {
             return Err(refusals::TABLE_FUNCTION.refuse(name));
         }
+        self.searches |= self.facts.is_searched(name);
         self.suspects.table(name, self.facts);
         if self.facts.is_view(name) {
             self.slow.view();
@@ -124,6 +131,9 @@ impl<'f> Inspector<'f> {
     fn table_function(&mut self, name: &QualifiedName, args: &[Box<Expr>]) -> Result<()> {
         objects::check_schema(name)?;
         let function = name.name.as_str();
+        if self.facts.search_table(function).is_some() {
+            return self.table(name);
+        }
         if args.is_empty() && self.is_pragma_answered(function) {
             return Ok(());
         }

@@ -10,8 +10,8 @@ use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    check, ddl, evictions, maintenance, objects, pragmas, reach, rewrite, texts, unsupported, walk,
-    workarounds,
+    check, ddl, evictions, maintenance, objects, pragmas, reach, rewrite, search, texts,
+    unsupported, walk, workarounds,
 };
 use crate::error::Result;
 use crate::names;
@@ -54,12 +54,16 @@ pub(super) fn classify(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Re
             Ok(plain(ruling.kind, sql))
         }
         other => {
+            if let Some(sql) = search::settle(other, text, facts)? {
+                return Ok(plain(Kind::Ddl(DdlInfo::Logged), sql));
+            }
             let mut rewritten = ddl::settle_default(other) | texts::settle(other, facts)?;
             if matches!(other, Stmt::DropTable { .. }) {
                 rewritten |= rewrite::fold_target(other);
             }
             match ddl::check(other, facts, Place::Statement)? {
                 Some(info) => {
+                    rewritten |= search::rewrite(other, facts)?;
                     rewritten |= workarounds::fix_stored(other, facts)?;
                     schema_change(command, text, info, rewritten)
                 }
@@ -159,12 +163,13 @@ fn named(name: &Name, verb: &str, kind: fn(String) -> Kind) -> Result<Inspected>
 fn select(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
     let mut inspector = Inspector::new(facts, Place::Statement);
     walk::statement(rewrite::statement_of(command), &mut inspector)?;
+    rewrite_searches(rewrite::statement_of(command), &mut inspector, facts)?;
     finish(command, text, &inspector, Kind::Read, facts, false)
 }
 
 fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
     let statement = rewrite::statement_of(command);
-    let target = check_target(statement, facts)?;
+    let mut target = check_target(statement, facts)?;
     let mut inspector = Inspector::new(facts, Place::Statement);
     walk::statement(statement, &mut inspector)?;
     workarounds::check_returning(statement)?;
@@ -173,11 +178,20 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
         check_sequence_write(statement)?;
         inspector.rewritten = true;
     }
-    if inspector.subqueries || facts.has_deferred_keys() {
+    let replaces = matches!(target.action, Action::Insert { replace: true, .. });
+    search::check_write(&target.table, replaces, facts)?;
+    inspector.searches |= facts.is_searched(&target.table);
+    rewrite_searches(statement, &mut inspector, facts)?;
+    if let Some(content) = search::written_table(statement).filter(|_| inspector.searches) {
+        content.clone_into(&mut target.table);
+    }
+    if inspector.subqueries || inspector.searches || facts.has_deferred_keys() {
         inspector.rewritten |= rewrite::fold_target(statement);
     }
     let touches = reach::touches_session_triggers(facts, &target.table, target.action);
-    let sets_off_more = reach::sets_off_more(facts, &target.table, target.action);
+    // A search or a command can fail where the engine expects no error, so the caller must be ready to undo.
+    let sets_off_more =
+        inspector.searches || reach::sets_off_more(facts, &target.table, target.action);
     let kind = Kind::Write(WriteInfo {
         table: target.table,
         returning: target.returning,
@@ -185,6 +199,18 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
         sets_off_more,
     });
     finish(command, text, &inspector, kind, facts, touches)
+}
+
+fn rewrite_searches(
+    statement: &mut Stmt,
+    inspector: &mut Inspector<'_>,
+    facts: &SchemaFacts,
+) -> Result<()> {
+    if inspector.searches {
+        inspector.finish()?;
+        inspector.rewritten |= search::rewrite(statement, facts)?;
+    }
+    Ok(())
 }
 
 fn finish(
@@ -196,10 +222,11 @@ fn finish(
     touches_session_triggers: bool,
 ) -> Result<Inspected> {
     inspector.finish()?;
-    let is_suspect = inspector.suspects.any();
-    let faster = (inspector.slow.any() && workarounds::planner::is_on()).then(|| {
-        workarounds::planner::rewritten(&mut command.clone(), text.len(), facts, is_suspect)
-    });
+    let is_suspect = inspector.suspects.any() || inspector.searches;
+    let faster = (inspector.slow.any() && !inspector.searches && workarounds::planner::is_on())
+        .then(|| {
+            workarounds::planner::rewritten(&mut command.clone(), text.len(), facts, is_suspect)
+        });
     let sql = if let Some(faster) = faster.flatten() {
         faster
     } else if is_suspect
@@ -357,7 +384,13 @@ fn check_explained(statement: &Stmt) -> Result<()> {
 pub(super) fn refuse(statement: &Stmt) -> crate::error::Error {
     let refusal = match statement {
         Stmt::Attach { .. } | Stmt::Detach { .. } => refusals::ATTACH,
-        Stmt::CreateVirtualTable(table) => return unsupported::virtual_table(table),
+        Stmt::CreateVirtualTable(table) => {
+            // In a file, FTS5 tables remain virtual only if their declaration is refused.
+            let declared = search::SearchTable::stand_in(&statement.to_string());
+            return declared
+                .err()
+                .unwrap_or_else(|| unsupported::virtual_table(table));
+        }
         Stmt::CreateMaterializedView { .. } => refusals::MATERIALIZED_VIEW,
         Stmt::CreateType { .. }
         | Stmt::CreateDomain { .. }

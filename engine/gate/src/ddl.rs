@@ -179,7 +179,9 @@ fn create_table_as(
     if inspector.parameters {
         return Err(refusals::CREATE_AS_PARAMETERS.refuse(name.name.as_str()));
     }
-    if inspector.suspects.any() {
+    if inspector.searches && crate::search::rewrite_select(select, facts)?
+        || inspector.suspects.any()
+    {
         workarounds::fix_select(select, facts)?;
     }
     rewrite::name_columns_of(select)?;

@@ -60,6 +60,7 @@ mod scan;
 mod schema_changes;
 mod schema_facts;
 mod schema_source;
+pub mod search;
 mod syntax;
 mod texts;
 mod types;

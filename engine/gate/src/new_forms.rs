@@ -25,6 +25,7 @@ fn new_form(statement: &Stmt) -> Option<&'static str> {
         {
             Some(forms::FEATURE)
         }
+        _ if crate::search::SearchTable::of_stand_in(statement).is_some() => Some("FTS5"),
         _ => None,
     }
 }

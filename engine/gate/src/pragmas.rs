@@ -72,7 +72,7 @@ const DATABASE_LIST: &str = "SELECT 0 AS seq, 'main' AS name, '' AS file";
 const COLLATION_LIST: &str = "SELECT 0 AS seq, 'RTRIM' AS name UNION ALL SELECT 1, 'NOCASE' \
     UNION ALL SELECT 2, 'BINARY'";
 const MODULE_LIST: &str = "SELECT 'json_each' AS name UNION ALL SELECT 'json_tree' \
-    UNION ALL SELECT 'generate_series'";
+    UNION ALL SELECT 'generate_series' UNION ALL SELECT 'fts5'";
 /// SQLite's answer when it was not blocked and has no pages to count.
 const NO_CHECKPOINT: &str = "SELECT 0 AS busy, -1 AS log, -1 AS checkpointed";
 const JOURNAL_MODES: [&str; 6] = ["delete", "truncate", "persist", "memory", "wal", "off"];

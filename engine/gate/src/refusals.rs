@@ -138,9 +138,16 @@ pub(crate) const OLDER_MEMBER: Refusal = Refusal {
 
 pub(crate) const VIRTUAL_TABLE: Refusal = Refusal {
     reason: "virtual_table",
-    what: "CREATE VIRTUAL TABLE (FTS5, R-Tree and others)",
+    what: "CREATE VIRTUAL TABLE with another module than FTS5, and some options of FTS5",
     why: "what a virtual table stores is not captured",
     instead: "keep the data in ordinary tables",
+};
+
+pub(crate) const SHADOW_TABLE: Refusal = Refusal {
+    reason: "shadow_table",
+    what: "changing a shadow table of an FTS5 table, such as `name_data`",
+    why: "it is a shadow table, which must agree with the other parts of its FTS5 table",
+    instead: "write to, rename or drop the FTS5 table itself",
 };
 
 pub(crate) const MATERIALIZED_VIEW: Refusal = Refusal {
@@ -432,6 +439,7 @@ static ALL: &[Refusal] = &[
     GENERATED_COLUMN,
     OLDER_MEMBER,
     VIRTUAL_TABLE,
+    SHADOW_TABLE,
     MATERIALIZED_VIEW,
     CUSTOM_TYPE,
     SEQUENCE,

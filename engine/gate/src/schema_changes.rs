@@ -50,6 +50,7 @@ impl SchemaFacts {
     /// over: whether the statement succeeds is the engine's to say.
     pub(super) fn apply(&mut self, statement: &Stmt) {
         self.note_form(statement);
+        self.note_search(statement);
         self.parents_of_mixed_keys.take();
         self.note_indexes(statement);
         match statement {
@@ -117,7 +118,7 @@ impl SchemaFacts {
     fn add_stored(&mut self, name: &str, sql: &str) -> Result<()> {
         let mut statement = parse(sql)?;
         self.apply(&statement);
-        if names::is_auxiliary(name) {
+        if names::is_auxiliary(name) || crate::search::has_internal_names(&statement) {
             return Ok(());
         }
         match ddl::check(&mut statement, self, Place::Stored)? {
@@ -252,6 +253,7 @@ impl SchemaFacts {
     pub(super) fn settle_views(&mut self) {
         self.hand_on_sizes();
         self.hand_on_signs();
+        self.settle_search_views();
         self.writes_out |= self.views.values().any(|view| view.signs.any());
         let open: Vec<String> = self.views.keys().cloned().collect();
         let mut again = true;

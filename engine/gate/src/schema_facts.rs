@@ -25,6 +25,10 @@ pub struct SchemaFacts {
     pub(super) triggers: BTreeMap<String, TriggerFacts>,
     pub(super) indexes: BTreeMap<String, IndexFacts>,
     pub(super) objections: Vec<Objection>,
+    /// The FTS5 tables.
+    pub(super) searches: BTreeMap<String, crate::search::SearchTable>,
+    /// The views that read one.
+    pub(super) search_views: BTreeSet<String>,
     /// A feature in use that version 0.1.0 lacks.
     pub(super) new_form: Option<&'static str>,
     /// Some view is written out, or may be.

@@ -7,20 +7,18 @@ use turso_parser::ast::CreateVirtualTable;
 use super::refusals::{self, Refusal};
 use crate::error::Error;
 
-const SEARCH_INSTEAD: &str = "keep the text in an ordinary table and search it with LIKE, instr or REGEXP. Before an \
-    import, copy any text that only this table holds, then drop it and the triggers that write to it";
-
-const FTS5: Refusal = Refusal {
-    what: "FTS5",
-    why: "FTS5 full-text search is not supported",
-    instead: SEARCH_INSTEAD,
+const VOCABULARY: Refusal = Refusal {
+    what: "fts5vocab",
+    why: "fts5vocab tables are not supported",
+    instead: "count the rows with a term by MATCH, or read the vocabulary in a file from `tidegate restore --file`. \
+              Before an import, drop this table; it holds no data",
     ..refusals::VIRTUAL_TABLE
 };
 
 const FTS3: Refusal = Refusal {
     what: "FTS3, FTS4",
     why: "FTS3 and FTS4 full-text search is not supported",
-    instead: SEARCH_INSTEAD,
+    instead: "use FTS5. Before an import, copy the rows into an FTS5 table with INSERT ... SELECT and drop this one",
     ..refusals::VIRTUAL_TABLE
 };
 
@@ -41,7 +39,7 @@ pub(super) const WRITABLE_SCHEMA: Refusal = Refusal {
 };
 
 /// For the documentation.
-pub(super) const ALL: [Refusal; 5] = [FTS5, FTS3, RTREE, WRITABLE_SCHEMA, refusals::ATTACH];
+pub(super) const ALL: [Refusal; 5] = [VOCABULARY, FTS3, RTREE, WRITABLE_SCHEMA, refusals::ATTACH];
 
 /// The error for a CREATE VIRTUAL TABLE.
 pub(super) fn virtual_table(statement: &CreateVirtualTable) -> Error {
@@ -50,7 +48,7 @@ pub(super) fn virtual_table(statement: &CreateVirtualTable) -> Error {
         statement.module_name.as_str(),
     );
     match module.to_ascii_lowercase().as_str() {
-        "fts5" | "fts5vocab" => FTS5.refuse(table),
+        "fts5vocab" => VOCABULARY.refuse(table),
         "fts3" | "fts4" | "fts4aux" | "fts3tokenize" => FTS3.refuse(table),
         "rtree" | "rtree_i32" | "geopoly" => RTREE.refuse(table),
         _ => refusals::VIRTUAL_TABLE.refuse(&format!("{table}: module {module}")),

@@ -17,8 +17,9 @@ pub const REBUILD_TABLE: &str = "tidegate_rebuild";
 pub const OWN_TABLES: [&str; 3] = [DEFINITIONS_TABLE, MYSQL_REBUILD_TABLE, REBUILD_TABLE];
 
 /// The compile-time options of SQLite that are true of a node. Drivers ask for them to find out what they can use.
-pub const COMPILE_OPTIONS: [&str; 4] = [
+pub const COMPILE_OPTIONS: [&str; 5] = [
     "ENABLE_MATH_FUNCTIONS",
+    "ENABLE_FTS5",
     "OMIT_LOAD_EXTENSION",
     "SOUNDEX",
     "THREADSAFE=1",

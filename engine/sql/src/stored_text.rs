@@ -55,7 +55,8 @@ pub fn with_tables(sql: &str) -> Vec<(String, Vec<String>)> {
         .collect()
 }
 
-fn own_name_place(sql: &str) -> Option<Range<usize>> {
+/// Where that name stands, without its schema.
+pub fn own_name_place(sql: &str) -> Option<Range<usize>> {
     let mut words = words(sql).skip_while(|(kind, _)| {
         !matches!(kind, T::TK_TABLE | T::TK_INDEX | T::TK_VIEW | T::TK_TRIGGER)
     });

@@ -367,7 +367,7 @@ impl tc::InternalVirtualTableCursor for Cursor {
 }
 
 /// The way back, for what decides how a statement ends.
-fn to_core_error(error: Error) -> tc::LimboError {
+pub(super) fn to_core_error(error: Error) -> tc::LimboError {
     match error {
         Error::Interrupted => tc::LimboError::Interrupt,
         Error::Busy => tc::LimboError::Busy,

@@ -100,6 +100,11 @@ pub(super) fn note_draw() {
     playing(|playing| playing.unrecorded_draws += 1);
 }
 
+/// The statement was given something that no recording holds.
+pub(crate) fn note_unrecorded() {
+    playing(|playing| playing.recording.is_incomplete = true);
+}
+
 /// The value of `random()`.
 pub(super) fn random_number(fresh: i64) -> i64 {
     playing(|playing| playing.unrecorded_draws -= 1);

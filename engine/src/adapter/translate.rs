@@ -48,6 +48,11 @@ pub(super) fn to_core(value: ValueRef<'_>) -> tc::Result<tc::Value> {
     })
 }
 
+/// What `CAST(real AS TEXT)` gives.
+pub(crate) fn real_as_text(real: f64) -> String {
+    tc::Value::from_f64(real).to_string()
+}
+
 pub(super) fn not_utf8() -> Error {
     Error::Sql {
         code: "SQLITE_ERROR",
@@ -75,6 +80,7 @@ pub(super) fn from_core_error(error: tc::LimboError) -> Error {
         E::Corrupt(_) | E::NotADB => Error::Corrupt(message),
         E::TooBig | E::OutOfMemory => Error::TooLarge(message),
         E::CompletionError(_) => from_io_error(&message),
+        E::Constraint(_) if message.starts_with(OWN_CODE) => own_error(&message),
         E::Constraint(_) => Error::Sql {
             code: constraint_code(&message),
             message,
@@ -89,6 +95,21 @@ pub(super) fn from_core_error(error: tc::LimboError) -> Error {
         E::SchemaUpdated | E::SchemaConflict => sql("SQLITE_SCHEMA", message),
         _ => sql("SQLITE_ERROR", message),
     }
+}
+
+/// Marks the message of an error that passes through the engine as a constraint's, which keeps the transaction open.
+const OWN_CODE: char = '\u{1}';
+const OWN_CODES: [&str; 3] = ["SQLITE_ERROR", "SQLITE_CORRUPT_VTAB", "SQLITE_MISMATCH"];
+
+/// An error of a statement, in the form that gives the same one when it comes back from the engine.
+pub(super) fn to_statement_error(code: &str, message: &str) -> tc::LimboError {
+    tc::LimboError::Constraint(format!("{OWN_CODE}{code} {message}"))
+}
+
+fn own_error(marked: &str) -> Error {
+    let (code, message) = marked[1..].split_once(' ').unwrap_or_default();
+    let known = OWN_CODES.into_iter().find(|known| *known == code);
+    sql(known.unwrap_or(OWN_CODES[0]), message.to_owned())
 }
 
 pub(super) fn sql(code: &'static str, message: String) -> Error {

@@ -16,13 +16,16 @@ use crate::names;
 use crate::schema::table_info;
 use crate::schema::texts::Texts;
 use crate::schema::triggers::{self, Trigger};
+use crate::statement_gate::search::SearchTable;
 use crate::stored_text::{self, carried, print};
 use crate::value::Value;
 
 impl Database {
     /// Opens the file, creating it when absent. Statements can read the listings.
     pub fn open(path: &Path) -> Result<Self> {
-        Self::open_with(path, ALL.into_iter())
+        let database = Self::open_with(path, ALL.into_iter())?;
+        database.add_function(crate::search::function::SEARCH)?;
+        Ok(database)
     }
 }
 
@@ -161,12 +164,17 @@ fn schema(inside: &mut Inside) -> Rows {
                 "index" => names.index(name, table),
                 _ => names.table(name).to_owned(),
             };
+            let declared = text.as_deref().and_then(SearchTable::declared);
+            let root = match declared {
+                Some(_) => Value::Integer(0),
+                None => row.value(3)?,
+            };
             rows.push(vec![
                 kind.into(),
                 name.into(),
                 names.table(table).into(),
-                row.value(3)?,
-                text.map_or(Value::Null, Value::from),
+                root,
+                declared.or(text).map_or(Value::Null, Value::from),
             ]);
         }
         Ok(())
@@ -214,9 +222,26 @@ fn table_list(inside: &mut Inside, table: Option<&str>) -> Rows {
     });
     for row in &mut rows {
         let name = row[1].as_text().unwrap_or_default();
+        let kind = search_kind(inside, name)?;
         row[1] = names.table(name).into();
+        if let Some(kind) = kind {
+            row[2] = kind.into();
+        }
     }
     Ok(rows)
+}
+
+/// What SQLite calls an FTS5 table and its shadow tables.
+fn search_kind(inside: &mut Inside, name: &str) -> Result<Option<&'static str>> {
+    let mut search_table = |name: &str| -> Result<_> {
+        Ok((inside.stored_table(name)?).and_then(|text| SearchTable::of_text(&text)))
+    };
+    if search_table(name)?.is_some() {
+        return Ok(Some("virtual"));
+    }
+    let owner = search_table(name.rsplit_once('_').unwrap_or_default().0)?;
+    let owns = |owner: &SearchTable| owner.shadows().any(|shadow| owner.shadow(shadow) == name);
+    Ok(owner.filter(owns).map(|_| "shadow"))
 }
 
 fn table_columns(inside: &mut Inside, which: &str, table: &str) -> Rows {

@@ -33,6 +33,7 @@ use crate::store::staging::Staging;
 mod bad_text;
 mod contents;
 mod original;
+mod search;
 mod strings;
 
 pub use contents::{BrokenReference, TableCount};
@@ -191,6 +192,7 @@ fn examine(
         report.broken_references = contents::broken_references(&mut connection)?;
         spelling::fold_sequences(&mut connection)?;
         key_indexes::make_all(&mut connection)?;
+        search::complete(&mut connection, report)?;
     }
     drop(connection);
     match report.is_acceptable() {

@@ -48,6 +48,30 @@ pub(crate) fn drop_sequence_tables(pages: &mut Pages) -> Result<bool> {
     Ok(has_dropped)
 }
 
+/// Adds the root page of an empty table.
+pub(crate) fn new_root(pages: &mut Pages) -> Result<u32> {
+    let root = pages.append()?;
+    let spare = Vec::new();
+    Builder { pages, spare }.build(root, Vec::new())?;
+    Ok(root)
+}
+
+/// The root page in a row of the schema table.
+pub(crate) fn root_of(record: &[u8]) -> Result<u32> {
+    let root = Record::parse(record)?.integer(3);
+    root.and_then(|root| u32::try_from(root).ok())
+        .ok_or_else(malformed)
+}
+
+/// The row of the schema table for a table.
+pub(crate) fn table_record(name: &str, root: u32, sql: &str) -> Vec<u8> {
+    // Five columns, all NULL but for an integer of eight bytes.
+    let mut record = vec![6, 0, 0, 0, 6, 0];
+    record.extend(i64::from(root).to_be_bytes());
+    let record = Record::parse(&record).expect("a whole record");
+    record.with_texts(&[(0, "table"), (1, name), (2, name), (4, sql)])
+}
+
 /// Makes a tree from its leaves up.
 struct Builder<'p> {
     pages: &'p mut Pages,

@@ -10,6 +10,7 @@ use crate::error::{Error, Result};
 use crate::locking::table::{Claim, Mode, Name, Resource};
 use crate::log::COMMIT_RECORD;
 use crate::names;
+use crate::statement_gate::search::Shadow;
 use crate::threads::access::Table;
 use crate::threads::facts::Facts;
 use crate::value::ValueRef;
@@ -66,7 +67,7 @@ impl Touched {
         connection: &mut Connection,
         facts: &Facts,
     ) -> Result<Vec<Claim>> {
-        let mut claims = self.row_claims(Mode::Exclusive);
+        let mut claims = self.without_indexes(facts).row_claims(Mode::Exclusive);
         let has_keys = |table: &Table| !table.unique_keys.is_empty();
         self.read(connection, facts, has_keys, |table, _, row| {
             let keys = table.unique_keys.iter().enumerate();
@@ -80,7 +81,7 @@ impl Touched {
     /// Of which rows they are, and of what those hold now.
     pub(crate) fn digest(&self, connection: &mut Connection, facts: &Facts) -> Result<u128> {
         let mut digest = Xxh3::new();
-        for (table, id) in &self.0 {
+        for (table, id) in &self.without_indexes(facts).0 {
             add(&mut digest, ValueRef::Text(table.as_bytes()));
             add(&mut digest, ValueRef::Integer(*id));
         }
@@ -96,6 +97,23 @@ impl Touched {
         Ok(digest.digest128())
     }
 
+    /// The blocks of an FTS5 index follow from the rows that it indexes. When they are written, and which they are,
+    /// depends on other transactions, so they are neither locked nor compared.
+    fn without_indexes(&self, facts: &Facts) -> Self {
+        let is_index = |table: &str| {
+            let shadow = facts.of_gate().shadow_table(table);
+            shadow.is_some_and(|(_, shadow)| shadow != Shadow::Content)
+        };
+        let tables = self.0.chunk_by(|a, b| a.0 == b.0);
+        Self(
+            tables
+                .filter(|rows| !is_index(&rows[0].0))
+                .flatten()
+                .cloned()
+                .collect(),
+        )
+    }
+
     /// Reads those rows of the wanted tables that exist.
     fn read(
         &self,
@@ -104,7 +122,7 @@ impl Touched {
         is_wanted: impl Fn(&Table) -> bool,
         mut each: impl FnMut(&Table, i64, &Row<'_>),
     ) -> Result<()> {
-        for rows in self.0.chunk_by(|a, b| a.0 == b.0) {
+        for rows in self.without_indexes(facts).0.chunk_by(|a, b| a.0 == b.0) {
             let name = &rows[0].0;
             let Some(table) = Table::named(connection, facts, name)? else {
                 return Err(Error::Sql {

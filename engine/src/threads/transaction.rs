@@ -29,6 +29,7 @@ use crate::log::logged::Ledger;
 use crate::log::view::read_head;
 use crate::names;
 use crate::result::ResultSet;
+use crate::search;
 use crate::statement_gate::{self, BeginKind, Kind};
 use crate::stats::Family;
 use crate::store::set_foreign_keys;
@@ -466,6 +467,10 @@ impl<'a> Transaction<'a> {
             let head = read_head(&mut self.connection)?;
             self.shared.transactions.set_holds_snapshot(self.id, true);
             self.state.reading = Some(Reading { head, _pass: pass });
+        }
+        if self.is_writing() && statement.sql().contains(statement_gate::search::FUNCTION) {
+            let facts = self.facts.of_gate();
+            keys::undone_on_error(&mut self.connection, |c| search::queue::shorten(c, facts))?;
         }
         statement::run_waiting(&mut self.connection, statement, limits)
     }

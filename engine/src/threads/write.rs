@@ -17,7 +17,8 @@ use crate::log::logged::{self, Ledger};
 use crate::names;
 use crate::result::ResultSet;
 use crate::schema::key_indexes;
-use crate::statement_gate::{Kind, Limits, SessionValues};
+use crate::search::{self as fts, queue};
+use crate::statement_gate::{Kind, Limits, SessionValues, search};
 use crate::supervision::{stop_when_killed, supervise};
 use crate::threads::cancel::Reason;
 use crate::threads::dependents::Dependents;
@@ -76,6 +77,9 @@ fn run_and_note(
         }
         _ => {
             let schema = gate.facts.of_gate();
+            if sql.contains(search::FUNCTION) {
+                queue::shorten(connection, schema)?;
+            }
             let outcome = keys::run(connection, schema, statement, limits.time_max, attempt);
             if outcome.is_err() && may_have_kept(connection, sql) {
                 ledger.wrote(0, true);
@@ -87,7 +91,16 @@ fn run_and_note(
             (before, result)
         }
     };
-    let values = before.values_after(connection, statement, &result)?;
+    let mut values = before.values_after(connection, statement, &result)?;
+    if let Kind::Write(info) = &statement.inspected.kind
+        && let Some(table) = gate.facts.of_gate().search_table(&info.table)
+    {
+        let inserted = supervise(|| {
+            stop_when_killed(statement.cancel.clone());
+            queue::after_write(connection, table, result.changes)
+        })?;
+        values.last_insert_rowid = inserted.unwrap_or(statement.values.last_insert_rowid);
+    }
     result.rows_written = result.changes;
     result.last_insert_rowid = Some(values.last_insert_rowid);
     Ok(Reply { result, values })
@@ -115,7 +128,9 @@ fn run_once(
 /// Schema statements have no time limit, and go on when their client leaves. Only a kill stops them.
 fn change_schema(connection: &mut Connection, gate: Gate<'_>, statement: &Statement) -> Result<()> {
     stop_when_killed(statement.cancel.clone());
-    let outcome = run_schema_statement(connection, gate, statement);
+    let (facts, sql) = (gate.facts.of_gate(), statement.sql());
+    let run = |connection: &mut Connection| run_schema_statement(connection, gate, statement);
+    let outcome = fts::schema::around(connection, facts, gate.limits, sql, run);
     // Freeing a table's pages, or a sort, is one instruction of the engine. A kill during it undoes it all the same.
     match outcome {
         Ok(()) | Err(Error::Interrupted) if statement.cancel.is_killed() => {

@@ -40,7 +40,7 @@ async fn compile_options_agree_with_each_other() {
                   WHERE NOT sqlite_compileoption_used(compile_options)";
     assert_eq!(integer(&mut session, unused).await, 0);
     let sql = "SELECT sqlite_compileoption_used('sqlite_threadsafe'), \
-               sqlite_compileoption_used('ENABLE_FTS5'), sqlite_compileoption_used('ENABLE'), \
+               sqlite_compileoption_used('ENABLE_FTS4'), sqlite_compileoption_used('ENABLE'), \
                sqlite_compileoption_used(NULL), sqlite_compileoption_get(0), sqlite_compileoption_get(99)";
     let math = "ENABLE_MATH_FUNCTIONS".into();
     let expected = [1.into(), 0.into(), 0.into(), Value::Null, math, Value::Null];

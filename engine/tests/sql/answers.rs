@@ -686,7 +686,7 @@ fn pragmas_that_run_can_be_selected_from() {
             "SELECT name FROM pragma_collation_list() WHERE name = 'NOCASE'",
             1,
         ),
-        ("SELECT * FROM pragma_compile_options", 4),
+        ("SELECT * FROM pragma_compile_options", 5),
         ("SELECT * FROM pragma_foreign_key_check", 0),
         (
             "SELECT name FROM pragma_module_list WHERE name = 'json_each'",

@@ -8,6 +8,7 @@ use tidegate_engine::Value;
 use tidegate_engine::names::{quote, same};
 
 use super::client::{Client, Refusal};
+use super::dump_search::Shadows;
 use super::values::{literal, literals};
 use super::{Failure, ask, failure, print};
 
@@ -58,10 +59,17 @@ async fn dump_inside(client: &mut Client, table: Option<&str>) -> Result<(), Fai
     {
         return Err(Failure::failed(format!("no such table: {table}")));
     }
+    let shadows = Shadows::read(client).await?;
     let text = |value: &Value| value.as_text().unwrap_or_default().to_owned();
     for row in objects.rows.iter().filter(|row| text(&row[0]) == "table") {
-        print(&format!("{};\n", text(&row[2]))).await?;
-        rows(client, &text(&row[1])).await?;
+        let (name, sql) = (text(&row[1]), text(&row[2]));
+        if shadows.has(&name) {
+            continue;
+        }
+        print(&format!("{sql};\n")).await?;
+        if !sql.starts_with("CREATE VIRTUAL") || shadows.dump(client, &name).await? {
+            rows(client, &name).await?;
+        }
     }
     for row in objects.rows.iter().filter(|row| text(&row[0]) != "table") {
         print(&format!("{};\n", text(&row[2]))).await?;

@@ -6,6 +6,7 @@ mod completion;
 mod csv;
 mod dot;
 mod dump;
+mod dump_search;
 mod format;
 mod header;
 mod import;

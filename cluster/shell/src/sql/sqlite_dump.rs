@@ -63,7 +63,8 @@ pub fn without(tables: &[String]) -> String {
         _ => ("are virtual tables", "them"),
     };
     format!(
-        "{} {are} (FTS5, R-Tree and others), whose rows a node does not keep. In a copy of the \
+        "{} {are} (FTS5, R-Tree and others), which such a dump cannot create. For FTS5, use \
+         `tidegate import` with the file itself. Otherwise, in a copy of the \
          database put the rows into an ordinary table (CREATE TABLE {first}_rows AS SELECT * FROM \
          {first}), drop {them} and the triggers that write to {them}, and dump that copy",
         names.join(", ")

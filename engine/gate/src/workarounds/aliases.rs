@@ -13,7 +13,7 @@ use crate::names;
 use crate::walk::{self, Visitor};
 
 /// Gives a name to each subquery in FROM that has none, so that its columns can be named.
-pub(super) fn name_sources(core: &mut OneSelect, depth: usize) {
+pub(crate) fn name_sources(core: &mut OneSelect, depth: usize) {
     let OneSelect::Select {
         from: Some(from), ..
     } = core

@@ -16,11 +16,11 @@ use crate::schema_facts::key;
 use crate::types::{Affinity, ColumnType};
 
 /// The columns of a table or SELECT, where they are known.
-pub(super) type Columns = Option<Rc<[Column]>>;
+pub(crate) type Columns = Option<Rc<[Column]>>;
 
 /// A column under the name it has at this place.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Column {
+pub(crate) struct Column {
     pub name: String,
     pub kind: ColumnType,
     /// It is made by a subquery, and the engine does not know its type.

@@ -41,7 +41,7 @@
 //! without its file.
 
 mod aggregates;
-mod aliases;
+pub(super) mod aliases;
 mod arrows;
 mod columns;
 mod comparisons;
@@ -56,19 +56,19 @@ mod left_joins;
 mod lent_tables;
 mod no_hash_join;
 mod pairs;
-mod parsed;
+pub(super) mod parsed;
 pub(super) mod planner;
 mod read_twice;
 mod renaming;
 mod returned_subqueries;
 mod right_joins;
-mod scope;
+pub(super) mod scope;
 mod subqueries_beside_in;
 mod suspects;
 mod table_functions;
 mod trigger_rows;
 mod uncounted_columns;
-mod views;
+pub(super) mod views;
 mod window_names;
 
 use turso_parser::ast::*;

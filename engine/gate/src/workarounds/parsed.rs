@@ -18,7 +18,7 @@ pub(super) fn expr_of(text: &str) -> Result<Expr> {
 }
 
 /// A SELECT by its text.
-pub(super) fn select_of(text: &str) -> Result<Select> {
+pub(crate) fn select_of(text: &str) -> Result<Select> {
     match parse(text)? {
         Stmt::Select(select) => Ok(select),
         _ => Err(too_long()),

@@ -19,7 +19,7 @@ use crate::walk::{self, Visitor};
 
 /// A table, view or subquery of a FROM clause.
 #[derive(Debug, Clone)]
-pub(super) struct Source {
+pub(crate) struct Source {
     /// What stands before its columns; empty when it has no name.
     pub name: String,
     /// The table of the schema that it is.
@@ -37,7 +37,7 @@ pub(super) struct Source {
 
 /// What a name means.
 #[derive(Debug, Clone)]
-pub(super) struct Found {
+pub(crate) struct Found {
     /// The FROM clause, from the outermost.
     pub frame: usize,
     /// The source in it.
@@ -64,7 +64,7 @@ enum State {
 }
 
 /// What can be named at a place.
-pub(super) struct Scope<'f> {
+pub(crate) struct Scope<'f> {
     pub facts: &'f SchemaFacts,
     with_tables: Vec<WithTable>,
     frames: Vec<Vec<Source>>,

@@ -39,7 +39,7 @@ impl Visitor for ViewSigns {
 }
 
 /// Puts SELECTs in the place of such views.
-pub(super) fn write_out(clause: &mut FromClause, scope: &Scope<'_>) -> Result<bool> {
+pub(crate) fn write_out(clause: &mut FromClause, scope: &Scope<'_>) -> Result<bool> {
     let mut changed = false;
     let outside = scope.depth() - 1;
     for source in walk::sources(clause) {

@@ -187,7 +187,7 @@ fn what_the_engine_does_not_replicate_is_refused_with_its_reason() {
             "CREATE TABLE t(a, b GENERATED ALWAYS AS (a) STORED)",
             "generated_column",
         ),
-        ("CREATE VIRTUAL TABLE t USING fts5(a)", "virtual_table"),
+        ("CREATE VIRTUAL TABLE t USING fts4(a)", "virtual_table"),
         (
             "CREATE MATERIALIZED VIEW v AS SELECT 1",
             "materialized_view",

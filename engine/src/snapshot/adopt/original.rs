@@ -104,6 +104,7 @@ impl Original {
         facts::settle(&file)?;
         if Header::read(&file)?.is_some_and(|header| header_objections(&header).is_empty()) {
             drop_sequence_tables(copy)?;
+            super::search::put_stand_ins(copy)?;
         }
         Ok(Copied {
             path: copy.to_owned(),
@@ -212,6 +213,7 @@ fn schema_objections(rows: &[SchemaRow]) -> Vec<Objection> {
             objections.push(object(&row.name, "collation", &message));
         }
     }
+    objections.extend(super::search::objections(&texts));
     objections.extend(without_shadows(SchemaFacts::from_texts(texts).objections()));
     objections
 }

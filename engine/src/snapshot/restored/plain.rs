@@ -16,6 +16,7 @@ use crate::names;
 use crate::schema::texts::Texts;
 use crate::schema::triggers;
 use crate::sqlite_file::{Pages, Record, SCHEMA_ROOT, rewrite, schema_row, tree};
+use crate::statement_gate::search::SearchTable;
 use crate::stored_text::own_name;
 
 /// Where the header says twice whether there is a write-ahead log, and how it says no.
@@ -86,6 +87,11 @@ fn spell(path: &Path, names: &Names, declared: &Texts) -> Result<()> {
             "trigger" => sql.as_deref().and_then(own_name).unwrap_or(row.name),
             _ => names.table(&row.name).to_owned(),
         };
+        if let Some(declared) = sql.as_deref().and_then(SearchTable::declared) {
+            pages.free(rewrite::root_of(&record)?)?;
+            spelled.push((rowid, rewrite::table_record(&name, 0, &declared)));
+            continue;
+        }
         let mut texts = vec![(1, name.as_str()), (2, names.table(&row.table))];
         texts.extend(sql.as_deref().map(|sql| (4, sql)));
         spelled.push((rowid, Record::parse(&record)?.with_texts(&texts)));

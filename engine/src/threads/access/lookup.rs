@@ -13,7 +13,7 @@ use crate::locking::rewrite::with_reserved_ids;
 use crate::locking::table::Name;
 use crate::names;
 use crate::schema::table_shape;
-use crate::statement_gate::Kind;
+use crate::statement_gate::{Kind, search};
 use crate::stored_text::{unquoted, words};
 use crate::threads::facts::Facts;
 use crate::threads::keys;
@@ -72,7 +72,20 @@ impl Access {
         };
         let is_sequences = |page| roots.get(page).is_some_and(|table| &**table == SEQUENCES);
         let reads_catalog = program.read.iter().any(is_sequences) || asks_about_the_file(sql);
-        let (written, mut read) = (tables(&program.written), tables(&program.read));
+        let (mut written, mut read) = (tables(&program.written), tables(&program.read));
+        // An FTS5 table is locked under its own name: by what fills its queue, and by every search.
+        for table in facts.of_gate().search_tables() {
+            let is_queue = |page| {
+                roots
+                    .get(page)
+                    .is_some_and(|found| **found == table.queue())
+            };
+            if program.written.iter().any(is_queue) {
+                written.push(table.name.as_str().into());
+            } else if sql.contains(search::FUNCTION) && sql.contains(&names::literal(&table.name)) {
+                read.push(table.name.as_str().into());
+            }
+        }
         read.retain(|table| !written.contains(table));
         Ok(Self {
             read,
@@ -149,6 +162,10 @@ impl Table {
         let Kind::Write(info) = &known.kind else {
             return Ok(None);
         };
+        if facts.of_gate().search_table(&info.table).is_some() {
+            // The statement writes to its queue.
+            return Ok(None);
+        }
         let is_own_text = sql == known.sql;
         if let Some(insert) = known.insert.get().filter(|_| is_own_text) {
             return Ok(insert.clone());

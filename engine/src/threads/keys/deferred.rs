@@ -33,6 +33,7 @@ pub(crate) fn commit(
     shared: &Shared,
     time_max: Duration,
 ) -> Result<Seq, CommitFailure> {
+    crate::search::queue::index_all(connection, facts).map_err(CommitFailure::NotTried)?;
     if !connection.has_foreign_keys() {
         return commit::commit(connection, ledger, shared);
     }

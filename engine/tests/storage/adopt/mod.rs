@@ -157,7 +157,7 @@ const OBJECTIONABLE: [(&str, &str, &str); 15] = [
         "virtual_table",
     ),
     (
-        "CREATE VIRTUAL TABLE t USING fts5 (a)",
+        "CREATE VIRTUAL TABLE t USING fts5 (a, content = '', contentless_delete = 1)",
         "t",
         "virtual_table",
     ),
@@ -252,7 +252,8 @@ fn all_objections_are_listed_at_once_and_nothing_is_taken() {
 
 #[test]
 fn no_objection_hides_another() {
-    let schema = "CREATE VIRTUAL TABLE f USING fts5 (a); CREATE VIRTUAL TABLE g USING fts4 (a);
+    let schema = "CREATE VIRTUAL TABLE f USING fts5 (a, content = '', contentless_delete = 1);
+        CREATE VIRTUAL TABLE g USING fts4 (a);
         CREATE VIRTUAL TABLE r USING rtree (id, a, b);
         CREATE TABLE f_mine (a PRIMARY KEY, b UNIQUE ON CONFLICT REPLACE) WITHOUT ROWID;
         CREATE TABLE t (a, b COLLATE nocase); INSERT INTO t VALUES (1, CAST(x'ff' AS TEXT));
@@ -274,7 +275,7 @@ fn no_objection_hides_another() {
     assert_eq!(reasons(&report), [&header, &of_schema[..], &rows].concat());
     let words = [
         "unicase",
-        "FTS5",
+        "contentless_delete",
         "FTS4",
         "R-Tree",
         "ON CONFLICT REPLACE",

@@ -1,0 +1,242 @@
+//! FTS5 tables (ADR 220).
+//!
+//! The engine has no FTS5, and would not capture what a virtual table stores. So an FTS5 table is stored as FTS5's own
+//! shadow tables, and statements that name it are rewritten.
+//!
+//! | file | what |
+//! |---|---|
+//! | `table` | the objects that an FTS5 table is stored as |
+//! | `reads` | a table in FROM becomes its content table, or a call of the search function |
+//! | `sources` | one such table while its SELECT is rewritten |
+//! | `joins` | `*`, USING and NATURAL, which depend on the names of columns |
+//! | `writes` | INSERT, UPDATE and DELETE go to the content table or to the queue |
+//! | `plan` | what the search function is asked for |
+
+mod joins;
+mod plan;
+mod reads;
+mod sources;
+mod table;
+mod writes;
+
+use std::collections::BTreeMap;
+
+use turso_parser::ast::*;
+
+use crate::error::Result;
+use crate::schema_facts::{SchemaFacts, key};
+use crate::syntax::sql_error;
+use crate::walk::{self, Visitor};
+use crate::workarounds::parsed::select_of;
+use crate::{names, objects, refusals};
+
+pub use plan::{FUNCTION, Output, Plan, ROW_ID, SLOTS, Term, slot_name};
+pub use table::{Entry, QUEUE_PREFIX, SearchTable, Shadow, from_library};
+
+/// The auxiliary functions of FTS5, which exist only beside a MATCH.
+pub(crate) fn is_auxiliary_function(name: &str) -> bool {
+    let known = ["bm25", "highlight", "snippet"];
+    known.iter().any(|known| names::same(known, name))
+}
+
+/// Refuses schema statements that would break an FTS5 table, and turns its creation into that of its stand-in.
+/// Gives the text of that.
+pub(crate) fn settle(
+    statement: &mut Stmt,
+    text: &str,
+    facts: &SchemaFacts,
+) -> Result<Option<String>> {
+    let (table, refusal) = match &*statement {
+        Stmt::CreateVirtualTable(create) if names::same(create.module_name.as_str(), "fts5") => {
+            objects::check_new_object(&create.tbl_name)?;
+            let stand_in = SearchTable::stand_in(text)?;
+            *statement = crate::parse(&stand_in)?;
+            return Ok(Some(stand_in));
+        }
+        Stmt::CreateTable { .. } if SearchTable::of_stand_in(statement).is_some() => {
+            return Err(refusals::INTERNAL_TABLE.refuse(table::MARK));
+        }
+        Stmt::DropTable { tbl_name, .. } => (&tbl_name.name, None),
+        Stmt::AlterTable(AlterTable { name, body }) => match body {
+            AlterTableBody::RenameTo(_) => (&name.name, None),
+            _ => (&name.name, Some("virtual tables may not be altered")),
+        },
+        Stmt::CreateIndex { tbl_name, .. } => (tbl_name, Some("virtual tables may not be indexed")),
+        Stmt::CreateTrigger { tbl_name, .. } => (
+            &tbl_name.name,
+            Some("cannot create triggers on virtual tables"),
+        ),
+        _ => return Ok(None),
+    };
+    if facts.shadow_table(table.as_str()).is_some() {
+        return Err(refusals::SHADOW_TABLE.refuse(table.as_str()));
+    }
+    match refusal.filter(|_| facts.search_table(table.as_str()).is_some()) {
+        Some(message) => Err(sql_error(message.to_owned())),
+        None => Ok(None),
+    }
+}
+
+/// Refuses a client's write to a shadow table. A table without its own content can only be loaded from the blocks of its
+/// index, so a dump may replace those.
+pub(crate) fn check_write(table: &str, replaces: bool, facts: &SchemaFacts) -> Result<()> {
+    match facts.shadow_table(table) {
+        Some((owner, _)) if !replaces || owner.has_content() => {
+            Err(refusals::SHADOW_TABLE.refuse(table))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Rewrites a statement or trigger that names FTS5 tables. Says whether it changed anything.
+pub(crate) fn rewrite(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
+    if facts.searches.is_empty() {
+        return Ok(false);
+    }
+    let mut parameters = Parameters::default();
+    walk::statement(statement, &mut parameters)?;
+    let mut pass = reads::Pass::new(facts);
+    writes::statement(statement, &mut pass)?;
+    if pass.changed {
+        parameters.keep_order(statement)?;
+    }
+    Ok(pass.changed)
+}
+
+/// The same for the SELECT of a CREATE TABLE AS.
+pub(crate) fn rewrite_select(select: &mut Select, facts: &SchemaFacts) -> Result<bool> {
+    let mut pass = reads::Pass::new(facts);
+    if !facts.searches.is_empty() {
+        walk::select(select, &mut pass)?;
+    }
+    Ok(pass.changed)
+}
+
+/// The content table that a rewritten write goes to.
+pub(crate) fn written_table(statement: &Stmt) -> Option<&str> {
+    let name = match statement {
+        Stmt::Insert { tbl_name, .. } | Stmt::Delete { tbl_name, .. } => tbl_name,
+        Stmt::Update(update) => &update.tbl_name,
+        _ => return None,
+    };
+    Some(name.name.as_str()).filter(|name| !names::is_internal(name))
+}
+
+/// True for a stored trigger that [`rewrite`] gave names which clients may not use. It was checked before that.
+pub(crate) fn has_internal_names(statement: &Stmt) -> bool {
+    let is_ours = |word: &str| word.starts_with(QUEUE_PREFIX) || word == FUNCTION;
+    matches!(statement, Stmt::CreateTrigger { .. }) && {
+        let text = statement.to_string();
+        let mut words = crate::stored_text::words(&text);
+        words.any(|(_, place)| is_ours(text[place].trim_matches('"')))
+    }
+}
+
+impl SchemaFacts {
+    /// The FTS5 table of this name.
+    pub fn search_table(&self, name: &str) -> Option<&SearchTable> {
+        match self.searches.is_empty() {
+            true => None,
+            false => self.searches.get(&key(name)),
+        }
+    }
+
+    /// All FTS5 tables.
+    pub fn search_tables(&self) -> impl Iterator<Item = &SearchTable> {
+        self.searches.values()
+    }
+
+    /// The FTS5 table that this one is a shadow table of.
+    pub fn shadow_table(&self, name: &str) -> Option<(&SearchTable, Shadow)> {
+        let (owner, suffix) = name.rsplit_once('_')?;
+        let owner = self.search_table(owner)?;
+        let mut shadows = owner.shadows();
+        let shadow = shadows.find(|shadow| names::same(shadow.suffix(), suffix))?;
+        Some((owner, shadow))
+    }
+
+    /// True for an FTS5 table, and for a view that reads one.
+    pub fn is_searched(&self, name: &str) -> bool {
+        !self.searches.is_empty()
+            && (self.search_table(name).is_some() || self.search_views.contains(&key(name)))
+    }
+
+    /// Follows a schema statement.
+    pub(crate) fn note_search(&mut self, statement: &Stmt) {
+        match statement {
+            Stmt::CreateTable { tbl_name, .. } if self.table(tbl_name.name.as_str()).is_none() => {
+                let table = SearchTable::of_stand_in(statement).and_then(Result::ok);
+                (self.searches).extend(table.map(|table| (table.name.clone(), table)));
+            }
+            Stmt::DropTable { tbl_name, .. } => {
+                self.searches.remove(&key(tbl_name.name.as_str()));
+            }
+            Stmt::AlterTable(AlterTable {
+                name,
+                body: AlterTableBody::RenameTo(new),
+            }) => {
+                let old = self.searches.remove(&key(name.name.as_str()));
+                let table = old.and_then(|old| SearchTable::new(new.as_str(), &old.using).ok());
+                (self.searches).extend(table.map(|table| (table.name.clone(), table)));
+            }
+            _ => {}
+        }
+    }
+
+    /// Finds the views that read FTS5 tables. Statements hold their SELECT in place of their name.
+    pub(crate) fn settle_search_views(&mut self) {
+        while !self.searches.is_empty() {
+            let is_new = |view: &&String| {
+                !self.search_views.contains(*view)
+                    && self.read_by_view(view).any(|read| self.is_searched(read))
+            };
+            let found: Vec<String> = self.views.keys().filter(is_new).cloned().collect();
+            if found.is_empty() {
+                return;
+            }
+            self.writes_out = true;
+            for name in found {
+                (self.views.entry(name.clone())).and_modify(|view| view.is_written_out = true);
+                self.search_views.insert(name);
+            }
+        }
+    }
+}
+
+/// The parameters of a statement, by their numbers.
+#[derive(Default)]
+struct Parameters(BTreeMap<u32, Variable>);
+
+impl Visitor for Parameters {
+    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        if let Expr::Variable(variable) = expr {
+            self.0.insert(variable.index.get(), variable.clone());
+        }
+        Ok(())
+    }
+}
+
+impl Parameters {
+    /// A named parameter is numbered where it first appears, and clients may bind it by that number. Rewriting moves
+    /// expressions, so all parameters appear once more at the start, in a WITH table that nothing reads.
+    fn keep_order(self, statement: &mut Stmt) -> Result<()> {
+        if self.0.len() < 2 || self.0.values().all(|variable| variable.name.is_none()) {
+            return Ok(());
+        }
+        let with = match statement {
+            Stmt::Select(Select { with, .. })
+            | Stmt::Insert { with, .. }
+            | Stmt::Delete { with, .. } => with,
+            Stmt::Update(update) => &mut update.with,
+            _ => return Ok(()),
+        };
+        let all = self.0.into_values().map(|v| Expr::Variable(v).to_string());
+        let all = all.collect::<Vec<_>>().join(", ");
+        let text = format!("WITH \"~parameters\" AS (SELECT NULL IN ({all})) SELECT 1");
+        match (with, select_of(&text)?.with) {
+            (Some(with), Some(first)) => drop(with.ctes.splice(..0, first.ctes)),
+            (with, first) => *with = first,
+        }
+        Ok(())
+    }
+}

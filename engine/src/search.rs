@@ -1,0 +1,18 @@
+//! FTS5 tables: their index, kept in ordinary rows (ADR 220).
+//!
+//! The gate rewrites the statements that name an FTS5 table (`statement_gate::search`), and `tidegate-fts` knows the
+//! format. Here the two meet the engine.
+//!
+//! | file | what |
+//! |---|---|
+//! | `shadows` | the shadow tables as the library's storage |
+//! | `queue` | changes that wait for the index, and the commands |
+//! | `function` | the table function that searches |
+//! | `schema` | CREATE, DROP and RENAME, and the triggers that name a table |
+//!
+//! Only the primary writes an index. Its blocks are captured, shipped, compared and backed up like all other rows.
+
+pub(crate) mod function;
+pub(crate) mod queue;
+pub(crate) mod schema;
+mod shadows;

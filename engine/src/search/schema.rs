@@ -1,0 +1,179 @@
+//! CREATE, DROP and RENAME of an FTS5 table, as several logged statements on ordinary tables.
+//!
+//! A trigger that names an FTS5 table is stored rewritten for that table's declaration. So it is rewritten anew
+//! whenever a name may have changed its meaning, and has its declared form while the engine renames something in it.
+
+use turso_parser::ast::{AlterTable, AlterTableBody, Stmt};
+
+use super::queue;
+use crate::adapter::Connection;
+use crate::ddl::parse_one;
+use crate::error::{Error, Result};
+use crate::log::logged;
+use crate::names;
+use crate::schema::triggers;
+use crate::statement_gate::search::{FUNCTION, QUEUE_PREFIX, SearchTable, Shadow};
+use crate::statement_gate::{self, Limits, SchemaFacts};
+use crate::stored_text::{carried, print, unquoted, words};
+
+/// Runs one schema statement: a logged one, or one of an import.
+pub(crate) type Run = fn(&mut Connection, &str) -> Result<()>;
+
+const LOGGED: Run = |connection, sql| logged::run_ddl(connection, sql).map(drop);
+
+/// Has `run` run a client's schema statement, and does what FTS5 tables need around it. After an error, roll back.
+pub(crate) fn around(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    limits: &Limits,
+    sql: &str,
+    run: impl FnOnce(&mut Connection) -> Result<()>,
+) -> Result<()> {
+    let statement = parse_one(sql)?;
+    let created = SearchTable::of_stand_in(&statement).transpose()?;
+    if created.is_none() && facts.search_tables().next().is_none() {
+        return run(connection);
+    }
+    let version = connection.schema_version()?;
+    let mut triggers = Triggers {
+        before: facts,
+        run: LOGGED,
+    };
+    match &statement {
+        Stmt::CreateTable { tbl_name, .. } => {
+            run(connection)?;
+            match created {
+                Some(table) if connection.schema_version()? != version => {
+                    create(connection, &table, tbl_name.name.as_str())?;
+                }
+                _ => return Ok(()),
+            }
+        }
+        Stmt::DropTable { tbl_name, .. } => {
+            run(connection)?;
+            let Some(table) = facts.search_table(tbl_name.name.as_str()) else {
+                return Ok(());
+            };
+            let shadows = table.shadows().map(|shadow| table.shadow(shadow));
+            let shadows =
+                shadows.map(|name| format!("DROP TABLE IF EXISTS {}", names::quote(&name)));
+            for sql in table.drop_queue().into_iter().chain(shadows) {
+                LOGGED(connection, &sql)?;
+            }
+        }
+        Stmt::AlterTable(alter) if !matches!(alter.body, AlterTableBody::AddColumn(_)) => {
+            triggers.store(connection, facts, |declared| Ok(declared.to_owned()))?;
+            run(connection)?;
+            rename(connection, facts, alter)?;
+        }
+        Stmt::CreateView { .. } | Stmt::DropView { .. } => run(connection)?,
+        _ => return run(connection),
+    }
+    triggers.rewrite(connection, limits)
+}
+
+/// Gives the FTS5 tables of an imported file their queues, and rewrites its triggers.
+pub(crate) fn adopt(connection: &mut Connection, facts: &SchemaFacts, run: Run) -> Result<()> {
+    for sql in facts.search_tables().flat_map(SearchTable::create_queue) {
+        run(connection, &sql)?;
+    }
+    Triggers { before: facts, run }.rewrite(connection, &Limits::default())
+}
+
+/// Its stand-in exists already.
+fn create(connection: &mut Connection, table: &SearchTable, spelled: &str) -> Result<()> {
+    let shadows = table.shadows().map(|s| table.create_shadow(spelled, s));
+    for sql in shadows.chain(table.create_queue()) {
+        LOGGED(connection, &sql)?;
+    }
+    let into = |shadow| {
+        format!(
+            "INSERT INTO {} VALUES (?, ?)",
+            names::quote(&table.shadow(shadow))
+        )
+    };
+    for (id, block) in tidegate_fts::initial_blocks() {
+        connection.execute(&into(Shadow::Data), &[id.into(), block.into()])?;
+    }
+    let version = ["version".into(), tidegate_fts::FORMAT_VERSION.into()];
+    connection
+        .execute(&into(Shadow::Config), &version)
+        .map(drop)
+}
+
+/// Lets the other objects of an FTS5 table follow its stand-in, if that is what was renamed.
+fn rename(connection: &mut Connection, facts: &SchemaFacts, alter: &AlterTable) -> Result<()> {
+    let (Some(old), AlterTableBody::RenameTo(name)) =
+        (facts.search_table(alter.name.name.as_str()), &alter.body)
+    else {
+        return Ok(());
+    };
+    let new = SearchTable::new(name.as_str(), &old.using)?;
+    if queue::length(connection, old)? > 0 {
+        queue::index(connection, old)?;
+    }
+    let shadows = old.shadows().map(|shadow| {
+        let to = names::quote(&format!("{}_{}", name.as_str(), shadow.suffix()));
+        format!(
+            "ALTER TABLE {} RENAME TO {to}",
+            names::quote(&old.shadow(shadow))
+        )
+    });
+    let mut all = (old.drop_queue().into_iter().chain(shadows)).chain(new.create_queue());
+    all.try_for_each(|sql| LOGGED(connection, &sql))
+}
+
+/// The triggers that name an FTS5 table, or a view that reads one.
+struct Triggers<'f> {
+    /// From before the statement.
+    before: &'f SchemaFacts,
+    run: Run,
+}
+
+impl Triggers<'_> {
+    /// Stores each as it would be stored if it were created now.
+    fn rewrite(&mut self, connection: &mut Connection, limits: &Limits) -> Result<()> {
+        let facts = SchemaFacts::read(connection)?;
+        self.store(connection, &facts, |declared| {
+            statement_gate::inspect(declared, &facts, limits).map(|inspected| inspected.sql)
+        })
+    }
+
+    /// Stores each in the form that `form` gives for its declared text. Triggers fire in the order of their creation,
+    /// so all behind one that changes are created again too.
+    fn store(
+        &mut self,
+        connection: &mut Connection,
+        facts: &SchemaFacts,
+        form: impl Fn(&str) -> Result<String>,
+    ) -> Result<()> {
+        let mut again = Vec::new();
+        for trigger in triggers::live_triggers(connection)? {
+            let declared = carried::declared(&trigger.sql);
+            let mut all_names = words(&declared).map(|(_, place)| unquoted(&declared[place]));
+            let is_affected = !names::is_auxiliary(&trigger.name)
+                && (all_names
+                    .any(|name| facts.is_searched(&name) || self.before.is_searched(&name))
+                    || [FUNCTION, QUEUE_PREFIX]
+                        .iter()
+                        .any(|ours| trigger.sql.contains(ours)));
+            let sql = match is_affected {
+                true => form(&declared).map_err(|error| in_trigger(&trigger.name, &error))?,
+                false => trigger.sql.clone(),
+            };
+            if !again.is_empty() || print::normal_form(&sql) != print::normal_form(&trigger.sql) {
+                again.push((trigger.name, sql));
+            }
+        }
+        for (name, _) in &again {
+            (self.run)(connection, &format!("DROP TRIGGER {}", names::quote(name)))?;
+        }
+        (again.iter()).try_for_each(|(_, sql)| (self.run)(connection, sql))
+    }
+}
+
+fn in_trigger(trigger: &str, error: &Error) -> Error {
+    queue::failed(format!(
+        "error in trigger {trigger}: {error}; nothing was changed. Drop the trigger first, and create it again afterwards"
+    ))
+}
