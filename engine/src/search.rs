@@ -9,6 +9,7 @@
 //! | `queue` | changes that wait for the index, and the commands |
 //! | `function` | the table function that searches |
 //! | `schema` | CREATE, DROP and RENAME, and the triggers that name a table |
+//! | `words` | the tables behind MySQL's FULLTEXT keys |
 //!
 //! Only the primary writes an index. Its blocks are captured, shipped, compared and backed up like all other rows.
 
@@ -16,3 +17,4 @@ pub(crate) mod function;
 pub(crate) mod queue;
 pub(crate) mod schema;
 mod shadows;
+mod words;

@@ -69,6 +69,7 @@ impl<'f> Inspector<'f> {
         if self.place == Place::Statement && name == forms::KEY_FUNCTION && arguments == 2 {
             return Ok(());
         }
+        self.searches |= !self.facts.searches.is_empty() && search::is_match(name);
         if search::is_auxiliary_function(name) {
             return Ok(());
         }

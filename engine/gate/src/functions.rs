@@ -167,7 +167,7 @@ const MYSQL: &str = "\
     mysql_json_remove mysql_json_set mysql_json_type mysql_json_unquote mysql_json_valid \
     mysql_key mysql_key_nullif mysql_keyed \
     mysql_last_day mysql_like mysql_locate mysql_lower mysql_makedate mysql_match \
-    mysql_match_counts mysql_match_rank mysql_match_words mysql_md5 \
+    mysql_match_any mysql_match_counts mysql_match_query mysql_match_rank mysql_match_words mysql_md5 \
     mysql_microsecond mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted \
     mysql_number mysql_pad \
     mysql_quarter mysql_quote mysql_regexp mysql_regexp_instr mysql_regexp_like mysql_regexp_replace \

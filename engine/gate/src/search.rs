@@ -10,6 +10,7 @@
 //! | `sources` | one such table while its SELECT is rewritten |
 //! | `joins` | `*`, USING and NATURAL, which depend on the names of columns |
 //! | `writes` | INSERT, UPDATE and DELETE go to the content table or to the queue |
+//! | `words` | the indexes behind MySQL's FULLTEXT keys |
 //! | `plan` | what the search function is asked for |
 
 mod joins;
@@ -17,6 +18,7 @@ mod plan;
 mod reads;
 mod sources;
 mod table;
+mod words;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -32,6 +34,8 @@ use crate::{names, objects, refusals};
 
 pub use plan::{FUNCTION, Output, Plan, ROW_ID, SLOTS, Term, slot_name};
 pub use table::{Entry, QUEUE_PREFIX, SearchTable, Shadow, from_library};
+pub(crate) use words::is_match;
+pub use words::{WORDS_PREFIX, words_declaration};
 
 /// The auxiliary functions of FTS5, which exist only beside a MATCH.
 pub(crate) fn is_auxiliary_function(name: &str) -> bool {

@@ -44,6 +44,7 @@ use tidegate_sql::value;
 pub use decimals::Sum;
 pub use definition::{Function, MANY, Outcome};
 use definition::{TEXT_MAX, function, too_large, unless_null};
+pub use search::indexed_words;
 
 /// All of them.
 pub fn all() -> impl Iterator<Item = &'static Function> {

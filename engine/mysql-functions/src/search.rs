@@ -33,7 +33,18 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Value::Integer(i64::from(finds(terms, texts)))
         })
     }),
-    // The same arguments. Gives the numbers of the ranked words that the row has.
+    // The same arguments. True when the row has one of the ranked words.
+    function("mysql_match_any", (3, MANY), |a| {
+        with_search(a, |terms, texts| {
+            let mut words = ranked(terms).into_iter();
+            Value::Integer(words.any(|word| occurrences(word, texts) > 0).into())
+        })
+    }),
+    // mysql_match_query(wanted, has_operators, for_any): what the index of a key is asked
+    function("mysql_match_query", (3, 3), |a| {
+        with_search(&a[..2], |terms, _| query(terms, integer(&a[2]) == Some(1)))
+    }),
+    // The arguments of mysql_match. Gives the numbers of the ranked words that the row has.
     function("mysql_match_words", (3, MANY), |a| {
         with_search(a, |terms, texts| {
             let found = ranked(terms).into_iter().enumerate();
@@ -41,11 +52,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Value::Text(Vec::from_iter(found.map(|(at, _)| at.to_string())).join(" "))
         })
     }),
-    // Of those results for all rows, joined by commas: the number of rows, then that of the rows with each word.
-    function("mysql_match_counts", (1, 1), |a| {
-        let mut counts = vec![0_u64];
+    // Of those results, joined by commas, and the number of all rows: that number, then that of the rows with each word.
+    function("mysql_match_counts", (2, 2), |a| {
+        let mut counts = vec![integer(&a[1]).unwrap_or(0).unsigned_abs()];
         for row in text(&a[0]).unwrap_or_default().split(',') {
-            counts[0] += 1;
             for word in row.split(' ').filter_map(|word| word.parse::<u8>().ok()) {
                 let at = usize::from(word) + 1;
                 counts.resize(counts.len().max(at + 1), 0);
@@ -70,6 +80,41 @@ pub(super) const FUNCTIONS: &[Function] = &[
         })
     }),
 ];
+
+/// The words of a value that can be found, between spaces.
+pub fn indexed_words(value: &Value) -> String {
+    let mut words = words(&text(value).unwrap_or_default());
+    words.retain(|word| is_known(word));
+    words.join(" ")
+}
+
+/// An FTS5 query over [`indexed_words`] that finds at least the rows that the search finds, or `for_any` those with one
+/// of its ranked words. NULL where that takes too many words.
+fn query(terms: &[Term], for_any: bool) -> Value {
+    let required = terms.iter().filter(|term| term.0 == Sign::Must && !for_any);
+    let required = required.flat_map(|(_, wanted)| match wanted {
+        Wanted::Word(word) => vec![(word.as_str(), false)],
+        Wanted::Beginning(word) => vec![(word.as_str(), true)],
+        Wanted::Phrase(words) => words.iter().map(|word| (word.as_str(), false)).collect(),
+        Wanted::Group(_) => Vec::new(),
+    });
+    let is_indexed = |(word, is_beginning): &(&str, bool)| *is_beginning || is_known(word);
+    let (words, operator) = match Vec::from_iter(required.filter(is_indexed).take(RANKED_MAX)) {
+        required if !required.is_empty() => (required, " AND "),
+        _ => match ranked(terms) {
+            all if all.len() >= RANKED_MAX => return Value::Null,
+            all => (all.into_iter().filter(is_indexed).collect(), " OR "),
+        },
+    };
+    let star = |is_beginning| if is_beginning { "*" } else { "" };
+    let words = words
+        .iter()
+        .map(|(word, is)| format!("\"{word}\"{}", star(*is)));
+    Value::Text(match Vec::from_iter(words).join(operator) {
+        none if none.is_empty() => "\"\"".to_owned(),
+        query => query,
+    })
+}
 
 /// Calls `run` with the search and the words of the texts. `args` are those of `mysql_match`.
 fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<String>]) -> Value) -> Outcome {

@@ -16,6 +16,9 @@ pub const REBUILD_TABLE: &str = "tidegate_rebuild";
 /// Tidegate's own tables without a reserved prefix.
 pub const OWN_TABLES: [&str; 3] = [DEFINITIONS_TABLE, MYSQL_REBUILD_TABLE, REBUILD_TABLE];
 
+/// The condition of the index by which the MySQL listener declares a FULLTEXT key. No row meets it.
+pub const FULLTEXT_CONDITION: &str = "'fulltext' = ''";
+
 /// The compile-time options of SQLite that are true of a node. Drivers ask for them to find out what they can use.
 pub const COMPILE_OPTIONS: [&str; 5] = [
     "ENABLE_MATH_FUNCTIONS",

@@ -108,7 +108,9 @@ impl Cursor {
         let terms = HEAD..HEAD + self.plan.terms.len();
         let is_new = self.arguments.get(terms.clone()) != arguments.get(terms);
         self.arguments = arguments;
-        if !self.plan.has_match() {
+        // The index of a FULLTEXT key proposes all rows for a search that is too long for it.
+        let wants_all = self.index.table.is_words() && self.arguments.contains(&Value::Null);
+        if wants_all || !self.plan.has_match() {
             return self.scan(nested, only);
         }
         if is_new {

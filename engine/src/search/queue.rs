@@ -6,7 +6,7 @@
 
 use std::collections::HashSet;
 
-use tidegate_fts::{Check, Settings, Writer};
+use tidegate_fts::{Check, Settings, Store, Writer};
 
 use super::shadows::{Index, Shadows, setting, text_of, value};
 use crate::adapter::{Connection, Reads, recording};
@@ -210,7 +210,11 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let new = self.shadows.row(id)?;
-        if new.as_deref() != old {
+        // On a client's table, another trigger may have changed a new row before its own entry was made.
+        let is_words = self.shadows.index.table.is_words();
+        let is_new = is_words && self.shadows.docsize(id).map_err(from_library)?.is_none();
+        let old = old.filter(|_| !is_new);
+        if is_words || new.as_deref() != old {
             old.map_or(Ok(()), |old| self.delete(id, old))?;
             new.map_or(Ok(()), |new| self.insert(id, &new))?;
         }
@@ -261,12 +265,12 @@ impl<R: Reads> Pass<'_, '_, R> {
     }
 
     fn insert(&mut self, id: i64, values: &[Value]) -> Result<()> {
-        let texts: Vec<_> = values.iter().map(text_of).collect();
+        let texts = self.shadows.index.texts(values);
         (self.writer.insert(self.shadows, id, &texts)).map_err(from_library)
     }
 
     fn delete(&mut self, id: i64, values: &[Value]) -> Result<()> {
-        let texts: Vec<_> = values.iter().map(text_of).collect();
+        let texts = self.shadows.index.texts(values);
         (self.writer.delete(self.shadows, id, &texts)).map_err(from_library)
     }
 
@@ -275,7 +279,7 @@ impl<R: Reads> Pass<'_, '_, R> {
         if self.rebuilds {
             writer.delete_all(shadows).map_err(from_library)?;
             shadows.each_row(|shadows, id, values| {
-                let texts: Vec<_> = values.iter().map(text_of).collect();
+                let texts = shadows.index.texts(values);
                 writer.insert(shadows, id, &texts).map_err(from_library)
             })?;
         }
@@ -284,7 +288,7 @@ impl<R: Reads> Pass<'_, '_, R> {
             let mut check = Check::new(&shadows.index.table.declaration);
             if against_content {
                 shadows.each_row(|shadows, id, values| {
-                    let texts: Vec<_> = values.iter().map(text_of).collect();
+                    let texts = shadows.index.texts(values);
                     check.document(shadows, id, &texts).map_err(from_library)
                 })?;
             }

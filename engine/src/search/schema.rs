@@ -12,9 +12,12 @@ use crate::error::{Error, Result};
 use crate::log::logged;
 use crate::names;
 use crate::schema::triggers;
-use crate::statement_gate::search::{FUNCTION, QUEUE_PREFIX, SearchTable, Shadow};
+use crate::statement_gate::search::{
+    FUNCTION, QUEUE_PREFIX, SearchTable, Shadow, words_declaration,
+};
 use crate::statement_gate::{self, Limits, SchemaFacts};
 use crate::stored_text::{carried, print, unquoted, words};
+use crate::threads::members;
 
 /// Runs one schema statement: a logged one, or one of an import.
 pub(crate) type Run = fn(&mut Connection, &str) -> Result<()>;
@@ -30,7 +33,33 @@ pub(crate) fn around(
     run: impl FnOnce(&mut Connection) -> Result<()>,
 ) -> Result<()> {
     let statement = parse_one(sql)?;
-    let created = SearchTable::of_stand_in(&statement).transpose()?;
+    let has_words = facts.search_tables().any(SearchTable::is_words);
+    let concerns_words = match &statement {
+        Stmt::DropTable { .. } | Stmt::DropIndex { .. } | Stmt::AlterTable(_) => has_words,
+        other => words_declaration(other, facts).is_some(),
+    };
+    if let Stmt::AlterTable(alter) = &statement
+        && matches!(alter.body, AlterTableBody::DropColumn(_))
+    {
+        // It may copy the table, and would not make their triggers again.
+        super::words::drop_of(connection, facts, alter.name.name.as_str(), LOGGED)?;
+    }
+    with_parts(connection, facts, limits, &statement, run)?;
+    if concerns_words {
+        let may_create = members::older(connection)?.is_empty();
+        super::words::settle(connection, LOGGED, may_create)?;
+    }
+    Ok(())
+}
+
+fn with_parts(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    limits: &Limits,
+    statement: &Stmt,
+    run: impl FnOnce(&mut Connection) -> Result<()>,
+) -> Result<()> {
+    let created = SearchTable::of_stand_in(statement).transpose()?;
     if created.is_none() && facts.search_tables().next().is_none() {
         return run(connection);
     }
@@ -39,12 +68,12 @@ pub(crate) fn around(
         before: facts,
         run: LOGGED,
     };
-    match &statement {
+    match statement {
         Stmt::CreateTable { tbl_name, .. } => {
             run(connection)?;
             match created {
                 Some(table) if connection.schema_version()? != version => {
-                    create(connection, &table, tbl_name.name.as_str())?;
+                    create_parts(connection, &table, tbl_name.name.as_str(), LOGGED)?;
                 }
                 _ => return Ok(()),
             }
@@ -54,12 +83,7 @@ pub(crate) fn around(
             let Some(table) = facts.search_table(tbl_name.name.as_str()) else {
                 return Ok(());
             };
-            let shadows = table.shadows().map(|shadow| table.shadow(shadow));
-            let shadows =
-                shadows.map(|name| format!("DROP TABLE IF EXISTS {}", names::quote(&name)));
-            for sql in table.drop_queue().into_iter().chain(shadows) {
-                LOGGED(connection, &sql)?;
-            }
+            drop_parts(connection, table, LOGGED)?;
         }
         Stmt::AlterTable(alter) if !matches!(alter.body, AlterTableBody::AddColumn(_)) => {
             triggers.store(connection, facts, |declared| Ok(declared.to_owned()))?;
@@ -80,11 +104,24 @@ pub(crate) fn adopt(connection: &mut Connection, facts: &SchemaFacts, run: Run) 
     Triggers { before: facts, run }.rewrite(connection, &Limits::default())
 }
 
-/// Its stand-in exists already.
-fn create(connection: &mut Connection, table: &SearchTable, spelled: &str) -> Result<()> {
+/// Drops all objects of an FTS5 table but its stand-in.
+pub(super) fn drop_parts(connection: &mut Connection, table: &SearchTable, run: Run) -> Result<()> {
+    let shadows = table.shadows().map(|shadow| table.shadow(shadow));
+    let shadows = shadows.map(|name| format!("DROP TABLE IF EXISTS {}", names::quote(&name)));
+    let mut all = table.drop_queue().into_iter().chain(shadows);
+    all.try_for_each(|sql| run(connection, &sql))
+}
+
+/// Creates them. `spelled` is the table's name as it was declared.
+pub(super) fn create_parts(
+    connection: &mut Connection,
+    table: &SearchTable,
+    spelled: &str,
+    run: Run,
+) -> Result<()> {
     let shadows = table.shadows().map(|s| table.create_shadow(spelled, s));
     for sql in shadows.chain(table.create_queue()) {
-        LOGGED(connection, &sql)?;
+        run(connection, &sql)?;
     }
     let into = |shadow| {
         format!(

@@ -68,6 +68,15 @@ impl Index {
         }
     }
 
+    /// What is indexed of a row.
+    pub fn texts<'v>(&self, row: &'v [Value]) -> Vec<Cow<'v, [u8]>> {
+        let words = |value| crate::functions::indexed_words(value).into_bytes().into();
+        match self.table.is_words() {
+            true => row.iter().map(words).collect(),
+            false => row.iter().map(text_of).collect(),
+        }
+    }
+
     /// The quoted name of a shadow table.
     pub fn name(&self, shadow: Shadow) -> String {
         names::quote(&self.table.shadow(shadow))

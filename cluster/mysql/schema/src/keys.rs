@@ -27,9 +27,9 @@ pub enum KeyKind {
     Unique,
     /// `KEY`
     Plain,
-    /// `FULLTEXT KEY`: remembered, and no index.
+    /// `FULLTEXT KEY`: an index without rows, for which the engine keeps one of words.
     Fulltext,
-    /// `SPATIAL KEY`: the same.
+    /// `SPATIAL KEY`: remembered, and no index.
     Spatial,
 }
 
@@ -163,7 +163,7 @@ impl Key {
         format!("{head} {} ({})", quote_name(&self.name), parts.join(","))
     }
 
-    /// True for those that the engine has an index for.
+    /// True for those that the engine can look values up in.
     pub fn is_index(&self) -> bool {
         !matches!(self.kind, KeyKind::Fulltext | KeyKind::Spatial)
     }

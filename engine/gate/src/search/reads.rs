@@ -103,6 +103,9 @@ impl<'f> Pass<'f> {
         from: Option<&mut FromClause>,
         filter: &mut Option<Box<Expr>>,
     ) -> Result<()> {
+        if let Some(filter) = filter {
+            super::words::propose(filter, &self.scope)?;
+        }
         let Some(from) = from.filter(|_| !self.frame().reads.is_empty()) else {
             return Ok(());
         };

@@ -249,10 +249,11 @@ impl SearchTable {
             self.numbered("o"),
             self.numbered("c"),
         )];
-        let content = names::quote(&self.shadow(Shadow::Content));
-        statements.extend(self.triggers().map(|(name, event, body)| {
-            format!("CREATE TRIGGER {name} {event} ON {content} BEGIN {body} END")
-        }));
+        statements.extend(
+            self.triggers().map(|(name, event, body)| {
+                format!("CREATE TRIGGER {name} {event} BEGIN {body} END")
+            }),
+        );
         statements
     }
 
@@ -264,9 +265,21 @@ impl SearchTable {
         triggers.chain([queue]).collect()
     }
 
-    /// Quoted name, event and body of each. Only the first entry for an id counts, so one too many is harmless.
-    /// REPLACE fires no trigger for the row that it deletes, so that row is noted before every write of its id.
-    fn triggers(&self) -> impl Iterator<Item = (String, &'static str, String)> {
+    /// Quoted name, event and body of each.
+    fn triggers(&self) -> impl Iterator<Item = (String, String, String)> {
+        let all = match self.is_words() {
+            true => self.words_triggers(),
+            false => self.content_triggers(),
+        };
+        all.into_iter().map(|(short, event, body)| {
+            let name = format!("{}fts5_{short}_{}", names::AUXILIARY, self.name);
+            (names::quote(&name), event, body)
+        })
+    }
+
+    /// Only the first entry for an id counts, so one too many is harmless. REPLACE fires no trigger for the row that
+    /// it deletes, so that row is noted before every write of its id.
+    fn content_triggers(&self) -> Vec<(&'static str, String, String)> {
         let queue = names::quote(&self.queue());
         let had = |id: &str| {
             format!(
@@ -290,10 +303,9 @@ impl SearchTable {
             ("bd", "BEFORE DELETE", had("old.id")),
         ];
         let all = all.into_iter().filter(|_| self.has_content());
-        all.map(|(short, event, body)| {
-            let name = format!("{}fts5_{short}_{}", names::AUXILIARY, self.name);
-            (names::quote(&name), event, body)
-        })
+        let content = names::quote(&self.shadow(Shadow::Content));
+        all.map(|(short, event, body)| (short, format!("{event} ON {content}"), body))
+            .collect()
     }
 }
 

@@ -7,7 +7,7 @@ use crate::parsing::parse;
 use crate::syntax;
 
 /// An expression by its text.
-pub(super) fn expr_of(text: &str) -> Result<Expr> {
+pub(crate) fn expr_of(text: &str) -> Result<Expr> {
     match select_of(&format!("SELECT {text}"))?.body.select {
         OneSelect::Select { mut columns, .. } => match columns.pop() {
             Some(ResultColumn::Expr(expr, _)) => Ok(*expr),

@@ -98,7 +98,7 @@ impl Translator<'_> {
             ));
         }
         change.steps.push(drop_key(&mut change.new, from)?);
-        let is_index = key.is_index();
+        let is_index = key.kind != KeyKind::Spatial;
         let name = to.to_owned();
         let step = self.add_key(&mut change.new, Key { name, ..key })?;
         change.steps.extend(is_index.then_some(step));
@@ -196,7 +196,7 @@ impl Translator<'_> {
             return Ok(());
         }
         if let Some(key) = with.keys.pop() {
-            let is_index = key.is_index();
+            let is_index = key.kind != KeyKind::Spatial;
             let step = self.add_key(&mut change.new, key)?;
             change.steps.extend(is_index.then_some(step));
         }

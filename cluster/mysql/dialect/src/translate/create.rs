@@ -482,7 +482,7 @@ pub(super) fn index_steps(table: &Table) -> Vec<Step> {
     let keys = table
         .keys
         .iter()
-        .filter(|key| key.is_index() && !is_table_itself(key));
+        .filter(|key| key.kind != KeyKind::Spatial && !is_table_itself(key));
     keys.map(|key| ddl(index_sql(table, key))).collect()
 }
 
@@ -497,8 +497,12 @@ fn index_sql(table: &Table, key: &Key) -> String {
     } else {
         ""
     };
+    let condition = match key.kind {
+        KeyKind::Fulltext => format!(" WHERE {}", tidegate_sql::builtins::FULLTEXT_CONDITION),
+        _ => String::new(),
+    };
     format!(
-        "CREATE {unique}INDEX {} ON {} ({})",
+        "CREATE {unique}INDEX {} ON {} ({}){condition}",
         names::quote(&index_name(&table.name, key)),
         names::quote(&table.name),
         columns_of(key)

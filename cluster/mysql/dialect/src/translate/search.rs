@@ -1,7 +1,7 @@
 //! `MATCH … AGAINST`.
 //!
-//! It finds the rows that a FULLTEXT key finds, by reading them. Their relevance depends on how many rows of the table
-//! have each word, which a subquery counts once.
+//! `mysql_match` decides by reading a row, and the gate lets the key's index propose the rows for it (ADR 221). Their
+//! relevance depends on how many rows of the table have each word, which a subquery counts once.
 
 use sqlparser::ast::{ObjectName, SearchModifier, Value as Literal};
 use tidegate_mysql_schema::column_type::Class;
@@ -37,7 +37,8 @@ impl Translator<'_> {
     ) -> Result<Typed, MysqlError> {
         let (table, alias, search) = self.search(columns, wanted, how)?;
         let sql = compose(
-            "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search}))) FROM {}), {search})",
+            "mysql_match_rank((SELECT mysql_match_counts(group_concat(mysql_match_words({search})), \
+             (SELECT count(*) FROM {table})) FROM {table} WHERE mysql_match_any({search})), {search})",
             &[&search, &Sql::table(&table, &alias).marked(Trait::Query)],
         );
         Ok(Typed::new(sql, Class::Double))
