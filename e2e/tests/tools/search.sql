@@ -35,6 +35,7 @@ SELECT highlight(notes, 0, ?2, ']') FROM notes WHERE notes MATCH ?1 ORDER BY ran
 SELECT :q AS q, snippet(notes, 1, :open, '', '', :n) AS s FROM notes WHERE notes MATCH :q
 SELECT rowid FROM notes WHERE notes MATCH :q AND title <> :open LIMIT :n
 SELECT highlight(notes, 1, :q, '') AS h, :open AS o FROM notes('dog') LIMIT :n
+SELECT rowid, rank, bm25(notes, 0, 2) AS s, highlight(notes, 1, '[', ']') FROM notes('fox OR dog') ORDER BY s DESC, rowid LIMIT 3 OFFSET 1
 SELECT count(*), max(rowid) FROM notes WHERE notes MATCH 'fox'
 SELECT id, count(*) FROM notes('fox OR dog') GROUP BY id HAVING count(*) > 0 ORDER BY id
 SELECT rowid FROM notes WHERE title MATCH 'cafe' OR body MATCH 'hound' ORDER BY 1
@@ -44,7 +45,7 @@ SELECT rowid FROM notes WHERE title LIKE '%dog%'
 SELECT rowid FROM notes('fox') UNION SELECT rowid FROM notes('dog') ORDER BY rowid
 WITH hits AS (SELECT rowid AS r, rank FROM notes('fox')) SELECT * FROM hits ORDER BY rank
 WITH notes AS (SELECT 5 AS title) SELECT title FROM notes
-SELECT s.rowid, s.title FROM (SELECT rowid, title FROM notes('dog')) AS s ORDER BY 1
+SELECT s.rowid, s.title AS t FROM (SELECT rowid, title FROM notes('dog')) AS s ORDER BY 1
 !SELECT * FROM notes('"unclosed')
 !SELECT * FROM notes WHERE notes MATCH NULL
 !SELECT * FROM notes('nobody : x')
@@ -68,7 +69,7 @@ SELECT id, slug, p.title FROM p JOIN posts ON p.rowid = id ORDER BY id
 SELECT name, snippet(p, 1, '[', ']', '', 3) FROM p JOIN posts ON p.rowid = posts.id JOIN authors a ON a.id = author WHERE p MATCH 'fox' ORDER BY bm25(p)
 SELECT name, p.title FROM authors a, posts, p WHERE p MATCH 'fox OR cat' AND p.rowid = posts.id AND a.id = author ORDER BY 2
 SELECT posts.id, p.title, rank FROM posts LEFT JOIN p ON p.rowid = posts.id AND p MATCH 'dog' ORDER BY 1
-SELECT posts.id FROM posts LEFT JOIN p ON p.rowid = posts.id WHERE p MATCH 'dog'
+WITH o AS (SELECT rowid, slug FROM posts) SELECT o.* FROM o JOIN p ON o.rowid = p.rowid WHERE p MATCH 'fox' ORDER BY p.rank
 SELECT q, notes.rowid FROM wanted JOIN notes ON notes MATCH q ORDER BY 1, 2
 SELECT q, n.rowid FROM wanted, notes(wanted.q) AS n ORDER BY 1, 2
 SELECT q, (SELECT count(*) FROM notes WHERE notes MATCH q) FROM wanted
@@ -111,6 +112,7 @@ SELECT rowid FROM p('otter')
 !SELECT * FROM notes('AND')
 INSERT INTO notes (title) WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) SELECT 'many w' || i FROM n
 SELECT count(*) FROM notes('many')
+SELECT highlight(notes, 0, '[', ']') FROM notes('many OR w7*') ORDER BY rank, rowid LIMIT 150
 ROLLBACK TO s
 SELECT rowid FROM notes('otter OR badger OR many')
 SELECT rowid FROM p('otter')
@@ -190,5 +192,7 @@ INSERT INTO asked VALUES ('Hal')
 COMMIT
 SELECT rowid, * FROM later('hal OR flo')
 INSERT INTO later (later) VALUES ('integrity-check')
+ALTER TABLE copied DROP COLUMN r
+SELECT * FROM best
 DROP VIEW best
 SELECT name, iif(rootpage, '', sql) FROM sqlite_schema WHERE type = 'table' ORDER BY name

@@ -9,11 +9,13 @@
 //! | `reads` | a table in FROM becomes its content table, or a call of the search function |
 //! | `sources` | one such table while its SELECT is rewritten |
 //! | `joins` | `*`, USING and NATURAL, which depend on the names of columns |
+//! | `order` | ORDER BY rank, done by the search |
 //! | `writes` | INSERT, UPDATE and DELETE go to the content table or to the queue |
 //! | `words` | the indexes behind MySQL's FULLTEXT keys |
 //! | `plan` | what the search function is asked for |
 
 mod joins;
+mod order;
 mod plan;
 mod reads;
 mod sources;
@@ -55,6 +57,9 @@ pub(crate) fn settle(
             objects::check_new_object(&create.tbl_name)?;
             let stand_in = SearchTable::stand_in(text)?;
             *statement = crate::parse(&stand_in)?;
+            if let Some(table) = SearchTable::of_stand_in(statement) {
+                check_content(&table?, facts)?;
+            }
             return Ok(Some(stand_in));
         }
         Stmt::CreateTable { .. } if SearchTable::of_stand_in(statement).is_some() => {
@@ -78,6 +83,19 @@ pub(crate) fn settle(
     match refusal.filter(|_| facts.search_table(table.as_str()).is_some()) {
         Some(message) => Err(sql_error(message.to_owned())),
         None => Ok(None),
+    }
+}
+
+/// Rows of a content table are read without the gate, which would find the empty stand-in of an FTS5 table.
+fn check_content(table: &SearchTable, facts: &SchemaFacts) -> Result<()> {
+    match table.content() {
+        Some((content, _)) if facts.is_searched(&content) || names::same(&content, &table.name) => {
+            Err(sql_error(format!(
+                "the content of {} cannot be {content}, which is or reads an FTS5 table; use an ordinary table",
+                table.name
+            )))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -1,6 +1,8 @@
 //! The table function that searches an FTS5 table. The gate writes its calls (`statement_gate::search::Plan`).
 
-use tidegate_fts::{Query, Rank, Search};
+use std::collections::HashMap;
+
+use tidegate_fts::{Hits, Query, Rank, Search};
 
 use super::queue::{self, failed};
 use super::shadows::{Index, Overlay, Shadows, text_of};
@@ -14,6 +16,8 @@ use crate::value::Value;
 
 /// The table's name, its declaration and the plan come before the other arguments.
 const HEAD: usize = 3;
+/// Of sorted rows, the hits of so many are found in one pass over the index.
+const HITS_AHEAD: usize = 64;
 
 pub(crate) const SEARCH: RowFunction = RowFunction {
     name: FUNCTION,
@@ -33,8 +37,12 @@ struct Cursor {
     search: Option<Search>,
     /// The weights of `rank`, once it was asked for.
     rank: Option<Vec<f64>>,
-    /// The ids that are left, if the search does not give them.
-    listed: Option<std::vec::IntoIter<i64>>,
+    /// The ids that are left with their scores, if the search does not give them.
+    listed: Option<std::vec::IntoIter<(i64, f64)>>,
+    /// The score of the current row, if the rows were sorted by it. The search then stands elsewhere.
+    score: Option<f64>,
+    /// Of the next sorted rows.
+    hits: HashMap<i64, Hits>,
     id: i64,
     /// The current row of the content table, once it was asked for.
     row: Option<Vec<Value>>,
@@ -57,8 +65,8 @@ impl RowCursor for Option<Cursor> {
 
     fn next(&mut self, nested: &mut Nested) -> Result<Option<i64>> {
         let Some(cursor) = self else { return Ok(None) };
-        let next = match &mut cursor.listed {
-            Some(listed) => listed.next(),
+        let next = match cursor.listed {
+            Some(_) => cursor.next_listed(),
             None => cursor.with_search(nested, |search, shadows| search.next(shadows))?,
         };
         Ok(cursor.moved(next))
@@ -89,6 +97,8 @@ impl Cursor {
             search: None,
             rank: None,
             listed: None,
+            score: None,
+            hits: HashMap::new(),
             id: 0,
             row: None,
         };
@@ -123,7 +133,52 @@ impl Cursor {
             (None, true) => search.next(shadows),
             _ => search.seek(shadows, only.unwrap_or(i64::MIN)),
         })?;
-        Ok(first.filter(|id| only.is_none_or(|only| only == *id)))
+        self.score = None;
+        let (Some(order), None) = (self.plan.order, only) else {
+            return Ok(first.filter(|id| only.is_none_or(|only| only == *id)));
+        };
+        let (mut rows, mut next) = (Vec::new(), first);
+        let weights = self.weights(nested, order.output)?;
+        self.with_search(nested, |search, shadows| {
+            while let Some(id) = next {
+                rows.push((id, search.bm25(shadows, &weights)?));
+                next = search.next(shadows)?;
+            }
+            Ok(())
+        })?;
+        match order.descends {
+            true => rows.sort_by(|a, b| b.1.total_cmp(&a.1)),
+            false => rows.sort_by(|a, b| a.1.total_cmp(&b.1)),
+        }
+        self.listed = Some(rows.into_iter());
+        self.hits.clear();
+        Ok(self.next_listed())
+    }
+
+    fn next_listed(&mut self) -> Option<i64> {
+        let (id, score) = self.listed.as_mut()?.next()?;
+        self.score = self.plan.order.map(|_| score);
+        Some(id)
+    }
+
+    fn hits(&mut self, nested: &mut Nested) -> Result<Hits> {
+        if self.score.is_none() {
+            return self.with_search(nested, |search, shadows| search.hits(shadows));
+        }
+        if !self.hits.contains_key(&self.id) {
+            let ahead = self.listed.iter().flat_map(|listed| listed.as_slice());
+            let ahead = ahead.take(HITS_AHEAD).map(|(id, _)| *id);
+            let mut ids: Vec<i64> = ahead.chain([self.id]).collect();
+            ids.sort_unstable();
+            self.hits = self.with_search(nested, |search, shadows| {
+                let hits = ids.into_iter().map(|id| {
+                    search.seek(shadows, id)?;
+                    Ok((id, search.hits(shadows)?))
+                });
+                hits.collect()
+            })?;
+        }
+        Ok(self.hits[&self.id].clone())
     }
 
     /// All rows, where no content table has them.
@@ -136,7 +191,8 @@ impl Cursor {
             )));
         }
         let ids = self.shadows(nested).ids(only)?;
-        Ok(self.listed.insert(ids.into_iter()).next())
+        self.listed = Some(Vec::from_iter(ids.into_iter().map(|id| (id, 0.0))).into_iter());
+        Ok(self.next_listed())
     }
 
     fn query(&self) -> Result<Query> {
@@ -162,27 +218,41 @@ impl Cursor {
     }
 
     fn value(&mut self, nested: &mut Nested, slot: usize) -> Result<Value> {
-        let (before, output) = (&self.plan.outputs[..slot], self.plan.outputs[slot]);
-        let skipped: usize = before.iter().map(|output| output.arguments()).sum();
+        let sorted_by = self.plan.order.map(|order| order.output);
+        match (self.plan.outputs[slot], self.score) {
+            (Output::Column(column), _) => {
+                let row = self.row(nested)?;
+                Ok(row.get(column).cloned().unwrap_or(Value::Null))
+            }
+            (Output::Highlight | Output::Snippet, _) => {
+                let arguments = self.arguments_of(slot).to_vec();
+                self.marked_up(nested, &arguments)
+            }
+            (_, Some(score)) if sorted_by == Some(slot) => Ok(Value::Real(score)),
+            (Output::Bm25(_) | Output::Rank, sorted) => {
+                let (weights, id) = (self.weights(nested, slot)?, self.id);
+                self.with_search(nested, |search, shadows| {
+                    if sorted.is_some() {
+                        search.seek(shadows, id)?;
+                    }
+                    search.bm25(shadows, &weights).map(Value::Real)
+                })
+            }
+        }
+    }
+
+    fn arguments_of(&self, slot: usize) -> &[Value] {
+        let before = self.plan.outputs[..slot].iter();
+        let skipped: usize = before.map(|output| output.arguments()).sum();
         let first = HEAD + self.plan.terms.len() + skipped;
-        let arguments = &self.arguments[first..first + output.arguments()];
-        let weights = match output {
-            Output::Column(column) => {
-                return Ok(self
-                    .row(nested)?
-                    .get(column)
-                    .cloned()
-                    .unwrap_or(Value::Null));
-            }
-            Output::Highlight | Output::Snippet => {
-                let arguments = arguments.to_vec();
-                return self.marked_up(nested, &arguments);
-            }
-            Output::Bm25(_) => arguments.iter().map(number_of).collect(),
-            Output::Rank => self.rank(nested)?,
-        };
-        let score = self.with_search(nested, |search, shadows| search.bm25(shadows, &weights))?;
-        Ok(Value::Real(score))
+        &self.arguments[first..first + self.plan.outputs[slot].arguments()]
+    }
+
+    fn weights(&mut self, nested: &mut Nested, slot: usize) -> Result<Vec<f64>> {
+        match self.plan.outputs[slot] {
+            Output::Rank => self.rank(nested),
+            _ => Ok(self.arguments_of(slot).iter().map(number_of).collect()),
+        }
     }
 
     fn rank(&mut self, nested: &mut Nested) -> Result<Vec<f64>> {
@@ -200,7 +270,7 @@ impl Cursor {
 
     /// The value of `highlight()` or `snippet()`, which differ in the number of their arguments.
     fn marked_up(&mut self, nested: &mut Nested, arguments: &[Value]) -> Result<Value> {
-        let hits = self.with_search(nested, |search, shadows| search.hits(shadows))?;
+        let hits = self.hits(nested)?;
         let declaration = self.index.table.declaration.clone();
         let row = self.row(nested)?.iter();
         let texts: Vec<_> = row

@@ -11,7 +11,7 @@ use crate::ddl::parse_one;
 use crate::error::{Error, Result};
 use crate::log::logged;
 use crate::names;
-use crate::schema::triggers;
+use crate::schema::{texts, triggers};
 use crate::statement_gate::search::{
     FUNCTION, QUEUE_PREFIX, SearchTable, Shadow, words_declaration,
 };
@@ -85,6 +85,9 @@ fn with_parts(
             };
             drop_parts(connection, table, LOGGED)?;
         }
+        Stmt::AlterTable(alter) if matches!(alter.body, AlterTableBody::DropColumn(_)) => {
+            return without_views(connection, facts, limits, run);
+        }
         Stmt::AlterTable(alter) if !matches!(alter.body, AlterTableBody::AddColumn(_)) => {
             triggers.store(connection, facts, |declared| Ok(declared.to_owned()))?;
             run(connection)?;
@@ -94,6 +97,36 @@ fn with_parts(
         _ => return run(connection),
     }
     triggers.rewrite(connection, limits)
+}
+
+/// The engine drops a column only if it can plan every view, and it cannot plan those that read FTS5 tables. So they
+/// are away meanwhile, and are checked here.
+fn without_views(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    limits: &Limits,
+    run: impl FnOnce(&mut Connection) -> Result<()>,
+) -> Result<()> {
+    let mut views = Vec::new();
+    for view in texts::objects(connection, None)? {
+        if view.kind == "view" && facts.is_searched(&view.name) {
+            let declared = texts::shown(connection, &view.kind, &view.name, &view.sql)?;
+            let name = names::quote(&view.name);
+            LOGGED(connection, &format!("DROP VIEW {name}"))?;
+            views.push((name, declared));
+        }
+    }
+    run(connection)?;
+    (views.iter()).try_for_each(|(_, declared)| LOGGED(connection, declared))?;
+    let facts = SchemaFacts::read(connection)?;
+    views.iter().try_for_each(|(name, _)| {
+        let read = statement_gate::inspect(&format!("SELECT * FROM {name}"), &facts, limits);
+        let planned = read.and_then(|read| connection.describe(&read.sql));
+        let in_view = |error| format!("error in view {name} after drop column: {error}");
+        planned
+            .map(drop)
+            .map_err(|error| queue::failed(in_view(error)))
+    })
 }
 
 /// Gives the FTS5 tables of an imported file their queues, and rewrites its triggers.

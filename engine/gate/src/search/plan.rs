@@ -24,6 +24,17 @@ pub struct Plan {
     pub terms: Vec<Term>,
     /// What is read of each row.
     pub outputs: Vec<Output>,
+    /// Without one, rows come by ascending id.
+    pub order: Option<Order>,
+}
+
+/// An order of rows by a score.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Order {
+    /// The output that has the score.
+    pub output: usize,
+    /// The highest comes first.
+    pub descends: bool,
 }
 
 /// A condition on an FTS5 table.
@@ -74,6 +85,12 @@ impl Plan {
             match word {
                 "match" => plan.terms.push(Term::Match(number)),
                 "ranking" => plan.terms.push(Term::Rank),
+                "ascending" | "descending" => {
+                    plan.order = Some(Order {
+                        output: number?,
+                        descends: word == "descending",
+                    });
+                }
                 "column" => plan.outputs.push(Output::Column(number?)),
                 "rank" => plan.outputs.push(Output::Rank),
                 "bm25" => plan.outputs.push(Output::Bm25(number?)),
@@ -99,6 +116,10 @@ impl Plan {
 
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(Order { output, descends }) = self.order {
+            let word = if descends { "descending" } else { "ascending" };
+            write!(f, "{word}:{output} ")?;
+        }
         for term in &self.terms {
             match term {
                 Term::Match(None) => write!(f, "match "),

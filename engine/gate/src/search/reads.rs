@@ -1,8 +1,7 @@
 //! Rewrites the places where FTS5 tables are read.
 //!
 //! Without a MATCH, the content table takes the table's place. With one, the search function does: the queries become
-//! its arguments, and each column, `rank` and auxiliary function becomes one of its columns. The engine asks for a
-//! column only when it needs the value, so with ORDER BY and LIMIT few snippets are made in vain.
+//! its arguments, and each column, `rank` and auxiliary function becomes one of its columns.
 
 use turso_parser::ast::*;
 
@@ -22,6 +21,8 @@ pub(super) struct Pass<'f> {
     pub scope: Scope<'f>,
     frames: Vec<Frame<'f>>,
     pub changed: bool,
+    /// How many WITH tables are being defined.
+    with_depth: usize,
 }
 
 /// The names that one FROM clause offers.
@@ -48,6 +49,7 @@ impl<'f> Pass<'f> {
             scope: Scope::new(facts),
             frames: Vec::new(),
             changed: false,
+            with_depth: 0,
         }
     }
 
@@ -161,6 +163,12 @@ impl<'f> Pass<'f> {
                     Field::Rank | Field::Table => "rank",
                 };
                 *alias = Some(As::As(Name::exact(name.to_owned())));
+            } else if let Expr::Id(name) | Expr::Qualified(_, name) = &**value
+                && names::is_rowid_alias(name.as_str())
+                && self.with_depth + self.frames.len() > 1
+            {
+                // The engine would name it after an INTEGER PRIMARY KEY, and searches join such subqueries by `rowid`.
+                *alias = Some(As::As(name.clone()));
             } else if let (Expr::FunctionCall { .. }, Some(text)) = (&**value, &*alias) {
                 *alias = Some(As::As(Name::exact(text.name().as_str().to_owned())));
             }
@@ -208,6 +216,7 @@ impl<'f> Pass<'f> {
         let Some(table) = self.scope.facts.search_table(name.name.as_str()) else {
             return Ok(None);
         };
+        super::check_content(table, self.scope.facts)?;
         if arguments.len() > 2 {
             let message = format!("too many arguments on {}() - max 2", table.name);
             return Err(sql_error(message));
@@ -329,7 +338,12 @@ impl<'f> Pass<'f> {
         }
     }
 
-    fn core(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
+    fn core(
+        &mut self,
+        core: &mut OneSelect,
+        order_by: &mut Vec<SortedColumn>,
+        is_limited: bool,
+    ) -> Result<()> {
         aliases::name_sources(core, self.scope.depth());
         let OneSelect::Select {
             columns,
@@ -344,7 +358,7 @@ impl<'f> Pass<'f> {
         self.name_results(columns)?;
         self.take_terms(from.as_mut(), where_clause)?;
         walk::core(core, self)?;
-        for term in order_by {
+        for term in order_by.iter_mut() {
             // There an alias comes before a column.
             let mut bare = &*term.expr;
             while let Expr::Collate(inner, _) = bare {
@@ -353,6 +367,12 @@ impl<'f> Pass<'f> {
             if !matches!(bare, Expr::Id(name) if self.frame().aliases.contains(&key(name.as_str())))
             {
                 walk::expr(&mut term.expr, self)?;
+            }
+        }
+        if let ([read], true) = (self.frame().reads.as_mut_slice(), is_limited) {
+            read.plan.order = super::order::of(core, order_by, read)?;
+            if read.plan.order.is_some() {
+                order_by.clear();
             }
         }
         match core {
@@ -462,9 +482,11 @@ impl Visitor for Pass<'_> {
         let mark = self.scope.with_tables();
         walk::with(&mut select.with, self)?;
         if select.body.compounds.is_empty() {
-            self.core(&mut select.body.select, &mut select.order_by)?;
+            let is_limited = select.limit.is_some();
+            self.core(&mut select.body.select, &mut select.order_by, is_limited)?;
         } else {
-            walk::cores(&mut select.body).try_for_each(|core| self.core(core, &mut []))?;
+            walk::cores(&mut select.body)
+                .try_for_each(|core| self.core(core, &mut Vec::new(), false))?;
         }
         if let Some(limit) = &mut select.limit {
             walk::expr(&mut limit.expr, self)?;
@@ -475,11 +497,13 @@ impl Visitor for Pass<'_> {
     }
 
     fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
+        self.with_depth += 1;
         self.scope.enter_with_table(table);
         Ok(())
     }
 
     fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {
+        self.with_depth -= 1;
         self.scope.leave_with_table();
         Ok(())
     }
