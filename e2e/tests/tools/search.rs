@@ -165,6 +165,41 @@ async fn an_fts5_table_waits_for_a_replica_of_an_older_version() -> Result<()> {
     Ok(())
 }
 
+#[tokio::test]
+async fn the_index_of_a_fulltext_key_proposes_every_row_that_a_scan_finds() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut session = engine(&dir)?.session();
+    let steps = [
+        "CREATE TABLE t (id INTEGER PRIMARY KEY, u UNIQUE, a, b, more); \
+         INSERT INTO t (u, a, b) VALUES (1, 'Harbour pilot', NULL), (2, 'the ÄRGER', 'harbours'), (3, 'pilot', 'boat'); \
+         CREATE INDEX \"t.k\" ON t (a, b) WHERE 'fulltext' = ''",
+        "INSERT INTO t (a) VALUES ('open sea'); UPDATE t SET b = 'harbour', id = id + 10 WHERE id > 2",
+        "REPLACE INTO t (u, a) VALUES (1, 'pilot in the harbour'); INSERT INTO t (id, a) VALUES (1, 'ärger')",
+        "ALTER TABLE t DROP COLUMN more; INSERT INTO t (a) VALUES ('harbour pilot')",
+        "ALTER TABLE t RENAME TO v; INSERT INTO v (b) VALUES ('ärger'); ALTER TABLE v RENAME TO t",
+    ];
+    for step in steps {
+        session.execute_script(step).await?;
+        for wanted in [
+            "'harbour ärger', 0",
+            "'+pilot +harb*', 1",
+            "'\"the ärger\" -boat', 1",
+        ] {
+            let search = format!("SELECT id FROM t WHERE mysql_match({wanted}, t.a, t.b)");
+            let scanned = run(&mut session, &format!("{search} OR id IS NULL")).await?;
+            ensure!(!scanned.rows.is_empty(), "{search}");
+            assert_eq!(
+                run(&mut session, &search).await?.rows,
+                scanned.rows,
+                "{step}: {search}"
+            );
+            let plan = run(&mut session, &format!("EXPLAIN QUERY PLAN {search}")).await?;
+            ensure!(format!("{:?}", plan.rows).contains("SEARCH t"), "{plan:?}");
+        }
+    }
+    Ok(())
+}
+
 /// Each kind of content, with enough rows for segments of several blocks.
 const FILE: &str = "
     CREATE TABLE posts (id INTEGER PRIMARY KEY, body TEXT);
