@@ -510,6 +510,7 @@ impl Node {
         let serve = listener::serve_with(socket, self.guards, routes, limits, self.tasks.clone());
         self.tasks.spawn("client listener", serve);
         self.tasks.spawn("stream expiry", expire(frontend.clone()));
+        self.tasks.spawn("TEMP tables", sweep(frontend.clone()));
         // Outlives the others: closing the engine waits until nobody holds it.
         let release = release(frontend.clone(), self.slot.clone(), self.probes.stopping());
         self.probes.spawn("stream release", release);
@@ -609,6 +610,14 @@ async fn release(
             () = tokio::time::sleep(PERIOD) => {}
             () = stopping.cancelled() => return Ok(()),
         }
+    }
+}
+
+async fn sweep(frontend: Arc<Frontend>) -> Result<(), std::convert::Infallible> {
+    let (slot, way) = (frontend.engine.clone(), frontend.forwarder.clone());
+    tokio::select! {
+        never = tidegate_front::session::sweep_temporary(slot, way) => Err(never),
+        () = frontend.stopping.cancelled() => Ok(()),
     }
 }
 

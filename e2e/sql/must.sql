@@ -1485,6 +1485,93 @@ PRAGMA user_version(11);
 -- ## PRAGMA application_id
 PRAGMA application_id = 1234567;
 
+-- # Rows that an UPDATE replaces
+
+-- setup
+CREATE TABLE evict(id INTEGER PRIMARY KEY, u UNIQUE, v UNIQUE ON CONFLICT REPLACE);
+CREATE TABLE evict_by(id INTEGER PRIMARY KEY, u);
+CREATE TRIGGER evict_by_ai AFTER INSERT ON evict_by BEGIN UPDATE evict SET u = new.u WHERE id = new.id; END;
+INSERT INTO evict SELECT value, value, value FROM generate_series(1, 9);
+
+-- ## UPDATE OR REPLACE of a unique column and of the row id
+UPDATE OR REPLACE evict SET u = 2 WHERE id = 1;
+UPDATE OR REPLACE evict SET id = 3 WHERE id = 1;
+
+-- ## a key declared ON CONFLICT REPLACE
+UPDATE evict SET v = 5 WHERE id = 4;
+INSERT INTO evict VALUES (10, 10, 6);
+
+-- ## REPLACE into a table whose trigger updates
+REPLACE INTO evict_by VALUES (7, 8);
+
+-- # WITHOUT ROWID tables
+
+-- ## rows and keys that change
+CREATE TABLE keyed(a INTEGER, b TEXT, c, PRIMARY KEY (a, b)) WITHOUT ROWID;
+INSERT INTO keyed VALUES (2, 'x', 1), (1, 'y', 2) ON CONFLICT DO NOTHING;
+UPDATE keyed SET a = a + 10;
+DELETE FROM keyed WHERE b = 'x';
+
+-- ## ALTER TABLE of such a table
+ALTER TABLE keyed ADD COLUMN d DEFAULT 4;
+ALTER TABLE keyed RENAME TO keyed_too;
+REPLACE INTO keyed_too VALUES (11, 'y', 3, 5);
+
+-- # INSTEAD OF triggers
+
+-- setup
+CREATE TABLE behind(id INTEGER PRIMARY KEY, a);
+CREATE VIEW front AS SELECT id, a FROM behind;
+
+-- ## INSERT, UPDATE and DELETE on a view
+CREATE TRIGGER front_i INSTEAD OF INSERT ON front BEGIN INSERT INTO behind(a) VALUES (new.a); END;
+CREATE TRIGGER front_u INSTEAD OF UPDATE OF a ON front BEGIN UPDATE behind SET a = new.a WHERE id = old.id; END;
+CREATE TRIGGER front_d INSTEAD OF DELETE ON front BEGIN DELETE FROM behind WHERE id = old.id; END;
+INSERT INTO front(a) VALUES (1), (2), (3);
+UPDATE front SET a = a * 10 WHERE id > 1;
+DELETE FROM front WHERE a = 20;
+
+-- ## dropping such a trigger, and the view with the others
+DROP TRIGGER front_u;
+DROP VIEW front;
+
+-- # Generated columns
+
+-- setup
+CREATE TABLE gen(a INT, twice INT GENERATED ALWAYS AS (a * 2) STORED UNIQUE, id INTEGER PRIMARY KEY,
+    kind TEXT AS (doc ->> 'kind'), doc TEXT, gone REFERENCES gen(id));
+CREATE INDEX gen_kind ON gen(kind) WHERE twice > 0;
+
+-- ## INSERT into a table with STORED and VIRTUAL columns
+INSERT INTO gen VALUES (1, 1, '{"kind":"a"}', NULL), (2, 2, '{"kind":"b"}', 1), (3, 3, NULL, NULL);
+
+-- ## UPDATE, upsert and REPLACE by a generated column
+UPDATE gen SET doc = '{"kind":"c"}', a = 10 WHERE kind = 'b';
+INSERT INTO gen(a) VALUES (3) ON CONFLICT (twice) DO UPDATE SET a = excluded.twice;
+REPLACE INTO gen(a, id) VALUES (6, 9);
+
+-- ## a row whose generated column cannot be computed is refused
+-- only: autocommit
+-- expect: error SQLITE_ERROR
+UPDATE gen SET doc = '{' WHERE id = 1;
+
+-- ## ADD, RENAME and DROP COLUMN of generated columns and their inputs
+ALTER TABLE gen ADD COLUMN more AS (twice + 1);
+ALTER TABLE gen RENAME COLUMN a TO b;
+UPDATE gen SET b = b + 100;
+ALTER TABLE gen DROP COLUMN more;
+ALTER TABLE gen DROP COLUMN gone;
+DELETE FROM gen WHERE kind = 'a';
+
+-- ## a generated column that fails for an existing row is not added
+-- only: autocommit
+-- expect: error SQLITE_ERROR
+ALTER TABLE gen ADD COLUMN bad AS (json(doc || '{'));
+
+-- ## a generated column called rowid
+CREATE TABLE gen_rowid(a, rowid AS (a + 100));
+INSERT INTO gen_rowid VALUES (5), (5);
+
 -- # UPDATE OR REPLACE
 
 -- setup

@@ -3,7 +3,8 @@
 -- The format is that of must.sql, with
 --   -- expect: refused REASON     the next statement is refused with this word
 -- Every reason of the gate stands here at least once (but `statement`, which is what a
--- statement kind gets that the parser learns one day). Nothing that is refused may leave a
+-- statement kind gets that the parser learns one day, `older_member`, which takes an older replica,
+-- and `recursive_trigger`, which takes a Hrana stream). Nothing that is refused may leave a
 -- trace: the databases are compared after each form too.
 
 -- # Rows that would be evicted uncaptured
@@ -13,50 +14,20 @@ CREATE TABLE ref(id INTEGER PRIMARY KEY, u UNIQUE, v);
 INSERT INTO ref VALUES (1, 'a', 1), (2, 'b', 2);
 CREATE TABLE ref_other(id INTEGER PRIMARY KEY, x);
 
--- ## UPDATE OR REPLACE
--- expect: refused update_or_replace
-UPDATE OR REPLACE ref SET u = 'a' WHERE id = 2;
-
--- ## UPDATE OR REPLACE with a CTE, and with FROM
--- expect: refused update_or_replace
-WITH x AS (SELECT 1) UPDATE OR REPLACE ref SET u = 'a' WHERE id = 2;
--- expect: refused update_or_replace
-UPDATE OR REPLACE ref SET u = ref_other.x FROM ref_other WHERE ref_other.id = ref.id;
-
--- ## UPDATE OR REPLACE in a trigger
--- expect: refused update_or_replace
-CREATE TRIGGER ref_t AFTER INSERT ON ref_other BEGIN UPDATE OR REPLACE ref SET u = 'a'; END;
-
--- ## a UNIQUE column declared ON CONFLICT REPLACE
--- expect: refused on_conflict_replace
-CREATE TABLE ref_bad(id INTEGER PRIMARY KEY, u UNIQUE ON CONFLICT REPLACE);
-
--- ## a key declared ON CONFLICT REPLACE
--- expect: refused on_conflict_replace
-CREATE TABLE ref_bad(id INTEGER PRIMARY KEY ON CONFLICT REPLACE);
-
--- ## a table constraint declared ON CONFLICT REPLACE
--- expect: refused on_conflict_replace
-CREATE TABLE ref_bad(a, b, UNIQUE (a, b) ON CONFLICT REPLACE);
-
--- ## REPLACE into a table whose trigger updates
+-- ## UPDATE OR REPLACE of a unique index on an expression, also inherited by a trigger
+CREATE TABLE ref_folded(name);
+CREATE UNIQUE INDEX ref_folded_name ON ref_folded(lower(name));
 CREATE TABLE ref_fires(id INTEGER PRIMARY KEY, v);
-CREATE TRIGGER ref_fires_ai AFTER INSERT ON ref_fires BEGIN UPDATE ref SET v = v + 1; END;
--- expect: refused replace_fires_update
+CREATE TRIGGER ref_fires_ai AFTER INSERT ON ref_fires BEGIN UPDATE ref_folded SET name = new.v; END;
+-- expect: refused update_or_replace
+UPDATE OR REPLACE ref_folded SET name = 'a';
+-- expect: refused update_or_replace
 REPLACE INTO ref_fires VALUES (1, 1);
--- expect: refused replace_fires_update
-INSERT OR REPLACE INTO ref_fires VALUES (1, 1);
 
--- ## REPLACE into a table whose triggers reach one that updates
-CREATE TABLE ref_reach(id INTEGER PRIMARY KEY);
-CREATE TRIGGER ref_reach_ai AFTER INSERT ON ref_reach BEGIN INSERT INTO ref_fires(v) VALUES (1); END;
--- expect: refused replace_fires_update
-REPLACE INTO ref_reach VALUES (1);
-
--- ## a trigger that would make a REPLACE in another trigger evict
-CREATE TABLE ref_body(id INTEGER PRIMARY KEY);
--- expect: refused replace_fires_update
-CREATE TRIGGER ref_body_ai AFTER INSERT ON ref_body BEGIN INSERT OR REPLACE INTO ref_fires VALUES (1, 1); END;
+-- ## an upsert with a target beside a second key, where one is declared ON CONFLICT REPLACE
+CREATE TABLE ref_two(id INTEGER PRIMARY KEY, u UNIQUE ON CONFLICT REPLACE);
+-- expect: refused on_conflict_replace
+INSERT INTO ref_two VALUES (1, 1) ON CONFLICT (id) DO NOTHING;
 
 -- # Names that are not the client's
 
@@ -104,13 +75,11 @@ CREATE TABLE aux.t(x);
 
 -- # Other databases and files
 
--- ## TEMP tables, views and triggers
--- expect: refused temp
-CREATE TEMP TABLE tmp(x);
+-- ## TEMP views and triggers
 -- expect: refused temp
 CREATE TEMPORARY VIEW tmp AS SELECT 1;
 -- expect: refused temp
-CREATE TEMP TABLE tmp AS SELECT 1;
+CREATE TEMP TRIGGER tmp AFTER INSERT ON tmp BEGIN SELECT 1; END;
 
 -- ## ATTACH and DETACH
 -- expect: refused attach
@@ -183,7 +152,7 @@ PRAGMA ignore_check_constraints = 1;
 -- expect: refused pragma_semantics
 PRAGMA writable_schema = 1;
 -- expect: refused pragma_semantics
-PRAGMA recursive_triggers = ON;
+PRAGMA case_sensitive_like = ON;
 
 -- ## unknown PRAGMAs
 -- expect: refused pragma_unknown
@@ -193,15 +162,31 @@ PRAGMA forein_keys = ON;
 
 -- # What the engine's own format cannot replicate
 
--- ## WITHOUT ROWID
+-- ## last_insert_rowid() in a trigger, beside an insert into a WITHOUT ROWID table
+CREATE TABLE fmt_key(a PRIMARY KEY, b) WITHOUT ROWID;
+CREATE TRIGGER fmt_key_ai AFTER INSERT ON fmt_key BEGIN UPDATE fmt_key SET b = last_insert_rowid(); END;
 -- expect: refused without_rowid
-CREATE TABLE fmt(a PRIMARY KEY) WITHOUT ROWID;
+INSERT INTO fmt_key VALUES (1, 1);
 
--- ## generated columns
+-- ## foreign keys on generated columns
+CREATE TABLE fmt_gen(a, b AS (a + 1) UNIQUE, c UNIQUE);
 -- expect: refused generated_column
-CREATE TABLE fmt(a, b GENERATED ALWAYS AS (a + 1) VIRTUAL);
+CREATE TABLE fmt(a REFERENCES fmt_gen(b));
 -- expect: refused generated_column
-CREATE TABLE fmt(a, b AS (a + 1) STORED);
+CREATE TABLE fmt(a, b AS (a + 1) STORED REFERENCES fmt_gen(c));
+
+-- ## a trigger on the update of a key from which a column is generated
+CREATE TABLE fmt_id(id INTEGER PRIMARY KEY, next AS (id + 1));
+CREATE TRIGGER fmt_id_au AFTER UPDATE ON fmt_id BEGIN SELECT new.next; END;
+-- expect: refused generated_from_key
+UPDATE fmt_id SET id = 2;
+
+-- ## columns behind a generated one, in DELETE ... RETURNING and as the parent key of an upsert
+CREATE TABLE fmt_child(c REFERENCES fmt_gen(c) ON UPDATE CASCADE);
+-- expect: refused generated_order
+DELETE FROM fmt_gen RETURNING c;
+-- expect: refused generated_order
+INSERT INTO fmt_gen VALUES (1, 1) ON CONFLICT DO UPDATE SET c = 2;
 
 -- ## virtual tables
 -- expect: refused virtual_table
@@ -230,10 +215,11 @@ CREATE INDEX fmt_x ON fmt_i USING fts (a);
 -- expect: refused optimize_index
 OPTIMIZE INDEX;
 
--- ## INSTEAD OF triggers
+-- ## RETURNING in a write to a view
 CREATE VIEW fmt_view AS SELECT a FROM fmt_i;
--- expect: refused instead_of_trigger
 CREATE TRIGGER fmt_t INSTEAD OF INSERT ON fmt_view BEGIN INSERT INTO fmt_i(a) VALUES (new.a); END;
+-- expect: refused instead_of_trigger
+INSERT INTO fmt_view VALUES (1) RETURNING a;
 
 -- ## a table that hides its row id
 -- expect: refused rowid_shadowed

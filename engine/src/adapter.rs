@@ -11,6 +11,7 @@
 //! A [`Connection`] has one user at a time (`&mut`), which also keeps the engine's rule that
 //! a connection runs one writing statement at a time.
 
+pub(crate) mod colliding;
 mod cursor;
 pub(crate) mod data_file;
 mod dialect;
@@ -33,6 +34,7 @@ mod statements;
 mod supervised;
 mod text_children;
 mod translate;
+mod watch;
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;

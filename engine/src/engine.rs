@@ -356,6 +356,16 @@ impl Engine {
         self.shared.facts.get().of_gate().new_form()
     }
 
+    /// The stored names of the TEMP tables of all sessions.
+    pub fn temporary_tables(&self) -> Vec<String> {
+        let facts = self.shared.facts.get();
+        let tables = facts.of_gate().tables().map(|table| &table.name);
+        tables
+            .filter(|name| crate::names::is_temporary(name))
+            .cloned()
+            .collect()
+    }
+
     /// The replicas of this node that may run version 0.1.0. Blocks.
     pub fn older_members(&self) -> Result<Vec<String>> {
         let _pass = self.store().gate().enter();

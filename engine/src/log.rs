@@ -38,6 +38,8 @@ const CAPTURE_VERSION: &str = "v2";
 pub(crate) const COMMIT_RECORD: i64 = 2;
 /// `change_type` of an insert.
 pub(crate) const INSERT_RECORD: i64 = 1;
+/// The same for a deleted row.
+pub(crate) const DELETE_RECORD: i64 = -1;
 
 /// Reads the items in (from, to]. The caller holds a transaction whose head is `to`.
 pub fn read_slice(connection: &mut Connection, from: Seq, to: Seq) -> Result<Vec<LogItem>> {

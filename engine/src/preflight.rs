@@ -88,15 +88,15 @@ mod tests {
 
     #[test]
     fn each_statement_is_judged_with_the_schema_before_it() {
-        let script = "CREATE TABLE a(x);\nCREATE TABLE b(y UNIQUE);\nREPLACE INTO a VALUES (1);\n\
-            CREATE TRIGGER r AFTER INSERT ON a\nBEGIN UPDATE b SET y = 1; END;\n\
-            REPLACE INTO a VALUES (1);\nDROP TRIGGER r;\nREPLACE INTO a VALUES (1);";
+        let script = "CREATE TABLE a(x);\nCREATE TABLE b(y UNIQUE);\nINSERT OR IGNORE INTO a VALUES (1);\n\
+            CREATE TRIGGER r AFTER INSERT ON a\nBEGIN INSERT INTO b VALUES (1) ON CONFLICT DO UPDATE SET y = 2; END;\n\
+            INSERT OR IGNORE INTO a VALUES (1);\nDROP TRIGGER r;\nINSERT OR IGNORE INTO a VALUES (1);";
         let expected = [
             (1, None),
             (2, None),
             (3, None),
             (4, None),
-            (6, Some("replace_fires_update")),
+            (6, Some("ignore_upsert")),
             (7, None),
             (8, None),
         ];
@@ -105,9 +105,9 @@ mod tests {
 
     #[test]
     fn a_refused_object_does_not_exist_for_what_follows() {
-        let script = "CREATE TABLE a(x UNIQUE ON CONFLICT REPLACE);\nVACUUM INTO 'x';\nSELECT 'x";
+        let script = "CREATE TABLE a(rowid, oid, _rowid_);\nVACUUM INTO 'x';\nSELECT 'x";
         let expected = [
-            (1, Some("on_conflict_replace")),
+            (1, Some("rowid_shadowed")),
             (2, Some("vacuum")),
             (3, Some("fails")),
         ];

@@ -8,7 +8,9 @@ mod commit;
 mod commit_group;
 mod dependents;
 mod drop_column;
+mod evictions;
 pub(crate) mod facts;
+mod generated;
 mod group;
 pub(crate) mod handing;
 pub mod idempotency;
@@ -36,6 +38,7 @@ pub(crate) mod transaction_link;
 pub(crate) mod transaction_pool;
 mod transaction_thread;
 pub(crate) mod transactions;
+pub(crate) mod view_tables;
 mod write;
 pub(crate) mod writer;
 

@@ -57,5 +57,6 @@ pub(crate) fn is_public(table: &str) -> bool {
     names::is_user(table)
         && !names::is_auxiliary(table)
         && !OWN_TABLES.contains(&table)
+        && !names::is_temporary(table)
         && Mark::read(table).is_none()
 }

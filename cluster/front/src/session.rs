@@ -22,11 +22,13 @@ mod local;
 mod locks;
 mod place;
 mod schema;
+mod temporary;
 mod tracking;
 mod transactions;
 
 pub use forwarder::{ForwardLimits, Forwarder};
 pub use handover::ends_with_takeover;
+pub use temporary::sweep_temporary;
 
 use std::borrow::Cow;
 use std::pin::Pin;
@@ -78,6 +80,10 @@ pub struct Session {
     /// What Hrana's BEGIN IMMEDIATE begins.
     transactions: Transactions,
     locks: Locks,
+    /// The TEMP tables of a Hrana stream, while it has any.
+    temporary: Option<Box<temporary::Tables>>,
+    /// `PRAGMA recursive_triggers` of a Hrana stream.
+    recursive_triggers: bool,
 }
 
 /// The transaction at the primary.
@@ -101,6 +107,8 @@ impl Session {
                 .map(|way| way.transactions)
                 .unwrap_or_default(),
             locks: Locks::default(),
+            temporary: None,
+            recursive_triggers: false,
             local,
             forwarder,
             forwarded: Forwarded::None,
@@ -159,7 +167,10 @@ impl Session {
 
     /// The transaction is open behind this statement, too, if it succeeds.
     pub fn goes_on_behind(&self, sql: &str) -> bool {
-        !transactions::is_own(sql) && !may_end_transaction(self.local.classify(sql).as_ref().ok())
+        !transactions::is_own(sql)
+            && !self.recursive_triggers
+            && !self.may_name_temporary(sql)
+            && !may_end_transaction(self.local.classify(sql).as_ref().ok())
     }
 
     /// False while this node has not applied what this session has committed.
@@ -180,6 +191,8 @@ impl Session {
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
         let key = self.key.take();
+        let marked = self.marked_recursive(sql);
+        let sql = marked.as_deref().unwrap_or(sql);
         if matches!(self.forwarded, Forwarded::Lost) {
             return self.after_loss(sql);
         }
@@ -297,7 +310,11 @@ impl Session {
 
     /// Tells a statement's columns and parameters without running it.
     pub async fn describe(&mut self, sql: &str) -> Result<Described, WireError> {
-        let sql = self.text_to_describe(sql);
+        let resolved = self
+            .may_name_temporary(sql)
+            .then(|| self.resolved(sql))
+            .flatten();
+        let sql = self.text_to_describe(resolved.as_deref().unwrap_or(sql));
         match self.forwarded {
             Forwarded::None => return Ok(self.local.open()?.describe(sql).await?),
             Forwarded::Lost => return Err(lost()),

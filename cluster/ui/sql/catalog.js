@@ -43,14 +43,15 @@ export async function listTables(send) {
  * @returns {Promise<Table>}
  */
 export async function describe(send, entry) {
-  const { rows } = await run(send, "SELECT * FROM pragma_table_info(?)", text(entry.name));
+  const { rows } = await run(send, "SELECT * FROM pragma_table_xinfo(?)", text(entry.name));
   if (rows.length === 0) throw new Error(`There is no table ${entry.name}.`);
   const columns = rows.map((row) => {
     const [, name, type, required, fallback, key] = row.map(plain);
     return { name, type, isRequired: required === "1", fallback, isKey: key !== "0" };
   });
   const isFree = (/** @type {string} */ alias) => !entry.isView && !columns.some(({ name }) => fold(name) === alias);
-  return { ...entry, columns, rowid: ["rowid", "_rowid_", "oid"].find(isFree) };
+  // A WITHOUT ROWID table has only the first of these names.
+  return { ...entry, columns, rowid: ["_rowid_", "rowid", "oid"].find(isFree) };
 }
 
 /**

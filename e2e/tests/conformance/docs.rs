@@ -29,8 +29,7 @@ statement (EXPLAIN shows how) or rejects it.
   NULL, and then returns true instead of NULL.
 - SQLite does not define the affinity of a UNION, EXCEPT or INTERSECT column whose SELECTs have different
   ones. Comparisons with such a column may differ, and an integer among reals stays 1 rather than 1.0.
-- A TEMP table must be dropped in the transaction that created it. While `PRAGMA defer_foreign_keys` is
-  on, dropping a table does not delete rows of other tables.
+- While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables.
 - The columns `json` and `root` of `json_each` and `json_tree` are NULL.
 - Some errors roll back the whole transaction, and the message says so. Examples are integer overflow in
   `abs` and `sum`, and malformed JSON in `json()`.
@@ -40,6 +39,27 @@ statement (EXPLAIN shows how) or rejects it.
 - `changes()` is too high after a statement that uses a window function.
 - `BEGIN CONCURRENT` means `BEGIN IMMEDIATE`. `BEGIN READONLY` rejects writes.
 
+### Kinds of tables and triggers
+
+The first object of each kind below is rejected while a replica [runs 0.1.0](upgrading.md#from-010).
+
+- **Generated columns.** A STORED column is computed when it is read, like a VIRTUAL one
+  ([why](adr/0227-generated-columns-are-virtual.md)); index it if its expression is expensive. The catalog and dumps say
+  STORED, and `restore --file` writes VIRTUAL. ADD COLUMN fails if the new column cannot be computed for a row. Declare
+  generated columns last: otherwise `DELETE ... RETURNING` is restricted.
+- **WITHOUT ROWID** tables are [stored with row ids](adr/0228-without-rowid-tables-have-row-ids.md), which `_rowid_`
+  shows, and `restore --file` writes them so. A plain scan returns rows in key order; use ORDER BY for joins and views.
+  An UPDATE of several rows may visit them in another order than SQLite does, and automatic indexes may have other
+  numbers.
+- **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
+  the table has such a key and a second one. Where ON UPDATE CASCADE collides with an orphaned row on such a key, it
+  replaces that row; SQLite fails.
+- **INSTEAD OF triggers.** RENAME COLUMN fails if such a trigger mentions the old name: drop the trigger first.
+- **TEMP tables** and their indexes last as long as their Hrana stream, which [expires when idle](http.md), and at most
+  a day. A stream has up to 256. They are [replicated](adr/0229-views-and-temp-tables-use-ordinary-tables.md), so they
+  need a writable primary and the role `schema`. AUTOINCREMENT counters of TEMP tables cannot be read. While a member
+  runs 0.1.0, and in programs that embed the engine, a TEMP table must be dropped in the transaction that created it.
+
 ### Settings and maintenance
 
 - PRAGMAs that only tune storage, such as `synchronous` and `journal_mode`, accept any value and have no effect.
@@ -48,7 +68,8 @@ statement (EXPLAIN shows how) or rejects it.
   ([why](adr/0180-vacuum-and-analyze-do-nothing.md)). [`tidegate compact`](compaction.md) shrinks the file.
 - An imported file keeps the statistics of its last ANALYZE. They are never updated, and can make joins much slower.
   `SELECT * FROM sqlite_stat1` shows them, and `DROP TABLE sqlite_stat1` removes them from all nodes.
-- PRAGMAs that change results, such as `recursive_triggers` and `case_sensitive_like`, accept only their default.
+- PRAGMAs that change results, such as `case_sensitive_like`, accept only their default. A Hrana stream can switch
+  `recursive_triggers` on; writes whose result that could change are then rejected.
 
 ### Foreign keys
 

@@ -76,8 +76,15 @@ fn every_other_form_is_refused_for_its_reason_and_leaves_no_trace() {
     for refusal in tidegate_engine::statement_gate::refusals() {
         let reason = refusal.reason;
         // What a statement gets that the parser learns one day: no form can show it today.
-        // The others take a replica of an earlier release, and an FTS5 table.
-        if ["statement", "older_member", "shadow_table"].contains(&reason) {
+        // The others take a replica of an earlier release, an FTS5 table, and a Hrana stream.
+        if [
+            "statement",
+            "older_member",
+            "shadow_table",
+            "recursive_trigger",
+        ]
+        .contains(&reason)
+        {
             continue;
         }
         assert!(

@@ -114,7 +114,7 @@ fn kinds() -> [Kind; 12] {
             "WITHOUT ROWID",
             false,
             format!("{rows} CREATE TABLE w (k PRIMARY KEY) WITHOUT ROWID"),
-            Some("without_rowid"),
+            None,
         ),
         (
             "full text search",
@@ -126,7 +126,7 @@ fn kinds() -> [Kind; 12] {
             "generated column",
             false,
             format!("{rows} CREATE TABLE g (a, b AS (a * 2))"),
-            Some("generated_column"),
+            None,
         ),
         (
             "UTF-16",
@@ -138,7 +138,7 @@ fn kinds() -> [Kind; 12] {
             "auto_vacuum",
             false,
             format!("PRAGMA auto_vacuum = FULL; {rows}"),
-            Some("auto_vacuum"),
+            None,
         ),
     ]
 }

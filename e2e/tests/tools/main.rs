@@ -6,3 +6,4 @@ mod import;
 mod names;
 mod search;
 mod shell;
+mod table_kinds;

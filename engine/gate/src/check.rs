@@ -138,7 +138,9 @@ impl<'f> Inspector<'f> {
         if args.is_empty() && self.is_pragma_answered(function) {
             return Ok(());
         }
-        if !is_table_function_allowed(function) {
+        let is_temp_schema =
+            self.place == Place::Statement && objects::is_temp_schema_table(function);
+        if !is_table_function_allowed(function) && !is_temp_schema {
             return Err(refusals::TABLE_FUNCTION.refuse(function));
         }
         for arg in args {

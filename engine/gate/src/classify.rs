@@ -3,15 +3,14 @@
 use turso_parser::ast::*;
 
 use super::check::Inspector;
-use super::facts_of::has_do_update;
 use super::place::Place;
 use super::refusals;
 use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    check, ddl, evictions, maintenance, objects, pragmas, reach, rewrite, search, texts,
-    unsupported, walk, workarounds,
+    check, ddl, evictions, generated, instead_of, maintenance, objects, pragmas, reach, rewrite,
+    search, steps, texts, unsupported, walk, without_rowid, workarounds,
 };
 use crate::error::Result;
 use crate::names;
@@ -58,13 +57,16 @@ pub(super) fn classify(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Re
                 return Ok(plain(Kind::Ddl(DdlInfo::Logged), sql));
             }
             let mut rewritten = ddl::settle_default(other) | texts::settle(other, facts)?;
+            rewritten |= generated::lower(other)? | without_rowid::lower(other)?;
             if matches!(other, Stmt::DropTable { .. }) {
                 rewritten |= rewrite::fold_target(other);
+                check_steps(other, facts, false)?;
             }
             match ddl::check(other, facts, Place::Statement)? {
                 Some(info) => {
                     rewritten |= search::rewrite(other, facts)?;
                     rewritten |= workarounds::fix_stored(other, facts)?;
+                    rewritten |= instead_of::lower_trigger(other, facts)?;
                     schema_change(command, text, info, rewritten)
                 }
                 None => Err(refuse(other)),
@@ -169,11 +171,14 @@ fn select(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspecte
 
 fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
     let statement = rewrite::statement_of(command);
-    let mut target = check_target(statement, facts)?;
+    let returning = check_target(statement)?;
     let mut inspector = Inspector::new(facts, Place::Statement);
+    inspector.rewritten = instead_of::lower_write(statement, facts)?;
+    let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
     workarounds::check_returning(statement)?;
-    reach::check_ignore(facts, &target.command(statement))?;
+    generated::check_returning(statement, facts)?;
+    reach::check_ignore(facts, &target)?;
     if objects::is_sequence_table(&target.table) {
         check_sequence_write(statement)?;
         inspector.rewritten = true;
@@ -189,12 +194,13 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
         inspector.rewritten |= rewrite::fold_target(statement);
     }
     let touches = reach::touches_session_triggers(facts, &target.table, target.action);
+    check_steps(statement, facts, touches)?;
     // A search or a command can fail where the engine expects no error, so the caller must be ready to undo.
     let sets_off_more =
         inspector.searches || reach::sets_off_more(facts, &target.table, target.action);
     let kind = Kind::Write(WriteInfo {
         table: target.table,
-        returning: target.returning,
+        returning,
         deferred_keys: facts.has_deferred_keys(),
         sets_off_more,
     });
@@ -222,6 +228,7 @@ fn finish(
     touches_session_triggers: bool,
 ) -> Result<Inspected> {
     inspector.finish()?;
+    let is_ordered = workarounds::key_order::fix(rewrite::statement_of(command), facts)?;
     let is_suspect = inspector.suspects.any() || inspector.searches;
     let faster = (inspector.slow.any() && !inspector.searches && workarounds::planner::is_on())
         .then(|| {
@@ -232,6 +239,7 @@ fn finish(
     } else if is_suspect
         && workarounds::fix(rewrite::statement_of(command), facts, Place::Statement)?
         || inspector.rewritten
+        || is_ordered
     {
         rewrite::print(command)?
     } else {
@@ -245,63 +253,42 @@ fn finish(
     })
 }
 
-/// The table that a statement writes to, and how.
-struct Target {
-    table: String,
-    action: Action,
-    returning: bool,
-}
-
-impl Target {
-    /// As if the statement stood in a trigger.
-    fn command(&self, statement: &Stmt) -> Command {
-        let or_conflict = match statement {
-            Stmt::Insert { or_conflict, .. } => *or_conflict,
-            Stmt::Update(update) => update.or_conflict,
-            _ => None,
-        };
-        Command {
-            action: self.action,
-            table: self.table.clone(),
-            ignores: or_conflict == Some(ResolveType::Ignore),
+/// Refuses a write by what it can set off. `asks_session`: one of its triggers asks for a session's values.
+fn check_steps(statement: &Stmt, facts: &SchemaFacts, asks_session: bool) -> Result<()> {
+    let command = Command::of(statement).filter(|c| c.replaces || facts.has_table_features);
+    for step in steps::of(facts, command.as_slice()) {
+        evictions::check(&step, facts)?;
+        generated::check_upsert(&step, facts)?;
+        generated::check_row_id(&step, facts)?;
+        if asks_session {
+            without_rowid::check_beside_session_values(&step, facts)?;
         }
     }
+    Ok(())
 }
 
-fn check_target(statement: &Stmt, facts: &SchemaFacts) -> Result<Target> {
-    let (name, action, returning) = match statement {
+/// Checks the table that a statement writes to. Says whether it has a RETURNING clause.
+fn check_target(statement: &Stmt) -> Result<bool> {
+    let (name, returning) = match statement {
         Stmt::Insert {
-            or_conflict,
-            tbl_name,
-            body,
-            returning,
-            ..
-        } => {
-            let upsert = match body {
-                InsertBody::Select(_, upsert) => has_do_update(upsert.as_deref()),
-                InsertBody::DefaultValues => false,
-            };
-            let replace = *or_conflict == Some(ResolveType::Replace);
-            (tbl_name, Action::Insert { replace, upsert }, returning)
-        }
-        Stmt::Update(update) => {
-            if update.or_conflict == Some(ResolveType::Replace) {
-                evictions::check(update, facts)?;
-            }
-            (&update.tbl_name, Action::Update, &update.returning)
-        }
-        Stmt::Delete {
             tbl_name,
             returning,
             ..
-        } => (tbl_name, Action::Delete, returning),
+        }
+        | Stmt::Update(Update {
+            tbl_name,
+            returning,
+            ..
+        })
+        | Stmt::Delete {
+            tbl_name,
+            returning,
+            ..
+        } => (tbl_name, returning),
         _ => unreachable!("called for statements that write"),
     };
     objects::check_object(name)?;
     let table = name.name.as_str();
-    if matches!(action, Action::Insert { replace: true, .. }) {
-        reach::check_replace(facts, table)?;
-    }
     if objects::is_schema_table(table) {
         return Err(refusals::SCHEMA_TABLE_WRITE.refuse(table));
     }
@@ -311,11 +298,7 @@ fn check_target(statement: &Stmt, facts: &SchemaFacts) -> Result<Target> {
     if names::is_reserved(table) && !objects::is_sequence_table(table) {
         return Err(sql_error(format!("no such table: {table}")));
     }
-    Ok(Target {
-        table: table.to_owned(),
-        action,
-        returning: !returning.is_empty(),
-    })
+    Ok(!returning.is_empty())
 }
 
 /// Migration tools and dumps write to `sqlite_sequence`. The row of the engine's own log is

@@ -10,7 +10,7 @@ use super::place::Place;
 use super::refusals;
 use super::schema_facts::SchemaFacts;
 use super::syntax::sql_error;
-use super::{DdlInfo, objects, rewrite, walk, workarounds};
+use super::{DdlInfo, generated, objects, rewrite, walk, workarounds};
 use crate::defaults;
 use crate::error::{Error, Result};
 use crate::names;
@@ -42,7 +42,7 @@ pub(super) fn check(
             DdlInfo::Logged
         }
         Stmt::CreateTrigger { .. } => {
-            check_trigger(statement, facts)?;
+            check_trigger(statement, facts, place)?;
             DdlInfo::Trigger
         }
         Stmt::CreateIndex { .. } => {
@@ -92,11 +92,8 @@ fn finish(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Result<()>
     let mut after = facts.clone();
     after.apply(statement);
     check_rowid_names(statement, &after)?;
-    let before: Vec<_> = facts.unsafe_bodies().map(|(name, _)| name).collect();
-    let new = after
-        .unsafe_bodies()
-        .find(|(name, _)| !before.contains(name));
-    match new {
+    generated::check_size(statement, &after)?;
+    match generated::unsupported_keys(&after).into_iter().next() {
         Some((_, error)) => Err(error),
         None => Ok(()),
     }
@@ -124,12 +121,9 @@ fn create_table(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Resu
         CreateTableBody::ColumnsAndConstraints {
             columns,
             constraints,
-            options,
+            ..
         } => {
             let name = tbl_name.name.as_str();
-            if options.contains_without_rowid() {
-                problems.push(refusals::WITHOUT_ROWID.refuse(name));
-            }
             if columns.len() > COLUMNS_MAX {
                 return Err(sql_error(format!("too many columns on {name}")));
             }
@@ -200,21 +194,8 @@ fn check_column(column: &ColumnDefinition) -> Result<()> {
         return Err(refusals::CUSTOM_TYPE.refuse(name));
     }
     for constraint in &column.constraints {
-        match &constraint.constraint {
-            ColumnConstraint::PrimaryKey {
-                conflict_clause: Some(ResolveType::Replace),
-                ..
-            }
-            | ColumnConstraint::Unique(Some(ResolveType::Replace)) => {
-                return Err(refusals::ON_CONFLICT_REPLACE.refuse(name));
-            }
-            ColumnConstraint::Generated { .. } => {
-                return Err(refusals::GENERATED_COLUMN.refuse(name));
-            }
-            ColumnConstraint::ForeignKey { clause, .. } => {
-                objects::check_name(clause.tbl_name.as_str())?;
-            }
-            _ => {}
+        if let ColumnConstraint::ForeignKey { clause, .. } = &constraint.constraint {
+            objects::check_name(clause.tbl_name.as_str())?;
         }
     }
     Ok(())
@@ -222,14 +203,6 @@ fn check_column(column: &ColumnDefinition) -> Result<()> {
 
 fn check_constraint(constraint: &NamedTableConstraint) -> Result<()> {
     match &constraint.constraint {
-        TableConstraint::PrimaryKey {
-            conflict_clause: Some(ResolveType::Replace),
-            ..
-        }
-        | TableConstraint::Unique {
-            conflict_clause: Some(ResolveType::Replace),
-            ..
-        } => Err(refusals::ON_CONFLICT_REPLACE.refuse("")),
         TableConstraint::ForeignKey { clause, .. } => objects::check_name(clause.tbl_name.as_str()),
         _ => Ok(()),
     }
@@ -275,7 +248,7 @@ fn check_index(statement: &Stmt) -> Result<()> {
     Ok(())
 }
 
-fn check_trigger(statement: &Stmt, facts: &SchemaFacts) -> Result<()> {
+fn check_trigger(statement: &Stmt, facts: &SchemaFacts, place: Place) -> Result<()> {
     let Stmt::CreateTrigger {
         temporary,
         trigger_name,
@@ -289,29 +262,35 @@ fn check_trigger(statement: &Stmt, facts: &SchemaFacts) -> Result<()> {
     };
     check_temp(*temporary, trigger_name)?;
     objects::check_new_object(trigger_name)?;
-    objects::check_object(tbl_name)?;
     let table = tbl_name.name.as_str();
+    let is_own = |table: &str| place == Place::Stored && names::is_auxiliary(table);
+    if !is_own(table) {
+        objects::check_object(tbl_name)?;
+    }
     if names::is_reserved(table) {
         return Err(sql_error("cannot create trigger on system table".into()));
     }
-    if *time == Some(TriggerTime::InsteadOf) || facts.is_view(table) {
-        return Err(refusals::INSTEAD_OF_TRIGGER.refuse(trigger_name.name.as_str()));
+    let misplaced = match time {
+        Some(TriggerTime::InsteadOf) => facts.table(table).map(|_| "INSTEAD OF trigger on table"),
+        _ if !facts.is_view(table) => None,
+        Some(TriggerTime::After) => Some("AFTER trigger on view"),
+        _ => Some("BEFORE trigger on view"),
+    };
+    if let Some(what) = misplaced {
+        return Err(sql_error(format!("cannot create {what}: {table}")));
     }
-    commands.iter().try_for_each(check_trigger_command)
-}
-
-fn check_trigger_command(command: &TriggerCmd) -> Result<()> {
-    let table = match command {
-        TriggerCmd::Update {
-            or_conflict: Some(ResolveType::Replace),
-            tbl_name,
-            ..
-        } => return Err(refusals::UPDATE_OR_REPLACE.refuse(tbl_name.as_str())),
+    let written = commands.iter().filter_map(|command| match command {
         TriggerCmd::Update { tbl_name, .. }
         | TriggerCmd::Insert { tbl_name, .. }
-        | TriggerCmd::Delete { tbl_name, .. } => tbl_name.as_str(),
-        TriggerCmd::Select(_) => return Ok(()),
-    };
+        | TriggerCmd::Delete { tbl_name, .. } => Some(tbl_name.as_str()),
+        TriggerCmd::Select(_) => None,
+    });
+    written
+        .filter(|table| !is_own(table))
+        .try_for_each(check_written_by_trigger)
+}
+
+fn check_written_by_trigger(table: &str) -> Result<()> {
     objects::check_name(table)?;
     if objects::is_sequence_table(table) {
         return Err(refusals::SEQUENCE_TABLE_WRITE.refuse("in a trigger"));

@@ -1,37 +1,155 @@
-//! Whether an UPDATE OR REPLACE can evict a row.
+//! Rows that are deleted because another row takes their key (ADR 226).
 //!
-//! The engine does not capture the rows that an UPDATE evicts. But only a change to a unique value can collide with
-//! another row, so an UPDATE that sets none is captured whole.
+//! The engine does not capture the rows that an UPDATE evicts. While a statement that can do so runs, a trigger notes
+//! the rows that collide with each new one. Here it is decided which tables need that trigger, and what it cannot see
+//! is refused.
 
-use std::collections::BTreeSet;
+use turso_parser::ast::RefAct;
 
-use turso_parser::ast::Update;
-
-use super::schema_facts::{SchemaFacts, TableFacts, key};
-use super::{reach, refusals};
+use super::refusals;
+use super::schema_facts::{Command, Event, ForeignKey, SchemaFacts, TableFacts, TriggerFacts, key};
+use super::steps::{self, Cause, Step};
+use super::{Inspected, Kind, parse};
 use crate::error::Result;
 use crate::names;
 
-/// Refuses an UPDATE OR REPLACE unless it is certain to evict nothing.
-pub(super) fn check(update: &Update, facts: &SchemaFacts) -> Result<()> {
-    let name = update.tbl_name.name.as_str();
-    let Some(table) = facts.table(name) else {
-        return Err(refusals::UPDATE_OR_REPLACE.refuse(name));
-    };
-    let unique = unique_inputs(table, facts);
-    for column in update.sets.iter().flat_map(|set| &set.col_names) {
-        let column = column.as_str();
-        if table.is_row_id(column) || unique.contains(&key(column)) {
-            return Err(refusals::UPDATE_OR_REPLACE.refuse(&format!("{name}.{column}")));
-        }
-    }
-    reach::check_update_or_replace(facts, name)
+/// The tables that need attention while a statement runs, by their folded names.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Watched {
+    /// An UPDATE can evict rows of these.
+    pub evicting: Vec<String>,
+    /// These have generated columns and can be updated.
+    pub generated: Vec<String>,
+    /// Rows of these can be evicted in any way but by the INSERT OR REPLACE of a statement or trigger.
+    pub replacing: Vec<String>,
 }
 
-/// The folded names of all columns on which a unique value depends, and possibly other words.
-fn unique_inputs(table: &TableFacts, facts: &SchemaFacts) -> BTreeSet<String> {
-    let indexes = facts.indexes.values();
-    let indexes = indexes.filter(|index| names::same(&index.table, &table.name));
-    let of_indexes = indexes.flat_map(|index| &index.unique_inputs);
-    of_indexes.chain(&table.unique_inputs).cloned().collect()
+impl Watched {
+    /// Of an inspected statement.
+    pub fn of(inspected: &Inspected, facts: &SchemaFacts) -> Self {
+        let mut watched = Self::default();
+        let statement = may_need_watch(inspected, facts).then(|| parse(&inspected.sql).ok());
+        let Some(command) = statement.flatten().as_ref().and_then(Command::of) else {
+            return watched;
+        };
+        let is_dropped = |step: &Step<'_>| {
+            matches!(inspected.kind, Kind::Ddl(_)) && names::same(&step.table, &command.table)
+        };
+        for step in steps::of(facts, std::slice::from_ref(&command)) {
+            let Some(table) = facts.table(&step.table).filter(|_| !is_dropped(&step)) else {
+                continue;
+            };
+            let (updates, evicts) = (step.event == Event::Update, step.evicts(facts));
+            for (tables, is_among) in [
+                (&mut watched.evicting, updates && evicts),
+                (
+                    &mut watched.generated,
+                    updates && !table.generated.is_empty(),
+                ),
+                (
+                    &mut watched.replacing,
+                    evicts && (updates || table.replaces),
+                ),
+            ] {
+                if is_among && !tables.contains(&step.table) {
+                    tables.push(step.table.clone());
+                }
+            }
+        }
+        watched
+    }
+}
+
+/// False for most statements, which then need not be parsed again.
+fn may_need_watch(inspected: &Inspected, facts: &SchemaFacts) -> bool {
+    let sql = inspected.sql.as_bytes();
+    let begins = |word: &[u8]| {
+        sql.get(..word.len())
+            .is_some_and(|head| head.eq_ignore_ascii_case(word))
+    };
+    let says_replace = || {
+        sql.windows(7)
+            .any(|word| word.eq_ignore_ascii_case(b"REPLACE"))
+    };
+    let is_plain = |table: &TableFacts| !table.replaces && table.generated.is_empty();
+    match &inspected.kind {
+        Kind::Write(info)
+            if (begins(b"INSERT") || begins(b"REPLACE"))
+                && !info.sets_off_more
+                && facts.table(&info.table).is_none_or(is_plain) =>
+        {
+            false
+        }
+        Kind::Write(_) => facts.has_table_features || says_replace(),
+        Kind::Ddl(_) => facts.has_table_features,
+        _ => false,
+    }
+}
+
+/// Refuses an update whose evictions cannot be foreseen from its new row.
+pub(super) fn check(step: &Step<'_>, facts: &SchemaFacts) -> Result<()> {
+    let Some(table) = facts.table(&step.table) else {
+        return Ok(());
+    };
+    check_declared(step, table, facts)?;
+    if step.event != Event::Update || !step.evicts(facts) {
+        return Ok(());
+    }
+    let mut on_expressions = (facts.indexes.iter())
+        .filter(|(_, index)| index.has_expression && names::same(&index.table, &step.table));
+    let changed = on_expressions.find(|(_, index)| {
+        !index.unique_inputs.is_empty() && step.changes(table, &index.unique_inputs)
+    });
+    if let Some((index, _)) = changed.filter(|_| step.replaces && step.cause == Cause::Statement) {
+        return Err(refusals::UPDATE_OR_REPLACE.refuse(&format!("{}: index {index}", table.name)));
+    }
+    let rewrites_row = |trigger: &&TriggerFacts| {
+        let mut nested = steps::of(facts, &trigger.commands).into_iter();
+        trigger.is_before && nested.any(|s| s.table == step.table && s.event == Event::Update)
+    };
+    match step.triggers(facts).find(rewrites_row) {
+        Some(trigger) => Err(refusals::UPDATE_OR_REPLACE
+            .refuse(&format!("{}: trigger {}", table.name, trigger.name))),
+        None => Ok(()),
+    }
+}
+
+/// Refuses what the engine resolves differently from SQLite beside a key declared ON CONFLICT REPLACE. An upsert checks
+/// several keys in another order, and SET DEFAULT replaces a row where it should fail.
+fn check_declared(step: &Step<'_>, table: &TableFacts, facts: &SchemaFacts) -> Result<()> {
+    let has_other_keys = || {
+        let mut indexes = facts.indexes_of(&step.table);
+        table.keys > 1 || indexes.any(|index| !index.unique_inputs.is_empty())
+    };
+    let sets_default = |foreign: &ForeignKey| {
+        let is_unique = |column: &String| table.unique_inputs.contains(&key(column));
+        [foreign.on_delete, foreign.on_update].contains(&RefAct::SetDefault)
+            && foreign.columns.iter().any(is_unique)
+    };
+    let differs = table.replaces
+        && match (step.event, step.cause) {
+            (Event::Insert, _) => step.has_target && has_other_keys(),
+            (Event::Update, Cause::Upsert) => has_other_keys(),
+            (Event::Update, Cause::ForeignKey) => table.foreign_keys.iter().any(sets_default),
+            _ => false,
+        };
+    match differs {
+        true => Err(refusals::ON_CONFLICT_REPLACE.refuse(&table.name)),
+        false => Ok(()),
+    }
+}
+
+/// Refuses a statement whose result `PRAGMA recursive_triggers` changes: the engine behaves as if it were off.
+pub(super) fn check_recursive(command: &Command, facts: &SchemaFacts) -> Result<()> {
+    for step in steps::of(facts, std::slice::from_ref(command)) {
+        for trigger in step.triggers(facts) {
+            let is_it = |other: &TriggerFacts| std::ptr::eq(other, trigger);
+            let nested = steps::of(facts, &trigger.commands);
+            if step.cause == Cause::Eviction || nested.iter().any(|s| s.triggers(facts).any(is_it))
+            {
+                return Err(refusals::RECURSIVE_TRIGGER.refuse(&trigger.name));
+            }
+        }
+    }
+    Ok(())
 }

@@ -2,18 +2,22 @@
 
 use turso_parser::ast::*;
 
-use super::check;
-use super::schema_facts::{Action, Command, Event, ForeignKey, TableFacts, TriggerFacts, key};
+use super::schema_facts::{
+    Action, Command, Event, ForeignKey, Generated, TableFacts, TriggerFacts, key,
+};
 use super::types::ColumnType;
+use super::{check, instead_of, without_rowid};
 use crate::names;
 use crate::stored_text::{unquoted, words};
 
 const FAIL: Option<ResolveType> = Some(ResolveType::Fail);
+const REPLACE: Option<ResolveType> = Some(ResolveType::Replace);
 
 /// A table by its CREATE TABLE.
 pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
     let mut table = TableFacts {
         name: name.to_owned(),
+        is_without_rowid: without_rowid::is_declared(body),
         ..TableFacts::default()
     };
     let CreateTableBody::ColumnsAndConstraints {
@@ -49,13 +53,21 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
             TableConstraint::PrimaryKey {
                 columns,
                 auto_increment,
-                ..
+                conflict_clause,
             } => {
+                table.replaces |= *conflict_clause == REPLACE;
+                table.keys += 1;
+                table.is_key_first = table.unique_inputs.is_empty();
                 table.autoincrement |= *auto_increment;
                 table.primary_key = sorted_names(columns);
                 (table.unique_inputs).extend(columns.iter().flat_map(|c| inputs(&c.expr)));
             }
-            TableConstraint::Unique { columns, .. } => {
+            TableConstraint::Unique {
+                columns,
+                conflict_clause,
+            } => {
+                table.replaces |= *conflict_clause == REPLACE;
+                table.keys += 1;
                 (table.unique_inputs).extend(columns.iter().flat_map(|c| inputs(&c.expr)));
             }
             TableConstraint::Check { .. } => {}
@@ -110,12 +122,27 @@ pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
                 clause,
                 defer_clause.as_ref(),
             )),
-            ColumnConstraint::PrimaryKey { auto_increment, .. } => {
+            ColumnConstraint::PrimaryKey {
+                auto_increment,
+                conflict_clause,
+                ..
+            } => {
+                table.replaces |= *conflict_clause == REPLACE;
+                table.keys += 1;
+                table.is_key_first = table.unique_inputs.is_empty();
                 table.autoincrement |= *auto_increment;
                 table.primary_key = vec![name.clone()];
                 table.unique_inputs.push(key(&name));
             }
-            ColumnConstraint::Unique(_) => table.unique_inputs.push(key(&name)),
+            ColumnConstraint::Unique(conflict_clause) => {
+                table.replaces |= *conflict_clause == REPLACE;
+                table.keys += 1;
+                table.unique_inputs.push(key(&name));
+            }
+            ColumnConstraint::Generated { expr, .. } => table.generated.push(Generated {
+                name: key(&name),
+                inputs: inputs(expr),
+            }),
             _ => {}
         }
     }
@@ -152,6 +179,8 @@ fn sorted_names(columns: &[SortedColumn]) -> Vec<String> {
 pub(super) fn trigger_facts(statement: &Stmt) -> Option<TriggerFacts> {
     let Stmt::CreateTrigger {
         trigger_name,
+        time,
+        when_clause,
         event,
         tbl_name,
         commands,
@@ -166,50 +195,111 @@ pub(super) fn trigger_facts(statement: &Stmt) -> Option<TriggerFacts> {
         event: Event::of(event),
         commands: commands.iter().filter_map(command_facts).collect(),
         uses_session_values: check::uses_session_values(statement),
+        is_before: matches!(time, None | Some(TriggerTime::Before)),
+        update_of: match event {
+            TriggerEvent::UpdateOf(columns) => columns.iter().map(|c| key(c.as_str())).collect(),
+            _ => instead_of::update_of(tbl_name.name.as_str(), when_clause.as_deref()),
+        },
     })
 }
 
 fn command_facts(command: &TriggerCmd) -> Option<Command> {
-    let (action, table) = match command {
-        TriggerCmd::Update { tbl_name, .. } => (Action::Update, tbl_name),
-        TriggerCmd::Delete { tbl_name, .. } => (Action::Delete, tbl_name),
+    match command {
+        TriggerCmd::Update {
+            or_conflict,
+            tbl_name,
+            sets,
+            ..
+        } => Some(Command::new(tbl_name, Action::Update, *or_conflict, sets)),
+        TriggerCmd::Delete { tbl_name, .. } => Some(Command::delete(tbl_name)),
         TriggerCmd::Insert {
             or_conflict,
             tbl_name,
             upsert,
             ..
-        } => {
-            let action = Action::Insert {
-                replace: *or_conflict == Some(ResolveType::Replace),
-                upsert: has_do_update(upsert.as_deref()),
-            };
-            (action, tbl_name)
+        } => Some(Command::insert(tbl_name, *or_conflict, upsert.as_deref())),
+        TriggerCmd::Select(_) => None,
+    }
+}
+
+impl Command {
+    /// A statement that changes rows, as if it stood in a trigger. DROP TABLE deletes its rows first.
+    pub(super) fn of(statement: &Stmt) -> Option<Self> {
+        match statement {
+            Stmt::Insert {
+                or_conflict,
+                tbl_name,
+                body,
+                ..
+            } => {
+                let upsert = match body {
+                    InsertBody::Select(_, upsert) => upsert.as_deref(),
+                    InsertBody::DefaultValues => None,
+                };
+                Some(Self::insert(&tbl_name.name, *or_conflict, upsert))
+            }
+            Stmt::Update(Update {
+                tbl_name,
+                or_conflict,
+                sets,
+                ..
+            }) => Some(Self::new(
+                &tbl_name.name,
+                Action::Update,
+                *or_conflict,
+                sets,
+            )),
+            Stmt::Delete { tbl_name, .. } | Stmt::DropTable { tbl_name, .. } => {
+                Some(Self::delete(&tbl_name.name))
+            }
+            _ => None,
         }
-        TriggerCmd::Select(_) => return None,
-    };
-    let ignores = match command {
-        TriggerCmd::Insert { or_conflict, .. } | TriggerCmd::Update { or_conflict, .. } => {
-            *or_conflict == Some(ResolveType::Ignore)
+    }
+
+    fn new<'s>(
+        table: &Name,
+        action: Action,
+        or_conflict: Option<ResolveType>,
+        sets: impl IntoIterator<Item = &'s Set>,
+    ) -> Self {
+        let columns = sets.into_iter().flat_map(|set| &set.col_names);
+        Self {
+            action,
+            table: table.as_str().to_owned(),
+            ignores: or_conflict == Some(ResolveType::Ignore),
+            has_target: false,
+            replaces: or_conflict == REPLACE,
+            sets: columns.map(|name| key(name.as_str())).collect(),
         }
-        _ => false,
-    };
-    Some(Command {
-        ignores,
-        action,
-        table: table.as_str().to_owned(),
-    })
+    }
+
+    fn insert(table: &Name, or_conflict: Option<ResolveType>, upsert: Option<&Upsert>) -> Self {
+        let action = Action::Insert {
+            replace: or_conflict == REPLACE,
+            upsert: has_do_update(upsert),
+        };
+        Self {
+            has_target: upsert.is_some_and(|clause| clause.index.is_some()),
+            ..Self::new(table, action, or_conflict, upsert_sets(upsert))
+        }
+    }
+
+    fn delete(table: &Name) -> Self {
+        Self::new(table, Action::Delete, None, [])
+    }
 }
 
 /// True when an ON CONFLICT clause updates.
 pub(super) fn has_do_update(upsert: Option<&Upsert>) -> bool {
-    let mut next = upsert;
-    while let Some(clause) = next {
-        if matches!(clause.do_clause, UpsertDo::Set { .. }) {
-            return true;
-        }
-        next = clause.next.as_deref();
-    }
-    false
+    upsert_sets(upsert).next().is_some()
+}
+
+fn upsert_sets(upsert: Option<&Upsert>) -> impl Iterator<Item = &Set> {
+    let clauses = std::iter::successors(upsert, |clause| clause.next.as_deref());
+    clauses.flat_map(|clause| match &clause.do_clause {
+        UpsertDo::Set { sets, .. } => sets.as_slice(),
+        _ => &[],
+    })
 }
 
 impl Event {

@@ -13,7 +13,7 @@
 //! 4. **Does it call only what is known to be harmless?** A SELECT can write through a
 //!    function (`functions`, `check`).
 //! 5. **Would it be captured whole?** Some statements evict rows that the engine's log never
-//!    hears of; whether one does can depend on triggers far away (`ddl`, `reach`,
+//!    hears of; whether one does can depend on triggers far away (`evictions`, `steps`,
 //!    `schema_facts`).
 //! 6. **What does it weigh?** Views, WITH tables and some operands are written out by the engine,
 //!    and a short text can grow beyond measure (`weights`, `copies`).
@@ -21,7 +21,8 @@
 //!    does not; they are rewritten into equivalent ones (`workarounds`).
 //!
 //! Some statements are rewritten for other reasons: catalogue queries must not
-//! show internal objects, session functions become the session's values (`rewrite`).
+//! show internal objects, session functions become the session's values (`rewrite`). Kinds of tables and
+//! triggers that the engine lacks are stored as kinds that it has (`generated`, `without_rowid`, `instead_of`).
 //!
 //! Each refusal has a stable code, a reason and an alternative; `docs/sql.md` is made from the
 //! table of them (`refusals`).
@@ -41,8 +42,10 @@ mod evictions;
 mod facts_of;
 mod foreign_keys;
 mod functions;
+mod generated;
 mod index_facts;
 mod inspected;
+mod instead_of;
 mod light;
 mod limits;
 mod maintenance;
@@ -61,13 +64,16 @@ mod schema_changes;
 mod schema_facts;
 mod schema_source;
 pub mod search;
+mod steps;
 mod syntax;
+pub mod temporary;
 mod texts;
 mod types;
 mod unsupported;
 mod view_facts;
 mod walk;
 mod weights;
+mod without_rowid;
 mod workarounds;
 
 use std::borrow::Cow;
@@ -75,8 +81,11 @@ use std::borrow::Cow;
 use tidegate_sql::{builtins, defaults, error, names, shape, stored_text};
 use turso_parser::ast::{Cmd, Stmt};
 
+pub use evictions::Watched;
 pub use foreign_keys::Reference;
+pub use generated::generated_column;
 pub use inspected::{BeginKind, DdlInfo, HeaderField, Inspected, Kind, SessionValues, WriteInfo};
+pub use instead_of::{is_lowered as uses_view_tables, view_of_table};
 pub use limits::Limits;
 pub use new_forms::unsupported_by;
 pub use pragmas::is_on;
@@ -86,13 +95,20 @@ pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};
 pub use schema_facts::{ForeignKey, Objection, SchemaFacts, TableFacts};
 pub use schema_source::{SchemaSource, StoredSchema};
+pub use without_rowid::is_without_rowid;
 pub use workarounds::planner::set_query_rewrites;
 
 use crate::error::Result;
 use crate::parsing::{parse, parse_after, parse_command};
 
+/// Follows a write whose session has `PRAGMA recursive_triggers` on. Earlier releases refuse such a text, as two
+/// statements.
+pub const RECURSIVE_TRIGGERS: &str = "\n;PRAGMA recursive_triggers=on/*tidegate*/";
+
 /// Judges exactly one statement. A trailing semicolon and comments are allowed.
 pub fn inspect(sql: &str, facts: &SchemaFacts, limits: &Limits) -> Result<Inspected> {
+    let recursive = sql.strip_suffix(RECURSIVE_TRIGGERS);
+    let sql = recursive.unwrap_or(sql);
     check_length(sql, limits.sql_bytes_max)?;
     let mut pieces = scan::pieces(sql, limits)?.into_iter();
     let Some(piece) = pieces.next() else {
@@ -103,7 +119,13 @@ pub fn inspect(sql: &str, facts: &SchemaFacts, limits: &Limits) -> Result<Inspec
             "the text holds more than one statement".into(),
         ));
     }
-    inspect_piece(&piece, facts, limits).map(|(inspected, _)| inspected)
+    let (inspected, command) = inspect_piece(&piece, facts, limits)?;
+    if let (Some(_), Some(Cmd::Stmt(statement))) = (recursive, command)
+        && let Some(write) = schema_facts::Command::of(&statement)
+    {
+        evictions::check_recursive(&write, facts)?;
+    }
+    Ok(inspected)
 }
 
 /// Judges a script statement by statement, without running it. `facts` follow what the
@@ -153,7 +175,8 @@ pub fn is_light(inspected: &Inspected, facts: &SchemaFacts) -> bool {
 /// The text in which a stored trigger would be stored today, if it is another one.
 pub fn mended_trigger(sql: &str, facts: &SchemaFacts) -> Result<Option<String>> {
     let mut statement = parse(sql)?;
-    let changed = workarounds::fix_stored(&mut statement, facts)?;
+    let changed =
+        !instead_of::is_lowered(&statement) && workarounds::fix_stored(&mut statement, facts)?;
     Ok(changed.then(|| statement.to_string()))
 }
 

@@ -6,10 +6,14 @@
 use tidegate_sql::forms;
 use turso_parser::ast::{AlterTableBody, ColumnDefinition, CreateTableBody, Stmt};
 
-use super::refusals;
-use super::schema_facts::SchemaFacts;
+use super::facts_of::{table_facts, trigger_facts};
+use super::generated::generated_column;
+use super::schema_facts::{Action, SchemaFacts};
+use super::{instead_of, reach, refusals};
 use crate::error::Error;
 use crate::names;
+
+const REPLACE_IN_TRIGGERS: &str = "updates under REPLACE in triggers";
 
 /// The feature that a schema statement uses, as it is stored, if version 0.1.0 lacks it.
 fn new_form(statement: &Stmt) -> Option<&'static str> {
@@ -44,6 +48,35 @@ fn declared_columns(statement: &Stmt) -> &[ColumnDefinition] {
     }
 }
 
+/// The same for the kinds of tables and triggers.
+fn of_tables(statement: &Stmt) -> Option<&'static str> {
+    match statement {
+        _ if generated_column(statement).is_some() => Some("generated columns"),
+        Stmt::CreateTable { tbl_name, body, .. } => {
+            let table = table_facts(tbl_name.name.as_str(), body);
+            let features = [
+                (table.is_without_rowid, "WITHOUT ROWID"),
+                (table.replaces, "ON CONFLICT REPLACE"),
+                (names::is_temporary(&table.name), "TEMP tables"),
+            ];
+            features
+                .into_iter()
+                .find_map(|(is_used, name)| is_used.then_some(name))
+        }
+        Stmt::CreateTrigger { .. } if instead_of::is_lowered(statement) => {
+            Some("INSTEAD OF triggers")
+        }
+        Stmt::CreateTrigger { .. } => {
+            let commands = trigger_facts(statement)?.commands;
+            let replaces = commands
+                .iter()
+                .any(|c| c.action == Action::Update && c.replaces);
+            replaces.then_some(REPLACE_IN_TRIGGERS)
+        }
+        _ => None,
+    }
+}
+
 /// The refusal of a feature while these replicas are not known to support it.
 pub fn unsupported_by(feature: &str, replicas: &[String]) -> Error {
     refusals::OLDER_MEMBER.refuse(&format!("{feature} on {}", replicas.join(", ")))
@@ -57,11 +90,32 @@ impl SchemaFacts {
 
     /// The same for the schema as it would be after a statement.
     pub fn new_form_after(&self, statement: &Stmt) -> Option<&'static str> {
-        new_form(statement).or(self.new_form())
+        let known = self
+            .new_form
+            .or_else(|| of_tables(statement).or(new_form(statement)));
+        let may_link_triggers =
+            matches!(statement, Stmt::CreateTrigger { .. } | Stmt::AlterTable(_));
+        if known.is_some() || !may_link_triggers || self.triggers.is_empty() {
+            return known;
+        }
+        let mut after = self.clone();
+        after.apply(statement);
+        after.note_forms_of_schema();
+        after.new_form
+    }
+
+    /// Notes what no single statement shows.
+    pub(super) fn note_forms_of_schema(&mut self) {
+        if !self.has_table_features && reach::has_inherited_replace(self) {
+            self.has_table_features = true;
+            self.new_form = Some(REPLACE_IN_TRIGGERS);
+        }
     }
 
     /// Called for each statement that is applied to these facts.
     pub(super) fn note_form(&mut self, statement: &Stmt) {
-        self.new_form = self.new_form.or_else(|| new_form(statement));
+        let of_tables = of_tables(statement);
+        self.has_table_features |= of_tables.is_some();
+        self.new_form = self.new_form.or(of_tables).or_else(|| new_form(statement));
     }
 }

@@ -9,7 +9,7 @@ use crate::names;
 
 /// The names of the schema table, current and old.
 const SCHEMA_TABLES: [&str; 2] = ["sqlite_schema", "sqlite_master"];
-/// The schema table of TEMP objects, of which there are none here.
+/// The schema table of TEMP objects.
 const TEMP_SCHEMA_TABLES: [&str; 2] = ["sqlite_temp_schema", "sqlite_temp_master"];
 
 /// True for `sqlite_schema` and its older name.

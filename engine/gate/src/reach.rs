@@ -1,47 +1,14 @@
 //! What a statement sets off: triggers, the statements in their bodies, the actions of
 //! foreign keys, and so on until nothing new is found.
 //!
-//! It matters for two traps. An outer `OR REPLACE` is inherited by the statements of the triggers it
-//! fires, and makes a plain UPDATE there act as UPDATE OR REPLACE, whose evictions the engine does
-//! not capture. So a REPLACE is refused where an UPDATE is within reach. (A DO UPDATE does not
-//! inherit: it fails on the second conflict.) `OR IGNORE` is inherited too, and the engine lets it turn
-//! every DO UPDATE into DO NOTHING. The search over-approximates: every trigger is assumed to fire.
+//! An outer `OR IGNORE` is inherited by the statements of the triggers it fires, and the engine lets it turn every
+//! DO UPDATE into DO NOTHING. The search over-approximates: every trigger is assumed to fire.
 
 use std::collections::BTreeSet;
 
 use super::refusals;
 use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, cascades, key};
-use crate::error::{Error, Result};
-
-/// Refuses `INSERT OR REPLACE INTO table` when a trigger within its reach updates.
-pub(super) fn check_replace(facts: &SchemaFacts, table: &str) -> Result<()> {
-    let starts = [(key(table), Event::Insert), (key(table), Event::Delete)];
-    check_inherited(facts, starts, "REPLACE INTO", table)
-}
-
-/// The same for `UPDATE OR REPLACE table`.
-pub(super) fn check_update_or_replace(facts: &SchemaFacts, table: &str) -> Result<()> {
-    let starts = [(key(table), Event::Update)];
-    check_inherited(facts, starts, "UPDATE OR REPLACE", table)
-}
-
-fn check_inherited(
-    facts: &SchemaFacts,
-    starts: impl IntoIterator<Item = (String, Event)>,
-    verb: &str,
-    table: &str,
-) -> Result<()> {
-    let updating = reachable(facts, starts, Inherited::Replace)
-        .into_iter()
-        .find(|trigger| trigger.commands.iter().any(|c| c.action == Action::Update));
-    match updating {
-        Some(trigger) => {
-            let subject = format!("{verb} {table} reaches trigger {}", trigger.name);
-            Err(refusals::REPLACE_FIRES_UPDATE.refuse(&subject))
-        }
-        None => Ok(()),
-    }
-}
+use crate::error::Result;
 
 /// Refuses a statement under whose OR IGNORE, or that of a trigger within its reach, an upsert would run.
 pub(super) fn check_ignore<'a>(facts: &'a SchemaFacts, statement: &'a Command) -> Result<()> {
@@ -135,16 +102,14 @@ fn any_write(table: &str) -> [(String, Event); 3] {
     [Event::Insert, Event::Update, Event::Delete].map(|event| (key(table), event))
 }
 
-/// Triggers whose bodies hold a REPLACE that [`check_replace`] refuses.
-pub(super) fn unsafe_bodies(facts: &SchemaFacts) -> impl Iterator<Item = (String, Error)> {
-    facts.triggers().filter_map(|trigger| {
-        let replaces = trigger
-            .commands
-            .iter()
-            .filter(|command| matches!(command.action, Action::Insert { replace: true, .. }));
-        let refused = replaces.filter_map(|command| check_replace(facts, &command.table).err());
-        let error = refused.into_iter().next()?;
-        Some((trigger.name.clone(), error))
+/// True when the body of a trigger holds a REPLACE that an UPDATE in another one can inherit.
+pub(super) fn has_inherited_replace(facts: &SchemaFacts) -> bool {
+    let mut commands = facts.triggers().flat_map(|trigger| &trigger.commands);
+    commands.any(|command| {
+        let starts = [Event::Insert, Event::Delete].map(|event| (key(&command.table), event));
+        command.replaces
+            && (reachable(facts, starts, Inherited::Replace).iter())
+                .any(|trigger| trigger.commands.iter().any(|c| c.action == Action::Update))
     })
 }
 

@@ -43,29 +43,26 @@ pub fn all() -> &'static [Refusal] {
 
 pub(crate) const UPDATE_OR_REPLACE: Refusal = Refusal {
     reason: "update_or_replace",
-    what: "UPDATE OR REPLACE that sets the rowid or a column on which a unique value depends; any in a trigger",
-    why: "UPDATE OR REPLACE evicts rows that the engine does not capture, so replicas \
-             would keep them",
+    what: "an UPDATE that resolves conflicts by REPLACE, also an inherited one, and changes a unique index on an \
+              expression or fires a BEFORE trigger that updates the same table",
+    why: "the rows that this UPDATE would replace cannot be captured, so replicas would keep them",
     instead: "delete the rows in the way first, or use INSERT ... ON CONFLICT DO UPDATE",
 };
 
 pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
     reason: "on_conflict_replace",
-    what: "a PRIMARY KEY or UNIQUE constraint declared ON CONFLICT REPLACE",
-    why: "a key declared ON CONFLICT REPLACE lets every UPDATE evict rows that the \
-             engine does not capture",
-    instead: "declare the key without it and write INSERT OR REPLACE where you mean it \
-                 (NOT NULL ON CONFLICT REPLACE is fine)",
+    what: "in a table with a key declared ON CONFLICT REPLACE: an upsert with a target or DO UPDATE, if there is a \
+              second key, and SET DEFAULT of a unique column",
+    why: "beside a key declared ON CONFLICT REPLACE, the engine resolves this conflict differently from SQLite",
+    instead: "use an UPDATE and an INSERT, or declare the key without ON CONFLICT REPLACE",
 };
 
-pub(crate) const REPLACE_FIRES_UPDATE: Refusal = Refusal {
-    reason: "replace_fires_update",
-    what: "REPLACE, INSERT OR REPLACE or UPDATE OR REPLACE on a table whose triggers, directly or \
-              through others, run an UPDATE; a trigger that would make such a statement \
-              possible",
-    why: "an UPDATE inside a trigger inherits OR REPLACE from the statement that fired \
-             it and then evicts rows that the engine does not capture",
-    instead: "use INSERT ... ON CONFLICT DO UPDATE, or DELETE and INSERT",
+pub(crate) const RECURSIVE_TRIGGER: Refusal = Refusal {
+    reason: "recursive_trigger",
+    what: "with `PRAGMA recursive_triggers` on: a write that reaches a trigger which can fire itself, or a REPLACE \
+              in a table with a DELETE trigger",
+    why: "with recursive_triggers on, SQLite would fire this trigger in cases where the engine does not",
+    instead: "switch the setting off, or use INSERT ... ON CONFLICT DO UPDATE in place of REPLACE",
 };
 
 pub(crate) const INTERNAL_TABLE: Refusal = Refusal {
@@ -86,10 +83,9 @@ pub(crate) const OTHER_SCHEMA: Refusal = Refusal {
 /// The refusal of a TEMP object.
 pub const TEMP: Refusal = Refusal {
     reason: "temp",
-    what: "TEMP views and triggers, and TEMP tables that outlive their transaction",
-    why: "a TEMP object lives in one connection, and connections are shared here",
-    instead: "make and drop a TEMP table within one transaction, use an ordinary table, or WITH for a \
-              single statement",
+    what: "TEMP views and triggers, and triggers on a TEMP table",
+    why: "a TEMP object of this kind lives in one connection, and connections are shared here",
+    instead: "make and drop an ordinary one, or use WITH for a single statement",
 };
 
 pub(crate) const ATTACH: Refusal = Refusal {
@@ -116,17 +112,32 @@ pub(crate) const ANALYZE: Refusal = Refusal {
 
 pub(crate) const WITHOUT_ROWID: Refusal = Refusal {
     reason: "without_rowid",
-    what: "WITHOUT ROWID tables",
-    why: "the log names rows by their rowid, and the engine can only insert into such a \
-             table",
-    instead: "leave WITHOUT ROWID out; the primary key stays a key",
+    what: "a write that inserts into a WITHOUT ROWID table and fires a trigger that calls last_insert_rowid(), \
+              changes() or total_changes()",
+    why: "inside a trigger, an insert into this table would change last_insert_rowid()",
+    instead: "read the id with a subquery, or declare the table without WITHOUT ROWID",
 };
 
 pub(crate) const GENERATED_COLUMN: Refusal = Refusal {
     reason: "generated_column",
-    what: "generated columns",
-    why: "replicas write every column of a row, and a generated one takes no value",
-    instead: "compute the value in a view, in an expression index, or when writing",
+    what: "a generated column in a foreign key, or as its parent key",
+    why: "the engine does not enforce a foreign key on a generated column",
+    instead: "use an ordinary column with a CHECK that compares it with the expression",
+};
+
+pub(crate) const GENERATED_ORDER: Refusal = Refusal {
+    reason: "generated_order",
+    what: "where a generated column stands before an ordinary one: DELETE ... RETURNING of the columns from there on, \
+              and an upsert that changes one of them which has an ON UPDATE action",
+    why: "the engine would read another column in its place, because a generated column stands before an ordinary one",
+    instead: "declare generated columns last, or use a SELECT and a DELETE or UPDATE in one transaction",
+};
+
+pub(crate) const GENERATED_FROM_KEY: Refusal = Refusal {
+    reason: "generated_from_key",
+    what: "an UPDATE of the INTEGER PRIMARY KEY that fires a trigger, where a column is generated from that key",
+    why: "this trigger would see generated columns that were computed from the old key",
+    instead: "delete the row and insert it with the new key",
 };
 
 pub(crate) const OLDER_MEMBER: Refusal = Refusal {
@@ -180,9 +191,9 @@ pub(crate) const INDEX_METHOD: Refusal = Refusal {
 
 pub(crate) const INSTEAD_OF_TRIGGER: Refusal = Refusal {
     reason: "instead_of_trigger",
-    what: "INSTEAD OF triggers and other triggers on a view",
-    why: "the engine does not run them",
-    instead: "write to the tables behind the view",
+    what: "in a write to a view: RETURNING, several columns set from one subquery, a WITH table of the view's name",
+    why: "this is not supported in a write to a view",
+    instead: "write to the tables behind the view, or use a separate SELECT",
 };
 
 pub(crate) const ROWID_SHADOWED: Refusal = Refusal {
@@ -428,7 +439,7 @@ pub(crate) const STATEMENT: Refusal = Refusal {
 static ALL: &[Refusal] = &[
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
-    REPLACE_FIRES_UPDATE,
+    RECURSIVE_TRIGGER,
     INTERNAL_TABLE,
     OTHER_SCHEMA,
     TEMP,
@@ -437,6 +448,8 @@ static ALL: &[Refusal] = &[
     ANALYZE,
     WITHOUT_ROWID,
     GENERATED_COLUMN,
+    GENERATED_ORDER,
+    GENERATED_FROM_KEY,
     OLDER_MEMBER,
     VIRTUAL_TABLE,
     SHADOW_TABLE,

@@ -23,7 +23,7 @@ use crate::builtins;
 use crate::error::Result;
 use crate::names;
 
-/// The schema table of TEMP objects is empty.
+/// The schema table of a session without TEMP objects.
 const NO_TEMP_OBJECTS: &str =
     "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema WHERE 0";
 
@@ -100,6 +100,13 @@ pub(super) fn fold_target(statement: &mut Stmt) -> bool {
 }
 
 fn stand_in(source: &mut SelectTable, facts: &SchemaFacts) -> bool {
+    if let SelectTable::TableCall(name, _, alias) = source
+        && objects::is_temp_schema_table(name.name.as_str())
+    {
+        alias.get_or_insert_with(|| As::As(name.name.clone()));
+        *name = QualifiedName::single(Name::exact(builtins::TEMP_SCHEMA.to_owned()));
+        return true;
+    }
     let (SelectTable::Table(name, alias, _) | SelectTable::TableCall(name, _, alias)) = source
     else {
         return false;

@@ -12,7 +12,7 @@ use super::schema_facts::{IndexFacts, Objection, SchemaFacts, key};
 use super::schema_source::SchemaSource;
 use super::view_facts::{VIEW_DEPTH_MAX, ViewDefinition, ViewFacts, ViewSigns, ViewSize};
 use super::weights::weight_of;
-use super::{classify, ddl, workarounds};
+use super::{classify, ddl, generated, workarounds};
 use crate::error::{Error, Result};
 use crate::names;
 
@@ -38,10 +38,10 @@ impl SchemaFacts {
                 facts.object(&name, &error);
             }
         }
-        let unsafe_bodies: Vec<_> = facts.unsafe_bodies().collect();
-        for (trigger, error) in unsafe_bodies {
-            facts.object(&trigger, &error);
+        for (table, error) in generated::unsupported_keys(&facts) {
+            facts.object(&table, &error);
         }
+        facts.note_forms_of_schema();
         facts.settle_views();
         facts
     }
@@ -110,11 +110,6 @@ impl SchemaFacts {
         }
     }
 
-    /// Trigger bodies that could evict rows uncaptured, each with the reason.
-    pub(super) fn unsafe_bodies(&self) -> impl Iterator<Item = (String, Error)> {
-        super::reach::unsafe_bodies(self)
-    }
-
     fn add_stored(&mut self, name: &str, sql: &str) -> Result<()> {
         let mut statement = parse(sql)?;
         self.apply(&statement);
@@ -167,6 +162,7 @@ impl SchemaFacts {
                 if let Some(at) = columns.position(|known| names::same(known, column.as_str())) {
                     table.columns.remove(at);
                     table.types.remove(at);
+                    (table.generated).retain(|known| !names::same(&known.name, column.as_str()));
                     let is_it = |name: &String| names::same(name, column.as_str());
                     let keys = &mut table.foreign_keys;
                     keys.retain(|key| !key.columns.iter().any(is_it));
@@ -209,6 +205,12 @@ impl SchemaFacts {
             if own {
                 rename(&mut known.primary_key);
                 rename_input(&mut known.unique_inputs);
+                for generated in &mut known.generated {
+                    rename_input(&mut generated.inputs);
+                    if generated.name == key(old) {
+                        generated.name = key(new);
+                    }
+                }
             }
             for key in &mut known.foreign_keys {
                 if own {

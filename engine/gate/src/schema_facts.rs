@@ -1,8 +1,7 @@
 //! What the gate must know of the schema.
 //!
-//! Some statements are harmless alone and not beside a trigger (`REPLACE INTO t` where a
-//! trigger of `t` updates another table), so the gate needs to know tables, foreign keys,
-//! views and trigger bodies. [`SchemaFacts`] is that knowledge: read from the schema table,
+//! What a statement does depends on the triggers and foreign keys that it sets off, so the gate needs to know tables,
+//! keys, views and trigger bodies. [`SchemaFacts`] is that knowledge: read from the schema table,
 //! parsed once, shared until `PRAGMA schema_version` moves, and changeable by applying
 //! parsed DDL, which is how a new object is judged together with what is there and how a
 //! script is judged without an engine.
@@ -31,6 +30,8 @@ pub struct SchemaFacts {
     pub(super) search_views: BTreeSet<String>,
     /// A feature in use that version 0.1.0 lacks.
     pub(super) new_form: Option<&'static str>,
+    /// The schema has a kind of table or trigger that writes must be examined for.
+    pub(super) has_table_features: bool,
     /// Some view is written out, or may be.
     pub(super) writes_out: bool,
     /// Some foreign key may be of a form that the engine cannot enforce.
@@ -73,6 +74,24 @@ pub struct TableFacts {
     pub(super) row_id: Option<String>,
     /// The folded names in its PRIMARY KEY and UNIQUE constraints.
     pub(super) unique_inputs: Vec<String>,
+    pub(super) generated: Vec<Generated>,
+    /// One of its keys is declared ON CONFLICT REPLACE.
+    pub(super) replaces: bool,
+    /// The number of its PRIMARY KEY and UNIQUE constraints.
+    pub(super) keys: usize,
+    /// It was declared WITHOUT ROWID.
+    pub(super) is_without_rowid: bool,
+    /// Its primary key stands before its UNIQUE constraints, and so has the first automatic index.
+    pub(super) is_key_first: bool,
+}
+
+/// A generated column.
+#[derive(Debug, Clone)]
+pub(super) struct Generated {
+    /// Its folded name.
+    pub name: String,
+    /// The folded names in its expression.
+    pub inputs: Vec<String>,
 }
 
 /// An index.
@@ -111,6 +130,9 @@ pub(super) struct TriggerFacts {
     pub commands: Vec<Command>,
     /// Calls `last_insert_rowid()`, `changes()` or `total_changes()`.
     pub uses_session_values: bool,
+    pub is_before: bool,
+    /// The folded names behind UPDATE OF; none where any update fires it.
+    pub update_of: Vec<String>,
 }
 
 /// What fires a trigger.
@@ -128,6 +150,12 @@ pub(super) struct Command {
     pub table: String,
     /// It says OR IGNORE.
     pub(super) ignores: bool,
+    /// It has an ON CONFLICT clause with a target.
+    pub(super) has_target: bool,
+    /// It says OR REPLACE.
+    pub(super) replaces: bool,
+    /// The folded names of the columns that it sets, as an UPDATE or an upsert.
+    pub(super) sets: Vec<String>,
 }
 
 /// What a statement does to its table.
@@ -182,6 +210,11 @@ impl SchemaFacts {
         indexes.any(|index| index.has_expression && names::same(&index.table, table))
     }
 
+    pub(super) fn indexes_of(&self, table: &str) -> impl Iterator<Item = &IndexFacts> {
+        let indexes = self.indexes.values();
+        indexes.filter(move |index| names::same(&index.table, table))
+    }
+
     pub(super) fn triggers(&self) -> impl Iterator<Item = &TriggerFacts> {
         self.triggers.values()
     }
@@ -207,10 +240,16 @@ impl TableFacts {
         }
     }
 
-    /// All that a row holds: its columns, and its row id unless that is one of them.
+    /// True for a table that was declared WITHOUT ROWID.
+    pub fn is_without_rowid(&self) -> bool {
+        self.is_without_rowid
+    }
+
+    /// All that a row holds: its columns but the generated ones, and its row id unless that is one of them.
     pub fn columns_with_row_id(&self) -> Vec<&str> {
         let row_id = self.row_id.is_none().then(|| self.rowid_name());
-        let columns = self.columns.iter().map(String::as_str);
+        let is_stored = |name: &&str| !self.generated.iter().any(|g| names::same(&g.name, name));
+        let columns = self.columns.iter().map(String::as_str).filter(is_stored);
         row_id.into_iter().chain(columns).collect()
     }
 

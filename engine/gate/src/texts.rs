@@ -1,4 +1,4 @@
-//! Texts in double quotes, in CHECK and in the WHERE of an index.
+//! Texts in double quotes, in CHECK, in a generated column and in the WHERE of an index.
 //!
 //! `CHECK (state IN ("open", "done"))`: SQLite takes a name in double quotes for a text where no column is
 //! called so, and many schemas are written like that. The engine wants a column. So it gets a text.
@@ -84,8 +84,10 @@ impl Texts {
 
     fn column(&mut self, column: &mut ColumnDefinition) -> Result<()> {
         for constraint in &mut column.constraints {
-            if let ColumnConstraint::Check { expr, source } = &mut constraint.constraint {
-                self.check(expr, source)?;
+            match &mut constraint.constraint {
+                ColumnConstraint::Check { expr, source } => self.check(expr, source)?,
+                ColumnConstraint::Generated { expr, .. } => walk::expr(expr, self)?,
+                _ => {}
             }
         }
         Ok(())

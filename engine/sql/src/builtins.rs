@@ -55,6 +55,8 @@ pub const PREFIX_END: &str = "_tidegate_prefix_end";
 
 /// The listing that replaces `sqlite_schema`.
 pub const SCHEMA: &str = "_tidegate_list_schema";
+/// The listing that replaces `sqlite_temp_schema(prefix)`: the TEMP objects of one session.
+pub const TEMP_SCHEMA: &str = "_tidegate_list_temp_schema";
 /// The listing that replaces `sqlite_sequence`.
 pub const SEQUENCE: &str = "_tidegate_list_sequence";
 /// The listing that replaces `pragma_table_list`.

@@ -23,7 +23,7 @@ pub struct DeclaredColumn {
     pub is_binary: bool,
 }
 
-/// The stored columns of a CREATE TABLE, and its shape. Nothing for other statements.
+/// The columns of a CREATE TABLE, and its shape. Nothing for other statements.
 pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredColumn>)>> {
     let Stmt::CreateTable {
         body: CreateTableBody::ColumnsAndConstraints { columns, .. },

@@ -32,6 +32,12 @@ pub const NAMES_TABLE: &str = "_tidegate_names";
 /// compared and backed up as part of that schema, but clients neither see nor name them.
 pub const AUXILIARY: &str = "_tidegate_aux_";
 
+/// The prefix of a session's TEMP tables and their indexes. A mark of the session follows, and then the declared name.
+/// They are ordinary objects that the catalog does not list.
+pub const TEMPORARY: &str = "tidegate_temp_";
+/// Bytes of that prefix with the mark: 48 hexadecimal digits and an underscore.
+const TEMPORARY_BYTES: usize = TEMPORARY.len() + 49;
+
 /// The planner's statistics. Only an imported file has them.
 pub const STATISTICS_TABLE: &str = "sqlite_stat1";
 
@@ -73,6 +79,20 @@ pub fn is_internal(name: &str) -> bool {
 #[inline]
 pub fn is_auxiliary(name: &str) -> bool {
     has_prefix(name, AUXILIARY)
+}
+
+/// The prefix, with its session's mark, of a [`TEMPORARY`] object.
+pub fn temporary_prefix(name: &str) -> Option<&str> {
+    let prefix = name.get(..TEMPORARY_BYTES)?;
+    let mark = prefix.strip_prefix(TEMPORARY)?.strip_suffix('_')?;
+    mark.bytes()
+        .all(|byte| byte.is_ascii_hexdigit())
+        .then_some(prefix)
+}
+
+/// True for a [`TEMPORARY`] object.
+pub fn is_temporary(name: &str) -> bool {
+    temporary_prefix(name).is_some()
 }
 
 /// True for names that the engine keeps for its own catalogue.

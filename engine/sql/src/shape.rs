@@ -68,7 +68,7 @@ pub fn has_sized_integer_key(sql: &str) -> bool {
             ast::CreateTableBody::ColumnsAndConstraints {
                 columns,
                 constraints,
-                ..
+                options,
             },
         ..
     }) = parse_one(sql)
@@ -78,13 +78,13 @@ pub fn has_sized_integer_key(sql: &str) -> bool {
     let columns: Vec<&ast::ColumnDefinition> = columns.iter().collect();
     let key = integer_primary_key(&columns, &constraints);
     let of_type = key.and_then(|key| columns[key].col_type.as_ref());
-    of_type.is_some_and(|t| t.size.is_some())
+    !options.contains_without_rowid() && of_type.is_some_and(|t| t.size.is_some())
 }
 
 /// What a table's own text asks of its rows.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Rules {
-    /// Columns without NULL, by index.
+    /// Columns without NULL, by their index among the stored ones.
     pub not_null: Vec<usize>,
     /// There are others, which only the engine can judge.
     pub are_more: bool,
@@ -113,7 +113,8 @@ impl Rules {
             matches!(c.constraint, ast::TableConstraint::Check { .. })
         };
         rules.are_more |= constraints.iter().any(is_check);
-        for (index, column) in columns.iter().enumerate() {
+        rules.are_more |= columns.iter().any(is_generated);
+        for (index, column) in columns.iter().filter(|c| !is_generated(c)).enumerate() {
             for named in &column.constraints {
                 match named.constraint {
                     ast::ColumnConstraint::NotNull {
@@ -139,11 +140,9 @@ fn shape_of(name: &str, body: &ast::CreateTableBody) -> Result<TableShape> {
     };
     let stored: Vec<&ast::ColumnDefinition> = columns.iter().filter(|c| !is_generated(c)).collect();
     let integer_primary_key = integer_primary_key(&stored, constraints);
-    let columns: Vec<String> = stored
-        .iter()
-        .map(|c| c.col_name.as_str().to_owned())
-        .collect();
-    let rowid_alias = rowid_alias(&columns, integer_primary_key).ok_or_else(|| {
+    let name_of = |column: &ast::ColumnDefinition| column.col_name.as_str().to_owned();
+    let key = integer_primary_key.map(|at| name_of(stored[at]));
+    let rowid_alias = free_rowid_alias(columns).or(key).ok_or_else(|| {
         Error::refused(
             "rowid_shadowed",
             format!(
@@ -153,7 +152,7 @@ fn shape_of(name: &str, body: &ast::CreateTableBody) -> Result<TableShape> {
     })?;
     Ok(TableShape {
         name: name.to_owned(),
-        columns,
+        columns: stored.iter().copied().map(name_of).collect(),
         rowid_alias,
         integer_primary_key,
         primary_key: primary_key(&stored, constraints),
@@ -183,13 +182,16 @@ fn primary_key(
     names.map(|c| c.col_name.as_str().to_owned()).collect()
 }
 
-fn rowid_alias(columns: &[String], integer_primary_key: Option<usize>) -> Option<String> {
-    let taken = |alias: &str| columns.iter().any(|c| names::same(c, alias));
+fn free_rowid_alias(columns: &[ast::ColumnDefinition]) -> Option<String> {
+    let taken = |alias: &str| {
+        columns
+            .iter()
+            .any(|c| names::same(c.col_name.as_str(), alias))
+    };
     names::ROWID_ALIASES
         .into_iter()
         .find(|alias| !taken(alias))
         .map(str::to_owned)
-        .or_else(|| integer_primary_key.map(|i| columns[i].clone()))
 }
 
 /// The engine's own rule: one key column, declared INTEGER, and not `PRIMARY KEY DESC` in
@@ -225,7 +227,8 @@ fn integer_primary_key(
     })
 }
 
-fn key_column_name(expr: &ast::Expr) -> Option<String> {
+/// The column that a term of a PRIMARY KEY names.
+pub fn key_column_name(expr: &ast::Expr) -> Option<String> {
     match expr {
         ast::Expr::Id(name) | ast::Expr::Name(name) => Some(name.as_str().to_owned()),
         ast::Expr::Literal(ast::Literal::String(text)) => Some(text.trim_matches('\'').to_owned()),
@@ -241,7 +244,8 @@ fn is_integer(column: &ast::ColumnDefinition) -> bool {
         .is_some_and(|t| t.name.eq_ignore_ascii_case("INTEGER"))
 }
 
-fn is_generated(column: &ast::ColumnDefinition) -> bool {
+/// True for a generated column, whose value no row holds.
+pub fn is_generated(column: &ast::ColumnDefinition) -> bool {
     column
         .constraints
         .iter()
@@ -274,6 +278,10 @@ mod tests {
         assert_eq!(shape("CREATE TABLE t (ROWID, b)").rowid_alias, "_rowid_");
         let two = shape("CREATE TABLE t (rowid, _rowid_ TEXT)");
         assert_eq!(two.rowid_alias, "oid");
+        assert_eq!(
+            shape("CREATE TABLE t (a, rowid AS (a))").rowid_alias,
+            "_rowid_"
+        );
         let all = TableShape::parse("CREATE TABLE t (rowid, _rowid_, oid)");
         assert!(matches!(
             all,

@@ -13,7 +13,7 @@ use tidegate_sql::builtins::{
 };
 use turso_core as tc;
 
-use super::recording;
+use super::{colliding, recording};
 use crate::collation::Collation;
 
 /// Opens a database with these functions.
@@ -42,6 +42,10 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         let function = tc::ExternalFunc::new_native_scalar(name.into(), arity, true, function)?;
         options = options.extension_function(function);
     }
+    let compute: Compute = |args| colliding::note(&args[0], &args[1]);
+    let (name, arity) = (colliding::NOTE.into(), FunctionArity::Exact(2));
+    let note = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;
+    options = options.extension_function(note);
     let (name, arity) = (recording::ROW_ID.into(), FunctionArity::Exact(1));
     let compute: Compute = |args| recording::row_id(&args[0]);
     let row_id = tc::ExternalFunc::new_native_scalar(name, arity, false, Scalar { compute })?;

@@ -78,7 +78,8 @@ impl Connection {
         let schema = self.inner.current_schema();
         let indexes = schema.get_indices(tc::NamespaceId::ROOT, table);
         let column = |column: &tc::schema::IndexColumn| {
-            column.expr.is_none().then(|| UniqueColumn {
+            // A generated column has an expression too, and a place among the results of `SELECT *`.
+            (column.pos_in_table != tc::schema::EXPR_INDEX_SENTINEL).then(|| UniqueColumn {
                 position: column.pos_in_table,
                 is_collated: format!("{:?}", column.collation) != "Binary",
             })

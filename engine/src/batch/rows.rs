@@ -114,7 +114,7 @@ impl Puts {
         Ok(())
     }
 
-    /// Puts what waits. Plain INSERT: whatever is in the way should not be there.
+    /// Puts what waits. Whatever is in the way should not be there, also where a key is declared ON CONFLICT REPLACE.
     pub fn flush(&mut self, connection: &mut Connection) -> Result<()> {
         let all = self.waiting.len() == self.width * self.rows_max;
         let (sql, width) = match all {
@@ -256,7 +256,7 @@ pub(crate) fn run_on<'p>(
 fn insert(shape: &TableShape, rows: usize) -> String {
     let row = format!("(?{})", ", ?".repeat(shape.columns.len()));
     format!(
-        "INSERT INTO {}({}, {}) VALUES {}",
+        "INSERT OR ABORT INTO {}({}, {}) VALUES {}",
         shape.quoted_name(),
         names::quote(&shape.rowid_alias),
         shape.column_list(),

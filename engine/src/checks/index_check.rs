@@ -7,7 +7,7 @@
 //! looked at on the way, because an index out of order finds nothing.
 //!
 //! What the rows of a table should have in an index is read from their records. Where it takes more than
-//! that (expressions, conditions, defaults of columns that were added later) the engine is asked, with
+//! that (expressions, generated columns, conditions, defaults of columns that were added later) the engine is asked, with
 //! [`Index::ask`].
 
 use std::cmp::Ordering;
@@ -40,8 +40,10 @@ pub(crate) struct Index {
 }
 
 struct Key {
-    /// Place in the table's row.
-    column: usize,
+    /// Name of the table's column; none for an expression.
+    name: Option<String>,
+    /// Place in the table's record; none for an expression or a generated column.
+    column: Option<usize>,
     descending: bool,
     collation: Collation,
 }
@@ -93,14 +95,14 @@ impl Index {
             };
             let name = name.as_text().unwrap_or_default().to_owned();
             let root = root.as_integer().and_then(|root| u32::try_from(root).ok());
-            let keys = keys(connection, &name)?;
+            let keys = keys(connection, shape, &name)?;
             let (query, is_plain) = query(shape, sql.as_text(), &keys)?;
             indexes.push(Self {
                 root: root.unwrap_or(0),
                 is_unique: unique.contains(&name),
                 query,
                 is_plain,
-                keys: keys.into_iter().map(|(_, key)| key).collect(),
+                keys,
                 name,
             });
         }
@@ -122,8 +124,11 @@ impl Index {
         let (rowid, fields) = (ValueRef::Integer(row.0), row.1);
         hashed.clear();
         for key in &self.keys {
-            match fields.get(key.column) {
-                _ if rowid_column == Some(key.column) => put(hashed, rowid),
+            let Some(column) = key.column else {
+                return false;
+            };
+            match fields.get(column) {
+                _ if rowid_column == Some(column) => put(hashed, rowid),
                 Some(value) => put(hashed, value),
                 None => return false,
             }
@@ -310,24 +315,25 @@ fn class(value: ValueRef<'_>) -> u8 {
     }
 }
 
-/// The columns of an index, and whether each is a column of the table.
-fn keys(connection: &mut Connection, index: &str) -> Result<Vec<(bool, Key)>> {
+/// The columns of an index.
+fn keys(connection: &mut Connection, shape: &TableShape, index: &str) -> Result<Vec<Key>> {
     let mut keys = Vec::new();
     let sql = format!("PRAGMA index_xinfo({})", names::quote(index));
     connection.query(&sql, &[], |row| {
         if row.integer(5)? == 1 {
-            let place = usize::try_from(row.integer(1)?);
+            let name = row.get(2).as_text();
+            let place = |name| shape.columns.iter().position(|c| names::same(c, name));
             let collation = match row.text(4)? {
                 "NOCASE" => Collation::NoCase,
                 "RTRIM" => Collation::RTrim,
                 _ => Collation::Binary,
             };
-            let key = Key {
-                column: place.unwrap_or(0),
+            keys.push(Key {
+                name: name.map(str::to_owned),
+                column: name.and_then(place),
                 descending: row.integer(3)? != 0,
                 collation,
-            };
-            keys.push((place.is_ok(), key));
+            });
         }
         Ok(())
     })?;
@@ -335,8 +341,8 @@ fn keys(connection: &mut Connection, index: &str) -> Result<Vec<(bool, Key)>> {
 }
 
 /// What gives the entries of an index, and whether they are columns of every row.
-fn query(shape: &TableShape, sql: Option<&str>, keys: &[(bool, Key)]) -> Result<(String, bool)> {
-    let (mut filter, mut is_plain) = (String::new(), true);
+fn query(shape: &TableShape, sql: Option<&str>, keys: &[Key]) -> Result<(String, bool)> {
+    let mut filter = String::new();
     let mut values: Vec<String> = Vec::with_capacity(keys.len() + 1);
     match sql.map(parse_one).transpose()? {
         Some(Stmt::CreateIndex {
@@ -344,20 +350,18 @@ fn query(shape: &TableShape, sql: Option<&str>, keys: &[(bool, Key)]) -> Result<
             where_clause,
             ..
         }) => {
-            is_plain = where_clause.is_none() && keys.iter().all(|(is_column, _)| *is_column);
             filter = where_clause.map_or(filter, |filter| format!(" WHERE {filter}"));
             values.extend(columns.iter().map(|c| c.expr.to_string()));
         }
         Some(_) => return Err(Error::Corrupt(format!("not a CREATE INDEX: {sql:?}"))),
         None => {
-            let columns = keys
-                .iter()
-                .filter_map(|(_, key)| shape.columns.get(key.column));
-            values.extend(columns.map(|column| names::quote(column)));
+            let columns = keys.iter().filter_map(|key| key.name.as_deref());
+            values.extend(columns.map(names::quote));
         }
     }
     values.push(names::quote(&shape.rowid_alias));
     let (values, table) = (values.join(", "), shape.quoted_name());
     let query = format!("SELECT {values} FROM {table} NOT INDEXED{filter}");
+    let is_plain = filter.is_empty() && keys.iter().all(|key| key.column.is_some());
     Ok((query, is_plain))
 }

@@ -16,6 +16,7 @@ use crate::names;
 use crate::schema::table_info;
 use crate::schema::texts::Texts;
 use crate::schema::triggers::{self, Trigger};
+use crate::statement_gate::is_without_rowid;
 use crate::statement_gate::search::SearchTable;
 use crate::stored_text::{self, carried, print};
 use crate::value::Value;
@@ -23,7 +24,7 @@ use crate::value::Value;
 impl Database {
     /// Opens the file, creating it when absent. Statements can read the listings.
     pub fn open(path: &Path) -> Result<Self> {
-        let database = Self::open_with(path, ALL.into_iter())?;
+        let database = Self::open_with(path, ALL.iter().copied())?;
         database.add_function(crate::search::function::SEARCH)?;
         Ok(database)
     }
@@ -31,8 +32,9 @@ impl Database {
 
 type Rows = Result<Vec<Vec<Value>>>;
 
-const ALL: [Listing; 9] = [
+const ALL: &[Listing] = &[
     SCHEMA,
+    TEMP_SCHEMA,
     SEQUENCE,
     TABLE_LIST,
     TABLE_INFO,
@@ -55,6 +57,18 @@ const SCHEMA: Listing = Listing {
         "_tidegate_stored HIDDEN",
     ],
     rows: |inside, _| schema(inside),
+};
+
+const TEMP_SCHEMA: Listing = Listing {
+    name: builtins::TEMP_SCHEMA,
+    columns: &[
+        "type TEXT",
+        "name TEXT",
+        "tbl_name TEXT",
+        "rootpage INT",
+        "sql TEXT",
+    ],
+    rows: |inside, prefix| about(inside, prefix, temporary),
 };
 
 const SEQUENCE: Listing = Listing {
@@ -179,9 +193,65 @@ fn schema(inside: &mut Inside) -> Rows {
         }
         Ok(())
     })?;
+    remove_keys_without_rowid(inside, &mut rows)?;
     let triggers = triggers::trigger_set(inside)?;
     let visible = triggers.iter().filter(|t| !names::is_auxiliary(&t.name));
     rows.extend(visible.map(trigger_row));
+    Ok(rows)
+}
+
+/// In SQLite the index of such a key is the table itself, and has no row in the schema table.
+fn remove_keys_without_rowid(inside: &mut Inside, rows: &mut Vec<Vec<Value>>) -> Result<()> {
+    let mut keys = Vec::new();
+    for row in rows.iter().filter(|row| row[0].as_text() == Some("table")) {
+        let table = row[1].as_text().unwrap_or_default();
+        if inside
+            .stored_table(table)?
+            .is_some_and(|sql| is_without_rowid(&sql))
+        {
+            let indexes = index_list(inside, table)?.into_iter();
+            keys.extend(
+                indexes
+                    .filter(|index| index[3].as_text() == Some("pk"))
+                    .map(|index| index[1].clone()),
+            );
+        }
+    }
+    rows.retain(|row| row[4] != Value::Null || !keys.contains(&row[1]));
+    Ok(())
+}
+
+/// The TEMP objects with this prefix, under the names that their session knows.
+fn temporary(inside: &mut Inside, prefix: &str) -> Rows {
+    let (names, texts) = (inside.names()?, Texts::read(inside)?);
+    let mut rows = Vec::new();
+    inside.read(
+        "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema",
+        &[],
+        |row| {
+            let (kind, name, table) = (row.text(0)?, row.text(1)?, row.text(2)?);
+            if names::temporary_prefix(table) == Some(prefix) {
+                let text = row
+                    .get(4)
+                    .as_text()
+                    .map(|stored| texts.shown(kind, name, stored, &names));
+                let name = match kind {
+                    "index" => names.index(name, table),
+                    _ => names.table(name).to_owned(),
+                };
+                let bare = |text: &str| Value::from(text.replace(prefix, ""));
+                let text = text.as_deref().map_or(Value::Null, bare);
+                rows.push(vec![
+                    kind.into(),
+                    bare(&name),
+                    bare(names.table(table)),
+                    row.value(3)?,
+                    text,
+                ]);
+            }
+            Ok(())
+        },
+    )?;
     Ok(rows)
 }
 
@@ -203,7 +273,7 @@ fn sequence(inside: &mut Inside) -> Rows {
     let mut rows = Vec::new();
     inside.read("SELECT name, seq FROM sqlite_sequence", &[], |row| {
         let name = row.text(0)?;
-        if !names::is_internal(name) {
+        if is_visible(name, false) {
             rows.push(vec![names.table(name).into(), row.value(1)?]);
         }
         Ok(())
@@ -223,7 +293,11 @@ fn table_list(inside: &mut Inside, table: Option<&str>) -> Rows {
     for row in &mut rows {
         let name = row[1].as_text().unwrap_or_default();
         let kind = search_kind(inside, name)?;
+        let has_no_rowid = inside
+            .stored_table(name)?
+            .is_some_and(|sql| is_without_rowid(&sql));
         row[1] = names.table(name).into();
+        row[4] = i64::from(has_no_rowid).into();
         if let Some(kind) = kind {
             row[2] = kind.into();
         }
@@ -305,7 +379,9 @@ fn pragma(inside: &mut Inside, pragma: &str, object: Option<&str>) -> Rows {
 /// The engine makes `sqlite_sequence` for its log; clients see it when a table of theirs counts, as in
 /// SQLite.
 fn is_visible(table: &str, is_counting: bool) -> bool {
-    !names::is_internal(table) && (is_counting || table != "sqlite_sequence")
+    !names::is_internal(table)
+        && !names::is_temporary(table)
+        && (is_counting || table != "sqlite_sequence")
 }
 
 fn is_counting(inside: &Inside) -> bool {

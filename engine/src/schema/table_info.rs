@@ -14,13 +14,17 @@ use crate::adapter::Inside;
 use crate::ddl::fold;
 use crate::error::Result;
 use crate::names;
-use crate::stored_text::layout::{self, reported_type};
+use crate::stored_text::layout::{self, Storage, reported_type};
 use crate::value::Value;
 
 /// Places in a row of `table_info` and `table_xinfo`.
 const NAME: usize = 1;
 const TYPE: usize = 2;
 const DEFAULT: usize = 4;
+const HIDDEN: usize = 6;
+
+/// What `table_xinfo` has in that place for a STORED column.
+const STORED: i64 = 3;
 
 /// Corrects the types and defaults in the engine's rows about a table or view.
 pub(super) fn as_declared(inside: &mut Inside, table: &str, rows: &mut [Vec<Value>]) -> Result<()> {
@@ -33,6 +37,9 @@ pub(super) fn as_declared(inside: &mut Inside, table: &str, rows: &mut [Vec<Valu
             };
             row[TYPE] = reported_type(column.written_type).into();
             row[DEFAULT] = column.default.map_or(Value::Null, Value::from);
+            if let (Storage::Stored(_), Some(hidden)) = (column.storage, row.get_mut(HIDDEN)) {
+                *hidden = STORED.into();
+            }
         }
         return Ok(());
     }

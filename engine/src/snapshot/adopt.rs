@@ -32,6 +32,7 @@ use crate::store::staging::Staging;
 
 mod bad_text;
 mod contents;
+mod convert;
 mod original;
 mod search;
 mod strings;
@@ -142,9 +143,13 @@ fn take(
             .extend(bad_text::find(&copied).unwrap_or_default());
         return Ok(report);
     }
-    let examined = copied
-        .tables()
-        .and_then(|tables| examine(staging.dir(), &tables, progress, &mut report));
+    let examined = copied.tables().and_then(|mut tables| {
+        report.objections = convert::convert(staging.dir(), &copied, &mut tables)?;
+        match report.is_acceptable() {
+            true => examine(staging.dir(), &tables, progress, &mut report),
+            false => Ok(()),
+        }
+    });
     match examined {
         Err(error) if is_about_the_file(&error) => {
             let whole = "the file";

@@ -1,6 +1,6 @@
 //! What a SQLite file says of itself, read and corrected without an engine.
 //!
-//! The engine refuses some files whole (generated columns are enough), believes header fields that
+//! The engine refuses some files whole (a STORED column is enough), believes header fields that
 //! the format calls invalid, and looks names up in a spelling of its own. A person who wants to bring
 //! a file deserves the whole list of what speaks against it, and every row of it afterwards. So the
 //! file is looked at here first, by the published file format.

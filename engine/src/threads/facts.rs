@@ -101,7 +101,7 @@ impl Facts {
     pub(crate) fn inspect(&self, sql: &str, limits: &Limits) -> Result<Arc<Known>> {
         if sql.len() > REMEMBERED_SQL_BYTES_MAX {
             return statement_gate::inspect(sql, &self.facts, limits)
-                .map(|inspected| Arc::new(Known::of_text(inspected, sql)));
+                .map(|inspected| Arc::new(Known::of_text(inspected, sql, &self.facts)));
         }
         let known = self.lock().texts.get(sql).cloned();
         if let Some(known) = known {
@@ -109,7 +109,7 @@ impl Facts {
             return Ok(known);
         }
         let inspected = statement_gate::inspect(sql, &self.facts, limits)?;
-        let known = Arc::new(Known::of_text(inspected, sql));
+        let known = Arc::new(Known::of_text(inspected, sql, &self.facts));
         let mut remembered = self.lock();
         if remembered.texts.len() >= REMEMBERED_MAX || remembered.bytes >= REMEMBERED_BYTES_MAX {
             *remembered = Remembered::default();

@@ -260,7 +260,9 @@ fn may_be_miscounted(statement: &Statement, facts: &SchemaFacts) -> bool {
     let Kind::Write(info) = &statement.inspected.kind else {
         return true;
     };
-    info.sets_off_more || !write::only_adds_rows(statement.sql()) && is_parent(&info.table, facts)
+    let only_adds_rows =
+        write::only_adds_rows(statement.sql()) && statement.inspected.watched.replacing.is_empty();
+    info.sets_off_more || !only_adds_rows && is_parent(&info.table, facts)
 }
 
 /// REPLACE counts one violation for a parent that it deletes, and takes one back for each child when it inserts
@@ -271,6 +273,7 @@ fn may_cancel_violations(statement: &Statement, facts: &SchemaFacts) -> bool {
     };
     let replaces = resolution(statement.sql()) == Some(TokenType::TK_REPLACE);
     replaces && is_parent(&info.table, facts)
+        || (statement.inspected.watched.replacing.iter()).any(|table| is_parent(table, facts))
         || info.sets_off_more
             && (replaced_by_triggers(facts, &info.table, replaces).iter())
                 .any(|table| is_parent(table, facts))

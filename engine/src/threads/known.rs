@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::adapter::Interval;
 use crate::foreign_key_switch::foreign_keys_of;
-use crate::statement_gate::Inspected;
+use crate::statement_gate::{Inspected, SchemaFacts, Watched};
 use crate::threads::access::{Access, ReservingInsert};
 
 /// After a run that was slow, readers do so many of the next ones. That may have been chance (the processor was taken
@@ -35,6 +35,8 @@ pub(crate) struct Known {
     pub(super) insert: OnceLock<Option<ReservingInsert>>,
     /// Its text switches foreign keys on or off for itself.
     pub(super) foreign_keys: Option<bool>,
+    /// The tables that need triggers of ours while it runs.
+    pub(super) watched: Watched,
     /// The class of its last read on a reader thread.
     class: AtomicU8,
 }
@@ -72,13 +74,15 @@ impl Known {
             access: Default::default(),
             insert: OnceLock::new(),
             foreign_keys: None,
+            watched: Watched::default(),
             class: AtomicU8::new(Class::Long as u8),
         }
     }
 
     /// The same with what the client's own text says beside the statement.
-    pub(crate) fn of_text(inspected: Inspected, sql: &str) -> Self {
+    pub(crate) fn of_text(inspected: Inspected, sql: &str, facts: &SchemaFacts) -> Self {
         Self {
+            watched: Watched::of(&inspected, facts),
             foreign_keys: foreign_keys_of(sql),
             ..Self::new(inspected)
         }

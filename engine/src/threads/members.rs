@@ -33,8 +33,8 @@ pub(crate) fn check_statement(
     facts: &SchemaFacts,
     statement: &Stmt,
 ) -> Result<()> {
-    match (facts.new_form(), facts.new_form_after(statement)) {
-        (None, Some(feature)) => check(connection, feature),
-        _ => Ok(()),
+    if facts.new_form().is_some() || older(connection)?.is_empty() {
+        return Ok(());
     }
+    (facts.new_form_after(statement)).map_or(Ok(()), |feature| check(connection, feature))
 }

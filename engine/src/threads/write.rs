@@ -18,15 +18,18 @@ use crate::names;
 use crate::result::ResultSet;
 use crate::schema::key_indexes;
 use crate::search::{self as fts, queue};
-use crate::statement_gate::{Kind, Limits, SessionValues, search};
+use crate::statement_gate::{Kind, Limits, SessionValues, generated_column, search};
 use crate::supervision::{stop_when_killed, supervise};
 use crate::threads::cancel::Reason;
 use crate::threads::dependents::Dependents;
 use crate::threads::drop_column::KeyColumn;
+use crate::threads::evictions;
 use crate::threads::facts::Facts;
+use crate::threads::generated;
 use crate::threads::keys;
 use crate::threads::members;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
+use crate::threads::view_tables;
 
 /// The savepoint in which a connection is primed. Clients cannot name it.
 const PRIME_SAVEPOINT: &str = "\"_tidegate_prime\"";
@@ -62,7 +65,12 @@ fn run_and_note(
 ) -> Result<Reply> {
     let sql = statement.sql();
     let attempt = |connection: &mut Connection, time_max| {
-        run_once(connection, statement, RunLimits { time_max, ..limits })
+        run_once(
+            connection,
+            gate.facts,
+            statement,
+            RunLimits { time_max, ..limits },
+        )
     };
     let (before, mut result) = match statement.inspected.kind {
         Kind::Ddl(_) => {
@@ -93,6 +101,11 @@ fn run_and_note(
     };
     let mut values = before.values_after(connection, statement, &result)?;
     if let Kind::Write(info) = &statement.inspected.kind
+        && (gate.facts.of_gate().table(&info.table)).is_some_and(|table| table.is_without_rowid())
+    {
+        values.last_insert_rowid = statement.values.last_insert_rowid;
+    }
+    if let Kind::Write(info) = &statement.inspected.kind
         && let Some(table) = gate.facts.of_gate().search_table(&info.table)
     {
         let inserted = supervise(|| {
@@ -118,11 +131,34 @@ fn prepare(connection: &mut Connection, statement: &Statement) -> Result<Mark> {
 
 fn run_once(
     connection: &mut Connection,
+    facts: &Facts,
     statement: &Statement,
     limits: RunLimits,
 ) -> Result<(Mark, ResultSet)> {
-    let before = prepare(connection, statement)?;
-    Ok((before, statement::run(connection, statement, limits)?))
+    let mut before = prepare(connection, statement)?;
+    if !is_watched(statement) {
+        return Ok((before, statement::run(connection, statement, limits)?));
+    }
+    // Under its own text, it may have been prepared without the triggers.
+    let own = Statement {
+        rewritten: Some(format!(
+            "{} /*watched {}*/",
+            statement.sql(),
+            facts.version()
+        )),
+        ..statement.clone()
+    };
+    let result = evictions::run(connection, &statement.inspected.watched, |connection| {
+        let result = statement::run(connection, &own, limits)?;
+        before.ended = Some((connection.last_insert_rowid(), connection.total_changes()));
+        Ok(result)
+    })?;
+    Ok((before, result))
+}
+
+fn is_watched(statement: &Statement) -> bool {
+    let watched = &statement.inspected.watched;
+    !watched.evicting.is_empty() || !watched.generated.is_empty()
 }
 
 /// Schema statements have no time limit, and go on when their client leaves. Only a kill stops them.
@@ -151,25 +187,48 @@ fn run_schema_statement(
     gate: Gate<'_>,
     statement: &Statement,
 ) -> Result<()> {
+    let (parsed, schema) = (ddl::parse_one(statement.sql())?, gate.facts.of_gate());
+    members::check_statement(connection, schema, &parsed)?;
+    let run_own =
+        |connection: &mut Connection, sql: &str| logged::run_ddl(connection, sql).map(drop);
+    view_tables::around(connection, (schema, &parsed), run_own, |connection| {
+        run_parsed(connection, gate, statement, &parsed)
+    })
+}
+
+fn run_parsed(
+    connection: &mut Connection,
+    gate: Gate<'_>,
+    statement: &Statement,
+    parsed: &Stmt,
+) -> Result<()> {
     let sql = statement.sql();
-    let run = |connection: &mut Connection, _| logged::run_ddl(connection, sql).map(drop);
-    let parsed = ddl::parse_one(sql)?;
-    members::check_statement(connection, gate.facts.of_gate(), &parsed)?;
+    let run = |connection: &mut Connection, _| match generated_column(parsed) {
+        Some(column) => generated::declare(connection, parsed, sql, column),
+        // The actions of foreign keys can update rows when a table is dropped.
+        None if is_watched(statement) => {
+            connection.clear_statements();
+            evictions::run(connection, &statement.inspected.watched, |c| {
+                logged::run_ddl(c, sql).map(drop)
+            })
+        }
+        None => logged::run_ddl(connection, sql).map(drop),
+    };
     connection.supervise(Interval::Usual);
     if let Stmt::DropTable { .. } = parsed {
         let schema = gate.facts.of_gate();
         return keys::run(connection, schema, statement, Duration::ZERO, run);
     }
-    let run = |connection: &mut Connection| match KeyColumn::of(&parsed, gate.facts, gate.limits) {
+    let run = |connection: &mut Connection| match KeyColumn::of(parsed, gate.facts, gate.limits) {
         Some(column) => column.drop_by(connection, sql),
         None => run(connection, Duration::ZERO),
     };
-    let run = |connection: &mut Connection| match Dependents::of(&parsed, gate.facts, gate.limits) {
+    let run = |connection: &mut Connection| match Dependents::of(parsed, gate.facts, gate.limits) {
         Some(dependents) => dependents.around(connection, run),
         None => run(connection),
     };
-    let table = match gate.facts.of_gate().new_form_after(&parsed) {
-        Some(_) => key_indexes::table_of(connection, &parsed)?,
+    let table = match gate.facts.of_gate().new_form_after(parsed) {
+        Some(_) => key_indexes::table_of(connection, parsed)?,
         None => None,
     };
     let Some(table) = table else {
@@ -237,6 +296,8 @@ struct Mark {
     total_changes: i64,
     /// The statement is an upsert, and the row id is another session's and not yet in its table.
     may_repeat: bool,
+    /// The same two values when the statement ended, if writes of ours have followed it.
+    ended: Option<(i64, i64)>,
 }
 
 impl Mark {
@@ -249,6 +310,7 @@ impl Mark {
             last_insert_rowid: rowid,
             total_changes: connection.total_changes(),
             may_repeat,
+            ended: None,
         })
     }
 
@@ -266,7 +328,8 @@ impl Mark {
         if !matches!(statement.inspected.kind, Kind::Write(_)) {
             return Ok(values);
         }
-        let rowid = connection.last_insert_rowid();
+        let now = (connection.last_insert_rowid(), connection.total_changes());
+        let (rowid, total_changes) = self.ended.unwrap_or(now);
         let moved = rowid != self.last_insert_rowid;
         if moved
             || (result.changes > 0 && is_plain_insert(statement.sql()))
@@ -276,7 +339,7 @@ impl Mark {
         }
         values.changes = i64::try_from(result.changes).unwrap_or(i64::MAX);
         // The engine counts each captured row a second time, for its log row.
-        let counted = (connection.total_changes() - self.total_changes) / 2;
+        let counted = (total_changes - self.total_changes) / 2;
         values.total_changes += counted.max(values.changes);
         Ok(values)
     }

@@ -125,12 +125,13 @@ async fn a_schema_change_in_the_queue_counts_for_those_behind_it() {
             "INSERT INTO t VALUES (1, 'a')",
             "ALTER TABLE t ADD COLUMN w",
             "INSERT INTO t VALUES (2, 'b', 'c')",
-            "CREATE TRIGGER g AFTER INSERT ON t BEGIN UPDATE t SET v = NULL WHERE id = 1; END",
-            "REPLACE INTO t VALUES (2, 'b', 'c')",
+            "CREATE TRIGGER g AFTER INSERT ON t BEGIN \
+             INSERT INTO t (id) VALUES (1) ON CONFLICT DO UPDATE SET v = NULL; END",
+            "INSERT OR IGNORE INTO t VALUES (3, 'c', 'c')",
         ])
         .await;
     assert!(outcomes[..4].iter().all(Result::is_ok), "{outcomes:?}");
-    // Judged again under the schema that it met: it would evict rows uncaptured.
+    // Judged again under the schema that it met: the engine would skip the trigger's update.
     assert_eq!(code(&outcomes[4]), "TIDEGATE_REFUSED");
 }
 

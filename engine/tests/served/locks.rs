@@ -569,3 +569,16 @@ async fn transfer(
     run(session, "INSERT INTO other VALUES (1)").await?;
     run(session, "COMMIT").await.map(drop)
 }
+
+#[tokio::test]
+async fn the_unique_value_of_a_generated_column_is_locked() {
+    let node = node().await;
+    let create =
+        "CREATE TABLE g(folded AS (lower(name)) STORED UNIQUE, id INTEGER PRIMARY KEY, name)";
+    passes(&node, create).await;
+    let mut holder = concurrent(&node, "INSERT INTO g(name) VALUES ('Ada')").await;
+    assert!(is_blocked(&node, "INSERT INTO g(name) VALUES ('ADA')").await);
+    assert!(!is_blocked(&node, "INSERT INTO g VALUES (NULL, 'Bob')").await);
+    ok(&mut holder, "COMMIT").await;
+    assert_eq!(integer(&mut holder, "SELECT count(folded) FROM g").await, 2);
+}

@@ -243,6 +243,53 @@ async fn a_node_that_hears_of_changes_of_its_own_is_proven_no_longer() {
     primary.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn new_schema_features_and_a_follower_without_them_exclude_each_other() {
+    let dir = tempfile::tempdir().unwrap();
+    let primary = Primary::start(&dir.path().join("n1")).await;
+    let url = &primary.url();
+    let greeted = |is_old: bool| async move {
+        let mut message = hello("n2").encode();
+        if let Some(pb::follower_message::Kind::Hello(hello)) = &mut message.kind {
+            hello.capabilities.retain(|_| !is_old);
+        }
+        let mut client = dial::dial(url, &settings()).await.unwrap();
+        let (out, outgoing) = mpsc::channel(8);
+        out.send(message).await.unwrap();
+        let stream = client.follow(ReceiverStream::new(outgoing)).await.unwrap();
+        let first = stream.into_inner().message().await.unwrap();
+        format!("{first:?}")
+    };
+    let create = "CREATE TABLE t (a, b AS (a + 1))";
+    for is_old in [false, true] {
+        assert!(greeted(is_old).await.contains("Accepted"));
+    }
+    let mut session = primary.engine.session();
+    let refused = session.execute_script(create).await.unwrap_err();
+    assert!(
+        refused.to_string().starts_with("generated columns on n2: "),
+        "{refused}"
+    );
+    let view = "CREATE TABLE u (a UNIQUE); CREATE VIEW v AS SELECT a FROM u";
+    session.execute_script(view).await.unwrap();
+    for sql in [
+        "CREATE TABLE t (a PRIMARY KEY) WITHOUT ROWID",
+        "CREATE TABLE t (a UNIQUE ON CONFLICT REPLACE)",
+        "CREATE TRIGGER r AFTER INSERT ON u BEGIN UPDATE OR REPLACE u SET a = 1; END",
+        "CREATE TRIGGER r INSTEAD OF INSERT ON v BEGIN SELECT 1; END",
+    ] {
+        let refused = session.execute_script(sql).await.unwrap_err();
+        assert!(refused.to_string().contains(" on n2: "), "{sql}: {refused}");
+    }
+    drop(session);
+
+    assert!(greeted(false).await.contains("Accepted"));
+    primary.run(&[create]).await;
+    let greeting = greeted(true).await;
+    assert!(greeting.contains("generated columns"), "{greeting}");
+    primary.stop().await;
+}
+
 fn hello(name: &str) -> Hello {
     Hello {
         protocol_version: 1,

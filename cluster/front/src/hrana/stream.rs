@@ -230,7 +230,7 @@ impl Stream {
 
     /// True when nothing would be missed if the stream were closed between two requests.
     pub fn is_stateless(&self) -> bool {
-        self.is_autocommit() && self.stored.texts.is_empty() && !self.session.has_own_transactions()
+        self.is_autocommit() && self.stored.texts.is_empty() && !self.session.has_own_state()
     }
 
     /// See [`Session::let_go`].

@@ -128,7 +128,10 @@ impl Session {
         let outcome = loop {
             let may_wait = self.may_wait() && params.size_bytes() <= PARAMS_BYTES_MAX;
             let again = may_wait.then(|| (params.clone(), self.key.clone()));
-            match (self.execute(text, params, wants_rows).await, again) {
+            match (
+                self.execute_of_stream(text, params, wants_rows).await,
+                again,
+            ) {
                 (Err(error), Some(again)) if ends_with_takeover(&error) && self.let_go() => {
                     let since = *since.get_or_insert_with(Instant::now);
                     if !Box::pin(self.wait(since)).await {

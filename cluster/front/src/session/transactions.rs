@@ -1,10 +1,12 @@
-//! Whether a session's transactions are serial or concurrent, and what that makes of Hrana's statements.
+//! The settings of a Hrana stream, and what they make of its statements.
 //!
-//! The engine has no such setting: the node that a client is connected to chooses the text of its BEGIN.
+//! The engine has no such settings. The node that a client is connected to chooses the text of its BEGIN by whether
+//! its transactions are serial or concurrent, and marks its writes while `recursive_triggers` is on.
 
 use tidegate_engine::locking::{Isolation, is_lock_command, may_be_concurrent};
-use tidegate_engine::result::Params;
-use tidegate_engine::statement_gate::{BeginKind, Kind};
+use tidegate_engine::result::{Params, ResultSet};
+use tidegate_engine::statement_gate::temporary::creates_table;
+use tidegate_engine::statement_gate::{BeginKind, Kind, RECURSIVE_TRIGGERS};
 use tidegate_node::config::Transactions;
 
 use super::Session;
@@ -12,12 +14,52 @@ use crate::error::WireError;
 
 /// The name of the pragma.
 const PRAGMA: &str = "tidegate_transactions";
+const RECURSIVE: &str = "recursive_triggers";
 
 impl Session {
-    /// True when its client has chosen other transactions than the node's.
-    pub(crate) fn has_own_transactions(&self) -> bool {
+    /// True when it has TEMP tables, or settings that a new stream would lack.
+    pub(crate) fn has_own_state(&self) -> bool {
         let of_node = self.forwarder.as_ref().map(|way| way.transactions);
         self.transactions != of_node.unwrap_or_default()
+            || self.recursive_triggers
+            || self.temporary.is_some()
+    }
+
+    /// [`Self::execute`] for a statement of Hrana, which may name TEMP tables.
+    pub(super) async fn execute_of_stream(
+        &mut self,
+        sql: &str,
+        params: Params,
+        wants_rows: bool,
+    ) -> Result<ResultSet, WireError> {
+        match self.may_name_temporary(sql) {
+            true => Box::pin(self.execute_with_temporary(sql, params, wants_rows)).await,
+            false => self.execute(sql, params, wants_rows).await,
+        }
+    }
+
+    /// The text of a write while `recursive_triggers` is on: the gate refuses it if that would change its result.
+    pub(super) fn marked_recursive(&self, sql: &str) -> Option<String> {
+        let writes = || {
+            matches!(
+                self.local.classify(sql),
+                Ok(Kind::Write(_) | Kind::Ddl(_)) | Err(_)
+            )
+        };
+        let is_marked = self.recursive_triggers && writes() && !creates_table(sql);
+        is_marked.then(|| format!("{sql}{RECURSIVE_TRIGGERS}"))
+    }
+
+    /// The text that runs for `PRAGMA recursive_triggers`.
+    fn set_recursive(&mut self, value: &str) -> &'static str {
+        if value.is_empty() {
+            return recursive_query(self.recursive_triggers);
+        }
+        let is_word = ["on", "yes", "true"]
+            .iter()
+            .any(|word| value.eq_ignore_ascii_case(word));
+        self.recursive_triggers = is_word || value.parse::<i64>().is_ok_and(|number| number != 0);
+        ""
     }
 
     /// The text that runs for a statement of Hrana.
@@ -25,6 +67,9 @@ impl Session {
         if is_lock_command(sql) {
             let message = "named locks and table locks are available to MySQL clients only";
             return Err(WireError::new("TIDEGATE_REFUSED", message));
+        }
+        if let Some(value) = value_of(sql, RECURSIVE) {
+            return Ok(self.set_recursive(value));
         }
         let Some(value) = pragma_value(sql) else {
             return Ok(match self.begins_concurrently(sql) {
@@ -43,15 +88,25 @@ impl Session {
 
     /// A text with the same columns, which the engine can describe.
     pub(super) fn text_to_describe<'s>(&self, sql: &'s str) -> &'s str {
+        match value_of(sql, RECURSIVE) {
+            Some("") => return recursive_query(self.recursive_triggers),
+            Some(_) => return "",
+            None => {}
+        }
         pragma_value(sql).map_or(sql, |_| query(self.transactions))
     }
 
-    /// Runs a script statement by statement if it has the pragma, or leaves a concurrent transaction open. False for
+    /// Runs a script statement by statement if the stream's state matters to it or is changed by it, or if it leaves a concurrent transaction open. False for
     /// any other: one that ends its own transaction never waits for its client, and cannot conflict when it is serial.
     pub(super) async fn run_script_in_steps(&mut self, sql: &str) -> Result<bool, WireError> {
-        let is_name = |bytes: &[u8]| bytes.eq_ignore_ascii_case(PRAGMA.as_bytes());
+        let has = |word: &str| {
+            sql.as_bytes()
+                .windows(word.len())
+                .any(|at| at.eq_ignore_ascii_case(word.as_bytes()))
+        };
         let is_serial = self.transactions == Transactions::Serial;
-        if is_serial && !sql.as_bytes().windows(PRAGMA.len()).any(is_name) {
+        let has_state = self.recursive_triggers || self.temporary.is_some();
+        if is_serial && !has_state && ![PRAGMA, RECURSIVE, "temp"].into_iter().any(has) {
             return Ok(false);
         }
         let statements = self.local.split(sql)?;
@@ -61,13 +116,18 @@ impl Session {
         };
         let last = statements.iter().rfind(is_boundary);
         let is_left_open = last.is_some_and(|sql| self.begins_concurrently(sql));
-        let has_pragma = statements.iter().any(|sql| pragma_value(sql).is_some());
-        if !(is_left_open || has_pragma) || !statements.iter().all(|sql| self.may_run(sql)) {
+        let changes_state = statements
+            .iter()
+            .any(|sql| is_pragma(sql) || self.may_name_temporary(sql));
+        if !(is_left_open || has_state || changes_state)
+            || !statements.iter().all(|sql| self.may_run(sql))
+        {
             return Ok(false);
         }
         for sql in &statements {
             let sql = self.text_for(sql)?;
-            self.execute(sql, Params::default(), false).await?;
+            self.execute_of_stream(sql, Params::default(), false)
+                .await?;
         }
         Ok(true)
     }
@@ -84,7 +144,18 @@ impl Session {
 
 /// True for a statement that must pass [`Session::text_for`].
 pub(super) fn is_own(sql: &str) -> bool {
-    is_lock_command(sql) || pragma_value(sql).is_some()
+    is_lock_command(sql) || is_pragma(sql)
+}
+
+fn is_pragma(sql: &str) -> bool {
+    pragma_value(sql).is_some() || value_of(sql, RECURSIVE).is_some()
+}
+
+fn recursive_query(is_on: bool) -> &'static str {
+    match is_on {
+        true => "SELECT 1 AS recursive_triggers",
+        false => "SELECT 0 AS recursive_triggers",
+    }
 }
 
 fn query(transactions: Transactions) -> &'static str {
@@ -96,11 +167,16 @@ fn query(transactions: Transactions) -> &'static str {
 
 /// What the pragma is set to; empty where it is only read. `None` for another statement.
 fn pragma_value(sql: &str) -> Option<&str> {
+    value_of(sql, PRAGMA)
+}
+
+/// The same for any pragma.
+fn value_of<'s>(sql: &'s str, pragma: &str) -> Option<&'s str> {
     fn behind<'s>(text: &'s str, word: &str) -> Option<&'s str> {
         let (first, rest) = text.trim_start().split_at_checked(word.len())?;
         first.eq_ignore_ascii_case(word).then_some(rest)
     }
-    let rest = behind(behind(sql, "PRAGMA")?, PRAGMA)?;
+    let rest = behind(behind(sql, "PRAGMA")?, pragma)?;
     let rest = rest.trim().trim_end_matches(';').trim_end();
     let value = match rest.strip_prefix('=') {
         _ if rest.is_empty() => return Some(rest),

@@ -164,8 +164,10 @@ impl Definitions {
         let mut undefined = BTreeMap::new();
         for row in schema {
             let (kind, name, sql) = (text(row.first()), text(row.get(1)), text(row.get(3)));
-            let hidden =
-                !names::is_user(&name) || names::is_auxiliary(&name) || names::same(&name, TABLE);
+            let hidden = !names::is_user(&name)
+                || names::is_auxiliary(&name)
+                || names::is_temporary(&name)
+                || names::same(&name, TABLE);
             found.is_kept |= kind == "table" && names::same(&name, TABLE);
             if kind == "trigger" && !hidden {
                 found.triggers.push((text(row.get(2)), sql));
@@ -467,13 +469,13 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
     );
     let columns: Vec<ColumnDefinition> = columns
         .iter()
-        .enumerate()
-        .map(|(at, column)| ColumnDefinition {
+        .map(|column| ColumnDefinition {
             name: column.name.clone(),
             kind: kind_of(&column.declared),
             nullable: !column.not_null && !shape.primary_key.contains(&column.name),
             default: default_of(column),
-            auto_increment: shape.integer_primary_key == Some(at),
+            auto_increment: (shape.integer_primary_key)
+                .is_some_and(|at| shape.columns[at] == column.name),
             on_update_now: false,
             collation: column.is_binary.then(|| "utf8mb4_bin".to_owned()),
             charset: None,

@@ -21,6 +21,8 @@ const INSERT_BYTES: usize = 64 << 10;
 struct Rows {
     /// A name of the row id that no column has taken.
     rowid: String,
+    /// The columns that take a value: all but the generated ones.
+    columns: String,
     /// What stands behind INSERT INTO.
     target: String,
     /// The row id is written down.
@@ -87,9 +89,9 @@ async fn rows(client: &mut Client, table: &str) -> Result<(), Failure> {
     let how = Rows::of(client, table).await?;
     let (mut after, mut page_rows) = (String::new(), PAGE_ROWS);
     loop {
-        let rowid = &how.rowid;
+        let Rows { rowid, columns, .. } = &how;
         let sql = format!(
-            "SELECT {rowid} AS \"\u{1}key\", * FROM {quoted}{after} ORDER BY {rowid} LIMIT {page_rows}"
+            "SELECT {rowid} AS \"\u{1}key\", {columns} FROM {quoted}{after} ORDER BY {rowid} LIMIT {page_rows}"
         );
         let page = match client.execute(&sql).await {
             Err(Refusal::Sql { code, .. }) if code == "TIDEGATE_TOO_LARGE" && page_rows > 1 => {
@@ -111,11 +113,15 @@ async fn rows(client: &mut Client, table: &str) -> Result<(), Failure> {
 impl Rows {
     async fn of(client: &mut Client, table: &str) -> Result<Self, Failure> {
         let quoted = quote(table);
-        let columns = ask(client, &format!("PRAGMA table_info({quoted})")).await?;
+        let columns = ask(client, &format!("PRAGMA table_xinfo({quoted})")).await?;
         let text = |row: &[Value], at: usize| row[at].as_text().unwrap_or_default().to_owned();
         let is_taken = |name: &&str| columns.rows.iter().any(|row| same(&text(row, 1), name));
+        let listed = ask(client, &format!("PRAGMA table_list({quoted})")).await?;
+        let is_without_rowid = listed.rows.iter().any(|row| row[4] == Value::Integer(1));
+        // A node has row ids for such a table too, under one name only.
         let free = ["rowid", "_rowid_", "oid"]
             .into_iter()
+            .skip(usize::from(is_without_rowid))
             .find(|n| !is_taken(n));
         let keys: Vec<&Vec<Value>> = columns
             .rows
@@ -131,20 +137,26 @@ impl Rows {
         let rowid = rowid.ok_or_else(|| Failure::failed(format!("{table} has no row id")))?;
         // Some keys look like the row id and are none: INTEGER PRIMARY KEY DESC.
         let with_rowid = match &key {
+            _ if is_without_rowid => false,
             Some(key) => {
                 let sql = format!("SELECT 1 FROM {quoted} WHERE {rowid} IS NOT {key} LIMIT 1");
                 !ask(client, &sql).await?.rows.is_empty()
             }
             None => true,
         };
-        let names = columns.rows.iter().map(|row| quote(&text(row, 1)));
-        let names: Vec<String> = std::iter::once(rowid.clone()).chain(names).collect();
+        let stored = columns
+            .rows
+            .iter()
+            .filter(|row| row[6] == Value::Integer(0));
+        let columns: Vec<String> = stored.map(|row| quote(&text(row, 1))).collect();
+        let columns = columns.join(",");
         let target = match with_rowid {
-            true => format!("{quoted}({})", names.join(",")),
+            true => format!("{quoted}({rowid},{columns})"),
             false => quoted,
         };
         Ok(Self {
             rowid,
+            columns,
             target,
             with_rowid,
         })
@@ -213,6 +225,7 @@ mod tests {
     fn rows_share_statements_up_to_a_size() {
         let how = Rows {
             rowid: "rowid".into(),
+            columns: String::new(),
             target: "\"t\"".into(),
             with_rowid: false,
         };

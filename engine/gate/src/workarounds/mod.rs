@@ -29,6 +29,7 @@
 //! | [`lent_tables`] | a WITH table is not found in a subquery of ON | the subquery gets the WITH clause |
 //! | [`window_names`] | a column beside a window function loses its name | an alias |
 //! | [`returned_subqueries`] | an upsert skips the subqueries of RETURNING for a row that it updates | nothing: it is refused |
+//! | [`key_order`] | a WITHOUT ROWID table is read in the order of insertion | INDEXED BY its key |
 //! | [`views`] | a view of one of these kinds | its SELECT, rewritten, in the place of its name |
 //!
 //! A view is stored as the client wrote it, so that a dump shows it like that and SQLite can read
@@ -51,6 +52,7 @@ mod grouped_order;
 mod grouped_subqueries;
 mod hidden_aliases;
 mod indexed_expressions;
+pub(super) mod key_order;
 mod latest;
 mod left_joins;
 mod lent_tables;
@@ -75,6 +77,7 @@ use turso_parser::ast::*;
 
 use super::place::Place;
 use super::schema_facts::SchemaFacts;
+use super::types::ColumnType;
 use super::walk::{self, Visitor};
 use crate::error::Result;
 use parsed::{expr_of, select_of};
@@ -114,6 +117,21 @@ pub(super) fn is_fixed(select: &Select, facts: &SchemaFacts) -> bool {
     let mut pass = Pass::new(facts, Place::Statement);
     let outcome = walk::select(&mut select.clone(), &mut pass);
     outcome.is_err() || pass.changed
+}
+
+/// The columns of a view with their types, where they are known.
+pub(super) fn columns_of_view(
+    view: &str,
+    facts: &SchemaFacts,
+) -> Option<Vec<(String, ColumnType)>> {
+    let source = Scope::new(facts).target(&Name::exact(view.to_owned()), None);
+    Some(
+        source
+            .columns?
+            .iter()
+            .map(|column| (column.name.clone(), column.kind))
+            .collect(),
+    )
 }
 
 struct Pass<'f> {

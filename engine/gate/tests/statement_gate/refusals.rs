@@ -4,114 +4,54 @@ use crate::{complaint, is_write, pass, pass_with, reason, reason_with, schema};
 
 #[test]
 fn what_evicts_rows_uncaptured_is_refused() {
-    assert_eq!(reason("UPDATE OR REPLACE t SET a = 1"), "update_or_replace");
-    assert!(is_write("UPDATE OR IGNORE t SET a = 1"));
-    for table in [
-        "CREATE TABLE t(a UNIQUE ON CONFLICT REPLACE)",
-        "CREATE TABLE t(a INTEGER PRIMARY KEY ON CONFLICT REPLACE)",
-        "CREATE TABLE t(a, b, UNIQUE(a, b) ON CONFLICT REPLACE)",
-        "CREATE TABLE t(a, PRIMARY KEY(a) ON CONFLICT REPLACE)",
-    ] {
-        assert_eq!(reason(table), "on_conflict_replace", "{table}");
-    }
-    pass("CREATE TABLE t(a NOT NULL ON CONFLICT REPLACE DEFAULT 1)");
-    pass("CREATE TABLE t(a UNIQUE ON CONFLICT IGNORE)");
-    let trigger = "CREATE TRIGGER r AFTER INSERT ON t BEGIN UPDATE OR REPLACE u SET a = new.a; END";
-    assert_eq!(reason(trigger), "update_or_replace");
-}
-
-#[test]
-fn update_or_replace_passes_only_where_it_cannot_evict() {
-    let objects = [
-        "CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b, c, d, e, free, UNIQUE (b COLLATE NOCASE, a))",
-        "CREATE UNIQUE INDEX u ON T(lower(\"C\")) WHERE d > 0",
-        "CREATE INDEX plain ON t(e)",
-        "CREATE TABLE log(n UNIQUE)",
-    ];
-    let facts = schema(&objects);
-    let harmless = "UPDATE OR REPLACE t SET free = a, (e) = (1) WHERE id = 1";
-    pass_with(&facts, harmless);
-    for column in ["id", "rowid", "_rowid_", "A", "b", "c", "d"] {
-        let sql = format!("UPDATE OR REPLACE t SET (free, {column}) = (1, 2)");
-        assert_eq!(reason_with(&facts, &sql), "update_or_replace", "{sql}");
-    }
-    let updating = "CREATE TRIGGER r AFTER UPDATE ON t BEGIN UPDATE log SET n = 1; END";
-    let facts = schema(&[&objects[..], &[updating]].concat());
-    assert_eq!(reason_with(&facts, harmless), "replace_fires_update");
-}
-
-#[test]
-fn replace_is_refused_where_a_trigger_within_reach_updates() {
-    let tables = [
-        "CREATE TABLE a(x)",
-        "CREATE TABLE b(y UNIQUE)",
-        "CREATE TABLE c(z)",
-    ];
-    let direct = "CREATE TRIGGER r AFTER INSERT ON a BEGIN UPDATE b SET y = new.x; END";
-    let ignoring = "CREATE TRIGGER r BEFORE INSERT ON a BEGIN UPDATE OR IGNORE b SET y = 1; END";
-    for trigger in [direct, ignoring] {
-        let facts = schema(&[&tables[..], &[trigger]].concat());
-        assert_eq!(
-            reason_with(&facts, "REPLACE INTO a VALUES (1)"),
-            "replace_fires_update"
-        );
-        pass_with(&facts, "INSERT INTO a VALUES (1)");
-        pass_with(
-            &facts,
-            "INSERT INTO a VALUES (1) ON CONFLICT(x) DO UPDATE SET x = 2",
-        );
-        pass_with(&facts, "INSERT OR REPLACE INTO b VALUES (1)");
-    }
-    let nested = schema(
-        &[
-            &tables[..],
-            &[
-                "CREATE TRIGGER r1 AFTER INSERT ON a BEGIN INSERT INTO c VALUES (new.x); END",
-                "CREATE TRIGGER r2 AFTER INSERT ON c BEGIN UPDATE b SET y = new.z; END",
-            ],
-        ]
-        .concat(),
-    );
-    assert_eq!(
-        reason_with(&nested, "INSERT OR REPLACE INTO a VALUES (1)"),
-        "replace_fires_update"
-    );
-}
-
-#[test]
-fn replace_is_refused_where_a_cascade_reaches_a_trigger_that_updates() {
     let facts = schema(&[
-        "CREATE TABLE p(id INTEGER PRIMARY KEY)",
-        "CREATE TABLE c(id INTEGER PRIMARY KEY, p REFERENCES p ON DELETE CASCADE)",
-        "CREATE TABLE log(n UNIQUE)",
-        "CREATE TRIGGER r AFTER DELETE ON c BEGIN UPDATE log SET n = 1; END",
+        "CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, c, d, free, g AS (free))",
+        "CREATE UNIQUE INDEX u ON T(lower(\"C\")) WHERE d > 0",
+        "CREATE TABLE far(x)",
+        "CREATE TRIGGER r AFTER INSERT ON far BEGIN UPDATE t SET c = 1; END",
+        "CREATE TABLE own(a UNIQUE ON CONFLICT REPLACE, b)",
+        "CREATE TRIGGER s BEFORE UPDATE ON own BEGIN UPDATE own SET b = 1; END",
     ]);
-    assert_eq!(
-        reason_with(&facts, "REPLACE INTO p VALUES (1)"),
-        "replace_fires_update"
-    );
-    pass_with(&facts, "DELETE FROM p");
+    for sql in [
+        "UPDATE OR REPLACE t SET (free, C) = (1, 2)",
+        "UPDATE OR REPLACE t SET d = 1",
+        "REPLACE INTO far VALUES (1)",
+        "UPDATE own SET a = 1",
+    ] {
+        assert_eq!(reason_with(&facts, sql), "update_or_replace", "{sql}");
+    }
+    assert!(is_write("UPDATE OR IGNORE t SET a = 1"));
+    for sql in [
+        "UPDATE OR REPLACE t SET a = 1",
+        "UPDATE t SET c = 1",
+        "UPDATE own SET b = 2",
+    ] {
+        pass_with(&facts, sql);
+    }
 }
 
 #[test]
-fn a_trigger_or_rename_that_makes_a_body_unsafe_is_refused() {
-    let tables = [
-        "CREATE TABLE a(x)",
-        "CREATE TABLE b(y UNIQUE)",
-        "CREATE TABLE c(z)",
+fn a_table_is_watched_where_an_update_within_reach_can_evict() {
+    let facts = schema(&[
+        "CREATE TABLE p(id INTEGER PRIMARY KEY, free)",
+        "CREATE TABLE c(p REFERENCES p ON DELETE CASCADE)",
+        "CREATE TABLE log(n UNIQUE, free)",
+        "CREATE TRIGGER r AFTER DELETE ON c BEGIN UPDATE log SET n = 1; END",
+        "CREATE TABLE g(a, b, c AS (a + 1), d AS (c * 2) UNIQUE ON CONFLICT REPLACE)",
+    ]);
+    let cases: [(&str, &[&str]); 7] = [
+        ("REPLACE INTO p VALUES (1, 1)", &["log"]),
+        ("UPDATE OR REPLACE p SET rowid = 1", &["log", "p"]),
+        ("UPDATE OR REPLACE p SET free = 1", &[]),
+        ("DELETE FROM p", &[]),
+        ("REPLACE INTO log VALUES (1, 1)", &[]),
+        ("UPDATE g SET a = 1", &["g"]),
+        ("UPDATE g SET b = 1", &[]),
     ];
-    let replacing = "CREATE TRIGGER r1 AFTER INSERT ON a BEGIN REPLACE INTO c VALUES (1); END";
-    let updating = "CREATE TRIGGER r2 AFTER INSERT ON c BEGIN UPDATE b SET y = 1; END";
-    let facts = schema(&[&tables[..], &[replacing]].concat());
-    assert_eq!(reason_with(&facts, updating), "replace_fires_update");
-    let facts = schema(&[&tables[..], &[updating]].concat());
-    assert_eq!(reason_with(&facts, replacing), "replace_fires_update");
-    let elsewhere = "CREATE TRIGGER r1 AFTER INSERT ON a BEGIN REPLACE INTO d VALUES (1); END";
-    let facts = schema(&[&tables[..], &[updating, elsewhere]].concat());
-    assert_eq!(
-        reason_with(&facts, "ALTER TABLE c RENAME TO d"),
-        "replace_fires_update"
-    );
+    for (sql, tables) in cases {
+        let watched = tidegate_gate::Watched::of(&pass_with(&facts, sql), &facts);
+        assert_eq!(watched.evicting, tables, "{sql}");
+    }
 }
 
 #[test]
@@ -178,15 +118,7 @@ fn what_the_engine_does_not_replicate_is_refused_with_its_reason() {
         ("VACUUM INTO '/tmp/x'", "vacuum"),
         ("DELETE FROM sqlite_stat1", "analyze"),
         ("ANALYZE turso_cdc", "internal_table"),
-        (
-            "CREATE TABLE t(a PRIMARY KEY) WITHOUT ROWID",
-            "without_rowid",
-        ),
-        ("CREATE TABLE t(a, b AS (a + 1))", "generated_column"),
-        (
-            "CREATE TABLE t(a, b GENERATED ALWAYS AS (a) STORED)",
-            "generated_column",
-        ),
+        ("CREATE TABLE t(a, b AS (nextval(a)))", "function"),
         ("CREATE VIRTUAL TABLE t USING fts4(a)", "virtual_table"),
         (
             "CREATE MATERIALIZED VIEW v AS SELECT 1",
@@ -203,9 +135,11 @@ fn what_the_engine_does_not_replicate_is_refused_with_its_reason() {
         assert_eq!(reason(sql), expected, "{sql}");
     }
     pass("CREATE TABLE t(rowid, oid, x)");
-    let view = schema(&["CREATE TABLE t(a)", "CREATE VIEW v AS SELECT * FROM t"]);
     let instead = "CREATE TRIGGER r INSTEAD OF INSERT ON v BEGIN SELECT 1; END";
-    assert_eq!(reason_with(&view, instead), "instead_of_trigger");
+    pass_with(
+        &schema(&["CREATE TABLE t(a)", "CREATE VIEW v AS SELECT * FROM t"]),
+        instead,
+    );
 }
 
 #[test]
@@ -253,8 +187,8 @@ fn functions_are_allowed_by_name() {
 #[test]
 fn an_existing_schema_is_judged_object_by_object() {
     let facts = schema(&[
-        "CREATE TABLE a(x PRIMARY KEY) WITHOUT ROWID",
-        "CREATE TABLE b(y UNIQUE ON CONFLICT REPLACE)",
+        "CREATE TABLE a(rowid, oid, _rowid_)",
+        "CREATE TABLE b(x, y AS (x) REFERENCES c(z))",
         "CREATE TABLE c(z)",
         "CREATE VIEW v AS SELECT setval('s', 1)",
         "CREATE TRIGGER r AFTER INSERT ON c BEGIN UPDATE OR REPLACE c SET z = 1; END",
@@ -264,11 +198,10 @@ fn an_existing_schema_is_judged_object_by_object() {
     assert_eq!(
         reasons,
         [
-            "without_rowid",
-            "on_conflict_replace",
+            "rowid_shadowed",
             "function",
-            "update_or_replace",
-            "unreadable"
+            "unreadable",
+            "generated_column"
         ]
     );
 }

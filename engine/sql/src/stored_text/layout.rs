@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use turso_parser::token::TokenType as T;
 
-use super::{Word, unquoted, words};
+use super::{Word, replaced, unquoted, words};
 
 /// SQLite reports these in upper case, however they were written.
 const STANDARD_TYPES: [&str; 6] = ["ANY", "BLOB", "INT", "INTEGER", "REAL", "TEXT"];
@@ -71,6 +71,15 @@ pub fn columns(sql: &str) -> Vec<ColumnText<'_>> {
         }
     }
     columns
+}
+
+/// A CREATE TABLE with VIRTUAL for each STORED.
+pub fn as_virtual(sql: &str) -> String {
+    let stored = columns(sql).into_iter().filter_map(|c| match c.storage {
+        Storage::Stored(word) => Some((word, "VIRTUAL".to_owned())),
+        Storage::Plain | Storage::Virtual => None,
+    });
+    replaced(sql, stored)
 }
 
 /// A type as SQLite reports it.

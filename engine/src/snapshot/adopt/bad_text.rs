@@ -36,7 +36,7 @@ pub(super) fn find(copied: &Copied) -> Result<Vec<Objection>> {
         let mut columns = layout::columns(row.sql.as_deref().unwrap_or_default());
         columns.retain(|column| column.storage != Storage::Virtual);
         let limit = found.len() + CELLS_NAMED_MAX;
-        // It fails for a table without row ids, which has an objection already.
+        // It fails for a table without row ids, whose rows `convert` reads.
         each_cell(&pages, &seen, (root, false), |(rowid, record)| {
             let Some(record) = record else {
                 return Ok(());

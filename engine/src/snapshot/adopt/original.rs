@@ -103,6 +103,7 @@ impl Original {
         let file = OpenOptions::new().read(true).write(true).open(copy)?;
         facts::settle(&file)?;
         if Header::read(&file)?.is_some_and(|header| header_objections(&header).is_empty()) {
+            end_auto_vacuum(copy)?;
             drop_sequence_tables(copy)?;
             super::search::put_stand_ins(copy)?;
         }
@@ -160,6 +161,30 @@ impl Copied {
     }
 }
 
+/// The engine only reads a file in auto_vacuum mode. Without the mode, its pointer maps are free pages.
+fn end_auto_vacuum(copy: &Path) -> Result<()> {
+    /// Where the header has the largest root page, and whether the mode is incremental.
+    const MODE_FIELDS: [usize; 2] = [52, 64];
+    const ENTRY_BYTES: usize = 5;
+    let mut pages = Pages::open(copy)?;
+    let mut first = pages.read(1)?;
+    if !Header::parse(&first)?.auto_vacuum {
+        return Ok(());
+    }
+    MODE_FIELDS
+        .into_iter()
+        .for_each(|at| first[at..at + 4].fill(0));
+    pages.write(1, first);
+    for place in (2..=pages.page_count()).step_by(pages.usable_bytes() / ENTRY_BYTES + 1) {
+        let map = place + u32::from(place == pages.lock_page());
+        if map <= pages.page_count() {
+            pages.free(map)?;
+        }
+    }
+    pages.commit()?;
+    Pages::open(copy)?.settle()
+}
+
 /// Files that `restore --file` of earlier releases wrote have them, as do those of Turso.
 fn drop_sequence_tables(copy: &Path) -> Result<()> {
     let dropped = Pages::open(copy)
@@ -183,7 +208,10 @@ fn schema_objections(rows: &[SchemaRow]) -> Vec<Objection> {
         ));
         return objections;
     }
-    for row in rows.iter().filter(|r| names::is_internal(&r.name)) {
+    for row in rows
+        .iter()
+        .filter(|r| names::is_internal(&r.name) || names::is_temporary(&r.name))
+    {
         let message =
             "the name has a prefix that is reserved for Tidegate and the engine; rename or drop it";
         objections.push(object(&row.name, "internal_table", message));
@@ -255,12 +283,6 @@ fn header_objections(header: &Header) -> Vec<Objection> {
         "encoding",
         "its text is UTF-16 and the engine reads UTF-8 only; dump it into a new file with \
          `sqlite3 OLD .dump | sqlite3 NEW`",
-    );
-    say(
-        header.auto_vacuum,
-        "auto_vacuum",
-        "it is in auto_vacuum mode, which the engine only reads; run `PRAGMA auto_vacuum = 0; \
-         VACUUM;` with sqlite3 first",
     );
     say(
         !matches!(header.schema_format, 0 | 4),

@@ -13,11 +13,12 @@ use crate::disk;
 use crate::error::{Error, Result};
 use crate::known_names::Names;
 use crate::names;
-use crate::schema::texts::Texts;
+use crate::schema::texts::{self, Texts};
 use crate::schema::triggers;
 use crate::sqlite_file::{Pages, Record, SCHEMA_ROOT, rewrite, schema_row, tree};
 use crate::statement_gate::search::SearchTable;
-use crate::stored_text::own_name;
+use crate::statement_gate::{is_without_rowid, view_of_table};
+use crate::stored_text::{layout, own_name, print};
 
 /// Where the header says twice whether there is a write-ahead log, and how it says no.
 const JOURNAL_AT: usize = 18;
@@ -35,9 +36,10 @@ impl Restoring {
         let mut connection = store.internal()?;
         triggers::wake(&mut connection)?;
         let (names, texts) = (Names::read(&mut connection)?, Texts::read(&mut connection)?);
+        let on_views = triggers_on_views(&mut connection, &names, &texts)?;
         make_plain(&mut connection, &names)?;
         close_checked(store, connection, &staging, &progress)?;
-        spell(&staging.database_path(), &names, &texts)?;
+        spell(&staging.database_path(), &names, &texts, on_views)?;
         let taken = |error| Error::Io(format!("{}: {error}", path.display()));
         std::fs::hard_link(staging.database_path(), path).map_err(taken)?;
         match path.parent() {
@@ -45,6 +47,33 @@ impl Restoring {
             _ => disk::sync_dir(Path::new(".")),
         }
     }
+}
+
+/// The records of INSTEAD OF triggers as SQLite stores them. The stored ones go with their auxiliary tables.
+fn triggers_on_views(
+    connection: &mut Connection,
+    names: &Names,
+    declared: &Texts,
+) -> Result<Vec<Vec<u8>>> {
+    /// Five columns: NULL, but for the root page 0.
+    const EMPTY_RECORD: [u8; 6] = [6, 0, 0, 0, 8, 0];
+    let mut records = Vec::new();
+    for object in texts::objects(connection, None)? {
+        if let Some(view) =
+            view_of_table(&object.table).filter(|_| !names::is_auxiliary(&object.name))
+        {
+            let sql = declared.shown(&object.kind, &object.name, &object.sql, names);
+            let name = own_name(&sql).unwrap_or_default();
+            let texts = [
+                (0, "trigger"),
+                (1, &name),
+                (2, names.table(view)),
+                (4, &sql),
+            ];
+            records.push(Record::parse(&EMPTY_RECORD)?.with_texts(&texts));
+        }
+    }
+    Ok(records)
 }
 
 fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
@@ -66,7 +95,8 @@ fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
     let sql = "SELECT name FROM sqlite_schema WHERE type = 'table'";
     for row in connection.query_all(sql, &[])? {
         let name = row[0].as_text().unwrap_or_default();
-        if names::is_internal(name) && !name.starts_with("__turso_") {
+        if names::is_temporary(name) || (names::is_internal(name) && !name.starts_with("__turso_"))
+        {
             connection.execute(&format!("DROP TABLE {}", names::quote(name)), &[])?;
         }
     }
@@ -74,14 +104,20 @@ fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
 }
 
 /// Names and texts of objects as they were declared. Nobody may have the file open.
-fn spell(path: &Path, names: &Names, declared: &Texts) -> Result<()> {
+fn spell(path: &Path, names: &Names, declared: &Texts, more: Vec<Vec<u8>>) -> Result<()> {
     let mut pages = Pages::open(path)?;
     rewrite::drop_sequence_tables(&mut pages)?;
     let mut spelled = Vec::new();
     for (rowid, record) in tree::rows(&pages, SCHEMA_ROOT)? {
         let row = schema_row(&record)?;
         let shown = |stored: &str| declared.shown(&row.kind, &row.name, stored, names);
-        let sql = row.sql.as_deref().map(shown);
+        // No row holds the value of a generated column. With STORED, SQLite would read the next column as it.
+        let sql = row.sql.as_deref().map(|stored| match row.kind.as_str() {
+            // Its rows have ids. SQLite would misread them under its declared text.
+            "table" if is_without_rowid(stored) => layout::as_virtual(&print::as_kept(stored)),
+            "table" => layout::as_virtual(&shown(stored)),
+            _ => shown(stored),
+        });
         let name = match row.kind.as_str() {
             "index" => names.index(&row.name, &row.table),
             "trigger" => sql.as_deref().and_then(own_name).unwrap_or(row.name),
@@ -96,6 +132,8 @@ fn spell(path: &Path, names: &Names, declared: &Texts) -> Result<()> {
         texts.extend(sql.as_deref().map(|sql| (4, sql)));
         spelled.push((rowid, Record::parse(&record)?.with_texts(&texts)));
     }
+    let next = spelled.last().map_or(1, |(rowid, _)| rowid + 1);
+    spelled.extend((next..).zip(more));
     rewrite::replace(&mut pages, SCHEMA_ROOT, &spelled)?;
     let mut first = pages.read(1)?;
     first[JOURNAL_AT..JOURNAL_AT + 2].fill(NO_LOG);

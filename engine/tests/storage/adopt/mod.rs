@@ -145,11 +145,11 @@ fn a_finished_journal_is_no_obstacle() {
 }
 
 /// A schema, the object in it that does not replicate, and why.
-const OBJECTIONABLE: [(&str, &str, &str); 15] = [
+const OBJECTIONABLE: &[(&str, &str, &str)] = &[
     (
-        "CREATE TABLE t (a PRIMARY KEY) WITHOUT ROWID",
+        "CREATE TABLE t (a PRIMARY KEY) WITHOUT ROWID; INSERT INTO t VALUES (CAST(x'ff' AS TEXT))",
         "t",
-        "without_rowid",
+        "text_not_utf8",
     ),
     (
         "CREATE VIRTUAL TABLE t USING rtree (a, b, c)",
@@ -161,9 +161,14 @@ const OBJECTIONABLE: [(&str, &str, &str); 15] = [
         "t",
         "virtual_table",
     ),
-    ("CREATE TABLE t (a, b AS (a + 1))", "t", "generated_column"),
     (
-        "CREATE TABLE t (a, b AS (a + 1) STORED)",
+        "CREATE TABLE t (a); INSERT INTO t VALUES ('{'); ALTER TABLE t ADD b AS (json(a))",
+        "t",
+        "corrupt",
+    ),
+    (
+        "CREATE TABLE t (a, b AS (a + 1) STORED); INSERT INTO t VALUES (1); PRAGMA writable_schema = 1;
+         UPDATE sqlite_schema SET sql = replace(sql, '+ 1', '+ 2')",
         "t",
         "generated_column",
     ),
@@ -171,17 +176,6 @@ const OBJECTIONABLE: [(&str, &str, &str); 15] = [
         "CREATE TABLE t (rowid, _rowid_, oid)",
         "t",
         "rowid_shadowed",
-    ),
-    (
-        "CREATE TABLE t (a UNIQUE ON CONFLICT REPLACE)",
-        "t",
-        "on_conflict_replace",
-    ),
-    (
-        "CREATE TABLE t (a); CREATE TABLE u (a UNIQUE); CREATE TRIGGER r AFTER INSERT ON t \
-             BEGIN UPDATE OR REPLACE u SET a = 1; END",
-        "r",
-        "update_or_replace",
     ),
     (
         "CREATE TABLE _tidegate_mine (a)",
@@ -204,21 +198,11 @@ const OBJECTIONABLE: [(&str, &str, &str); 15] = [
         "the file",
         "encoding",
     ),
-    (
-        "PRAGMA auto_vacuum = 1; CREATE TABLE t (a)",
-        "the file",
-        "auto_vacuum",
-    ),
-    (
-        "PRAGMA auto_vacuum = 2; CREATE TABLE t (a)",
-        "the file",
-        "auto_vacuum",
-    ),
 ];
 
 #[test]
 fn every_property_that_would_not_replicate_is_an_objection() {
-    for (sql, object, reason) in OBJECTIONABLE {
+    for &(sql, object, reason) in OBJECTIONABLE {
         let report = inspect(sql);
         let found = reasons(&report);
         assert!(
@@ -234,7 +218,7 @@ fn all_objections_are_listed_at_once_and_nothing_is_taken() {
     let dir = tempfile::tempdir().unwrap();
     let path = file(
         dir.path(),
-        "CREATE TABLE a (x PRIMARY KEY) WITHOUT ROWID; CREATE TABLE b (x, y AS (x));
+        "CREATE TABLE a (rowid, _rowid_, oid); CREATE TABLE b (x, y AS (x) REFERENCES a);
          CREATE TABLE c (x INTEGER(3) PRIMARY KEY); CREATE TABLE fine (x)",
     );
     let data_dir = dir.path().join("data");
@@ -255,7 +239,7 @@ fn no_objection_hides_another() {
     let schema = "CREATE VIRTUAL TABLE f USING fts5 (a, content = '', contentless_delete = 1);
         CREATE VIRTUAL TABLE g USING fts4 (a);
         CREATE VIRTUAL TABLE r USING rtree (id, a, b);
-        CREATE TABLE f_mine (a PRIMARY KEY, b UNIQUE ON CONFLICT REPLACE) WITHOUT ROWID;
+        CREATE TABLE f_mine (rowid, _rowid_, oid);
         CREATE TABLE t (a, b COLLATE nocase); INSERT INTO t VALUES (1, CAST(x'ff' AS TEXT));
         PRAGMA writable_schema = 1;
         UPDATE sqlite_schema SET sql = replace(sql, 'nocase', 'unicase') WHERE name = 't'";
@@ -264,24 +248,24 @@ fn no_objection_hides_another() {
         ("f", "virtual_table"),
         ("g", "virtual_table"),
         ("r", "virtual_table"),
-        ("f_mine", "without_rowid"),
+        ("f_mine", "rowid_shadowed"),
     ];
     let report = inspect(&format!("PRAGMA encoding = 'UTF-16be'; {schema}"));
     let expected = [&[("the file", "encoding")], &of_schema[..]].concat();
     assert_eq!(reasons(&report), expected);
 
-    let report = inspect(&format!("PRAGMA auto_vacuum = 1; {schema}"));
-    let (header, rows) = ([("the file", "auto_vacuum")], [("t", "text_not_utf8")]);
-    assert_eq!(reasons(&report), [&header, &of_schema[..], &rows].concat());
+    let report = inspect(schema);
+    let rows = [("t", "text_not_utf8")];
+    assert_eq!(reasons(&report), [&of_schema[..], &rows].concat());
     let words = [
         "unicase",
         "contentless_delete",
         "FTS4",
         "R-Tree",
-        "ON CONFLICT REPLACE",
+        "no name for the rowid",
         "row 1, column b",
     ];
-    for (objection, word) in report.objections[1..].iter().zip(words) {
+    for (objection, word) in report.objections.iter().zip(words) {
         assert!(objection.message.contains(word), "{objection:?}");
     }
 }

@@ -1,0 +1,266 @@
+//! The TEMP tables of a Hrana stream (ADR 229).
+//!
+//! They are ordinary, replicated tables, because a client of a replica reads there and writes on the primary. Their
+//! names begin with a prefix that only their session knows. It holds a claim on that prefix until it ends, however it
+//! ends, and [`sweep_temporary`] drops the tables of this node that have no claim. That also clears up after a crash.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tidegate_engine::result::{Params, ResultSet};
+use tidegate_engine::session::SessionState;
+use tidegate_engine::statement_gate::Kind;
+use tidegate_engine::statement_gate::temporary::{Temporary, creates_table};
+use tidegate_engine::{Engine, Value, clock, names};
+use tidegate_node::mounted::EngineSlot;
+
+use super::{Forwarder, Session};
+use crate::error::WireError;
+
+/// Tables and indexes of one stream.
+const OBJECTS_MAX: usize = 256;
+/// An older table is dropped by any node, claimed or not: its own may never come back.
+const AGE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+const SWEEP_EVERY: Duration = Duration::from_secs(1);
+/// Hexadecimal digits of each number in a prefix: the hash of the node's name, the time in seconds, a nonce.
+const DIGITS: usize = 16;
+
+/// The prefixes of this process's sessions.
+static CLAIMS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// The TEMP objects of a session, and its claim on them.
+pub(super) struct Tables {
+    own: Temporary,
+    /// The open transaction has changed them, and may be rolled back.
+    is_tentative: bool,
+    /// They must be listed again before the next statement.
+    is_stale: bool,
+}
+
+impl Tables {
+    fn claim(way: Option<&Forwarder>) -> Result<Self, WireError> {
+        let nonce = getrandom::u64().map_err(|error| {
+            WireError::new(
+                "SQLITE_ERROR",
+                format!("cannot generate random numbers: {error}"),
+            )
+        })?;
+        let prefix = format!("{}{:016x}{nonce:016x}_", prefix_of_node(way), now_s());
+        claims().insert(prefix.clone());
+        let own = Temporary {
+            prefix,
+            objects: BTreeSet::new(),
+        };
+        Ok(Self {
+            own,
+            is_tentative: false,
+            is_stale: false,
+        })
+    }
+}
+
+impl Drop for Tables {
+    fn drop(&mut self) {
+        claims().remove(&self.own.prefix);
+    }
+}
+
+impl Session {
+    /// True when this statement must go through [`Self::execute_with_temporary`].
+    pub(super) fn may_name_temporary(&self, sql: &str) -> bool {
+        self.temporary.is_some() || creates_table(sql)
+    }
+
+    /// Runs a statement in which the names of TEMP objects hide others.
+    pub(super) async fn execute_with_temporary(
+        &mut self,
+        sql: &str,
+        params: Params,
+        wants_rows: bool,
+    ) -> Result<ResultSet, WireError> {
+        let is_first = self.temporary.is_none();
+        if is_first {
+            self.temporary = Some(Box::new(Tables::claim(self.forwarder.as_deref())?));
+        }
+        let outcome = self
+            .execute_resolved(sql, params.clone(), wants_rows, is_first)
+            .await;
+        match &outcome {
+            // A member runs an earlier release. Within a transaction the engine has a way of its own for that.
+            Err(error) if is_first && error.code == "TIDEGATE_REFUSED" && !self.is_autocommit() => {
+                self.temporary = None;
+                self.execute(sql, params, wants_rows).await
+            }
+            _ => {
+                self.refresh_temporary().await.ok();
+                outcome
+            }
+        }
+    }
+
+    /// The text to describe for a statement.
+    pub(super) fn resolved(&self, sql: &str) -> Option<String> {
+        let unclaimed = Temporary {
+            prefix: names::TEMPORARY.to_owned(),
+            objects: BTreeSet::new(),
+        };
+        let own = self
+            .temporary
+            .as_ref()
+            .map_or(&unclaimed, |tables| &tables.own);
+        Some(own.resolve(sql).ok()??.sql)
+    }
+
+    async fn execute_resolved(
+        &mut self,
+        sql: &str,
+        params: Params,
+        wants_rows: bool,
+        is_first: bool,
+    ) -> Result<ResultSet, WireError> {
+        // A primary that cannot list them says so before anything is created.
+        if is_first && !self.is_autocommit() {
+            self.list_temporary().await?;
+        }
+        if self
+            .temporary
+            .as_ref()
+            .is_some_and(|tables| tables.is_stale)
+        {
+            // A transaction that was lost takes only its ROLLBACK, which names nothing.
+            let is_end = matches!(self.local.classify(sql), Ok(Kind::Rollback | Kind::Commit));
+            if !is_end {
+                self.list_temporary().await?;
+            }
+        }
+        let Some(tables) = &self.temporary else {
+            return self.execute(sql, params, wants_rows).await;
+        };
+        if tables.own.objects.len() >= OBJECTS_MAX && creates_table(sql) {
+            let message = format!(
+                "a stream has at most {OBJECTS_MAX} TEMP tables and indexes: drop some first"
+            );
+            return Err(WireError::new("TIDEGATE_TOO_LARGE", message));
+        }
+        let (resolved, prefix) = (tables.own.resolve(sql)?, tables.own.prefix.clone());
+        let text = resolved.as_ref().map_or(sql, |resolved| &resolved.sql);
+        let kind = self.local.classify(text);
+        let mut outcome = self.execute(text, params, wants_rows).await;
+        let is_open = !self.is_autocommit();
+        if let Some(tables) = &mut self.temporary {
+            let changes = resolved
+                .as_ref()
+                .is_some_and(|resolved| resolved.changes_objects);
+            let may_undo = outcome.is_err() || !is_open || matches!(kind, Ok(Kind::RollbackTo(_)));
+            tables.is_stale |= changes || (tables.is_tentative && may_undo);
+            tables.is_tentative = is_open && (tables.is_tentative || changes);
+        }
+        match &mut outcome {
+            Err(error) => error.message = error.message.replace(&prefix, ""),
+            Ok(result) if text.contains("PRAGMA") || text.contains("pragma_") => {
+                remove_prefix(result, &prefix)
+            }
+            Ok(_) => {}
+        }
+        outcome
+    }
+
+    /// Lists them now if they have changed, so that a stream without any is stateless again.
+    async fn refresh_temporary(&mut self) -> Result<(), WireError> {
+        if self
+            .temporary
+            .as_ref()
+            .is_some_and(|tables| tables.is_stale)
+        {
+            self.list_temporary().await?;
+        }
+        self.temporary
+            .take_if(|tables| !tables.is_tentative && tables.own.objects.is_empty());
+        Ok(())
+    }
+
+    async fn list_temporary(&mut self) -> Result<(), WireError> {
+        let Some(query) = self.temporary.as_ref().map(|tables| tables.own.query()) else {
+            return Ok(());
+        };
+        let key = self.key.take();
+        let listed = self.execute(&query, Params::default(), true).await;
+        self.key = key;
+        let names = listed?
+            .rows
+            .into_iter()
+            .filter_map(|row| Some(row.first()?.as_text()?.to_owned()));
+        if let Some(tables) = &mut self.temporary {
+            (tables.own.objects, tables.is_stale) = (names.collect(), false);
+        }
+        Ok(())
+    }
+}
+
+/// Listings name indexes and the parents of foreign keys.
+fn remove_prefix(result: &mut ResultSet, prefix: &str) {
+    for value in result.rows.iter_mut().flatten() {
+        if let Some(text) = value.as_text().filter(|text| text.contains(prefix)) {
+            *value = Value::from(text.replace(prefix, ""));
+        }
+    }
+}
+
+/// Drops the TEMP tables that were left behind. Never ends.
+pub async fn sweep_temporary(mut slot: EngineSlot, way: Option<Arc<Forwarder>>) -> Infallible {
+    loop {
+        tokio::time::sleep(SWEEP_EVERY).await;
+        let Some(engine) = slot.get() else {
+            continue;
+        };
+        // The database cannot close while a session waits for the primary.
+        tokio::select! {
+            swept = sweep(engine, way.clone()) => {
+                if let Err(error) = swept {
+                    tracing::debug!(error = error.message, "leftover TEMP tables could not be dropped");
+                }
+            }
+            () = slot.closed() => {}
+        }
+    }
+}
+
+async fn sweep(engine: Arc<Engine>, way: Option<Arc<Forwarder>>) -> Result<(), WireError> {
+    let mut left = engine.temporary_tables();
+    left.retain(|table| is_left(table, way.as_deref()));
+    for table in left {
+        let mut session = Session::new(engine.session(), way.clone());
+        session.restore(SessionState::default());
+        let drop = format!("DROP TABLE IF EXISTS {}", names::quote(&table));
+        session.execute(&drop, Params::default(), false).await?;
+    }
+    Ok(())
+}
+
+fn is_left(table: &str, way: Option<&Forwarder>) -> bool {
+    names::temporary_prefix(table).is_some_and(|prefix| {
+        let made = &prefix[names::TEMPORARY.len() + DIGITS..][..DIGITS];
+        let age_s = now_s().saturating_sub(u64::from_str_radix(made, 16).unwrap_or(0));
+        age_s > AGE_MAX.as_secs()
+            || (prefix.starts_with(&prefix_of_node(way)) && !claims().contains(prefix))
+    })
+}
+
+fn prefix_of_node(way: Option<&Forwarder>) -> String {
+    let mut hasher = DefaultHasher::new();
+    if let Some(way) = way {
+        way.status.borrow().node.hash(&mut hasher);
+    }
+    format!("{}{:016x}", names::TEMPORARY, hasher.finish())
+}
+
+fn claims() -> MutexGuard<'static, BTreeSet<String>> {
+    CLAIMS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn now_s() -> u64 {
+    u64::try_from(clock::now_ms() / 1000).unwrap_or(0)
+}

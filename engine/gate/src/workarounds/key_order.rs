@@ -1,0 +1,165 @@
+//! Statements that name a WITHOUT ROWID table, which is stored with row ids.
+//!
+//! SQLite scans such a table in the order of its key, and applications rely on that without an ORDER BY. So a plain
+//! scan goes through the key's index. `rowid` and `oid` are no columns of it; `_rowid_` stays, for tools that page.
+
+use turso_parser::ast::*;
+
+use super::scope::{self, InScope, Scope, Source};
+use crate::error::Result;
+use crate::facts_of::inputs;
+use crate::names;
+use crate::schema_facts::{SchemaFacts, TableFacts, key};
+use crate::syntax::sql_error;
+use crate::walk::{self, Visitor};
+
+/// Aggregates whose value does not depend on the order of rows.
+const UNORDERED: [&str; 6] = ["count", "min", "max", "sum", "avg", "total"];
+
+/// Says whether it changed the statement.
+pub(crate) fn fix(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
+    if !facts.has_table_features || !facts.tables().any(TableFacts::is_without_rowid) {
+        return Ok(false);
+    }
+    let mut pass = Pass {
+        scope: Scope::new(facts),
+        aliases: Vec::new(),
+        changed: false,
+    };
+    let (target, named): (_, Vec<&Name>) = match &*statement {
+        Stmt::Insert {
+            tbl_name, columns, ..
+        } => (Some(tbl_name), columns.iter().collect()),
+        Stmt::Update(update) => (
+            Some(&update.tbl_name),
+            update.sets.iter().flat_map(|set| &set.col_names).collect(),
+        ),
+        Stmt::Delete { tbl_name, .. } => (Some(tbl_name), Vec::new()),
+        _ => (None, Vec::new()),
+    };
+    if let Some(target) = target {
+        let source = pass.scope.target(&target.name, target.alias.as_ref());
+        pass.scope.push(vec![source]);
+        named
+            .into_iter()
+            .try_for_each(|name| pass.check(None, name))?;
+    }
+    walk::statement(statement, &mut pass)?;
+    Ok(pass.changed)
+}
+
+struct Pass<'f> {
+    scope: Scope<'f>,
+    /// The folded aliases of result columns.
+    aliases: Vec<String>,
+    changed: bool,
+}
+
+impl<'f> Pass<'f> {
+    fn table(&self, source: &Source) -> Option<&'f TableFacts> {
+        let table = self.scope.facts.table(source.table.as_deref()?);
+        table.filter(|table| table.is_without_rowid)
+    }
+
+    fn check(&self, qualifier: Option<&Name>, name: &Name) -> Result<()> {
+        let column = name.as_str();
+        if !names::is_rowid_alias(column)
+            || column.starts_with('_')
+            || self.aliases.contains(&key(column))
+        {
+            return Ok(());
+        }
+        let is_named = |source: &&Source| {
+            qualifier.is_none_or(|name| names::same(name.as_str(), &source.name))
+        };
+        let mut sources = self.scope.sources().iter().filter(is_named).peekable();
+        let has_none = |source| {
+            self.table(source)
+                .is_some_and(|table| table.is_row_id(column))
+        };
+        match sources.peek().is_some() && sources.all(has_none) {
+            true => Err(sql_error(format!("no such column: {column}"))),
+            false => Ok(()),
+        }
+    }
+
+    /// The index of the key, for a SELECT that would otherwise scan the table.
+    fn index_for(&self, columns: &[ResultColumn], filter: Option<&Expr>) -> Option<String> {
+        let [source] = self.scope.sources() else {
+            return None;
+        };
+        let table = self.table(source).filter(|table| table.is_key_first)?;
+        let is_unordered = |column: &ResultColumn| {
+            matches!(column, ResultColumn::Expr(expr, _) if matches!(&**expr,
+                Expr::FunctionCall { name, .. } | Expr::FunctionCallStar { name, .. }
+                    if UNORDERED.iter().any(|known| names::same(known, name.as_str()))))
+        };
+        let may_search = filter.is_some_and(|filter| {
+            let is_indexed =
+                |word: &String| table.unique_inputs.contains(word) || table.is_row_id(word);
+            self.scope.facts.indexes_of(&table.name).next().is_some()
+                || inputs(filter).iter().any(is_indexed)
+        });
+        let is_scan = !may_search && !columns.iter().all(is_unordered);
+        is_scan.then(|| format!("sqlite_autoindex_{}_1", key(&table.name)))
+    }
+}
+
+impl Visitor for Pass<'_> {
+    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        match expr {
+            Expr::Id(name) => self.check(None, name),
+            Expr::Qualified(table, name) => self.check(Some(table), name),
+            _ => Ok(()),
+        }
+    }
+
+    fn select(&mut self, select: &mut Select) -> Result<()> {
+        scope::select(select, self)
+    }
+
+    fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
+        self.scope.enter_with_table(table);
+        Ok(())
+    }
+
+    fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {
+        self.scope.leave_with_table();
+        Ok(())
+    }
+
+    fn columns(&mut self, columns: &mut [ResultColumn]) -> Result<()> {
+        for column in columns {
+            if let ResultColumn::Expr(_, Some(As::As(alias) | As::Elided(alias))) = column {
+                self.aliases.push(key(alias.as_str()));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl<'f> InScope<'f> for Pass<'f> {
+    fn scope(&mut self) -> &mut Scope<'f> {
+        &mut self.scope
+    }
+
+    fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
+        // A subquery with a filter may be correlated, and then needs an index of the planner's choice.
+        if let OneSelect::Select {
+            columns,
+            from: Some(from),
+            where_clause,
+            group_by: None,
+            ..
+        } = core
+            && order_by.is_empty()
+            && (self.scope.depth() == 1 || where_clause.is_none())
+            && let Some(index) = self.index_for(columns, where_clause.as_deref())
+            && let SelectTable::Table(_, _, indexed @ None) = &mut *from.select
+        {
+            *indexed = Some(Indexed::IndexedBy(Name::exact(index)));
+            self.changed = true;
+        }
+        Ok(())
+    }
+}
