@@ -50,7 +50,9 @@ pub const WITHOUT_TLS: &str = "this node has no certificate for TLS between node
 pub async fn tcp(to: &Uri) -> io::Result<TcpStream> {
     let stream = connector().oneshot(to.clone()).await;
     let stream = stream.map_err(|error| io::Error::other(deepest(&error)))?;
-    Ok(stream.into_inner())
+    let stream = stream.into_inner();
+    crate::retransmission::shorten_timeout(&stream);
+    Ok(stream)
 }
 
 /// How the peer address `url` (`http://host:9070`) is reached. One that asks for TLS is an error on a node

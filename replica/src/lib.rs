@@ -13,7 +13,7 @@
 //! | [`proof`] | the convergence gate: consistency checks and their verdicts |
 //! | [`archive`] | the same batches, written to and replayed from a backup archive |
 //! | [`sessions`] | client sessions forwarded to the primary |
-//! | [`wire`], [`parts`], [`dial`], [`link`], [`resolver`] | validated messages, connections and DNS |
+//! | [`wire`], [`parts`], [`dial`], [`link`], [`resolver`], [`retransmission`] | validated messages, connections and DNS |
 //! | [`intake`], [`lag`], [`backoff`], [`promise`] | stream validation, lag, retry delays and epoch fencing |
 //!
 //! Limits and intervals are in [`settings`]. Membership, leases, HTTP and configuration files belong to other crates.
@@ -33,6 +33,7 @@ pub mod parts;
 pub mod promise;
 pub mod proof;
 pub mod resolver;
+pub mod retransmission;
 pub mod sessions;
 pub mod settings;
 pub mod source;

@@ -56,6 +56,7 @@ pub async fn serve(
     others: Routes,
     stop: CancellationToken,
 ) -> Result<()> {
+    crate::retransmission::shorten_timeout(&listener);
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true));
     serve_incoming(incoming, peer, others, stop).await
 }

@@ -51,6 +51,7 @@ pub fn incoming(
     tls: &'static PeerTls,
     stop: CancellationToken,
 ) -> ReceiverStream<io::Result<Connection>> {
+    tidegate_replica::retransmission::shorten_timeout(&listener);
     let (sender, accepted) = mpsc::channel(ACCEPTED_MAX);
     let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
     tokio::spawn(async move {
