@@ -69,6 +69,8 @@ pub mod threads;
 pub use tidegate_gate as statement_gate;
 pub use tidegate_mysql_functions as functions;
 use tidegate_sql::stored_text;
+#[doc(hidden)]
+pub use tidegate_sql::stored_text::carried::declared as declared_sql;
 pub use tidegate_sql::{ddl, error, names, value};
 
 pub use batch::Batch;

@@ -12,6 +12,7 @@
 //! | `renewal`, `copy` | requests for a new base backup; on-demand backups |
 //! | `plan`, `restore` | choosing the objects for a recovery target, and restoring them |
 //! | `verification`, `survey` | restore verification; listing and checking a destination |
+//! | `schema_changes` | the schema statements in an archive, with their times |
 //! | `latest` | restoring at startup, without an operator to choose a cluster |
 //! | `retention` | removing expired backups |
 //! | `error`, `released` | the error type; released signatures that report errors as text |
@@ -42,6 +43,7 @@ mod released;
 pub mod renewal;
 pub mod restore;
 pub mod retention;
+pub mod schema_changes;
 pub mod segment;
 mod sharing;
 mod stall;

@@ -11,7 +11,7 @@ use tidegate_engine::snapshot::restored::Restoring;
 use tidegate_node::autosize::Limits;
 use tidegate_replica::archive::replay::Replay;
 
-use super::base::Holds;
+use super::base::{Base, Holds};
 use super::destination::{PIECES, read_ahead};
 use super::folder::Folder;
 use super::plan::{Plan, Point, Stage};
@@ -43,6 +43,53 @@ pub struct Proven {
     pub at: Point,
     /// What was found there.
     pub holds: Holds,
+}
+
+/// A backup that arrives from a running node, on its way into a plain SQLite file.
+pub struct Export {
+    installer: Installer,
+    file: PathBuf,
+    _scratch: Scratch,
+}
+
+/// A directory that is removed with this.
+struct Scratch(PathBuf);
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        std::fs::remove_dir_all(&self.0).ok();
+    }
+}
+
+impl Export {
+    /// Fails when it would not fit beside the file.
+    pub fn begin(base: &Base, file: &Path) -> Result<Self, Error> {
+        let scratch = Scratch(beside(file));
+        Ok(Self {
+            installer: Installer::begin(&scratch.0, base.bytes).map_err(of_engine)?,
+            file: file.to_owned(),
+            _scratch: scratch,
+        })
+    }
+
+    /// Takes the next pages.
+    pub fn append(&mut self, chunk: &[u8]) -> Result<(), Error> {
+        self.installer.write(chunk).map_err(of_engine)
+    }
+
+    /// Compares it with the digests of the live rows, and creates the file.
+    pub fn finish(self, base: &Base) -> Result<(), Error> {
+        let content = base.content().map_err(Error::Failed)?;
+        let restoring = self
+            .installer
+            .finish_restored(content)
+            .map_err(of_engine)?
+            .hurried();
+        restoring
+            .prove(&base.fingerprint().map_err(Error::Failed)?)
+            .map_err(of_engine)?;
+        restoring.into_file(&self.file).map_err(of_engine)
+    }
 }
 
 /// Goes it, and says what was proven last.

@@ -1,22 +1,40 @@
 //! `tidegate backup`: a copy now, and what an archive has.
 
+use std::path::{Path, PathBuf};
+
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use super::address::{Address, CLIENT_DEFAULT};
+use super::address::{Address, CLIENT_DEFAULT, Chunks};
 use super::store::StoreArgs;
-use super::{Exit, Failure, Output, counted};
+use super::{Exit, Failure, Output, compact, counted, restore, terminal};
 use crate::backup::base::Base;
 use crate::backup::clock::utc;
 use crate::backup::copy::told as told_of;
 use crate::backup::destination::Destination;
 use crate::backup::folder::{BASES, COPIES, Folder};
 use crate::backup::found::Writer;
+use crate::backup::restore::{Becomes, Export};
+use crate::backup::schema_changes::{self, Budget, SchemaChanges};
 use crate::backup::survey::{Survey, inspect};
 use crate::backup::verification;
 
 /// The first line of a copy is shorter than this: some 100,000 tables.
 const HEAD_BYTES_MAX: usize = 16 << 20;
+
+/// What `list` reads for schema changes: about a day of a database that is written all the time, or less if it is large.
+const RECENT: Budget = Budget {
+    changes: 20,
+    segments: 10_000,
+    bytes: 256 << 20,
+};
+const ALL: Budget = Budget {
+    changes: usize::MAX,
+    segments: usize::MAX,
+    bytes: u64::MAX,
+};
+/// Characters of a statement in the list.
+const STATEMENT_CHARS_MAX: usize = 60;
 
 /// What to copy, and where to; or what to look at.
 #[derive(Args)]
@@ -30,6 +48,9 @@ pub struct BackupArgs {
     /// node's own destination (backup.to)
     #[arg(long, value_name = "DESTINATION", env = "TIDEGATE_BACKUP_TO")]
     to: Option<String>,
+    /// Writes the database into a plain SQLite file instead, which `tidegate import` accepts
+    #[arg(long, value_name = "FILE")]
+    file: Option<PathBuf>,
     #[command(flatten)]
     store: StoreArgs,
 }
@@ -39,8 +60,14 @@ pub struct BackupArgs {
 enum BackupCommand {
     /// Takes a new base backup for the archive now, and waits for it; works through any ready node
     Base(Address),
-    /// Lists the backups of each cluster and the time ranges that can be restored
-    List(Looked),
+    /// Lists the backups of each cluster, the time ranges that can be restored, and the latest schema changes
+    List {
+        #[command(flatten)]
+        at: Looked,
+        /// Lists all schema changes, for which it downloads every log segment
+        #[arg(long, help_heading = None)]
+        all_changes: bool,
+    },
     /// Reads all backups, and reports missing or damaged objects
     Verify {
         #[command(flatten)]
@@ -77,12 +104,23 @@ enum Closely {
 pub async fn backup(args: BackupArgs, output: Output) -> Result<Exit, Failure> {
     match args.command {
         Some(BackupCommand::Base(address)) => order(&address, "base-backup", output).await,
-        Some(BackupCommand::List(at)) => look(&at, Closely::Heads, output),
-        Some(BackupCommand::Verify { at, deep: false }) => look(&at, Closely::Everything, output),
-        Some(BackupCommand::Verify { at, deep: true }) => look(&at, Closely::Rows, output),
-        None => match args.to.filter(|to| !to.is_empty()) {
-            Some(to) => copy(&args.address, &args.store.open(&to)?, output).await,
-            None => order(&args.address, "backup", output).await,
+        Some(BackupCommand::List { at, all_changes }) => look(
+            &at,
+            Closely::Heads,
+            Some(if all_changes { ALL } else { RECENT }),
+            output,
+        ),
+        Some(BackupCommand::Verify { at, deep: false }) => {
+            look(&at, Closely::Everything, None, output)
+        }
+        Some(BackupCommand::Verify { at, deep: true }) => look(&at, Closely::Rows, None, output),
+        None => match (args.to.filter(|to| !to.is_empty()), args.file) {
+            (Some(to), Some(_)) if std::env::var("TIDEGATE_BACKUP_TO").as_ref() != Ok(&to) => {
+                Err(Failure::usage("use either --to or --file"))
+            }
+            (_, Some(file)) => export(&args.address, &file, output).await,
+            (Some(to), None) => copy(&args.address, &args.store.open(&to)?, output).await,
+            (None, None) => order(&args.address, "backup", output).await,
         },
     }
 }
@@ -104,7 +142,14 @@ async fn order(address: &Address, what: &str, output: Output) -> Result<Exit, Fa
     })
 }
 
-async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exit, Failure> {
+/// A node's answer to the request for a backup, behind its first line.
+struct Download {
+    base: Base,
+    first: Vec<u8>,
+    rest: Chunks,
+}
+
+async fn download(address: &Address) -> Result<Download, Failure> {
     let node = address.node(CLIENT_DEFAULT)?;
     let mut copy = node.stream("/admin/v1/copy").await?;
     let mut head = Vec::new();
@@ -121,8 +166,57 @@ async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exi
             None => return Err(Failure::failed("unexpected response from the node")),
         }
     };
-    let base: Base = serde_json::from_slice(&head).map_err(Failure::failed)?;
-    let bytes = base.bytes;
+    Ok(Download {
+        base: serde_json::from_slice(&head).map_err(Failure::failed)?,
+        first: rest.to_vec(),
+        rest: copy,
+    })
+}
+
+impl Download {
+    /// Hands on all pages.
+    async fn pour(
+        mut self,
+        mut append: impl FnMut(&[u8]) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let (mut arrived, bytes) = (self.first.len() as u64, self.base.bytes);
+        append(&self.first)?;
+        while let Some(chunk) = self.rest.next().await? {
+            arrived += chunk.len() as u64;
+            append(&chunk)?;
+        }
+        match arrived == bytes {
+            true => Ok(()),
+            false => Err(Failure::failed(format!(
+                "the backup was interrupted after {arrived} of {bytes} bytes; run it again"
+            ))),
+        }
+    }
+}
+
+async fn export(address: &Address, file: &Path, output: Output) -> Result<Exit, Failure> {
+    restore::require_room(&Becomes::File(file.to_owned()))?;
+    let download = download(address).await?;
+    let base = download.base.clone();
+    let mut export = Export::begin(&base, file).map_err(Failure::failed)?;
+    download
+        .pour(|chunk| export.append(chunk).map_err(Failure::failed))
+        .await?;
+    export.finish(&base).map_err(Failure::failed)?;
+    let text = format!(
+        "wrote {} ({}), proven equal to the live database at position {}: {}",
+        file.display(),
+        compact::size(std::fs::metadata(file).map_err(Failure::failed)?.len()),
+        base.position,
+        counted(base.holds.tables.len(), base.holds.rows()),
+    );
+    tell(output, &base, Some(file.display().to_string()), &text);
+    Ok(Exit::Success)
+}
+
+async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exit, Failure> {
+    let download = download(address).await?;
+    let base = download.base.clone();
     let begun = Writer::start(to, COPIES, base.clone()).map_err(Failure::failed)?;
     let Some(mut writer) = begun else {
         let found = format!(
@@ -132,17 +226,9 @@ async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exi
         tell(output, &base, None, &found);
         return Ok(Exit::Success);
     };
-    let mut arrived = rest.len() as u64;
-    writer.append(&rest).map_err(Failure::failed)?;
-    while let Some(chunk) = copy.next().await? {
-        arrived += chunk.len() as u64;
-        writer.append(&chunk).map_err(Failure::failed)?;
-    }
-    if arrived != bytes {
-        return Err(Failure::failed(format!(
-            "the backup was interrupted after {arrived} of {bytes} bytes; run it again"
-        )));
-    }
+    download
+        .pour(|chunk| writer.append(chunk).map_err(Failure::failed))
+        .await?;
     let found = writer.complete().map_err(Failure::failed)?;
     let text = format!(
         "backed up {}, position {}, into {}",
@@ -161,7 +247,12 @@ fn tell(output: Output, base: &Base, place: Option<String>, text: &str) {
     }
 }
 
-fn look(at: &Looked, closely: Closely, output: Output) -> Result<Exit, Failure> {
+fn look(
+    at: &Looked,
+    closely: Closely,
+    budget: Option<Budget>,
+    output: Output,
+) -> Result<Exit, Failure> {
     let destination = at.store.open(&at.at)?;
     let temporary = std::env::temp_dir();
     let scratch = (closely >= Closely::Everything).then_some(temporary.as_path());
@@ -182,12 +273,23 @@ fn look(at: &Looked, closely: Closely, output: Output) -> Result<Exit, Failure> 
             survey.problems.extend(end.err());
         }
     }
+    let (mut text, mut listed) = (String::new(), Vec::new());
+    for (cluster, survey) in clusters.iter().zip(&surveys) {
+        let mut one = json!(survey);
+        text += &told(survey, closely);
+        if let Some(budget) = budget {
+            let found =
+                schema_changes::read(cluster, budget, &temporary).map_err(Failure::failed)?;
+            text += &changes_text(&found);
+            one["schema_changes"] = json!(found.changes);
+            one["schema_changes_complete"] = json!(!found.is_partial && found.unreadable.is_none());
+        }
+        listed.push(one);
+    }
     match output {
-        Output::Json => println!("{}", json!(surveys)),
+        Output::Json => println!("{}", json!(listed)),
         Output::Text if surveys.is_empty() => println!("{} holds no backup", at.at),
-        Output::Text => surveys
-            .iter()
-            .for_each(|survey| print!("{}", told(survey, closely))),
+        Output::Text => print!("{text}"),
     }
     Ok(
         match surveys.iter().all(|survey| survey.problems.is_empty()) {
@@ -195,6 +297,36 @@ fn look(at: &Looked, closely: Closely, output: Output) -> Result<Exit, Failure> 
             false => Exit::Failure,
         },
     )
+}
+
+fn changes_text(found: &SchemaChanges) -> String {
+    let mut text = String::new();
+    if !found.changes.is_empty() {
+        text += "  schema changes (`restore --at POSITION` gives the state before each):\n";
+    }
+    let width = found
+        .changes
+        .last()
+        .map_or(0, |last| last.before.to_string().len());
+    for change in &found.changes {
+        let mut sql = change.sql.split_whitespace().collect::<Vec<_>>().join(" ");
+        if let Some((end, _)) = sql.char_indices().nth(STATEMENT_CHARS_MAX) {
+            sql.replace_range(end.., "…");
+        }
+        let sql = terminal::inert(&sql, &std::io::stdout());
+        text += &format!(
+            "    {} UTC  --at {:<width$}  {sql}\n",
+            utc(change.committed_ms),
+            change.before
+        );
+    }
+    if found.is_partial {
+        text += "  for earlier schema changes, add --all-changes\n";
+    }
+    if let Some(why) = &found.unreadable {
+        text += &format!("  schema changes may be missing: {why}\n");
+    }
+    text
 }
 
 fn told(survey: &Survey, closely: Closely) -> String {

@@ -1,6 +1,7 @@
 //! `tidegate restore`: a database as it was at a position, or in a second.
 
 mod at;
+mod table;
 mod times;
 
 use std::path::{Path, PathBuf};
@@ -8,6 +9,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_engine::store::staging::Staging;
 use tidegate_replica::dial;
 use tidegate_replica::ids::ClusterId;
 use tidegate_replica::settings::Settings;
@@ -26,6 +28,7 @@ use crate::guards::Guards;
 use at::{At, described};
 use tidegate_node::seen::leads;
 use tidegate_node::unfinished::Unfinished;
+use tidegate_shell::sql::transfer::Arrived;
 
 /// Other ways to the same state that are tried when one meets a damaged object.
 const DETOURS_MAX: usize = 3;
@@ -62,6 +65,8 @@ pub struct RestoreArgs {
     /// Shows what would be restored, and changes nothing
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    tables: table::TableArgs,
     // Last, because its heading in the help applies to all that follows.
     #[command(flatten)]
     store: StoreArgs,
@@ -81,16 +86,23 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
             .map_err(Failure::usage)
     });
     let config = config.transpose()?;
-    let data_dir = config
+    let transfer = args.tables.transfer().await?;
+    let scratch = transfer
         .as_ref()
-        .map_or(&args.data_dir, |config| &config.node.data_dir);
+        .map(|_| Staging::begin(&std::env::temp_dir(), 0));
+    let scratch = scratch.transpose().map_err(Failure::failed)?;
+    let data_dir = match (&scratch, &config) {
+        (Some(scratch), _) => &scratch.dir().to_owned(),
+        (None, Some(config)) => &config.node.data_dir,
+        (None, None) => &args.data_dir,
+    };
     let into = match &args.file {
         Some(file) => Becomes::File(file.clone()),
         None if args.as_replica => Becomes::Replica(data_dir.clone()),
         None => Becomes::Node(data_dir.clone()),
     };
     require_room(&into)?;
-    let fills = args.file.is_none() && !args.dry_run;
+    let fills = args.file.is_none() && !args.dry_run && transfer.is_none();
     let _unfinished = fills.then(|| Unfinished::mark(data_dir));
     let (folder, mut plan) = plan(&args)?;
     let unreadable = plan.unreadable().iter();
@@ -108,16 +120,29 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         require_no_original(config, folder.cluster()).await?;
     }
     if args.dry_run {
-        tell(&args, &into, (&folder, &plan), (None, &warnings), output);
+        tell(
+            &args,
+            &into,
+            (&folder, &plan),
+            (None, &warnings),
+            transfer.as_ref().map(|_| &[][..]),
+            output,
+        );
         return Ok(Exit::Success);
     }
     let proven = follow(&folder, &plan, &into, &mut warnings).map_err(Failure::failed)?;
+    let mut tables = None;
+    if let Some(transfer) = &transfer {
+        let arrived = tables.insert(table::run(transfer, data_dir).await?);
+        warnings.extend(arrived.iter().filter_map(table::warning));
+    }
     let is_proven = proven.at == plan.reached();
     tell(
         &args,
         &into,
         (&folder, &plan),
         (Some(&proven), &warnings),
+        tables.as_deref(),
         output,
     );
     Ok(match is_proven {
@@ -169,7 +194,8 @@ fn require_no_journal(file: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn require_room(into: &Becomes) -> Result<(), Failure> {
+/// Fails if the target is taken.
+pub(super) fn require_room(into: &Becomes) -> Result<(), Failure> {
     match into {
         Becomes::Node(dir) | Becomes::Replica(dir) if dir.join(DATABASE_FILE).exists() => {
             Err(Failure::usage(format!(
@@ -265,6 +291,7 @@ fn tell(
     into: &Becomes,
     (folder, plan): (&Folder, &Plan),
     (proven, warnings): (Option<&Proven>, &[String]),
+    tables: Option<&[Arrived]>,
     output: Output,
 ) {
     let reached = plan.reached();
@@ -282,7 +309,8 @@ fn tell(
             "proven": proven.is_some_and(|proven| proven.at == reached),
             "proven_at": proven.map(|proven| proven.at),
             "rows": proven.map(|proven| proven.holds.rows()),
-            "place": place,
+            "place": tables.is_none().then_some(place),
+            "tables": tables,
             "warnings": warnings,
         });
         println!("{body}");
@@ -309,7 +337,12 @@ fn tell(
             described(proven.at)
         ),
     }
-    tell_next(into);
+    match tables {
+        Some(tables) => tables
+            .iter()
+            .for_each(|arrived| println!("{}", table::describe(arrived))),
+        None => tell_next(into),
+    }
 }
 
 /// What to do with it.

@@ -8,6 +8,7 @@ mod repairs;
 mod s3;
 mod starts;
 mod stores;
+mod tables;
 mod targets;
 mod turns;
 

@@ -21,7 +21,7 @@ use crate::threads::checkpoint::Checkpointer;
 use crate::threads::shared::{Role, Shared};
 
 /// Progress is reported, and a shutdown noticed, after so many bytes.
-const REPORT_BYTES: u64 = 4 << 20;
+const REPORT_BYTES: u64 = 1 << 20;
 /// Time for a long read to end, between two attempts at the swap.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
 /// After so many attempts, and only then, reads outside transactions are restarted.

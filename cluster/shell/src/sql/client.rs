@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::json;
-use tidegate_engine::Value;
+use tidegate_engine::{Params, Session, Value};
 
 use super::literals;
 use crate::Failure;
@@ -15,6 +15,8 @@ pub struct Client {
     node: Node,
     baton: Option<String>,
     in_transaction: bool,
+    /// Answers in the place of the node.
+    copy: Option<Box<Session>>,
 }
 
 /// A statement with its arguments.
@@ -67,7 +69,14 @@ impl Client {
             node,
             baton: None,
             in_transaction: false,
+            copy: None,
         }
+    }
+
+    /// The same, but [`Self::execute`] asks a database of this process.
+    pub fn on_copy(self, session: Session) -> Self {
+        let copy = Some(Box::new(session));
+        Self { copy, ..self }
     }
 
     /// Another stream of the same node.
@@ -87,6 +96,22 @@ impl Client {
 
     /// Runs one statement.
     pub async fn execute(&mut self, sql: &str) -> Result<Answer, Refusal> {
+        if let Some(session) = &mut self.copy {
+            let result = session.execute(sql, Params::default(), true).await;
+            let result = result.map_err(|error| Refusal::Sql {
+                code: error.code().to_owned(),
+                message: error.to_string(),
+            })?;
+            return Ok(Answer {
+                columns: result
+                    .columns
+                    .iter()
+                    .map(|column| column.name.clone())
+                    .collect(),
+                changes: result.changes,
+                rows: result.rows,
+            });
+        }
         let mut answers = self.execute_all(&[Call::from(sql)]).await;
         match (answers.answers.pop(), answers.failure) {
             (Some(answer), None) => Ok(answer),

@@ -18,6 +18,7 @@ mod sheet;
 mod split;
 mod spreadsheet;
 pub mod sqlite_dump;
+pub mod transfer;
 mod values;
 
 use std::io::IsTerminal;
@@ -260,8 +261,16 @@ fn failure(refusal: Refusal) -> Failure {
     }
 }
 
+tokio::task_local! {
+    /// Takes the results of what runs in its scope, in the place of standard output.
+    static REDIRECTED: tokio::sync::mpsc::Sender<String>;
+}
+
 /// Writes results.
 async fn print(text: &str) -> Result<(), Failure> {
+    if let Ok(sender) = REDIRECTED.try_with(Clone::clone) {
+        return sender.send(text.to_owned()).await.map_err(Failure::failed);
+    }
     let text = super::terminal::inert(text, &std::io::stdout());
     for piece in text.as_bytes().chunks(PRINTED_BYTES) {
         write_out(piece)?;

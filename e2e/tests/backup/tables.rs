@@ -1,0 +1,115 @@
+//! One table, or one file, without a detour.
+
+use anyhow::{Context, Result, ensure};
+use tempfile::TempDir;
+use tidegate_e2e::listed::run;
+use tidegate_e2e::node::{converge, tidegate};
+use tidegate_e2e::{Node, Pair};
+
+use super::{COMMAND_LIMIT, answer, archiving, restore, setup, text, wait_archived};
+
+async fn dump(node: &Node, table: &str) -> Result<String> {
+    let words = ["sql", &node.client().url(), "-c", &format!(".dump {table}")];
+    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    ensure!(code == 0, "{said}");
+    Ok(said)
+}
+
+#[tokio::test]
+async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_cluster() -> Result<()>
+{
+    let dir = TempDir::new()?;
+    let (mut nodes, folder) = archiving(dir.path(), &["n1", "n2"], &[]).await?;
+    let more = [
+        "INSERT INTO Item (v) VALUES (x'00ff'), ('COMMIT;' || char(10, 0, 27)), ('last')",
+        "DELETE FROM Item WHERE v = 'last'",
+        "CREATE TABLE child (item REFERENCES Item ON DELETE CASCADE)",
+        "INSERT INTO child VALUES (1)",
+        "CREATE TABLE mysql_schema (name TEXT PRIMARY KEY, definition TEXT)",
+        "INSERT INTO mysql_schema VALUES ('Item', 'its definition')",
+    ];
+    for sql in setup().iter().map(String::as_str).chain(more) {
+        run(&nodes[0], sql).await?;
+    }
+    wait_archived(&mut nodes[0]).await?;
+    let (before, logged) = (
+        dump(&nodes[0], "Item").await?,
+        dump(&nodes[0], "log").await?,
+    );
+    for sql in ["DROP TABLE Item", "DELETE FROM mysql_schema"] {
+        run(&nodes[0], sql).await?;
+    }
+    wait_archived(&mut nodes[0]).await?;
+    let listed = answer(&["backup", "list", text(&folder)?]).await?;
+    let last = listed[0]["schema_changes"]
+        .as_array()
+        .and_then(|all| all.last());
+    let last = last.context(listed.to_string())?;
+    ensure!(
+        last["sql"] == "DROP TABLE Item" && last["committed_ms"].as_i64() > Some(0),
+        "{listed}"
+    );
+
+    // Through the replica, which forwards it.
+    let (at, url) = (last["before"].to_string(), nodes[1].client().url());
+    let words = ["restore", text(&folder)?, "--into", &url, "--table"];
+    let with = |more: &[&'static str]| [&words[..], more, &["--at", &at]].concat();
+    let (code, _) = converge(&nodes[0], &[]).await?;
+    ensure!(code == 0);
+    let (code, said) = tidegate(&with(&["Item", "--table", "none"]), COMMAND_LIMIT).await?;
+    ensure!(code == 1 && said.contains("no table none"), "{said}");
+    restore(&with(&["item"])).await?;
+    ensure!(dump(&nodes[0], "Item").await? == before && dump(&nodes[0], "log").await? == logged);
+    ensure!(run(&nodes[0], "SELECT * FROM mysql_schema").await?.len() == 1);
+
+    for sql in [
+        "INSERT INTO Item (v) VALUES ('seventh')",
+        "INSERT INTO child VALUES (2)",
+    ] {
+        run(&nodes[0], sql).await?;
+    }
+    let (code, _) = converge(&nodes[0], &[]).await?;
+    ensure!(code == 0);
+    let (code, said) = tidegate(&with(&["Item"]), COMMAND_LIMIT).await?;
+    ensure!(code == 3 && said.contains("--replace"), "{said}");
+    restore(&with(&["Item", "--replace", "--in-steps"])).await?;
+    let after = dump(&nodes[0], "Item").await?;
+    ensure!(
+        after == before.replace("'Item',6", "'Item',7") && after != before,
+        "{after}"
+    );
+    ensure!(
+        run(&nodes[0], "SELECT * FROM child WHERE item = 2")
+            .await?
+            .len()
+            == 1,
+        "the drop has cascaded"
+    );
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_running_node_gives_a_plain_file_that_import_takes_back() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut pair = Pair::start(&setup(), &[]).await?;
+    pair.wait_same("SELECT * FROM log", COMMAND_LIMIT).await?;
+    let (file, url) = (dir.path().join("plain.db"), pair.replica.client().url());
+    let words = ["backup", &url, "--file", text(&file)?];
+    answer(&words).await?;
+    let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
+    ensure!(code == 3 && said.contains("already exists"), "{said}");
+    ensure!(std::fs::read_dir(dir.path())?.count() == 1);
+    let sqlite = rusqlite::Connection::open(&file)?;
+    sqlite.execute_batch("INSERT INTO Item (v) VALUES ('here')")?;
+    let sql = "SELECT max(id) || ' ' || (SELECT group_concat(what) FROM log) FROM Item";
+    ensure!(sqlite.query_row(sql, [], |row| row.get::<_, String>(0))? == "4 a,b,here");
+    drop(sqlite);
+    answer(&[
+        "import",
+        text(&file)?,
+        "--data-dir",
+        text(&dir.path().join("data"))?,
+    ])
+    .await?;
+    Ok(())
+}
