@@ -150,7 +150,7 @@ fn compound(amount: &str, unit: &str) -> Option<Span> {
         .rsplit(|c: char| !c.is_ascii_digit())
         .find(|part| !part.is_empty());
     if let ("MICROSECOND", Some(last), Some(micros)) = (to, last, numbers.last_mut()) {
-        *micros *= 10_i64.pow(6 - u32::try_from(last.len().min(6)).ok()?);
+        *micros = format!("{last:0<6.6}").parse().ok()?;
     }
     let place = |name: &str| PARTS.iter().position(|(known, _)| *known == name);
     let parts = &PARTS[place(from)?..=place(to)?];

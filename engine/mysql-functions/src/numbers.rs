@@ -172,6 +172,9 @@ fn conv(args: &[Value]) -> Outcome {
         Ok(Value::Text(match (is_negative, is_signed) {
             (true, true) => format!("-{}", in_base(number, to)),
             (true, false) => in_base(number.wrapping_neg(), to),
+            (false, true) if number.cast_signed() < 0 => {
+                format!("-{}", in_base(number.wrapping_neg(), to))
+            }
             (false, _) => in_base(number, to),
         }))
     })

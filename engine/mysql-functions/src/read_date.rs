@@ -83,8 +83,7 @@ fn parts_of_text(text: &str) -> Option<Read> {
     let (year, width) = parts.number()?;
     let month = parts.after(is_between)?;
     let day = parts.after(is_between)?;
-    let is_short = width <= 2 && (year, month, day) != (0, 0, 0);
-    let year = if is_short { two_digits(year) } else { year };
+
     let mut found = Moment {
         year,
         month,
@@ -98,6 +97,9 @@ fn parts_of_text(text: &str) -> Option<Read> {
         found.minute = parts.after(is_between).unwrap_or(0);
         found.second = parts.after(is_between).unwrap_or(0);
         found.micros = parts.fraction();
+    }
+    if width <= 2 && found != Moment::default() {
+        found.year = two_digits(year);
     }
     let offset = parts.offset();
     if let Some(offset) = offset

@@ -2,6 +2,7 @@
 
 use super::binary::{bytewise, has_blob, on_strings};
 use super::convert::{bytes, from_bytes, integer, number, print_fixed, text};
+use super::exact::Exact;
 use super::{Function, MANY, Outcome, TEXT_MAX, function, too_large, unless_null};
 use crate::value::Value;
 
@@ -351,7 +352,12 @@ fn grouped(args: &[Value]) -> Outcome {
         let digits = usize::try_from(integer(&args[1]).unwrap_or(0))
             .unwrap_or(0)
             .min(30);
-        let fixed = print_fixed(number(&args[0]).unwrap_or(0.0), digits);
+        let fixed = match &args[0] {
+            Value::Real(number) => print_fixed(*number, digits),
+            exact => Exact::read(&text(exact).unwrap_or_default())
+                .rounded(digits as u32)
+                .print(digits as u32),
+        };
         let (whole, fraction) = fixed.split_at(fixed.find('.').unwrap_or(fixed.len()));
         let (sign, whole) = match whole.strip_prefix('-') {
             Some(whole) => ("-", whole),

@@ -124,7 +124,9 @@ fn bound(args: &[Value]) -> Outcome {
 
 /// An integer or a text keeps its 64 bits, and any other number becomes the nearest that fits.
 fn cast(args: &[Value]) -> Outcome {
-    let is_unsigned = args[1] == Value::Integer(1);
+    // 1 asks for an unsigned number, and 2 says that the value is a DECIMAL, which is clamped.
+    let how = args[1].as_integer().unwrap_or(0);
+    let is_unsigned = how & 1 == 1;
     let (number, keeps_bits) = match &args[0] {
         Value::Text(text) => {
             let text = text.trim_ascii_start();
@@ -136,12 +138,14 @@ fn cast(args: &[Value]) -> Outcome {
         other => (whole(other), true),
     };
     let number = number.clamp(i128::from(i64::MIN), UNSIGNED_MAX);
-    Ok(stored_whole(match (is_unsigned, keeps_bits) {
-        (true, true) => i128::from(number as u64),
-        (true, false) => number.max(0),
-        (false, true) => i128::from(number as i64),
-        (false, false) => number.min(i128::from(i64::MAX)),
-    }))
+    Ok(stored_whole(
+        match (is_unsigned, keeps_bits && how & 2 == 0) {
+            (true, true) => i128::from(number as u64),
+            (true, false) => number.max(0),
+            (false, true) => i128::from(number as i64),
+            (false, false) => number.min(i128::from(i64::MAX)),
+        },
+    ))
 }
 
 fn compute(args: &[Value]) -> Outcome {

@@ -248,3 +248,16 @@ fn a_change_of_the_catalogue_alone_copies_no_row() {
         assert_eq!(sql.contains("DROP TABLE"), copies, "{change}");
     }
 }
+
+#[test]
+fn a_time_with_an_index_is_sought_by_its_bare_column() {
+    let definitions = Definitions::of(&["CREATE TABLE t (at time, KEY (at))"]);
+    let Plan::Run(steps) = plan("SELECT 1 FROM t WHERE at = ?", &context(&definitions)) else {
+        panic!("a query")
+    };
+    assert!(
+        steps[0].sql.contains(r#"("t"."at" = mysql_fit("#),
+        "{}",
+        steps[0].sql
+    );
+}

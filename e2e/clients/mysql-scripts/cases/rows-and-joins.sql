@@ -92,6 +92,10 @@ SELECT p.id, COUNT(*) FROM p JOIN s ON s.id = p.id GROUP BY id ORDER BY 1
 => '1' | '2'
 => '2' | '1'
 
+SELECT n, weight FROM k JOIN p JOIN s USING (kind) WHERE p.id = 1 ORDER BY n
+=> '10' | '5'
+=> '30' | '5'
+
 -- Names that look like SQL are names.
 CREATE TABLE odd (id INT PRIMARY KEY, `random(` INT, `x) OVER (` INT)
 => ok

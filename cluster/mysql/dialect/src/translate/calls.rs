@@ -171,6 +171,20 @@ impl Translator<'_> {
                 Typed::of(self.limited_to(value, &time), time)
             }
             ("str_to_date", [_, _]) => self.parsed_time(args)?,
+            ("format", [a, places]) if a.may_be_digits() || a.is_long_constant() => {
+                let digits = if a.may_be_digits() {
+                    a.text()
+                } else {
+                    a.with_all_digits()
+                };
+                Typed::new(
+                    compose("mysql_format({}, {})", &[&digits, &places.number()]),
+                    Text,
+                )
+            }
+            ("hex", [a]) if a.class == Decimal && a.may_be_digits() => {
+                Typed::new(compose("mysql_hex({})", &[&a.number()]), Text)
+            }
             ("format", [_, _, _]) => return Err(MysqlError::unsupported("FORMAT() with a locale")),
             ("replace" | "char_length" | "character_length", _) => return Err(wrong_count(name)),
             ("if", [test, yes, no]) => self.one_of(&[yes, no], |both| {
@@ -252,15 +266,16 @@ impl Translator<'_> {
     fn parsed_time(&mut self, args: &[Typed]) -> Result<Typed, MysqlError> {
         let mut parsed = self.by_table("str_to_date", args)?;
         parsed.is_parsed_time = true;
-        let zeros = match self.context.modes {
-            modes if modes.no_zero_in_date => "-00",
-            modes if modes.no_zero_date => "0000-00-00",
-            _ => return Ok(parsed),
-        };
-        if parsed.is_repeatable() {
+        let modes = self.context.modes;
+        if modes.no_zero_in_date && parsed.is_repeatable() {
             parsed.sql = compose(
-                "(CASE WHEN instr({value}, '{}') = 0 THEN {value} END)",
-                &[&parsed.sql, &zeros],
+                "(CASE WHEN instr({value}, '-00') = 0 THEN {value} END)",
+                &[&parsed.sql],
+            );
+        } else if modes.no_zero_date {
+            parsed.sql = compose(
+                "nullif(nullif({}, '0000-00-00'), '0000-00-00 00:00:00')",
+                &[&parsed.sql],
             );
         }
         Ok(parsed)

@@ -114,7 +114,10 @@ impl Translator<'_> {
             };
             return compose(
                 "mysql_wide_cast({}, {})",
-                &[&number, &u8::from(to.is_unsigned())],
+                &[
+                    &number,
+                    &(u8::from(to.is_unsigned()) + 2 * u8::from(value.class == Class::Decimal)),
+                ],
             );
         }
         if to.class == Class::Integer {

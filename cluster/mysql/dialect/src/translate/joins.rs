@@ -182,9 +182,15 @@ impl Translator<'_> {
         let (mut tests, mut shared) = (Vec::new(), Vec::new());
         for name in &common {
             self.spend(kept.len() + other.len())?;
-            let found = self
-                .named_among(kept, name)?
-                .zip(self.named_among(other, name)?);
+            // The parser reads `a JOIN b JOIN c USING (x)` as `a JOIN (b JOIN c USING (x))`, and x may be in a.
+            let mut earlier = self.columns_from(0);
+            earlier.retain(|at| at.0 < left.first && !self.field_at(*at).merged);
+            self.spend(earlier.len())?;
+            let own = match self.named_among(kept, name)? {
+                None if kind != Kind::Right => self.named_among(&earlier, name)?,
+                own => own,
+            };
+            let found = own.zip(self.named_among(other, name)?);
             let (own, twin) = found.ok_or_else(|| self.unknown_column(name))?;
             let [a, b] = [own.min(twin), own.max(twin)]
                 .map(|at| self.sources()[at.0].typed(self.field_at(at)));
