@@ -16,7 +16,7 @@ use crate::statement_gate::search::{
     FUNCTION, QUEUE_PREFIX, SearchTable, Shadow, words_declaration,
 };
 use crate::statement_gate::{self, Limits, SchemaFacts};
-use crate::stored_text::{carried, print, unquoted, words};
+use crate::stored_text::{carried, print, splice, unquoted, words};
 use crate::threads::members;
 
 /// Runs one schema statement: a logged one, or one of an import.
@@ -85,18 +85,49 @@ fn with_parts(
             };
             drop_parts(connection, table, LOGGED)?;
         }
-        Stmt::AlterTable(alter) if matches!(alter.body, AlterTableBody::DropColumn(_)) => {
-            return without_views(connection, facts, limits, run);
-        }
         Stmt::AlterTable(alter) if !matches!(alter.body, AlterTableBody::AddColumn(_)) => {
-            triggers.store(connection, facts, |declared| Ok(declared.to_owned()))?;
-            run(connection)?;
+            let form = |declared: &str, stored: &str| during(alter, declared, stored);
+            triggers.store(connection, facts, form)?;
+            match alter.body {
+                AlterTableBody::DropColumn(_) => without_views(connection, facts, limits, run)?,
+                _ => run(connection)?,
+            }
             rename(connection, facts, alter)?;
         }
         Stmt::CreateView { .. } | Stmt::DropView { .. } => run(connection)?,
         _ => return run(connection),
     }
     triggers.rewrite(connection, limits)
+}
+
+/// The form that a trigger has while a table is altered.
+fn during(alter: &AlterTable, declared: &str, stored: &str) -> Result<String> {
+    let names_table = splice::has_name(declared, &alter.name.name);
+    match &alter.body {
+        AlterTableBody::RenameTo(_) if names_table => Ok(declared.to_owned()),
+        AlterTableBody::RenameColumn { old, .. } if splice::has_name(declared, old) => {
+            Ok(declared.to_owned())
+        }
+        // The engine checks every trigger, and does not know the columns of a table function. One that cannot read the
+        // dropped column needs no check.
+        AlterTableBody::DropColumn(column)
+            if stored.contains(FUNCTION)
+                && !(names_table && splice::has_name(declared, column)) =>
+        {
+            let Stmt::CreateTrigger {
+                trigger_name,
+                tbl_name,
+                ..
+            } = parse_one(stored)?
+            else {
+                return Ok(stored.to_owned());
+            };
+            let empty =
+                format!("CREATE TRIGGER {trigger_name} INSERT ON {tbl_name} BEGIN SELECT 1; END");
+            Ok(carried::with_declared(&empty, declared))
+        }
+        _ => Ok(stored.to_owned()),
+    }
 }
 
 /// The engine drops a column only if it can plan every view, and it cannot plan those that read FTS5 tables. So they
@@ -204,18 +235,18 @@ impl Triggers<'_> {
     /// Stores each as it would be stored if it were created now.
     fn rewrite(&mut self, connection: &mut Connection, limits: &Limits) -> Result<()> {
         let facts = SchemaFacts::read(connection)?;
-        self.store(connection, &facts, |declared| {
+        self.store(connection, &facts, |declared, _| {
             statement_gate::inspect(declared, &facts, limits).map(|inspected| inspected.sql)
         })
     }
 
-    /// Stores each in the form that `form` gives for its declared text. Triggers fire in the order of their creation,
-    /// so all behind one that changes are created again too.
+    /// Stores each in the form that `form` gives for its declared and stored texts. Triggers fire in the order of their
+    /// creation, so all behind one that changes are created again too.
     fn store(
         &mut self,
         connection: &mut Connection,
         facts: &SchemaFacts,
-        form: impl Fn(&str) -> Result<String>,
+        form: impl Fn(&str, &str) -> Result<String>,
     ) -> Result<()> {
         let mut again = Vec::new();
         for trigger in triggers::live_triggers(connection)? {
@@ -228,7 +259,8 @@ impl Triggers<'_> {
                         .iter()
                         .any(|ours| trigger.sql.contains(ours)));
             let sql = match is_affected {
-                true => form(&declared).map_err(|error| in_trigger(&trigger.name, &error))?,
+                true => form(&declared, &trigger.sql)
+                    .map_err(|error| in_trigger(&trigger.name, &error))?,
                 false => trigger.sql.clone(),
             };
             if !again.is_empty() || print::normal_form(&sql) != print::normal_form(&trigger.sql) {
