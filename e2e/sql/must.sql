@@ -1572,6 +1572,24 @@ ALTER TABLE gen ADD COLUMN bad AS (json(doc || '{'));
 CREATE TABLE gen_rowid(a, rowid AS (a + 100));
 INSERT INTO gen_rowid VALUES (5), (5);
 
+-- # Vector search
+
+-- setup
+CREATE TABLE vec(id INTEGER PRIMARY KEY, e F32_BLOB(2), near);
+INSERT INTO vec(e) VALUES (vector('[1,0]')), (vector('[0,1]')), (NULL);
+
+-- ## CREATE INDEX with libsql_vector_idx
+CREATE INDEX vec_idx ON vec(libsql_vector_idx(e, 'metric=l2'));
+INSERT INTO vec(e) VALUES (vector('[1,1]'));
+
+-- ## vector_top_k in a write
+UPDATE vec SET near = 1 WHERE id IN (SELECT id FROM vector_top_k('vec_idx', '[1,0.1]', 2));
+
+-- ## a vector index follows RENAME COLUMN, and can be dropped
+ALTER TABLE vec RENAME COLUMN e TO embedding;
+DELETE FROM vec WHERE id IN (SELECT id FROM vector_top_k('vec_idx', '[0,1]', 1));
+DROP INDEX vec_idx;
+
 -- # UPDATE OR REPLACE
 
 -- setup

@@ -215,6 +215,10 @@ CREATE INDEX fmt_x ON fmt_i USING fts (a);
 -- expect: refused optimize_index
 OPTIMIZE INDEX;
 
+-- ## vector_top_k in a view
+-- expect: refused vector_search
+CREATE VIEW fmt_near AS SELECT id FROM vector_top_k('i', '[1]', 1);
+
 -- ## RETURNING in a write to a view
 CREATE VIEW fmt_view AS SELECT a FROM fmt_i;
 CREATE TRIGGER fmt_t INSTEAD OF INSERT ON fmt_view BEGIN INSERT INTO fmt_i(a) VALUES (new.a); END;

@@ -60,6 +60,18 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   need a writable primary and the role `schema`. AUTOINCREMENT counters of TEMP tables cannot be read. While a member
   runs 0.1.0, and in programs that embed the engine, a TEMP table must be dropped in the transaction that created it.
 
+### Vector search
+
+- `CREATE INDEX i ON t (libsql_vector_idx(column))` and `vector_top_k('i', vector, k)` work as in libSQL, but the search
+  is exact: it scans the table ([why](adr/0216-vector-search-is-exact.md)). Its time grows with rows times dimensions:
+  about 0.1 s for 20,000 rows of 384 dimensions. It suits tables of up to about 100,000 rows.
+- `metric=cosine` and `metric=l2` are honored. Options that tune libSQL's graph have no effect. There are no 16-bit
+  vectors.
+- Writing a vector of another type or length is an error.
+- The vector and `k` cannot be columns of another table in the same FROM clause. If a statement names the `rowid` of
+  `vector_top_k`, `*` includes that column.
+- An import drops libSQL's shadow tables. A dump has the index; a file from `restore --file` does not.
+
 ### Settings and maintenance
 
 - PRAGMAs that only tune storage, such as `synchronous` and `journal_mode`, accept any value and have no effect.

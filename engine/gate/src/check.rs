@@ -14,7 +14,7 @@ use super::walk::{self, Visitor};
 use super::weights::Weigher;
 use super::workarounds::Suspects;
 use super::workarounds::planner::Signs;
-use super::{objects, pragmas, rewrite, search};
+use super::{objects, pragmas, rewrite, search, vectors};
 use crate::error::Result;
 use crate::names;
 
@@ -137,6 +137,9 @@ impl<'f> Inspector<'f> {
         }
         if args.is_empty() && self.is_pragma_answered(function) {
             return Ok(());
+        }
+        if names::same(function, vectors::TOP_K) {
+            return Err(vectors::misplaced());
         }
         let is_temp_schema =
             self.place == Place::Statement && objects::is_temp_schema_table(function);

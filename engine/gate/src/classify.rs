@@ -10,7 +10,7 @@ use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
     check, ddl, evictions, generated, instead_of, maintenance, objects, pragmas, reach, rewrite,
-    search, steps, texts, unsupported, walk, without_rowid, workarounds,
+    search, steps, texts, unsupported, vectors, walk, without_rowid, workarounds,
 };
 use crate::error::Result;
 use crate::names;
@@ -58,6 +58,7 @@ pub(super) fn classify(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Re
             }
             let mut rewritten = ddl::settle_default(other) | texts::settle(other, facts)?;
             rewritten |= generated::lower(other)? | without_rowid::lower(other)?;
+            rewritten |= vectors::declare(other, facts)?;
             if matches!(other, Stmt::DropTable { .. }) {
                 rewritten |= rewrite::fold_target(other);
                 check_steps(other, facts, false)?;
@@ -164,6 +165,7 @@ fn named(name: &Name, verb: &str, kind: fn(String) -> Kind) -> Result<Inspected>
 
 fn select(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
     let mut inspector = Inspector::new(facts, Place::Statement);
+    inspector.rewritten = vectors::expand(rewrite::statement_of(command), facts)?;
     walk::statement(rewrite::statement_of(command), &mut inspector)?;
     rewrite_searches(rewrite::statement_of(command), &mut inspector, facts)?;
     finish(command, text, &inspector, Kind::Read, facts, false)
@@ -173,7 +175,8 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     let statement = rewrite::statement_of(command);
     let returning = check_target(statement)?;
     let mut inspector = Inspector::new(facts, Place::Statement);
-    inspector.rewritten = instead_of::lower_write(statement, facts)?;
+    inspector.rewritten = vectors::expand(statement, facts)?;
+    inspector.rewritten |= instead_of::lower_write(statement, facts)?;
     let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
     workarounds::check_returning(statement)?;

@@ -146,6 +146,14 @@ pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
             _ => {}
         }
     }
+    if let Some(declared) = &column.col_type
+        && let Some(TypeSize::MaxSize(size)) = &declared.size
+        && let Ok(size) = size.to_string().parse()
+    {
+        (table.sized_types).insert(key(&name), (declared.name.clone(), size));
+    } else {
+        table.sized_types.remove(&key(&name));
+    }
     table.columns.push(name);
     table.types.push(ColumnType::of(column));
 }

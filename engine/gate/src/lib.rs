@@ -70,6 +70,7 @@ pub mod temporary;
 mod texts;
 mod types;
 mod unsupported;
+mod vectors;
 mod view_facts;
 mod walk;
 mod weights;

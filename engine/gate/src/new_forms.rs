@@ -73,6 +73,10 @@ fn of_tables(statement: &Stmt) -> Option<&'static str> {
                 .any(|c| c.action == Action::Update && c.replaces);
             replaces.then_some(REPLACE_IN_TRIGGERS)
         }
+        Stmt::CreateIndex {
+            where_clause: Some(condition),
+            ..
+        } if super::vectors::stored(condition).is_some() => Some("vector indexes"),
         _ => None,
     }
 }

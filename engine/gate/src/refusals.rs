@@ -189,6 +189,14 @@ pub(crate) const INDEX_METHOD: Refusal = Refusal {
     instead: "use an ordinary index",
 };
 
+pub(crate) const VECTOR_SEARCH: Refusal = Refusal {
+    reason: "vector_search",
+    what: "vector_top_k without a vector index, with the index's name as a parameter, or in a schema statement",
+    why: "it takes the name of an existing vector index as a string literal, a vector and a count, and cannot stand \
+             in a schema statement",
+    instead: "create the index with libsql_vector_idx, or use ORDER BY vector_distance_cos(...) LIMIT",
+};
+
 pub(crate) const INSTEAD_OF_TRIGGER: Refusal = Refusal {
     reason: "instead_of_trigger",
     what: "in a write to a view: RETURNING, several columns set from one subquery, a WITH table of the view's name",
@@ -457,6 +465,7 @@ static ALL: &[Refusal] = &[
     CUSTOM_TYPE,
     SEQUENCE,
     INDEX_METHOD,
+    VECTOR_SEARCH,
     INSTEAD_OF_TRIGGER,
     ROWID_SHADOWED,
     OPTIMIZE_INDEX,

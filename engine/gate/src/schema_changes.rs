@@ -12,7 +12,7 @@ use super::schema_facts::{IndexFacts, Objection, SchemaFacts, key};
 use super::schema_source::SchemaSource;
 use super::view_facts::{VIEW_DEPTH_MAX, ViewDefinition, ViewFacts, ViewSigns, ViewSize};
 use super::weights::weight_of;
-use super::{classify, ddl, generated, workarounds};
+use super::{classify, ddl, generated, vectors, workarounds};
 use crate::error::{Error, Result};
 use crate::names;
 
@@ -91,7 +91,9 @@ impl SchemaFacts {
                     table: tbl_name.as_str().to_owned(),
                     has_expression: !columns.iter().all(is_column),
                     unique_inputs: read.flat_map(|expr| inputs(expr)).collect(),
+                    vector: where_clause.as_deref().and_then(vectors::stored),
                 };
+                self.has_vector_indexes |= index.vector.is_some();
                 let name = key(idx_name.name.as_str());
                 self.indexes.entry(name).or_insert(index);
             }
@@ -112,6 +114,7 @@ impl SchemaFacts {
 
     fn add_stored(&mut self, name: &str, sql: &str) -> Result<()> {
         let mut statement = parse(sql)?;
+        vectors::declare(&mut statement, self)?;
         self.apply(&statement);
         if names::is_auxiliary(name) || crate::search::has_internal_names(&statement) {
             return Ok(());
@@ -205,6 +208,9 @@ impl SchemaFacts {
             if own {
                 rename(&mut known.primary_key);
                 rename_input(&mut known.unique_inputs);
+                if let Some(declared) = known.sized_types.remove(&key(old)) {
+                    known.sized_types.insert(key(new), declared);
+                }
                 for generated in &mut known.generated {
                     rename_input(&mut generated.inputs);
                     if generated.name == key(old) {

@@ -40,6 +40,8 @@ pub struct SchemaFacts {
     pub(super) parents_of_mixed_keys: OnceLock<Vec<String>>,
     /// By the folded name of the table.
     pub(super) indexed: BTreeMap<String, super::index_facts::Indexed>,
+    /// Some index may be a vector index.
+    pub(super) has_vector_indexes: bool,
 }
 
 /// Something in an existing file that would not replicate.
@@ -74,6 +76,8 @@ pub struct TableFacts {
     pub(super) row_id: Option<String>,
     /// The folded names in its PRIMARY KEY and UNIQUE constraints.
     pub(super) unique_inputs: Vec<String>,
+    /// Name and size of each type such as `F32_BLOB(3)`, by the folded name of its column.
+    pub(super) sized_types: BTreeMap<String, (String, usize)>,
     pub(super) generated: Vec<Generated>,
     /// One of its keys is declared ON CONFLICT REPLACE.
     pub(super) replaces: bool,
@@ -102,6 +106,19 @@ pub(super) struct IndexFacts {
     pub has_expression: bool,
     /// Of a unique one: the folded names in its columns and its condition.
     pub unique_inputs: Vec<String>,
+    pub vector: Option<VectorIndex>,
+}
+
+/// The parts of a vector index, as SQL.
+#[derive(Debug, Clone)]
+pub(super) struct VectorIndex {
+    pub column: String,
+    /// The condition for the rows that it covers.
+    pub rows: String,
+    /// The function of its metric.
+    pub distance: String,
+    /// The function that makes a vector of its column's type.
+    pub convert: String,
 }
 
 /// A foreign key of a table.

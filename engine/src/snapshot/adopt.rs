@@ -36,6 +36,7 @@ mod convert;
 mod original;
 mod search;
 mod strings;
+mod vectors;
 
 pub use contents::{BrokenReference, TableCount};
 use original::Original;
@@ -156,6 +157,9 @@ fn take(
             report.objections.push(contents::unreadable(whole, &error));
         }
         examined => examined?,
+    }
+    if report.is_acceptable() {
+        copied.vector_indexes.declare(staging.dir())?;
     }
     Ok(report)
 }

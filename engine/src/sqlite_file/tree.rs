@@ -36,6 +36,11 @@ pub(crate) fn rows(pages: &Pages, root: u32) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
+/// Whether a b-tree is ordered by its records: that of an index or of a WITHOUT ROWID table.
+pub(crate) fn is_index(pages: &Pages, root: u32) -> Result<bool> {
+    Ok(Page::read(pages, root)?.is_index())
+}
+
 /// How many rows a table has.
 pub(crate) fn count(pages: &Pages, root: u32) -> Result<u64> {
     let mut rows = 0;

@@ -20,3 +20,4 @@ mod short_reads;
 mod support;
 mod transactions;
 mod trims;
+mod vectors;

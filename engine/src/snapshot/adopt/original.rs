@@ -9,6 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use turso_parser::token::TokenType;
 
+use super::vectors::VectorIndexes;
 use super::{Objection, TableCount};
 use crate::disk::EarlySync;
 use crate::error::{Error, Result};
@@ -49,6 +50,7 @@ pub(super) struct Copied {
     pub bytes: u64,
     pub log_bytes: u64,
     pub header: Option<Header>,
+    pub vector_indexes: VectorIndexes,
 }
 
 /// A file that was written to meanwhile shows it here.
@@ -102,16 +104,19 @@ impl Original {
         }
         let file = OpenOptions::new().read(true).write(true).open(copy)?;
         facts::settle(&file)?;
+        let mut vector_indexes = VectorIndexes::default();
         if Header::read(&file)?.is_some_and(|header| header_objections(&header).is_empty()) {
             end_auto_vacuum(copy)?;
             drop_sequence_tables(copy)?;
             super::search::put_stand_ins(copy)?;
+            vector_indexes = VectorIndexes::convert(copy)?;
         }
         Ok(Copied {
             path: copy.to_owned(),
             bytes: self.bytes(),
             log_bytes,
             header: Header::read(&file)?,
+            vector_indexes,
         })
     }
 

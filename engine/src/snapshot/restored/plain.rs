@@ -17,7 +17,7 @@ use crate::schema::texts::{self, Texts};
 use crate::schema::triggers;
 use crate::sqlite_file::{Pages, Record, SCHEMA_ROOT, rewrite, schema_row, tree};
 use crate::statement_gate::search::SearchTable;
-use crate::statement_gate::{is_without_rowid, view_of_table};
+use crate::statement_gate::{SchemaFacts, is_without_rowid, view_of_table};
 use crate::stored_text::{layout, own_name, print};
 
 /// Where the header says twice whether there is a write-ahead log, and how it says no.
@@ -85,6 +85,10 @@ fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
     finals::write_sequences(connection, &sequences)?;
     let counter = [names::CAPTURE_TABLE.into()];
     connection.execute("DELETE FROM sqlite_sequence WHERE name = ?", &counter)?;
+    // Vector indexes call functions that SQLite lacks, and libSQL would miss its shadow tables.
+    for index in SchemaFacts::read(connection)?.vector_indexes() {
+        connection.execute(&format!("DROP INDEX {}", names::quote(index)), &[])?;
+    }
     let sql = "SELECT type, name FROM sqlite_schema WHERE type IN ('index', 'trigger')";
     for row in connection.query_all(sql, &[])? {
         let [kind, name] = [0, 1].map(|at| row[at].as_text().unwrap_or_default());
