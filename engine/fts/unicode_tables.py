@@ -10,7 +10,8 @@ import textwrap
 from contextlib import closing
 from pathlib import Path
 
-CATEGORIES = "Cc Cf Cn Co Cs LC Ll Lm Lo Lt Lu Mc Me Mn Nd Nl No Pc Pd Pe Pf Pi Po Ps Sc Sk Sm So Zl Zp Zs".split()
+KINDS = {"C": "cfnos", "L": "Clmotu", "M": "cen", "N": "dlo", "P": "cdefios", "S": "ckmo", "Z": "lps"}
+CATEGORIES = [major + minor for major, minors in KINDS.items() for minor in minors]
 # The class of characters that belong to tokens whichever categories are chosen.
 UNASSIGNED = len(CATEGORIES)
 # The probes use these two themselves, and NUL never belongs to a token.

@@ -49,7 +49,10 @@ fn searches_give_sqlites_rows_scores_and_snippets() {
             let query = random.query(*detail, depth);
             // Where two of these meet, SQLite can count phrases that are no part of the match (ADR 215).
             let operators = ["NEAR", " OR ", " NOT "].map(|word| usize::from(query.contains(word)));
-            let compares_scores = operators.iter().sum::<usize>() < 2;
+            // It can also lose a phrase of an OR within an AND within an OR.
+            let is_nested =
+                query.matches(" OR ").count() > 1 && query.contains(" AND ") && query.contains('(');
+            let compares_scores = operators.iter().sum::<usize>() < 2 && !is_nested;
             // Without stored positions, its snippet() fails when a term also occurs in an UNINDEXED column.
             let compares_texts = compares_scores
                 && *content != Content::None
@@ -106,6 +109,7 @@ fn only_phrases_that_make_a_row_match_are_hits() {
     for (query, expected) in [
         ("a OR x NOT b", "[a] b c d"),
         ("a OR c NOT b", "[a] b c d"),
+        ("(a OR c) AND ^a AND d OR x", "[a] b [c] [d]"),
         ("a OR c NOT x", "[a] b [c] d"),
         ("a OR NEAR(b + c d + a)", "[a] b c d"),
         ("a OR NEAR(b + c d)", "[a] [b c] [d]"),
