@@ -67,9 +67,11 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   about 0.1 s for 20,000 rows of 384 dimensions. It suits tables of up to about 100,000 rows.
 - `metric=cosine` and `metric=l2` are honored. Options that tune libSQL's graph have no effect. There are no 16-bit
   vectors.
-- Writing a vector of another type or length is an error.
+- Writing a vector of another type or length is an error, which may roll back the whole transaction.
 - The vector and `k` cannot be columns of another table in the same FROM clause. If a statement names the `rowid` of
   `vector_top_k`, `*` includes that column.
+- The index is named by a string literal. `vector_top_k` cannot stand in a view, a trigger or CREATE TABLE AS.
+- The first vector index is rejected while a replica [runs 0.1.0](upgrading.md#from-010).
 - An import drops libSQL's shadow tables. A dump has the index; a file from `restore --file` does not.
 
 ### Settings and maintenance

@@ -30,6 +30,10 @@ fn new_form(statement: &Stmt) -> Option<&'static str> {
             Some(forms::FEATURE)
         }
         _ if crate::search::SearchTable::of_stand_in(statement).is_some() => Some("FTS5"),
+        Stmt::CreateIndex {
+            where_clause: Some(condition),
+            ..
+        } if super::vectors::stored(condition).is_some() => Some("vector indexes"),
         _ => None,
     }
 }
@@ -73,10 +77,6 @@ fn of_tables(statement: &Stmt) -> Option<&'static str> {
                 .any(|c| c.action == Action::Update && c.replaces);
             replaces.then_some(REPLACE_IN_TRIGGERS)
         }
-        Stmt::CreateIndex {
-            where_clause: Some(condition),
-            ..
-        } if super::vectors::stored(condition).is_some() => Some("vector indexes"),
         _ => None,
     }
 }

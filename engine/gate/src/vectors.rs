@@ -64,7 +64,9 @@ pub(super) fn declare(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool>
         return Err(sql_error(format!("no such table: {}", tbl_name.as_str())));
     };
     if table.is_without_rowid && table.primary_key.len() > 1 {
-        return Err(invalid("a WITHOUT ROWID table needs a primary key of one column"));
+        return Err(invalid(
+            "a WITHOUT ROWID table needs a primary key of one column",
+        ));
     }
     let declared = table.sized_types.get(&key(column.as_str()));
     let Some((convert, dimensions)) = declared.and_then(vector_type) else {

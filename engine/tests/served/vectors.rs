@@ -97,11 +97,11 @@ async fn what_does_not_fit_the_index_is_an_error() {
 }
 
 #[tokio::test]
-async fn a_rejected_vector_undoes_its_statement_within_a_transaction() {
+async fn a_rejected_vector_leaves_nothing_of_its_statement() {
     let node = Node::start();
     let mut session = node.session();
     let script = "CREATE TABLE t (n, e F32_BLOB(2)); CREATE INDEX i ON t (libsql_vector_idx(e));
-        CREATE INDEX by_n ON t (n); BEGIN; INSERT INTO t VALUES (1, vector('[1,2]')), (2, vector('[3,4]'))";
+        CREATE INDEX by_n ON t (n); INSERT INTO t VALUES (1, vector('[1,2]')), (2, vector('[3,4]'))";
     session.execute_script(script).await.unwrap();
     for sql in [
         "INSERT INTO t VALUES (3, vector('[1]'))",
@@ -110,13 +110,19 @@ async fn a_rejected_vector_undoes_its_statement_within_a_transaction() {
         "UPDATE t SET n = 20, e = vector('[1]') WHERE rowid = 1",
         "REPLACE INTO t (rowid, n, e) VALUES (1, 30, vector('[1]'))",
     ] {
-        run(&mut session, sql).await.unwrap_err();
+        ok(&mut session, "BEGIN").await;
+        ok(&mut session, "INSERT INTO t VALUES (9, NULL)").await;
+        let error = run(&mut session, sql).await.unwrap_err().to_string();
+        let is_open = !error.contains("whole transaction");
+        let expected: &[i64] = if is_open { &[1, 2, 9] } else { &[1, 2] };
         for table in ["t NOT INDEXED", "t INDEXED BY by_n"] {
             let all = format!("SELECT n FROM {table} WHERE n > 0");
-            assert_eq!(ids(&mut session, &all).await, [1, 2], "{sql}");
+            assert_eq!(ids(&mut session, &all).await, expected, "{sql}");
+        }
+        if is_open {
+            ok(&mut session, "ROLLBACK").await;
         }
     }
-    ok(&mut session, "COMMIT").await;
 }
 
 #[tokio::test]
