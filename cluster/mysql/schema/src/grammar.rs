@@ -152,6 +152,16 @@ impl Dialect for Grammar {
         &self,
         parser: &mut Parser,
     ) -> Result<Option<Result<Option<ColumnOption>, ParserError>>, ParserError> {
+        // The parser would take these words of other dialects, and drop them.
+        let foreign = [
+            Keyword::AUTOINCREMENT,
+            Keyword::IDENTITY,
+            Keyword::ASC,
+            Keyword::DESC,
+        ];
+        if parser.peek_one_of_keywords(&foreign).is_some() {
+            return parser.expected("an option of a column", parser.peek_token());
+        }
         let option = if parser.parse_keyword(Keyword::BINARY) {
             ColumnOption::Collation(vec![Ident::new(BINARY_ATTRIBUTE)].into())
         } else if parser.parse_keyword(Keyword::CHARSET) {

@@ -53,7 +53,6 @@ SHOW TABLES WHERE 1 garbage
 => error 1064
 CREATE TABLE bad (a INT AUTOINCREMENT)
 => error 1064
-=! error 1235
 DESCRIBE t a garbage
 => error 1064
 =! error 1235
