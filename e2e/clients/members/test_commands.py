@@ -24,6 +24,8 @@ class Commands(unittest.TestCase):
         except TimeoutError:
             self.fail(f"{command}: {outcomes[0]}, then {outcomes[-1]}")
 
+
+class Scaling(Commands):
     def test_three_voters_become_five_survive_two_failures_and_become_three(self):
         with Cluster(5, "--lease=3s", "--ack=2") as cluster:
             n1, n2, n3, n4, n5 = cluster.nodes.values()
@@ -55,14 +57,17 @@ class Commands(unittest.TestCase):
                 self.says(n2, f"members remove {node.name}", 0, "is no longer a member")
             self.says(n4, "status", 1, "n4 was removed from the cluster")
 
-            def slots():
-                return {replica["node"] for replica in cluster.primary().call("/status")[1]["replicas"]}
+            def nodes():
+                status = cluster.primary().call("/status")[1]
+                return {node["node"] for node in [status, *status["replicas"]]}
 
-            wait_for("the slots to be dropped", lambda: slots() == {"n2", "n3"})
+            wait_for("the slots to be dropped", lambda: nodes() == {"n1", "n2", "n3"})
             self.says(n1, f"members add n4 {n4.peer_url}", 0, "is a read replica")
             cluster.write("INSERT OR IGNORE INTO t VALUES (3)")
             self.says(n4, "sql -c 'SELECT group_concat(id) FROM t'", 0, "1,2,3")
 
+
+class Failover(Commands):
     def test_a_read_replica_blocks_no_failover_and_a_pause_blocks_every_automatic_one(self):
         with Cluster(4, *SETTINGS) as cluster:
             n1, n2, n3, n4 = cluster.nodes.values()
