@@ -78,8 +78,32 @@ pub(super) fn lower(statement: &mut Stmt) -> Result<bool> {
             }
         }
         column.constraints.extend(clock.constraint()?);
+        let not_null = not_null_check(column)?;
+        column.constraints.extend(not_null);
     }
     Ok(changed)
+}
+
+/// Beside a BEFORE UPDATE trigger the engine skips NOT NULL on a generated column, but not a CHECK.
+fn not_null_check(column: &ColumnDefinition) -> Result<Option<NamedColumnConstraint>> {
+    let is_not_null = |named: &NamedColumnConstraint| {
+        matches!(
+            named.constraint,
+            ColumnConstraint::NotNull {
+                nullable: false,
+                ..
+            }
+        )
+    };
+    if !is_generated(column) || !column.constraints.iter().any(is_not_null) {
+        return Ok(None);
+    }
+    let name = names::quote(column.col_name.as_str());
+    let expr = Box::new(expr_of(&format!("typeof({name}) <> 'null'"))?);
+    Ok(Some(NamedColumnConstraint {
+        name: Some(Name::exact("NOT NULL of a generated column".to_owned())),
+        constraint: ColumnConstraint::Check { expr, source: None },
+    }))
 }
 
 /// The expression with the conversion that the column's type makes. An upsert omits that for the entries of indexes.
