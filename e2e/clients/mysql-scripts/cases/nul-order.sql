@@ -115,6 +115,7 @@ SELECT * FROM child ORDER BY id
 => '2' | 'c'
 ALTER TABLE t ADD FOREIGN KEY (k) REFERENCES parent (k)
 => error 1005
+=! error 1452
 CREATE TABLE loose (k VARCHAR(20))
 => ok
 INSERT INTO loose VALUES ('a\0c')
