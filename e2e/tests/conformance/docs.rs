@@ -47,7 +47,8 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   ([why](adr/0227-generated-columns-are-virtual.md)); index it if its expression is expensive. The catalog and dumps say
   STORED, and `restore --file` writes VIRTUAL. ADD COLUMN fails if the new column cannot be computed for a row. Declare
   generated columns last: otherwise `DELETE ... RETURNING` is restricted. An UPDATE that violates NOT NULL on
-  such a column fails with `SQLITE_CONSTRAINT_CHECK`.
+  such a column fails with `SQLITE_CONSTRAINT_CHECK`. In a BEFORE trigger, NEW has its computed value, where SQLite may
+  show NULL or a value computed from the row id -1.
 - **WITHOUT ROWID** tables are [stored with row ids](adr/0228-without-rowid-tables-have-row-ids.md), which `_rowid_`
   shows, and `restore --file` writes them so. A plain scan returns rows in key order; use ORDER BY for joins and views.
   An UPDATE of several rows may visit them in another order than SQLite does, and automatic indexes may have other
