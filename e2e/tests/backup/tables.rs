@@ -46,7 +46,7 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
         .and_then(|all| all.last());
     let last = last.context(listed.to_string())?;
     ensure!(
-        last["sql"] == "DROP TABLE Item" && last["committed_ms"].as_i64() > Some(0),
+        last["sql"] == r#"DROP TABLE "item""# && last["committed_ms"].as_i64() > Some(0),
         "{listed}"
     );
 
