@@ -87,12 +87,15 @@ fn with_parts(
         }
         Stmt::AlterTable(alter) if !matches!(alter.body, AlterTableBody::AddColumn(_)) => {
             let form = |declared: &str, stored: &str| during(alter, declared, stored);
-            triggers.store(connection, facts, form)?;
+            let has_changed = triggers.store(connection, facts, form)?;
             match alter.body {
                 AlterTableBody::DropColumn(_) => without_views(connection, facts, limits, run)?,
                 _ => run(connection)?,
             }
             rename(connection, facts, alter)?;
+            if !has_changed && facts.search_table(alter.name.name.as_str()).is_none() {
+                return Ok(());
+            }
         }
         Stmt::CreateView { .. } | Stmt::DropView { .. } => run(connection)?,
         _ => return run(connection),
@@ -238,16 +241,17 @@ impl Triggers<'_> {
         self.store(connection, &facts, |declared, _| {
             statement_gate::inspect(declared, &facts, limits).map(|inspected| inspected.sql)
         })
+        .map(drop)
     }
 
     /// Stores each in the form that `form` gives for its declared and stored texts. Triggers fire in the order of their
-    /// creation, so all behind one that changes are created again too.
+    /// creation, so all behind one that changes are created again too. Says whether any changed.
     fn store(
         &mut self,
         connection: &mut Connection,
         facts: &SchemaFacts,
         form: impl Fn(&str, &str) -> Result<String>,
-    ) -> Result<()> {
+    ) -> Result<bool> {
         let mut again = Vec::new();
         for trigger in triggers::live_triggers(connection)? {
             let declared = carried::declared(&trigger.sql);
@@ -270,7 +274,8 @@ impl Triggers<'_> {
         for (name, _) in &again {
             (self.run)(connection, &format!("DROP TRIGGER {}", names::quote(name)))?;
         }
-        (again.iter()).try_for_each(|(_, sql)| (self.run)(connection, sql))
+        (again.iter()).try_for_each(|(_, sql)| (self.run)(connection, sql))?;
+        Ok(!again.is_empty())
     }
 }
 
