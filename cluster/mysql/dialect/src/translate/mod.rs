@@ -88,7 +88,7 @@ use expectations::WrittenKeys;
 pub use explain::explained;
 pub use listed::filtered;
 use moments::TimeChecks;
-use scope::{Field, Scope};
+use scope::{Field, Scope, Variables};
 use sql::Sql;
 pub use upgrade::check_for_upgrade;
 pub use views::define_view;
@@ -147,7 +147,7 @@ pub struct Translator<'a> {
     /// The column, in quotes, to which an upsert assigns such a call.
     id_column: Option<String>,
     /// Those that the query assigns with `:=`.
-    variables: Option<variables::Variables>,
+    variables: Option<Variables>,
     /// The statement, or the query of the view that is being expanded.
     shape: &'a str,
     /// The innermost view that is being expanded.
@@ -198,7 +198,7 @@ pub fn define(
             Ok(translator.with_key_checks(plan))
         }
         Ddl::AlterTable(alteration) => translator.plan_alter(alteration),
-        Ddl::AlterDatabase(change) => database::alter_database(change, context),
+        Ddl::AlterDatabase(change) => translator.alter_database(change),
         Ddl::DropTables {
             names,
             if_exists,

@@ -60,6 +60,18 @@ pub struct Scope {
     pub equalities: Vec<Equality>,
 }
 
+/// The assigned variables of the query that is being written.
+pub(super) struct Variables {
+    /// What each call begins with: the name of the run, and `random()`.
+    pub head: Sql,
+    /// By their numbers: the value before the query, and the type that each has by now.
+    pub known: Vec<Option<(Sql, Type)>>,
+    /// The assignments that read their own variable. The engine must compute each once for a row.
+    pub carrying: Vec<Sql>,
+    /// The numbers of the variables that were read so far.
+    pub reads: Vec<usize>,
+}
+
 impl Field {
     /// One that belongs to no table.
     pub fn new(name: &str, ty: Type) -> Self {

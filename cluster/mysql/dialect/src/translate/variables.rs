@@ -19,22 +19,11 @@ use tidegate_mysql_schema::types::{ASSIGNED, MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
+use super::scope::Variables;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
 use super::value_type::Type;
 use crate::parsing;
-
-/// The assigned variables of the query that is being written.
-pub(super) struct Variables {
-    /// What each call begins with: the name of the run, and `random()`.
-    head: Sql,
-    /// By their numbers: the value before the query, and the type that each has by now.
-    known: Vec<Option<(Sql, Type)>>,
-    /// The assignments that read their own variable. The engine must compute each once for a row.
-    carrying: Vec<Sql>,
-    /// The numbers of the variables that were read so far.
-    reads: Vec<usize>,
-}
 
 /// The number of the variable that an expression is, and the parameter with its value.
 fn variable(expr: &Expr) -> Option<(usize, &Expr)> {
