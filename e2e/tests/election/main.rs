@@ -32,8 +32,8 @@ fn membership_changes_keep_one_primary_at_a_time_and_every_acknowledged_write() 
 #[test]
 fn the_simulation_notices_planted_faults() {
     for (flaw, words) in [
-        (Flaw::FormerVoters, "all speak for the cluster"),
         (Flaw::ReadReplicasAcknowledge, "without Answer"),
+        (Flaw::FormerVoters, "all speak for the cluster"),
     ] {
         let noticed = (0..SEEDS).find_map(|seed| {
             let mut world = World::changing(seed);

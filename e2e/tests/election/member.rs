@@ -45,6 +45,8 @@ pub struct Member {
 pub struct Run {
     pub voter: Voter<usize>,
     pub holder: Option<Holder>,
+    /// The member list that it had when it was elected.
+    pub first_list: usize,
     pub lease_until: Option<Instant>,
     /// When it last asked for a lease and got one.
     pub asked: Option<Instant>,
@@ -100,6 +102,7 @@ impl Member {
         self.run = Some(Run {
             voter: Voter::new(self.promised, self.list, now),
             holder: None,
+            first_list: 0,
             lease_until: None,
             asked: None,
             leads: None,

@@ -67,7 +67,7 @@ pub struct Answer {
 /// A bug that a world can be given, to show that its invariants notice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Flaw {
-    /// A primary counts its lease by the voters that the cluster was founded with.
+    /// A primary counts its lease by the voters that elected it.
     FormerVoters,
     /// The acknowledgements of read replicas count.
     ReadReplicasAcknowledge,

@@ -69,7 +69,7 @@ impl World {
             .is_none_or(|holder| holder.epoch() != epoch)
         {
             (run.holder, run.lease_until) = (Some(Holder::new(epoch)), None);
-            run.asked = None;
+            (run.asked, run.first_list) = (None, m.list);
             run.next_renewal = now;
         }
         let is_leased = run.lease_until.is_some_and(|until| until > now);
@@ -104,7 +104,7 @@ impl World {
         run.next_renewal = now + TERMS.renewal();
         let holder = run.holder.as_mut().expect("it has an epoch");
         let voters = if self.flaw == Some(Flaw::FormerVoters) {
-            0
+            run.first_list
         } else {
             list
         };
