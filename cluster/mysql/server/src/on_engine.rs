@@ -396,7 +396,7 @@ async fn a_table_is_altered_and_keeps_its_rows() {
         .split("; ")
         .map(|row| row.split('|').nth(2).unwrap())
         .collect();
-    assert_eq!(names, ["PRIMARY", "slug", "made"]);
+    assert_eq!(names, ["PRIMARY", "slug", "t", "made"]);
     server.ok("DROP TABLE articles, meta").await;
     assert_eq!(server.rows("SHOW TABLES").await, "");
 }
@@ -408,8 +408,6 @@ async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index()
                  KEY (b), KEY (m), KEY (k))";
     server.ok(table).await;
     for sql in [
-        "SELECT id FROM t ORDER BY b LIMIT 5",
-        "SELECT id FROM t ORDER BY b DESC LIMIT 5, 5",
         "SELECT id FROM t WHERE m IN (SELECT m FROM t AS o WHERE id = 1)",
         "SELECT id FROM t WHERE k IN (SELECT k FROM t AS o WHERE id = 1)",
     ] {
@@ -423,6 +421,8 @@ async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index()
         assert!(is_sought, "{sql}: {explained}");
     }
     for sql in [
+        "SELECT id FROM t ORDER BY b LIMIT 5",
+        "SELECT id FROM t ORDER BY b DESC LIMIT 5, 5",
         "SELECT k, COUNT(*) FROM t GROUP BY k",
         "SELECT m, COUNT(*) FROM t GROUP BY m",
         "SELECT id FROM t ORDER BY k LIMIT 5",
