@@ -423,7 +423,9 @@ async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index()
     for sql in [
         "SELECT id FROM t ORDER BY b LIMIT 5",
         "SELECT id FROM t ORDER BY b DESC LIMIT 5, 5",
-        "SELECT k, COUNT(*) FROM t GROUP BY k",
+        // With `k` alone in the list, the engine sorts the index of the column instead (docs/mysql.md).
+        "SELECT COUNT(*) FROM t GROUP BY k",
+        "SELECT k, SUM(id) FROM t GROUP BY k",
         "SELECT m, COUNT(*) FROM t GROUP BY m",
         "SELECT id FROM t ORDER BY k LIMIT 5",
         "SELECT MAX(k) FROM t",
