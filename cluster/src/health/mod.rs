@@ -85,7 +85,7 @@ impl Health {
 
     /// The bounds of the checks, with free pages counted as free space: new data fills them before the file grows.
     pub(crate) fn bounds_now(&self) -> Bounds {
-        let mut bounds = self.bounds.clone();
+        let mut bounds = self.bounds;
         bounds.disk_free_min = bounds.disk_free_min.saturating_sub(self.reusable_bytes());
         bounds
     }

@@ -364,7 +364,7 @@ impl Translator<'_> {
         let sql = match together {
             // The first test is for an index.
             Some((left, members)) if is_sought => {
-                let short: Vec<Sql> = members.iter().map(|text| whole_seconds(text)).collect();
+                let short: Vec<Sql> = members.iter().map(whole_seconds).collect();
                 let (short, long) = (short.joined(", "), members.joined(", "));
                 compose(
                     "({} IN ({short}, {long}) AND {left} IN ({long}))",

@@ -213,7 +213,7 @@ fn arrange_sources(
     initial: &mut Vec<(usize, Expr)>,
 ) -> Result<(), MysqlError> {
     let tables = sources(select).filter(|source| !is_one_row(source)).count();
-    for source in sources(select).filter(|source| uses(source)) {
+    for source in sources(select).filter(uses) {
         let is_initial = is_one_row(source);
         let TableFactor::Derived { subquery, .. } = source else {
             return Err(refusal("in this part of FROM"));

@@ -51,7 +51,7 @@ pub(super) fn start_at_range(core: &mut OneSelect, is_limited: bool, scope: &Sco
     // A star lists the tables in their order.
     split_stars(columns, scope);
     let tables: Vec<SelectTable> = walk::sources(from).map(|source| source.clone()).collect();
-    from.select = Box::new(tables[order[0]].clone());
+    *from.select = tables[order[0]].clone();
     for (join, at) in from.joins.iter_mut().zip(&order[1..]) {
         *join = JoinedSelectTable {
             operator: JoinOperator::TypedJoin(Some(JoinType::INNER | JoinType::CROSS)),
