@@ -12,7 +12,7 @@ use tidegate_node::autosize::Limits;
 use tidegate_replica::archive::replay::Replay;
 
 use super::base::{Base, Holds};
-use super::destination::{PIECES, read_ahead};
+use super::destination::{PIECES, fresh, read_ahead};
 use super::folder::Folder;
 use super::plan::{Plan, Point, Stage};
 use super::segment::{State, Stored};
@@ -64,7 +64,7 @@ impl Drop for Scratch {
 impl Export {
     /// Fails when it would not fit beside the file.
     pub fn begin(base: &Base, file: &Path) -> Result<Self, Error> {
-        let scratch = Scratch(beside(file));
+        let scratch = Scratch(beside(file)?);
         Ok(Self {
             installer: Installer::begin(&scratch.0, base.bytes).map_err(of_engine)?,
             file: file.to_owned(),
@@ -96,7 +96,7 @@ impl Export {
 pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, Error> {
     let scratch = match into {
         Becomes::Node(dir) | Becomes::Replica(dir) => dir.clone(),
-        Becomes::File(file) => beside(file),
+        Becomes::File(file) => beside(file)?,
     };
     let done = fetch_base(plan, &scratch)
         .map(Restoring::hurried)
@@ -205,11 +205,12 @@ fn last_proof(plan: &Plan) -> Option<u64> {
     proven.map(|state| state.position)
 }
 
-/// Where a file is made ready.
-fn beside(file: &Path) -> PathBuf {
+/// Where a file is made ready. The name is unique, because the directory is removed with all that it contains.
+fn beside(file: &Path) -> Result<PathBuf, Error> {
     let mut name = file.as_os_str().to_owned();
-    name.push(".restoring");
-    name.into()
+    name.push(".restoring-");
+    name.push(fresh().map_err(Error::Failed)?);
+    Ok(name.into())
 }
 
 fn of_engine(error: tidegate_engine::Error) -> Error {

@@ -134,7 +134,7 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
     let mut tables = None;
     if let Some(transfer) = &transfer {
         let arrived = tables.insert(table::run(transfer, data_dir).await?);
-        warnings.extend(arrived.iter().filter_map(table::warning));
+        warnings.extend(arrived.iter().flat_map(table::warnings));
     }
     let is_proven = proven.at == plan.reached();
     tell(

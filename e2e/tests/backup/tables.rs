@@ -72,7 +72,28 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
     ensure!(code == 0);
     let (code, said) = tidegate(&with(&["Item"]), COMMAND_LIMIT).await?;
     ensure!(code == 3 && said.contains("--replace"), "{said}");
-    restore(&with(&["Item", "--replace", "--in-steps"])).await?;
+    ensure!(
+        said.contains("CREATE TABLE old AS SELECT") && !said.contains("rename"),
+        "{said}"
+    );
+    for sql in [
+        "ALTER TABLE Item ADD COLUMN added_column",
+        "CREATE INDEX added_index ON Item (n)",
+        "CREATE VIRTUAL TABLE search USING fts5(v, content='item', content_rowid=id)",
+        "INSERT INTO search (search) VALUES ('rebuild')",
+    ] {
+        run(&nodes[0], sql).await?;
+    }
+    let seventh = "SELECT rowid FROM search('seventh')";
+    ensure!(run(&nodes[0], seventh).await?.len() == 1);
+    let (_, said) = tidegate(&with(&["Item", "--replace", "--in-steps"]), COMMAND_LIMIT).await?;
+    let listed = ["is back", "added_column", "CREATE INDEX added_index"];
+    ensure!(
+        listed.iter().all(|part| said.contains(part)) && !said.contains("item_v"),
+        "{said}"
+    );
+    ensure!(run(&nodes[0], seventh).await?.is_empty());
+    ensure!(run(&nodes[0], "SELECT rowid FROM search('b')").await?.len() == 1);
     let after = dump(&nodes[0], "Item").await?;
     ensure!(
         after == before.replace("'Item',6", "'Item',7") && after != before,

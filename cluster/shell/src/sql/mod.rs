@@ -4,6 +4,7 @@ mod client;
 mod columns;
 mod completion;
 mod csv;
+mod dependents;
 mod dot;
 mod dump;
 mod dump_search;

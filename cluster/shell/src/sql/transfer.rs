@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 
 use super::client::{Answer, Client, Refusal};
 use super::values::{literal, literals};
-use super::{Failure, REDIRECTED, ask, begins_with, dump, failure, split};
+use super::{Failure, REDIRECTED, ask, begins_with, dependents, dump, failure, split};
 use crate::address::Node;
 
 /// Where the MySQL server keeps its table definitions.
@@ -45,6 +45,8 @@ pub struct Arrived {
     pub counter: Option<i64>,
     /// Rows whose foreign key has no parent in the cluster; none if that could not be checked.
     pub orphans: Option<u64>,
+    /// The SQL of the replaced table, indexes and triggers that the restored table lacks or defines differently.
+    pub dropped: Vec<String>,
 }
 
 /// The connection to the cluster.
@@ -53,6 +55,8 @@ struct Loader {
     in_steps: bool,
     uncommitted_bytes: usize,
     has_committed: bool,
+    /// [`Arrived::dropped`] of all tables so far, for the message after a failure.
+    dropped: Vec<String>,
 }
 
 impl Transfer {
@@ -63,7 +67,8 @@ impl Transfer {
         for table in &self.tables {
             outcome = match count(&mut client, "table", table).await {
                 Ok(1..) if !self.replaces => Err(Failure::usage(format!(
-                    "table {table} exists in the cluster: add --replace to drop it with its current rows, or rename it first"
+                    "table {table} exists in the cluster: add --replace to drop it with its current rows. To keep them, copy them first with `CREATE TABLE old AS SELECT * FROM {}`",
+                    quote(table)
                 ))),
                 counted => counted.map(drop),
             };
@@ -90,12 +95,20 @@ impl Transfer {
             in_steps: self.in_steps,
             uncommitted_bytes: 0,
             has_committed: false,
+            dropped: Vec::new(),
         };
         let arrived = self.load(&mut source, &mut loader).await;
         loader.client.close().await;
+        let dropped = match loader.dropped.is_empty() {
+            true => String::new(),
+            false => format!(
+                ". These definitions are not in the backup and may have been dropped: {}",
+                loader.dropped.join("; ")
+            ),
+        };
         arrived.map_err(|failure| match loader.has_committed {
             true => Failure::failed(format!(
-                "{}. The tables may be incomplete: run the command again with --replace",
+                "{}. The tables may be incomplete. Stop the clients that write to them, copy any rows they wrote, then run the command again with --replace, which drops those rows{dropped}",
                 failure.message
             )),
             false => Failure::failed(format!("{}. Nothing was changed", failure.message)),
@@ -113,6 +126,14 @@ impl Transfer {
         let mut all = Vec::new();
         for table in &self.tables {
             all.push(self.load_table(source, loader, table).await?);
+        }
+        for search in dependents::search_tables(&mut loader.client, &self.tables).await? {
+            let search = quote(&search);
+            loader
+                .run(&format!(
+                    "INSERT INTO {search}({search}) VALUES ('rebuild')"
+                ))
+                .await?;
         }
         loader.commit().await?;
         for arrived in &mut all {
@@ -143,6 +164,10 @@ impl Transfer {
             counter(&mut loader.client, table).await?,
         );
         let counter = then.max(now.filter(|_| then.is_some() || declares_counter));
+        let restored = dependents::definitions(source, table).await?;
+        let mut dropped = dependents::definitions(&mut loader.client, table).await?;
+        dropped.retain(|sql| self.replaces && !restored.contains(sql));
+        loader.dropped.extend_from_slice(&dropped);
         if self.replaces {
             loader
                 .run(&format!("DROP TABLE IF EXISTS {}", quote(table)))
@@ -170,6 +195,7 @@ impl Transfer {
             triggers: count(source, "trigger", table).await?,
             counter,
             orphans: None,
+            dropped,
         })
     }
 }
@@ -186,7 +212,13 @@ impl Loader {
         {
             return Ok(());
         }
-        self.run(sql).await?;
+        // Between steps a client can take a key, and the table's ON CONFLICT clause would then discard a row.
+        match sql.strip_prefix("INSERT INTO ") {
+            Some(rest) if self.in_steps => {
+                self.run(&format!("INSERT OR ABORT INTO {rest}")).await?
+            }
+            _ => self.run(sql).await?,
+        };
         let second = sql.split_whitespace().nth(1).unwrap_or_default();
         if let Some(counter) =
             counter.filter(|_| begins_with(sql, &["CREATE"]) && begins_with(second, &["TABLE"]))

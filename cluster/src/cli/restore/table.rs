@@ -22,10 +22,10 @@ pub struct TableArgs {
     /// Client address of any node of the cluster that receives the tables
     #[arg(long, value_name = "URL", requires = "table")]
     into: Option<String>,
-    /// Drops a table of the same name first, with its current rows
+    /// Drops a table of the same name first, with its current rows and any columns, indexes and triggers added since the backup; a warning lists their SQL
     #[arg(long, requires = "table")]
     replace: bool,
-    /// Commits after each megabyte, for tables that are too large for one transaction; clients see them fill
+    /// Commits after each megabyte, for tables that are too large for one transaction; clients see them fill, and must not write to them until the command ends
     #[arg(long, requires = "table")]
     in_steps: bool,
     #[command(flatten)]
@@ -87,8 +87,16 @@ pub fn describe(arrived: &Arrived) -> String {
     )
 }
 
-/// What is wrong with its foreign keys.
-pub fn warning(arrived: &Arrived) -> Option<String> {
+/// The definitions that were dropped with the replaced table, and what is wrong with its foreign keys.
+pub fn warnings(arrived: &Arrived) -> Vec<String> {
+    let table = &arrived.table;
+    let dropped = arrived.dropped.iter().map(|sql| {
+        format!("the restored table {table} lacks this definition, or has a different one: {sql}")
+    });
+    dropped.chain(foreign_key_warning(arrived)).collect()
+}
+
+fn foreign_key_warning(arrived: &Arrived) -> Option<String> {
     let table = &arrived.table;
     let found = match arrived.orphans {
         Some(0) => return None,
