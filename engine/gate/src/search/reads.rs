@@ -23,6 +23,9 @@ pub(super) struct Pass<'f> {
     pub changed: bool,
     /// How many WITH tables are being defined.
     with_depth: usize,
+    /// The folded names of all WITH tables so far, and of the content tables that are read by name.
+    with_tables: Vec<String>,
+    contents: Vec<String>,
 }
 
 /// The names that one FROM clause offers.
@@ -34,10 +37,13 @@ struct Frame<'f> {
     aliases: Vec<String>,
 }
 
+/// An FTS5 table, by its frame and its place in that.
+type Place = (usize, usize);
+
 /// What a name refers to.
 enum Meaning {
-    /// A column of an FTS5 table, by frame and place in it.
-    Field((usize, usize), Field),
+    /// A column of an FTS5 table.
+    Field(Place, Field),
     /// A column of the source with this name.
     Other(String),
     Unknown,
@@ -50,6 +56,8 @@ impl<'f> Pass<'f> {
             frames: Vec::new(),
             changed: false,
             with_depth: 0,
+            with_tables: Vec::new(),
+            contents: Vec::new(),
         }
     }
 
@@ -94,9 +102,23 @@ impl<'f> Pass<'f> {
                 && let Some(read) = reads.next()
             {
                 *source = read.into_source()?;
+                if let SelectTable::Table(content, ..) = source {
+                    self.contents.push(key(content.name.as_str()));
+                }
             }
         }
-        Ok(())
+        self.check_contents()
+    }
+
+    /// A WITH table would be read in place of a content table of its name.
+    fn check_contents(&self) -> Result<()> {
+        match (self.contents.iter()).find(|content| self.with_tables.contains(content)) {
+            Some(name) => Err(sql_error(format!(
+                "the WITH table {name} hides the content table of an FTS5 table that this statement reads; give it \
+                 another name"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Hands each MATCH that all rows must meet to its table.
@@ -259,7 +281,7 @@ impl<'f> Pass<'f> {
     }
 
     /// The parts of `field MATCH query`, `table = query` or `rank = function`.
-    fn term(&self, condition: &Expr) -> Result<Option<((usize, usize), Field, Expr)>> {
+    fn term(&self, condition: &Expr) -> Result<Option<(Place, Field, Expr)>> {
         let (sides, is_match) = match condition {
             Expr::Like {
                 lhs,
@@ -499,7 +521,8 @@ impl Visitor for Pass<'_> {
     fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
         self.with_depth += 1;
         self.scope.enter_with_table(table);
-        Ok(())
+        self.with_tables.push(key(table.tbl_name.as_str()));
+        self.check_contents()
     }
 
     fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {

@@ -7,7 +7,7 @@ use turso_parser::ast::*;
 
 use super::reads::Pass;
 use super::sources::{Field, Read, Stored};
-use super::table::{Entry, SearchTable, Shadow};
+use super::table::{Entry, QUEUE_PREFIX, SearchTable, Shadow};
 use crate::error::{Error, Result};
 use crate::names;
 use crate::syntax::sql_error;
@@ -30,10 +30,35 @@ pub(super) fn statement(statement: &mut Stmt, pass: &mut Pass<'_>) -> Result<()>
             ..
         } => {
             walk::optional(when_clause, pass)?;
-            commands.iter_mut().try_for_each(|c| command(c, pass))
+            commands.iter_mut().try_for_each(|c| command(c, pass))?;
+            check_row_ids(commands)
         }
         _ => Ok(()),
     }
+}
+
+/// After a write to a queue, `last_insert_rowid()` in the same trigger would give the id of the queue's row.
+fn check_row_ids(commands: &mut [TriggerCmd]) -> Result<()> {
+    struct Refuse;
+    impl walk::Visitor for Refuse {
+        fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+            match expr {
+                Expr::FunctionCall { name, .. } | Expr::FunctionCallStar { name, .. }
+                    if names::same(name.as_str(), "last_insert_rowid") =>
+                {
+                    Err(sql_error(
+                        "a trigger cannot call last_insert_rowid() after a command on an FTS5 table, or after a write \
+                         to one with external or no content; give the row its rowid, and use that value"
+                            .into(),
+                    ))
+                }
+                _ => Ok(()),
+            }
+        }
+    }
+    let is_queued = |command: &TriggerCmd| matches!(command, TriggerCmd::Insert { tbl_name, .. } if tbl_name.as_str().starts_with(QUEUE_PREFIX));
+    let mut later = commands.iter_mut().skip_while(|c| !is_queued(c)).skip(1);
+    later.try_for_each(|command| walk::command(command, &mut Refuse))
 }
 
 fn command(command: &mut TriggerCmd, pass: &mut Pass<'_>) -> Result<()> {

@@ -205,3 +205,48 @@ fn an_existing_schema_is_judged_object_by_object() {
         ]
     );
 }
+
+#[test]
+fn what_the_stored_form_of_an_fts5_table_would_falsify_is_an_error() {
+    use tidegate_gate::search::SearchTable;
+    use tidegate_gate::{Limits, SchemaFacts, inspect};
+
+    let stand_in = SearchTable::stand_in("CREATE VIRTUAL TABLE f USING fts5(v, content = docs)");
+    let facts = SchemaFacts::from_texts([
+        ("docs".to_owned(), "CREATE TABLE docs (v)".to_owned()),
+        ("f".to_owned(), stand_in.unwrap()),
+    ]);
+    let error = |sql: &str| {
+        inspect(sql, &facts, &Limits::default())
+            .err()
+            .map(|e| e.to_string())
+    };
+    for sql in [
+        "WITH Docs (v) AS (SELECT 1) SELECT * FROM f",
+        "WITH docs (v) AS (SELECT 1) DELETE FROM f WHERE rowid = 1",
+        "WITH a AS (SELECT v FROM f), docs (v) AS (SELECT 1) SELECT * FROM a",
+    ] {
+        assert!(
+            error(sql).is_some_and(|said| said.contains("hides the content table")),
+            "{sql}"
+        );
+    }
+    assert_eq!(
+        error("WITH docs (v) AS (SELECT 1) SELECT * FROM f('x')"),
+        None
+    );
+
+    let trigger = |body: String| {
+        error(&format!(
+            "CREATE TRIGGER t AFTER INSERT ON docs BEGIN {body} END"
+        ))
+    };
+    let (write, ask) = (
+        "INSERT INTO f (rowid, v) VALUES (last_insert_rowid(), new.v);",
+        "SELECT last_insert_rowid();",
+    );
+    assert!(
+        trigger(format!("{write} {ask}")).is_some_and(|said| said.contains("last_insert_rowid()"))
+    );
+    assert_eq!(trigger(format!("{ask} {write}")), None);
+}
