@@ -3,7 +3,7 @@
 //! A trigger that names an FTS5 table is stored rewritten for that table's declaration. So it is rewritten anew
 //! whenever a name may have changed its meaning, and has its declared form while the engine renames something in it.
 
-use turso_parser::ast::{AlterTable, AlterTableBody, Stmt};
+use turso_parser::ast::{AlterTable, AlterTableBody, Stmt, TriggerTime};
 
 use super::queue;
 use crate::adapter::Connection;
@@ -106,10 +106,25 @@ fn with_parts(
 /// The form that a trigger has while a table is altered.
 fn during(alter: &AlterTable, declared: &str, stored: &str) -> Result<String> {
     let names_table = splice::has_name(declared, &alter.name.name);
+    // The engine cannot store an INSTEAD OF trigger in its declared form.
+    let as_declared = || match parse_one(declared) {
+        Ok(Stmt::CreateTrigger {
+            trigger_name,
+            time: Some(TriggerTime::InsteadOf),
+            ..
+        }) => Err(Error::Sql {
+            code: "SQLITE_ERROR",
+            message: format!(
+                "in a database with FTS5 tables, INSTEAD OF trigger {trigger_name} cannot follow this ALTER TABLE; \
+                 nothing was changed. Drop the trigger, alter the table, and create the trigger again"
+            ),
+        }),
+        _ => Ok(declared.to_owned()),
+    };
     match &alter.body {
-        AlterTableBody::RenameTo(_) if names_table => Ok(declared.to_owned()),
+        AlterTableBody::RenameTo(_) if names_table => as_declared(),
         AlterTableBody::RenameColumn { old, .. } if splice::has_name(declared, old) => {
-            Ok(declared.to_owned())
+            as_declared()
         }
         // The engine checks every trigger, and does not know the columns of a table function. One that cannot read the
         // dropped column needs no check.

@@ -56,7 +56,10 @@ fn check_triggers(connection: &mut Connection, statement: &Stmt) -> Result<()> {
         return Ok(());
     };
     let declared = Texts::of_triggers(connection)?;
-    for trigger in texts::objects(connection, None)? {
+    let objects = texts::objects(connection, None)?;
+    let names_table = |sql: &str| splice::has_name(sql, &alter.name.name);
+    let is_in_view = (objects.iter()).any(|o| o.kind == "view" && names_table(&o.sql));
+    for trigger in &objects {
         let is_declared = trigger.kind == "trigger" && !names::is_auxiliary(&trigger.name);
         if !is_declared || !uses_view_tables(&parse_one(&trigger.sql)?) {
             continue;
@@ -65,7 +68,9 @@ fn check_triggers(connection: &mut Connection, statement: &Stmt) -> Result<()> {
             declared.declared("trigger", &trigger.name, &trigger.sql),
             &alter.body,
         ) {
-            (Some(text), AlterTableBody::RenameColumn { old, .. }) => !splice::has_name(text, old),
+            (Some(text), AlterTableBody::RenameColumn { old, .. }) => {
+                !(splice::has_name(text, old) && (is_in_view || names_table(text)))
+            }
             (text, _) => text.is_some(),
         };
         if !is_safe {
