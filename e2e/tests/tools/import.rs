@@ -111,22 +111,10 @@ fn kinds() -> [Kind; 12] {
             Some("text_not_utf8"),
         ),
         (
-            "WITHOUT ROWID",
-            false,
-            format!("{rows} CREATE TABLE w (k PRIMARY KEY) WITHOUT ROWID"),
-            None,
-        ),
-        (
             "full text search",
             false,
             format!("{rows} CREATE VIRTUAL TABLE f USING fts4 (body)"),
             Some("virtual_table"),
-        ),
-        (
-            "generated column",
-            false,
-            format!("{rows} CREATE TABLE g (a, b AS (a * 2))"),
-            None,
         ),
         (
             "UTF-16",
@@ -144,7 +132,8 @@ fn kinds() -> [Kind; 12] {
 }
 
 /// Files as they lie about in the world. Each is taken and then equal to what it was,
-/// or refused with a reason; which of the two is part of the test.
+/// or refused with a reason; which of the two is part of the test. Tables that are stored in another form after
+/// an import are compared in `table_kinds`.
 #[test]
 fn files_of_many_kinds_are_taken_or_refused_with_the_reason() {
     for (kind, hot, sql, expected) in kinds() {
