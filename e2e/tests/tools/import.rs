@@ -77,7 +77,7 @@ fn values_stored_in_unusual_ways_are_read_as_sqlite_reads_them() {
 /// A kind of file: its name, whether it is hot, what makes it, and why it is refused, if it is.
 type Kind = (&'static str, bool, String, Option<&'static str>);
 
-fn kinds() -> [Kind; 12] {
+fn kinds() -> [Kind; 10] {
     let rows = "CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT); CREATE INDEX t_v ON t (v);
         WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000)
         INSERT INTO t SELECT i, 'value ' || i FROM n;";
