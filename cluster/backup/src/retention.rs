@@ -2,7 +2,7 @@
 //!
 //! A restore begins with a base, so what goes is whole: everything before a base that is older than `backup.keep`,
 //! while another one is younger. First it is only said that this base is the oldest, and nobody begins with what is
-//! before it any more. A day later that is removed: a restore that was under way has found its files.
+//! before it any more. After a grace period that is removed: a restore that was under way has found its files.
 //!
 //! Which base is the oldest is written there, too. So any node can go on with it, and what is missing before it is
 //! missed by nobody. Before either step that base backup is read back: if it is damaged, the one before it is
@@ -24,10 +24,15 @@ use crate::Error;
 #[doc(hidden)]
 pub use crate::released::remove;
 
-/// From when it was said until it is done.
-const GRACE: Duration = Duration::from_secs(24 * 3600);
-/// How often there is something to do at most.
-const PAUSE: Duration = Duration::from_secs(3600);
+/// The time from expiry to removal: the retention period again, within bounds.
+fn grace(keep: Duration) -> Duration {
+    keep.clamp(Duration::from_secs(300), Duration::from_secs(24 * 3600))
+}
+
+/// The time between two runs: a tenth of the retention period, within bounds.
+fn interval(keep: Duration) -> Duration {
+    (keep / 10).clamp(Duration::from_secs(30), Duration::from_secs(3600))
+}
 
 /// What is written of the oldest base is shorter than this.
 const KEPT_BYTES_MAX: usize = 4096;
@@ -66,7 +71,8 @@ impl Retention {
     /// Begins to remove, if that is due. What fails is told, and tried again.
     pub fn go_on(&mut self, folder: &Folder, now: Instant) {
         let paused = self.begun.map(|begun| now.saturating_duration_since(begun));
-        if self.keep.is_zero() || self.is_busy() || paused.is_some_and(|paused| paused < PAUSE) {
+        let is_due = paused.is_none_or(|paused| paused >= interval(self.keep));
+        if self.keep.is_zero() || self.is_busy() || !is_due {
             return;
         }
         self.begun = Some(now);
@@ -85,7 +91,7 @@ impl Retention {
     }
 }
 
-/// Gives up what is old enough, and removes what was given up a day ago. Says how many things were removed.
+/// Gives up what is old enough, and removes what was given up a grace period ago. Says how many things were removed.
 pub fn expire(folder: &Folder, keep: Duration, now_ms: i64) -> Result<usize, Error> {
     let before =
         |span: Duration| now_ms.saturating_sub(i64::try_from(span.as_millis()).unwrap_or(i64::MAX));
@@ -94,7 +100,7 @@ pub fn expire(folder: &Folder, keep: Duration, now_ms: i64) -> Result<usize, Err
         folder.site().create(&kept_name(folder, oldest), text)?;
     }
     for mark in folder.kept()?.into_iter().rev() {
-        if read(folder, mark)?.since_ms > before(GRACE) {
+        if read(folder, mark)?.since_ms > before(grace(keep)) {
             continue;
         }
         let old = names_before(folder, mark.at)?;
