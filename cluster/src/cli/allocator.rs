@@ -16,11 +16,15 @@ pub fn ask_for_huge_pages() {
 }
 
 /// Bounds what stays resident after it was freed. Each arena keeps about the largest result that one of its threads has
-/// made, and there are eight arenas for each CPU unless told. Large values get mappings of their own, which are returned.
-pub fn fit_into(memory: u64, result_bytes_max: u64) {
+/// made, and there are eight arenas for each CPU unless told. Short-lived threads visit all of them in turn, so memory
+/// keeps rising until each has served every kind of work. Large values get mappings of their own, which are returned.
+pub fn fit_into(memory: u64, cpus: u64, result_bytes_max: u64) {
+    const ARENAS_PER_CPU: u64 = 2;
     const MMAP_THRESHOLD: u64 = 4 << 20;
     const TRIM_THRESHOLD: u64 = 8 << 20;
-    let arenas = (memory / 3 / result_bytes_max.max(1)).clamp(2, 256);
+    let arenas = (memory / 3 / result_bytes_max.max(1))
+        .min(cpus.saturating_mul(ARENAS_PER_CPU))
+        .clamp(2, 256);
     let mut tunables = format!(
         "glibc.malloc.arena_max={arenas}:glibc.malloc.mmap_threshold={MMAP_THRESHOLD}:\
          glibc.malloc.trim_threshold={TRIM_THRESHOLD}"

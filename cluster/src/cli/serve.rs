@@ -34,7 +34,8 @@ pub fn run(args: ServeArgs) -> Result<Exit, Failure> {
     let sizes = Sizes::derive(&config, &limits);
     if may_begin_again {
         let memory = config.node.memory.unwrap_or(limits.memory);
-        super::allocator::fit_into(memory, sizes.result_bytes_max.value);
+        let cpus = config.node.cpus.unwrap_or(limits.cpus.ceil() as u64);
+        super::allocator::fit_into(memory, cpus, sizes.result_bytes_max.value);
     }
     telemetry::init(&config.log).map_err(Failure::usage)?;
     for warning in warnings {
