@@ -188,7 +188,7 @@ fn what_is_not_known_to_mean_the_same_is_refused_by_name() {
         ("SELEC 1", 1064),
         ("DROP TEMPORARY TABLE posts", 1051),
         ("CREATE TABLE posts (id int)", 1050),
-        ("UPDATE posts SET id = (@a := 1)", 1235),
+        ("DELETE FROM posts WHERE (@a := 1)", 1235),
         ("SELECT MATCH (title) AGAINST ('x') FROM posts", 1191),
         ("SELECT 0 AND GET_LOCK('a', 1)", 1235),
         ("INSERT INTO posts (id, nope) VALUES (1, 2)", 1054),

@@ -9,6 +9,9 @@ use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
 use crate::limits;
 use crate::types::{Modes, MysqlError};
 
+/// The function that stands for DESC in GROUP BY.
+pub const DESCENDING: &str = "_descending";
+
 /// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.
 pub fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {
     let mut tokens = Vec::new();
@@ -53,6 +56,7 @@ pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, 
     joined_in_brackets(&mut tokens);
     without_modifiers(&mut tokens)?;
     joined_update(&mut tokens);
+    directions_of_groups(&mut tokens);
     let statements = parser(tokens, modes)
         .parse_statements()
         .map_err(|error| syntax(&error))?;
@@ -185,6 +189,45 @@ fn casts_without_charset(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlErr
         });
     }
     Ok(())
+}
+
+/// `GROUP BY a DESC, b ASC` becomes `GROUP BY _descending(a), b`.
+fn directions_of_groups(tokens: &mut Vec<TokenWithSpan>) {
+    const ENDS: [&str; 7] = [
+        "HAVING",
+        "WINDOW",
+        "ORDER",
+        "LIMIT",
+        "UNION",
+        "EXCEPT",
+        "INTERSECT",
+    ];
+    let mut kept: Vec<TokenWithSpan> = Vec::with_capacity(tokens.len());
+    // Where the current term of a GROUP BY begins, and the same outside each open parenthesis.
+    let (mut term, mut outer) = (None, Vec::new());
+    for token in tokens.drain(..) {
+        kept.push(token);
+        let at = kept.len() - 1;
+        let follows = |token: Token| at > 0 && kept[at - 1].token == token;
+        match (&kept[at].token, term) {
+            (Token::LParen, _) => outer.push(term.take()),
+            (Token::RParen, _) => term = outer.pop().flatten(),
+            _ if at > 0 && is(&kept, at, "BY") && is(&kept, at - 1, "GROUP") => term = Some(at + 1),
+            (_, None) => {}
+            (Token::Comma, _) => term = Some(at + 1),
+            _ if follows(Token::Period) => {}
+            _ if is(&kept, at, "ASC") => drop(kept.pop()),
+            (_, Some(start)) if is(&kept, at, "DESC") => {
+                kept[at].token = Token::RParen;
+                let call = [Token::make_word(DESCENDING, None), Token::LParen];
+                kept.splice(start..start, call.map(TokenWithSpan::wrap));
+                term = Some(kept.len());
+            }
+            _ if ENDS.iter().any(|word| is(&kept, at, word)) => term = None,
+            _ => {}
+        }
+    }
+    *tokens = kept;
 }
 
 /// `FROM (a, b)` is a join.

@@ -507,7 +507,7 @@ pub const ASSIGNED: &str = " /*assigned*/";
 pub const EXPLAIN: &str = "EXPLAIN QUERY PLAN ";
 
 impl Step {
-    /// Its last row, behind the columns that the client sees, has the values of the variables that it assigns.
+    /// Its last row ends with the values of the variables that it assigns. In a write, that whole row is kept.
     pub fn assigns_variables(&self) -> bool {
         self.sql.ends_with(ASSIGNED) && !self.explains()
     }

@@ -510,11 +510,12 @@ impl Session {
                 self.note(&step.answers, result, given, outcome)
             }
             Ok(mut result) if step.assigns_variables() => {
-                if let Answers::Rows(columns) = &step.answers {
-                    let last = result.rows.pop().unwrap_or_default();
-                    self.assigned = Vec::from_iter(last.into_iter().skip(columns.len()));
-                    (result.rows.iter_mut()).for_each(|row| row.truncate(columns.len()));
-                }
+                self.assigned = result.rows.pop().unwrap_or_default();
+                let Answers::Rows(columns) = &step.answers else {
+                    outcome.kept.extend_from_slice(&self.assigned);
+                    return Ok(());
+                };
+                (result.rows.iter_mut()).for_each(|row| row.truncate(columns.len()));
                 self.note(&step.answers, result, given, outcome)
             }
             Ok(result) if step.calls_lock_function() => {

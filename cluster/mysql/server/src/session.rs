@@ -58,7 +58,7 @@ pub struct Session {
     pub(super) activity: Activity,
     pub(super) variables: Variables,
     pub(super) user_variables: UserVariables,
-    /// What the running query has assigned with `:=`, by the numbers of its variables.
+    /// A row that ends with what the running statement has assigned with `:=`, by the numbers of its variables.
     pub(super) assigned: Vec<Value>,
     pub(super) prepared: Prepared,
     pub(super) transaction: Transaction,

@@ -55,9 +55,9 @@ impl Session {
         statement: &Statement,
         answer: Result<Answer, MysqlError>,
     ) -> Result<Answer, MysqlError> {
-        let assigned = std::mem::take(&mut self.assigned)
-            .into_iter()
-            .map(UserValue::from);
+        let row = std::mem::take(&mut self.assigned);
+        let first = row.len().saturating_sub(statement.assigned.len());
+        let assigned = row.into_iter().skip(first).map(UserValue::from);
         let mut answer = answer?;
         if statement.assigned.is_empty() && statement.into.is_empty() {
             return Ok(answer);

@@ -7,6 +7,7 @@
 use std::ops::Range;
 
 use tidegate_gate::Limits;
+use tidegate_mysql_schema::grammar::VARIABLE;
 use tidegate_mysql_schema::quoting::{is_blank, is_word, outside_quotes};
 use tidegate_mysql_schema::types::MysqlError;
 
@@ -85,7 +86,8 @@ pub fn first_piece(statement: &Statement) -> Option<Statement> {
 /// The pieces of a statement with so many values; `None` for one that can run as it is, or cannot be cut.
 pub fn pieces(shape: &str, values: usize) -> Option<Vec<Piece>> {
     // A constant that stays in the shape is bound too, and takes five bytes or more there.
-    if values + shape.len() / 5 <= VALUES_MAX {
+    // Variables carry their values from row to row.
+    if values + shape.len() / 5 <= VALUES_MAX || shape.contains(VARIABLE) {
         return None;
     }
     cut(shape, values, VALUES_MAX, SHAPE_BYTES_MAX).filter(|pieces| pieces.len() > 1)

@@ -19,41 +19,45 @@ use super::strings::{Strings, concatenated};
 use super::typed::Typed;
 use super::value_type::{Collation, Type};
 
+const NAMES: [&str; 19] = [
+    "count",
+    "group_concat",
+    "sum",
+    "avg",
+    "min",
+    "max",
+    "std",
+    "stddev",
+    "stddev_pop",
+    "stddev_samp",
+    "variance",
+    "var_pop",
+    "var_samp",
+    "bit_or",
+    "bit_and",
+    "bit_xor",
+    "any_value",
+    "json_arrayagg",
+    "json_objectagg",
+];
+
+pub(super) fn is_aggregate(name: &str) -> bool {
+    NAMES.contains(&name)
+}
+
 impl Translator<'_> {
-    /// `None` for a name that is no aggregate. `over` is its window clause, if it has one.
+    /// `over` is its window clause, if it has one.
     pub(super) fn aggregate(
         &mut self,
         name: &str,
         list: &FunctionArgumentList,
         over: &Sql,
-    ) -> Result<Option<Typed>, MysqlError> {
+    ) -> Result<Typed, MysqlError> {
         if name == "count" {
-            return self.count(list, over).map(Some);
+            return self.count(list, over);
         }
         if name == "group_concat" {
-            return self.group_concat(list).map(Some);
-        }
-        let known = [
-            "sum",
-            "avg",
-            "min",
-            "max",
-            "std",
-            "stddev",
-            "stddev_pop",
-            "stddev_samp",
-            "variance",
-            "var_pop",
-            "var_samp",
-            "bit_or",
-            "bit_and",
-            "bit_xor",
-            "any_value",
-            "json_arrayagg",
-            "json_objectagg",
-        ];
-        if !known.contains(&name) {
-            return Ok(None);
+            return self.group_concat(list);
         }
         let args = arguments(list)?;
         let ([arg], true) = (args.as_slice(), clauses(list).is_empty()) else {
@@ -75,10 +79,10 @@ impl Translator<'_> {
         let exact = matches!(arg.class_as_number(), Class::Integer | Class::Decimal);
         let is_sum = exact && matches!(name, "sum" | "avg") && over.is_empty();
         if let Some(made) = self.summed_exactly(name, &arg, of).filter(|_| is_sum) {
-            return Ok(Some(Typed {
+            return Ok(Typed {
                 aggregate: true,
                 ..made
-            }));
+            });
         }
         let made = match name {
             // As texts, 101 hours would come before 12.
@@ -137,10 +141,10 @@ impl Translator<'_> {
                 )));
             }
         };
-        Ok(Some(Typed {
+        Ok(Typed {
             aggregate: true,
             ..made
-        }))
+        })
     }
 
     fn count(&mut self, list: &FunctionArgumentList, over: &Sql) -> Result<Typed, MysqlError> {

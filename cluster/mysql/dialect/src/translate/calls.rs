@@ -6,6 +6,7 @@ use sqlparser::ast::{
 };
 
 use super::Translator;
+use super::aggregates::is_aggregate;
 use super::call_table::{CALLS, OF_DAYS};
 use super::convert::Purpose;
 use super::decimals::shortened;
@@ -51,11 +52,8 @@ impl Translator<'_> {
         if let Some(over) = &function.over {
             return self.window(&name, list, over);
         }
-        if let Some(aggregate) = self.aggregate(&name, list, &Sql::EMPTY)? {
-            return Ok(match name.as_str() {
-                "sum" if aggregate.digits().is_none() => aggregate.exact(),
-                _ => aggregate,
-            });
+        if is_aggregate(&name) {
+            return self.aggregate_of_its_query(&name, list);
         }
         if !list.clauses.is_empty() || list.duplicate_treatment.is_some() {
             return Err(MysqlError::unsupported(&format!("this form of {name}()")));
@@ -63,6 +61,9 @@ impl Translator<'_> {
         let args = arguments(list)?;
         if let ("last_insert_id", [x]) = (name.as_str(), args.as_slice()) {
             return self.choose_id(function, x);
+        }
+        if name == "grouping" {
+            return self.grouping_call(&args);
         }
         if let Some(typed) = self.call_by_argument(&name, &args)? {
             return Ok(typed);

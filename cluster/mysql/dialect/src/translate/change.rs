@@ -37,7 +37,10 @@ impl Translator<'_> {
                 let alias = alias
                     .as_ref()
                     .map_or(called(&table.name), |alias| &alias.name.value);
-                self.update_one(&table, alias, update)
+                match self.has_variables() {
+                    true => self.update_with_variables(&table, alias, update),
+                    false => self.update_one(&table, alias, update),
+                }
             }
             _ if update.limit.is_some() || !update.order_by.is_empty() => Err(MysqlError::new(
                 1221,
@@ -226,7 +229,7 @@ impl Translator<'_> {
     }
 
     /// Computes the new values of all rows before it changes one.
-    fn update_from_rows(
+    pub(super) fn update_from_rows(
         &mut self,
         table: &Table,
         alias: &str,

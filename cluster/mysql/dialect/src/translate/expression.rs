@@ -26,7 +26,7 @@ impl Translator<'_> {
             .nested_once_more(|this| this.node(bare))?
             .with_form_of_digits();
         self.spend(EXPRESSION + typed.size())?;
-        Ok(typed)
+        Ok(self.key_of_rollup(&typed).unwrap_or(typed))
     }
 
     pub(super) fn nested_once_more<T>(
@@ -192,7 +192,7 @@ impl Translator<'_> {
                     "an alias in a subquery whose table goes by the same name as the outer one",
                 ));
             }
-            return Ok(typed);
+            return self.read_in(self.scopes.len() - 1 - passed, typed);
         }
         Err(self.unknown_column(&name.value))
     }
@@ -219,13 +219,11 @@ impl Translator<'_> {
             }
         }
         self.spend_on_search()?;
-        let found = self
-            .scopes
-            .iter()
-            .rev()
-            .find_map(|scope| scope.find_in(table, name));
-        let found = found.ok_or_else(|| self.unknown_column(&format!("{table}.{name}")))?;
-        Ok(found)
+        let mut scopes = self.scopes.iter().enumerate().rev();
+        match scopes.find_map(|(level, scope)| Some((level, scope.find_in(table, name)?))) {
+            Some((level, typed)) => self.read_in(level, typed),
+            None => Err(self.unknown_column(&format!("{table}.{name}"))),
+        }
     }
 
     /// A column of the row that an INSERT could not add.

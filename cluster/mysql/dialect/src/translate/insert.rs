@@ -45,7 +45,15 @@ impl Translator<'_> {
                     let rows = values.rows.iter().map(|row| row.content.as_slice());
                     self.rows(&table, &columns, &Vec::from_iter(rows), insert)?
                 }
-                _ => self.selected(&table, &columns, source, insert.ignore)?,
+                _ => {
+                    let arranged = self.with_variables(source)?;
+                    self.selected(
+                        &table,
+                        &columns,
+                        arranged.as_ref().unwrap_or(source),
+                        insert.ignore,
+                    )?
+                }
             },
         };
         self.plan_rows(&table, insert, rows, ids)
@@ -194,6 +202,9 @@ impl Translator<'_> {
         );
         self.scopes.push(Scope::default());
         self.draw_by_row("0".into());
+        if self.has_variables() {
+            self.begin_variables(Vec::new())?;
+        }
         if let [only] = rows {
             self.allow_chosen_id(*only);
         }
@@ -210,6 +221,7 @@ impl Translator<'_> {
             texts.push(text);
         }
         self.scopes.pop();
+        self.assign_in_values()?;
         let source = compose("VALUES {}", &[&texts.joined(", ")]);
         Ok((Rows { names, source }, Ids::Listed(ids)))
     }
@@ -275,7 +287,7 @@ impl Translator<'_> {
         if is_default(value) {
             return self.default_of(column, manner.strict);
         }
-        let typed = self.expression(value)?;
+        let typed = self.value_to_store(value, false)?;
         let may_be_null = column.nullable || column.auto_increment || manner.forgives_null;
         if typed.sql.is_null() && !may_be_null {
             let message = format!("Column '{}' cannot be null", column.name);
@@ -304,6 +316,7 @@ impl Translator<'_> {
             let message = "Column count doesn't match value count at row 1";
             return Err(MysqlError::new(1136, "21S01", message));
         }
+        let sql = self.assign_in_rows(sql, outputs.len())?;
         let renamed: Vec<String> = (0..outputs.len()).map(|at| format!("\"c{at}\"")).collect();
         let with = compose(
             "WITH \"mysql_rows\"({}) AS ({sql})",

@@ -180,6 +180,7 @@ impl Translator<'_> {
         insert: impl FnOnce(&mut Self) -> Step,
     ) -> Vec<Step> {
         let (name, parameters) = (names::quote(&table.name), self.parameters.clone());
+        let kept = self.assigning.as_ref().map_or(0, |(_, kept)| *kept);
         let insert = insert(self);
         let largest = compose(
             "SELECT coalesce((SELECT max({id}) FROM {name}), 0)",
@@ -189,19 +190,19 @@ impl Translator<'_> {
         let mut others = Sql::EMPTY;
         if let Some(given) = given {
             self.parameters = parameters;
-            let largest = self.bind(Parameter::Kept(0));
+            let largest = self.bind(Parameter::Kept(kept));
             let sql = compose(
                 "SELECT json_group_array(\"id\") FROM ({given}) WHERE \"id\" > {largest}",
                 &[&given, &largest],
             );
             steps.push(self.step(sql, Answers::Keep));
-            let given = self.bind(Parameter::Kept(1));
+            let given = self.bind(Parameter::Kept(kept + 1));
             others = compose(
                 " AND {id} NOT IN (SELECT value FROM json_each({given}))",
                 &[&id, &given],
             );
         }
-        let largest = self.bind(Parameter::Kept(0));
+        let largest = self.bind(Parameter::Kept(kept));
         let first = compose(
             "SELECT NULL, {id} FROM {name} WHERE {id} > {largest}{others} ORDER BY {id} LIMIT 1",
             &[&id, &name, &largest, &others],

@@ -28,6 +28,7 @@ mod explain;
 mod expression;
 mod from;
 mod grouping;
+mod groups;
 mod insert;
 mod insert_checks;
 mod insert_ids;
@@ -62,6 +63,7 @@ mod upgrade;
 mod upsert;
 mod value_calls;
 mod variables;
+mod variables_in_writes;
 mod views;
 mod wide;
 mod windows;
@@ -148,6 +150,8 @@ pub struct Translator<'a> {
     id_column: Option<String>,
     /// Those that the query assigns with `:=`.
     variables: Option<Variables>,
+    /// The first step of a write that does so, and how many values it keeps.
+    assigning: Option<(Step, usize)>,
     /// The statement, or the query of the view that is being expanded.
     shape: &'a str,
     /// The innermost view that is being expanded.
@@ -178,7 +182,10 @@ pub fn translate(
     translator.contents = contents;
     translator.binds_nul = contents.contains(&Content::WithNul);
     translator.variant = variant;
-    let plan = translator.statement(statement)?;
+    let mut plan = translator.statement(statement)?;
+    if let (Plan::Run(steps), Some((first, _))) = (&mut plan, translator.assigning.take()) {
+        steps.insert(0, first);
+    }
     Ok(translator.with_key_checks(plan))
 }
 
@@ -238,6 +245,7 @@ impl<'a> Translator<'a> {
             chosen_id: None,
             id_column: None,
             variables: None,
+            assigning: None,
             shape: "",
             view: None,
             required: Vec::new(),

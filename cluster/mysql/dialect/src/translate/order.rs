@@ -35,7 +35,10 @@ impl Translator<'_> {
                     return self.in_clause("order clause", unknown);
                 }
                 None if position.is_some() => continue,
-                None => self.in_clause("order clause", |this| this.expression(&term.expr))?,
+                None => {
+                    self.scope().aliases_first = is_name(&term.expr);
+                    self.in_clause("order clause", |this| this.expression(&term.expr))?
+                }
             };
             if typed.class == Class::Null {
                 continue;
@@ -191,6 +194,13 @@ impl Translator<'_> {
             Shape::Constant => typed.sql,
             _ => return Err(MysqlError::unsupported("an expression in LIMIT")),
         })
+    }
+}
+
+fn is_name(expr: &Expr) -> bool {
+    match expr {
+        Expr::Nested(inner) => is_name(inner),
+        other => matches!(other, Expr::Identifier(_)),
     }
 }
 

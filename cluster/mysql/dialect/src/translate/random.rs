@@ -8,6 +8,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::Parameter;
 
 use super::Translator;
+use super::groups::rows_in;
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Bond, Typed};
 
@@ -55,6 +56,9 @@ impl Translator<'_> {
             }
             _ => return None,
         };
+        if let Some(variables) = &mut self.variables {
+            variables.is_random = true;
+        }
         Some(Typed::new(sql, class))
     }
 
@@ -82,9 +86,10 @@ impl Translator<'_> {
         if !parts.any(|sql| sql.has(Trait::Random)) {
             return None;
         }
-        let column = outer
-            .find_in(&source.alias, &source.fields.first()?.name)?
-            .operand();
+        let column = match &outer.groups {
+            Some(groups) => rows_in(groups),
+            None => (outer.find_in(&source.alias, &source.fields.first()?.name)?).operand(),
+        };
         Some(
             Typed::new(compose("{column} IS {column}", &[&column]), Class::Integer)
                 .bound(Bond::Operator),

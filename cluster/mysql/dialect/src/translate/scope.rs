@@ -50,14 +50,39 @@ pub struct Scope {
     pub aliases: Vec<(String, Typed)>,
     /// Aliases may be used where this stands: HAVING, GROUP BY, ORDER BY.
     pub uses_aliases: bool,
-    /// They come before columns of that name: ORDER BY.
+    /// They come before columns of that name: in HAVING, and as a whole term of ORDER BY.
     pub aliases_first: bool,
+    /// Except for these: in HAVING, the columns of GROUP BY.
+    pub grouped: Vec<String>,
+    /// The arguments of one of its aggregates are being read.
+    pub is_in_aggregate: bool,
+    /// Its FROM and WHERE are read, so an aggregate may belong to it.
+    pub takes_aggregates: bool,
+    /// How many names have meant something of it.
+    pub reads: usize,
+    /// It has WITH ROLLUP, or a subquery reads one of its aggregates.
+    pub needs_groups: bool,
+    /// Its groups, once they are a subquery that its other clauses read.
+    pub groups: Option<Groups>,
     /// Columns that SET has given a new value.
     pub replaced: Vec<(ColumnId, Sql)>,
     /// In a write: the text that tells its rows apart, and how many random values were asked for.
     pub draws: Option<(Sql, usize)>,
     /// What its conditions say is equal, for `ONLY_FULL_GROUP_BY`.
     pub equalities: Vec<Equality>,
+}
+
+/// The groups of a SELECT as a subquery in its FROM.
+#[derive(Debug, Clone, Default)]
+pub struct Groups {
+    /// The name that it goes by.
+    pub alias: String,
+    /// What it selects: columns and aggregates, after the keys of a ROLLUP.
+    pub values: Vec<Typed>,
+    /// The keys of a ROLLUP as its columns.
+    pub keys: Vec<Typed>,
+    /// Those of them that are expressions: how they read when computed from its other columns, and their places.
+    pub computed_keys: Vec<(Sql, usize)>,
 }
 
 /// The assigned variables of the query that is being written.
@@ -70,6 +95,10 @@ pub(super) struct Variables {
     pub carrying: Vec<Sql>,
     /// The numbers of the variables that were read so far.
     pub reads: Vec<usize>,
+    /// In a write: the values that use them, which a query computes in their order.
+    pub stored: Vec<Sql>,
+    /// The statement calls RAND() or UUID().
+    pub is_random: bool,
 }
 
 impl Field {
@@ -144,6 +173,8 @@ impl Scope {
                 .map(|(_, typed)| typed.clone())
         };
         if self.aliases_first
+            && !self.is_in_aggregate
+            && !self.grouped.iter().any(|column| names::same(column, name))
             && let Some(typed) = alias()
         {
             return Ok(Some(typed));

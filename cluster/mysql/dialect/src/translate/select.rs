@@ -1,7 +1,7 @@
 //! SELECT and WITH.
 
 use sqlparser::ast::{
-    Cte, Distinct, Expr, GroupByExpr, LimitClause, OrderBy, Query, Select, SelectItem,
+    Cte, Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
     SelectItemQualifiedWildcardKind, SetExpr, With,
 };
 use tidegate_mysql_schema::column_type::Class;
@@ -12,8 +12,9 @@ use tidegate_sql::names;
 use super::super::titles;
 use super::budget::STRUCTURE;
 use super::distinct::distinct_rows;
+use super::groups::Clauses;
 use super::moments::may_lack_fraction;
-use super::order::{Sorted, output_at};
+use super::order::Sorted;
 use super::scope::{Field, Scope, row_id};
 use super::sets::{column_at, named_again};
 use super::sql::{Joined, Sql, Trait, compose};
@@ -21,8 +22,8 @@ use super::typed::{Bond, Origin, Output, Shape, Typed, not_as_wide};
 use super::value_type::Type;
 use super::{Translator, Variant};
 
-/// The ORDER BY and the LIMIT of a SELECT.
-type Tail<'q> = (Option<&'q OrderBy>, Option<&'q LimitClause>);
+/// The ORDER BY and the LIMIT of a SELECT; `None` for a part of a UNION, which can have neither.
+type Tail<'q> = Option<(Option<&'q OrderBy>, Option<&'q LimitClause>)>;
 
 impl Translator<'_> {
     pub(super) fn plan_query(&mut self, query: &Query) -> Result<Plan, MysqlError> {
@@ -129,7 +130,7 @@ impl Translator<'_> {
         let (mut sql, outputs) = match query.body.as_ref() {
             SetExpr::Select(select) => {
                 self.selects_digits = selects_digits;
-                self.select(select, (order, query.limit_clause.as_ref()), is_read)?
+                self.select(select, Some((order, query.limit_clause.as_ref())), is_read)?
             }
             other => {
                 let (sql, outputs) = self.set(other)?;
@@ -212,37 +213,23 @@ impl Translator<'_> {
     fn select_in_scope(
         &mut self,
         select: &Select,
-        (order, limit): Tail<'_>,
+        tail: Tail<'_>,
         is_read: bool,
     ) -> Result<(Sql, Vec<Output>), MysqlError> {
         let selects_digits = std::mem::take(&mut self.selects_digits);
-        let from = self.from(&select.from)?;
+        let mut from = self.from(&select.from)?;
         let mut conditions: Vec<Typed> = self
             .filter("where clause", select.selection.as_ref())?
             .into_iter()
             .collect();
-        let outputs = self.projection(&select.projection)?;
-        self.scope().aliases.clone_from(&outputs);
-        self.scope().uses_aliases = true;
-        let mut group = self.group_by(&select.group_by, &outputs, &mut conditions)?;
-        let having = self.filter("having clause", select.having.as_ref())?;
-        let aggregates = outputs.iter().any(|(_, typed)| typed.aggregate);
-        let mut having = having;
-        if group.is_empty()
-            && !aggregates
-            && having.as_ref().is_some_and(|having| !having.aggregate)
-        {
-            conditions.extend(having.take());
-        }
-        self.scope().aliases_first = true;
-        let order = order
-            .map(|order| self.order_by(order, &outputs))
-            .transpose()?
-            .unwrap_or_default();
-        let is_row_by_row = group.is_empty()
-            && select.having.is_none()
-            && select.distinct.is_none()
-            && (outputs.iter()).all(|(_, typed)| !typed.aggregate && !typed.sql.has(Trait::Window));
+        let (order, limit) = tail.unwrap_or_default();
+        let Clauses {
+            outputs,
+            mut group,
+            having,
+            order,
+            is_row_by_row,
+        } = self.clauses(select, (order, tail.is_some()), &mut from, &mut conditions)?;
         if let Some(limit) = limit.filter(|_| is_row_by_row)
             && let Some(first) = self.first_rows(&from, conditions.first(), &order, limit)?
         {
@@ -269,16 +256,7 @@ impl Translator<'_> {
         if !from.is_empty() {
             sql += compose(" FROM {from}", &[&from]);
         }
-        if !conditions.is_empty() {
-            let all: Vec<Sql> = conditions.iter().map(|c| c.within(Bond::And)).collect();
-            let single = conditions.len() == 1;
-            sql += " WHERE ";
-            sql += if single {
-                conditions[0].sql.clone()
-            } else {
-                all.joined(" AND ")
-            };
-        }
+        sql += where_clause(&conditions);
         sql += group;
         if let Some(having) = having {
             sql += compose(" HAVING {}", &[&having.sql]);
@@ -414,7 +392,7 @@ impl Translator<'_> {
         Ok(outputs)
     }
 
-    fn star(&self, of: Option<&str>, outputs: &mut Vec<Output>) -> Result<(), MysqlError> {
+    fn star(&mut self, of: Option<&str>, outputs: &mut Vec<Output>) -> Result<(), MysqlError> {
         let before = outputs.len();
         let sources = self.scopes.last().map_or(&[][..], |scope| &scope.sources);
         self.spend(sources.len())?;
@@ -435,6 +413,9 @@ impl Translator<'_> {
                 outputs.push((field.name.clone(), source.typed(field)));
             }
         }
+        for (_, typed) in &mut outputs[before..] {
+            *typed = self.read_in(self.scopes.len() - 1, typed.clone())?;
+        }
         match (outputs.len() > before, of) {
             (true, _) => Ok(()),
             (false, Some(table)) => Err(MysqlError::new(
@@ -445,34 +426,15 @@ impl Translator<'_> {
             (false, None) => Err(MysqlError::new(1096, "HY000", "No tables used")),
         }
     }
+}
 
-    fn group_by(
-        &mut self,
-        group: &GroupByExpr,
-        outputs: &[Output],
-        conditions: &mut Vec<Typed>,
-    ) -> Result<Sql, MysqlError> {
-        let GroupByExpr::Expressions(terms, modifiers) = group else {
-            return Err(MysqlError::unsupported("GROUP BY ALL"));
-        };
-        if !modifiers.is_empty() {
-            return Err(MysqlError::unsupported("WITH ROLLUP"));
-        }
-        let mut parts = Vec::with_capacity(terms.len());
-        for term in terms {
-            let typed = match Self::constant_number(term).and_then(|at| output_at(outputs, at)) {
-                Some(typed) => typed.clone(),
-                None => self.in_clause("group statement", |this| this.expression(term))?,
-            };
-            self.spend(typed.size())?;
-            parts.push(typed);
-        }
-        self.check_grouping(&parts, outputs)?;
-        if parts.is_empty() {
-            return Ok(Sql::EMPTY);
-        }
-        let parts = Vec::from_iter(parts.iter().map(|typed| self.group_key(typed, conditions)));
-        Ok(compose(" GROUP BY {}", &[&parts.joined(", ")]))
+/// ` WHERE …`, or nothing.
+pub(super) fn where_clause(conditions: &[Typed]) -> Sql {
+    let all = Vec::from_iter(conditions.iter().map(|c| c.within(Bond::And)));
+    match conditions {
+        [] => Sql::EMPTY,
+        [only] => compose(" WHERE {}", &[&only.sql]),
+        _ => compose(" WHERE {}", &[&all.joined(" AND ")]),
     }
 }
 

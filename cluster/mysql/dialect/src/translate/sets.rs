@@ -41,7 +41,7 @@ impl Translator<'_> {
         self.is_recursive_set |=
             self.is_recursive && others.iter().any(|(word, _)| *word != "UNION ALL");
         let (mut sql, mut outputs) = match first {
-            SetExpr::Select(select) => self.select(select, (None, None), true)?,
+            SetExpr::Select(select) => self.select(select, None, true)?,
             SetExpr::Query(query) => {
                 // SQLite has no brackets here, and its parts no ORDER BY of their own.
                 let (sql, outputs) = self.query(query, true)?;

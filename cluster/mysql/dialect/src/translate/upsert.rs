@@ -151,7 +151,7 @@ impl Translator<'_> {
             } else if is_default(&assignment.value) {
                 Some(self.default_of(column, manner.strict)?)
             } else {
-                let typed = self.expression(&assignment.value)?;
+                let typed = self.value_to_store(&assignment.value, true)?;
                 match typed.shape == Shape::Column && *typed.sql.bare() == current(alias, column) {
                     true => None,
                     false => Some(self.fitted(column, &typed, manner)?),

@@ -45,11 +45,20 @@ pub(super) fn is_variable(expr: &Expr) -> bool {
 impl Translator<'_> {
     /// The query to write in the place of one that assigns variables.
     pub(super) fn with_variables(&mut self, query: &Query) -> Result<Option<Query>, MysqlError> {
-        if !self.shape.contains(VARIABLE) || !uses(query) {
+        if !self.has_variables() || !uses(query) {
             return Ok(None);
         }
         let (mut query, mut initial) = (query.clone(), Vec::new());
         arrange(&mut query, &mut initial)?;
+        self.begin_variables(initial)?;
+        Ok(Some(query))
+    }
+
+    /// From here on variables can be used. `initial` has values that replace those of the session.
+    pub(super) fn begin_variables(
+        &mut self,
+        initial: Vec<(usize, Expr)>,
+    ) -> Result<(), MysqlError> {
         let run = self.bind(Parameter::Uuid);
         let mut known = vec![None; usize::from(u8::MAX) + 1];
         for (number, value) in initial {
@@ -66,8 +75,10 @@ impl Translator<'_> {
             known,
             carrying: Vec::new(),
             reads: Vec::new(),
+            stored: Vec::new(),
+            is_random: false,
         });
-        Ok(Some(query))
+        Ok(())
     }
 
     /// An expression for which [`is_variable`] is true.
@@ -76,7 +87,7 @@ impl Translator<'_> {
             Expr::BinaryOp { left, right, .. } => (&**left, Some(&**right)),
             name => (name, None),
         };
-        let misplaced = || refusal("outside a SELECT statement (use SET)");
+        let misplaced = || refusal("in this part of a statement (use SET)");
         let (number, before) = variable(name).ok_or_else(misplaced)?;
         let reads = self.variables.as_ref().ok_or_else(misplaced)?.reads.len();
         let before = self.expression(before)?;
@@ -105,9 +116,26 @@ impl Translator<'_> {
         query: Sql,
         columns: usize,
     ) -> Result<Sql, MysqlError> {
-        let Some(mut all) = self.variables.take() else {
+        if self.variables.is_none() {
             return Ok(query);
-        };
+        }
+        let (start, last) = self.end_variables(&query)?;
+        Ok(compose(
+            "SELECT {columns}, {variables} WHERE {} UNION ALL SELECT *, {variables} FROM ({}) \
+             UNION ALL SELECT {columns}, {}",
+            &[
+                &nulls(columns),
+                &nulls(last.len()),
+                &start,
+                &query,
+                &last.joined(", "),
+            ],
+        ) + ASSIGNED)
+    }
+
+    /// For the text that uses them: a false condition that hands the engine their values, and what reads each.
+    pub(super) fn end_variables(&mut self, query: &Sql) -> Result<(Sql, Vec<Sql>), MysqlError> {
+        let mut all = self.variables.take().ok_or_else(|| refusal("here"))?;
         let text = query.to_string();
         for assignment in all.carrying.iter().map(Sql::to_string) {
             self.spend(text.len())?;
@@ -123,20 +151,16 @@ impl Translator<'_> {
         let initial: Vec<Sql> = Option::from_iter(initial).ok_or_else(|| refusal("here"))?;
         let last =
             (0..initial.len()).map(|at| compose("mysql_variable({}, {})", &[&all.head, &at]));
-        let nulls = |count| vec![Sql::null(); count].joined(", ");
-        Ok(compose(
-            "SELECT {columns}, {variables} WHERE mysql_variables({}, {}) \
-             UNION ALL SELECT *, {variables} FROM ({}) UNION ALL SELECT {columns}, {}",
-            &[
-                &nulls(columns),
-                &nulls(initial.len()),
-                &all.head,
-                &initial.joined(", "),
-                &query,
-                &Vec::from_iter(last).joined(", "),
-            ],
-        ) + ASSIGNED)
+        let start = compose(
+            "mysql_variables({}, {})",
+            &[&all.head, &initial.joined(", ")],
+        );
+        Ok((start, last.collect()))
     }
+}
+
+pub(super) fn nulls(count: usize) -> Sql {
+    vec![Sql::null(); count].joined(", ")
 }
 
 /// A variable that is NULL counts as a string.
@@ -186,7 +210,7 @@ fn arrange(query: &mut Query, initial: &mut Vec<(usize, Expr)>) -> Result<(), My
 }
 
 /// The engine runs a subquery once unless it reads the outer row.
-fn check_subqueries(part: &impl Display) -> Result<(), MysqlError> {
+pub(super) fn check_subqueries(part: &impl Display) -> Result<(), MysqlError> {
     let tokens = parsing::tokens(&part.to_string())?;
     let mut are_queries = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
@@ -351,10 +375,10 @@ fn keep_whole(query: &mut Query) {
         });
 }
 
-fn uses(part: &impl Display) -> bool {
+pub(super) fn uses(part: &impl Display) -> bool {
     part.to_string().contains(VARIABLE)
 }
 
-fn refusal(place: &str) -> MysqlError {
+pub(super) fn refusal(place: &str) -> MysqlError {
     MysqlError::unsupported(&format!("a variable that is assigned with := {place}"))
 }

@@ -7,7 +7,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
-use super::aggregates::is_descending;
+use super::aggregates::{is_aggregate, is_descending};
 use super::calls::arguments;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
@@ -47,13 +47,13 @@ impl Translator<'_> {
                 }
                 None => Typed::new(sql, Class::Integer),
             }
+        } else if is_aggregate(name) && name != "group_concat" {
+            self.aggregate(name, list, &over)?
         } else {
-            let aggregate = self.aggregate(name, list, &over)?;
-            aggregate
-                .filter(|_| name != "group_concat")
-                .ok_or_else(|| {
-                    MysqlError::unsupported(&format!("{}() OVER", name.to_uppercase()))
-                })?
+            return Err(MysqlError::unsupported(&format!(
+                "{}() OVER",
+                name.to_uppercase()
+            )));
         };
         let call = Typed {
             aggregate: false,

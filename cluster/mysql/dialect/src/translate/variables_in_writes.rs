@@ -1,0 +1,159 @@
+//! `@x := value` in an INSERT or an UPDATE (ADR 211).
+//!
+//! A query computes the values that use variables, and the write takes them from there. A first step runs that query for
+//! the session's sake. It keeps the values of `VALUES`; any other write runs the query again.
+
+use sqlparser::ast::{Expr, Update};
+use tidegate_mysql_schema::definition::Table;
+use tidegate_mysql_schema::grammar::VARIABLE;
+use tidegate_mysql_schema::types::{ASSIGNED, Answers, MysqlError, Parameter, Plan};
+use tidegate_sql::names;
+
+use super::Translator;
+use super::aggregates::is_descending;
+use super::scope::row_id;
+use super::select::where_clause;
+use super::sets::{column_at, numbered};
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::Typed;
+use super::variables::{check_subqueries, nulls, refusal, uses};
+
+/// The name of that query in an UPDATE.
+const VALUES: &str = "mysql_values";
+/// They are columns of one row.
+const STORED_MAX: usize = 1_000;
+
+impl Translator<'_> {
+    pub(super) fn has_variables(&self) -> bool {
+        self.shape.contains(VARIABLE)
+    }
+
+    /// A value of `VALUES` or of SET.
+    pub(super) fn value_to_store(
+        &mut self,
+        value: &Expr,
+        is_update: bool,
+    ) -> Result<Typed, MysqlError> {
+        if self.variables.is_none() || !uses(value) {
+            return self.expression(value);
+        }
+        check_subqueries(value)?;
+        let typed = self.expression(value)?;
+        // The second scope is that of the columns which a row has been given so far.
+        if self.scopes.len() > 1 || typed.sql.reads_column_of(VALUES) {
+            return Err(refusal("beside a column that the statement has just set"));
+        }
+        let all = self
+            .variables
+            .as_mut()
+            .filter(|all| all.stored.len() < STORED_MAX);
+        let all = all.ok_or_else(|| refusal(&format!("in more than {STORED_MAX} values")))?;
+        let at = all.stored.len();
+        all.stored.push(typed.sql.clone());
+        let source = match is_update {
+            true => Sql::column(VALUES, &format!("_{at}")),
+            false => self.bind(Parameter::Kept(at)),
+        };
+        Ok(Typed::of(source, typed.computed()))
+    }
+
+    /// After the last row of `VALUES`.
+    pub(super) fn assign_in_values(&mut self) -> Result<(), MysqlError> {
+        let Some(stored) = self.variables.as_ref().map(|all| all.stored.clone()) else {
+            return Ok(());
+        };
+        let (start, last) = self.end_variables(&stored.joined(", "))?;
+        self.assign_first(
+            &[stored, last].concat(),
+            &compose(" WHERE NOT {}", &[&start]),
+        );
+        Ok(())
+    }
+
+    /// A query that gives the rows of a write, with what has to run before it.
+    pub(super) fn assign_in_rows(&mut self, query: Sql, columns: usize) -> Result<Sql, MysqlError> {
+        match &self.variables {
+            None => return Ok(query),
+            Some(all) if all.is_random => {
+                return Err(refusal("beside a random value in a write of selected rows"));
+            }
+            Some(_) => {}
+        }
+        let (start, last) = self.end_variables(&query)?;
+        let rows = compose(
+            "SELECT {} WHERE {} UNION ALL SELECT * FROM ({})",
+            &[&nulls(columns), &start, &query],
+        );
+        let counts = Vec::from_iter((0..columns).map(|at| compose("count({})", &[&column_at(at)])));
+        let all = compose(
+            " FROM (SELECT {} FROM ({}))",
+            &[&counts.joined(", "), &numbered(&rows, columns)],
+        );
+        self.assign_first(&last, &all);
+        Ok(rows)
+    }
+
+    fn assign_first(&mut self, values: &[Sql], rest: &Sql) {
+        let parameters = self.parameters.clone();
+        let sql = compose("SELECT {}{}", &[&values.joined(", "), rest]) + ASSIGNED;
+        self.assigning = Some((self.step(sql, Answers::Keep), values.len()));
+        self.parameters = parameters;
+    }
+
+    /// An UPDATE of one table. Its rows are sorted before their values are computed.
+    pub(super) fn update_with_variables(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        update: &Update,
+    ) -> Result<Plan, MysqlError> {
+        let (id, name) = (row_id(table), names::quote(alias));
+        let (sorted, sets) = self.seeing(table, alias, |this| {
+            let mut conditions =
+                Vec::from_iter(this.filter("where clause", update.selection.as_ref())?);
+            let mut terms = Vec::new();
+            for term in &update.order_by {
+                let typed = this.in_clause("order clause", |this| this.expression(&term.expr))?;
+                terms.push((typed, is_descending(term)));
+            }
+            let (order, expected) = this.order_clause(&terms);
+            conditions.extend(expected);
+            let count = update.limit.as_ref().map(|limit| this.row_count(limit));
+            let sorted = compose(
+                "SELECT {id} AS {id}, * FROM {}{}{} LIMIT {}",
+                &[
+                    &id,
+                    &Sql::table(&table.name, alias),
+                    &where_clause(&conditions),
+                    &order,
+                    &count.unwrap_or(Ok(Sql::number(i64::MAX)))?,
+                ],
+            );
+            this.begin_variables(Vec::new())?;
+            let sets = this.sets(table, alias, &update.assignments)?;
+            if let Some(all) = &mut this.variables {
+                all.is_random |= sorted.has(Trait::Random);
+            }
+            Ok((sorted, sets))
+        })?;
+        let stored = self.variables.iter().flat_map(|all| all.stored.clone());
+        let values = Vec::from_iter(stored.chain([compose("{}.{}", &[&name, &id])]));
+        let query = compose(
+            "SELECT {} FROM ({}) AS {}",
+            &[&values.joined(", "), &sorted, &name],
+        );
+        let rows = numbered(&self.assign_in_rows(query, values.len())?, values.len());
+        let from = compose(
+            "({}) AS {values} CROSS JOIN {} ON {}.{} = {values}.{}",
+            &[
+                &rows,
+                &VALUES,
+                &Sql::table(&table.name, alias),
+                &name,
+                &id,
+                &column_at(values.len() - 1),
+            ],
+        );
+        self.update_from_rows(table, alias, sets, &from, None)
+    }
+}
