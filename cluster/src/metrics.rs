@@ -19,6 +19,7 @@ use prometheus_client::registry::Registry;
 use tidegate_engine::Stats;
 use tidegate_engine::activity;
 use tidegate_engine::locking::TransactionStats;
+use tidegate_engine::stats::Histogram;
 
 use crate::front::mysql::counts::COUNTS;
 use crate::status::readiness::{self, Bounds, Check};
@@ -51,7 +52,7 @@ impl Metrics {
 
     /// All metrics of a node with this status, and of its engine once that is open.
     pub fn text(&self, status: NodeStatus, bounds: &Bounds, engine: Option<Stats>) -> String {
-        self.text_with_locks(status, bounds, engine, None)
+        self.text_with_locks(status, bounds, engine, None, None)
     }
 
     pub(crate) fn text_with_locks(
@@ -60,6 +61,7 @@ impl Metrics {
         bounds: &Bounds,
         engine: Option<Stats>,
         locks: Option<TransactionStats>,
+        compaction_pauses: Option<Histogram>,
     ) -> String {
         let checks = readiness::checks(&status, bounds, Instant::now());
         let (to_ready, to_unready) = self.observe(&checks);
@@ -70,6 +72,7 @@ impl Metrics {
             to_unready,
             stats: engine,
             locks,
+            compaction_pauses,
             insecure_listen: self.insecure_listen,
         };
         let mut registry = Registry::with_prefix("tidegate");
@@ -107,6 +110,7 @@ struct Scrape {
     to_unready: u64,
     stats: Option<Stats>,
     locks: Option<TransactionStats>,
+    compaction_pauses: Option<Histogram>,
     insecure_listen: bool,
 }
 
@@ -118,6 +122,10 @@ impl Collector for Scrape {
         changes::write(&mut out)?;
         if let Some(stats) = &self.locks {
             locks::write(&mut out, stats)?;
+        }
+        if let Some(pauses) = &self.compaction_pauses {
+            let help = "Time for which a compaction paused writes";
+            out.histograms("compaction_pause_seconds", help, [(vec![], pauses)])?;
         }
         match &self.stats {
             Some(stats) => engine(&mut out, stats),

@@ -400,9 +400,20 @@ impl Connection {
     /// Not by its PRAGMA, which answers "busy" whatever went wrong, a failed fsync of the file too. By then
     /// the log counts as empty, and the next checkpoint would cut off the only copy that is durable.
     pub fn checkpoint_truncate(&mut self) -> Result<bool> {
-        let mode = tc::CheckpointMode::Truncate {
+        self.checkpoint(tc::CheckpointMode::Truncate {
             upper_bound_inclusive: None,
-        };
+        })
+    }
+
+    /// Copies the frames up to this one into the file and syncs it, so that the next checkpoint begins behind them. The
+    /// log stays as it is.
+    pub(crate) fn checkpoint_until(&mut self, frame: u64) -> Result<bool> {
+        self.checkpoint(tc::CheckpointMode::Passive {
+            upper_bound_inclusive: Some(frame),
+        })
+    }
+
+    fn checkpoint(&mut self, mode: tc::CheckpointMode) -> Result<bool> {
         match contain(|| self.inner.checkpoint(mode)) {
             Ok(_) => Ok(true),
             Err(Error::Busy) => Ok(false),

@@ -13,8 +13,9 @@
 //! | `run`, `pace`, `report` | the passes, the decision to pause, and progress |
 //! | `copy`, `packing`, `target` | writing the copy |
 //! | `source`, `digests` | reading both sides, and comparing them |
-//! | `swap`, `space` | the write lock and the rename; disk space |
+//! | `swap`, `backlog`, `space` | the write lock and the rename; the write-ahead log after a pass; disk space |
 
+mod backlog;
 mod copy;
 mod digests;
 mod pace;
@@ -35,6 +36,7 @@ use std::time::Instant;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::log::view::ReadView;
+use crate::stats::Histogram;
 use crate::threads::shared::STACK_BYTES;
 pub use report::{Report, Step, Usage};
 pub use run::Limits;
@@ -60,6 +62,11 @@ impl Engine {
     /// The running compaction, or else the last one since this engine was opened.
     pub fn compaction(&self) -> Option<Report> {
         self.shared().compaction.lock().clone()
+    }
+
+    /// The seconds of each time that a compaction has paused writes.
+    pub fn compaction_pauses(&self) -> Histogram {
+        self.shared().counters.compaction_pause_seconds.snapshot()
     }
 
     /// Starts a compaction on a thread of its own; [`Self::compaction`] follows it. Refused while another one runs.

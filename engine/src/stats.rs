@@ -115,6 +115,7 @@ pub(crate) struct Counters {
     pub(crate) permit_wait_seconds: LiveHistogram,
     pub(crate) ack_wait_seconds: LiveHistogram,
     pub(crate) checkpoint_seconds: LiveHistogram,
+    pub(crate) compaction_pause_seconds: LiveHistogram,
     pub(crate) read_seconds: LiveHistogram,
     pub(crate) write_seconds: LiveHistogram,
     pub(crate) transaction_seconds: LiveHistogram,
@@ -166,6 +167,7 @@ impl Counters {
             permit_wait_seconds: seconds(),
             ack_wait_seconds: seconds(),
             checkpoint_seconds: seconds(),
+            compaction_pause_seconds: seconds(),
             read_seconds: seconds(),
             write_seconds: seconds(),
             transaction_seconds: seconds(),
@@ -282,7 +284,7 @@ impl LiveHistogram {
         self.sum_millionths.fetch_add(millionths, Ordering::Relaxed);
     }
 
-    fn snapshot(&self) -> Histogram {
+    pub(crate) fn snapshot(&self) -> Histogram {
         let counts = self.counts.iter();
         Histogram {
             bounds: self.bounds,

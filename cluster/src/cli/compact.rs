@@ -157,6 +157,7 @@ fn label(step: &str) -> &'static str {
         "preparing" => "checking disk space",
         "copying" => "copying",
         "verifying" => "comparing the copy",
+        "checkpointing" => "checkpointing",
         "checking" => "checking its pages",
         "catching_up" => "catching up",
         "waiting" => "waiting for reads to end",

@@ -61,7 +61,8 @@ impl Metrics {
             stats.admission_rejected.extend([in_vain]);
         }
         let locks = health.engine.get().map(|engine| engine.transaction_stats());
-        self.text_with_locks(health.status(), &health.bounds_now(), engine, locks)
+        let pauses = health.engine.get().map(|engine| engine.compaction_pauses());
+        self.text_with_locks(health.status(), &health.bounds_now(), engine, locks, pauses)
     }
 }
 

@@ -209,6 +209,105 @@ fn a_kill_at_any_step_of_a_compaction_leaves_every_commit() -> Result<()> {
 }
 
 #[test]
+fn the_log_of_a_long_pass_is_checkpointed_in_steps_between_which_writes_continue() -> Result<()> {
+    let dir = TempDir::new()?;
+    let data = dir.path().join("data");
+    let bed = Bed::fragmented(&data, 4096)?;
+    let between = Cell::new(0);
+    let at_step = |step: Step, bytes: u64| -> Result<()> {
+        if step == Step::Verifying && bytes == 0 {
+            bed.both("CREATE TABLE big (a)")?;
+            for round in 1..=4 {
+                bed.churn(round)?;
+                bed.both("INSERT INTO big VALUES (zeroblob(4000000))")?;
+            }
+        } else if step == Step::Checkpointing && bytes > 0 {
+            between.set(between.get() + 1);
+            bed.both("UPDATE Item SET k = k || 'x' WHERE id % 3 = 0")?;
+            let (left, _dir) = after_a_kill(&data)?;
+            ensure!(contents(&left, USER_TABLES)? == contents(&bed.model, USER_TABLES)?);
+        } else if step == Step::Checking {
+            ensure!(bed.engine.stats().wal_bytes < 1 << 20, "the log is left");
+        }
+        Ok(())
+    };
+    bed.engine.compact(PATIENT, &|report| {
+        at_step(report.step, report.bytes).unwrap_or_else(|error| panic!("{report:?}: {error:#}"));
+    })?;
+    ensure!(between.get() >= 2, "{between:?}");
+    let _no_checkpoint = bed.engine.store().gate().enter_long();
+    let (left, _dir) = after_a_kill(&data)?;
+    ensure!(contents(&left, USER_TABLES)? == contents(&bed.model, USER_TABLES)?);
+    Ok(())
+}
+
+#[test]
+fn a_replica_that_is_promoted_at_any_step_of_a_compaction_keeps_its_writes() -> Result<()> {
+    let dir = TempDir::new()?;
+    let data = dir.path().join("data");
+    let bed = Bed::fragmented(&data, 4096)?;
+    bed.engine.shutdown();
+    let Bed {
+        runtime,
+        model,
+        engine,
+        session,
+    } = bed;
+    drop((session, engine));
+    let steps = [
+        Step::Copying,
+        Step::Checking,
+        Step::CatchingUp,
+        Step::Swapping,
+        Step::Releasing,
+    ];
+    // The swap is reported three times.
+    let points = steps
+        .map(|step| (step, 0))
+        .into_iter()
+        .chain([(Step::Swapping, 1), (Step::Swapping, 2)]);
+    for (round, (step, skipped)) in points.enumerate() {
+        let engine = Engine::open(Options::new(&data))?;
+        drop(engine.start_replica()?);
+        let write = format!("INSERT INTO late VALUES ('promoted {round}')");
+        let promote = || {
+            engine.start_primary("n1", "test")?;
+            let mut session = engine.session();
+            runtime.block_on(session.execute(&write, Params::default(), true))?;
+            anyhow::Ok(())
+        };
+        let (promotion, seen) = (Cell::new(None), Cell::new(0));
+        std::thread::scope(|scope| {
+            engine.compact(PATIENT, &|report| {
+                let is_step = report.step == step && report.bytes == 0;
+                if is_step && seen.replace(seen.get() + 1) == skipped {
+                    let (sender, outcome) = std::sync::mpsc::channel();
+                    scope.spawn(move || sender.send(promote()).ok());
+                    // During the swap it cannot finish.
+                    let early = outcome.recv_timeout(Duration::from_millis(200));
+                    promotion.set(Some((early, outcome)));
+                }
+            })
+        })
+        .map(drop)
+        .or_else(|error| match error {
+            tidegate_engine::Error::Closed => Ok(()),
+            error => Err(error),
+        })?;
+        let (early, outcome) = promotion.take().context("the step was not reached")?;
+        early.or_else(|_| outcome.recv())?.context(step.word())?;
+        model.execute_batch(&write)?;
+        engine.shutdown();
+        let (left, _dir) = after_a_kill(&data)?;
+        ensure!(
+            contents(&left, USER_TABLES)? == contents(&model, USER_TABLES)?,
+            "{step:?}"
+        );
+    }
+    Ok(())
+}
+
+#[test]
 fn a_compaction_keeps_every_table_and_packs_as_well_as_sqlite() -> Result<()> {
     for page_bytes in [512, 4096, 65_536] {
         let dir = TempDir::new()?;
@@ -332,6 +431,9 @@ async fn both_nodes_are_compacted_under_writes_and_stay_equal() -> Result<()> {
         report["bytes_after"].as_u64() < report["bytes_before"].as_u64(),
         "{report}"
     );
+    let (_, metrics) = client.health("/metrics").await?;
+    let pauses = "tidegate_compaction_pause_seconds_count ";
+    ensure!(metrics.contains(pauses) && !metrics.contains(&format!("{pauses}0")));
     let (code, said) = converge(&pair.primary, &[]).await?;
     ensure!(code == 0, "{said}");
     for body in [

@@ -28,7 +28,8 @@ const BLOCKED_MAX: Duration = Duration::from_secs(30);
 /// A replaced file is shortened in steps: freeing all at once stalls the file system's journal, and every commit with it.
 const RELEASE_STEP_BYTES: u64 = 32 << 20;
 const LOG_HEADER_BYTES: u64 = 32;
-const FRAME_HEADER_BYTES: u64 = 24;
+/// Before each page in the write-ahead log.
+pub(crate) const FRAME_HEADER_BYTES: u64 = 24;
 
 type File = Arc<dyn tc::File>;
 type Begun = tc::Result<tc::Completion>;

@@ -50,6 +50,8 @@ pub enum Step {
     Copying,
     /// The copy is compared with the database.
     Verifying,
+    /// The write-ahead log that has grown during a pass is moved into the database file.
+    Checkpointing,
     /// The structure of the copy's pages is checked.
     Checking,
     /// Further passes copy and compare what was written meanwhile.
@@ -73,6 +75,7 @@ impl Step {
             Self::Preparing => "preparing",
             Self::Copying => "copying",
             Self::Verifying => "verifying",
+            Self::Checkpointing => "checkpointing",
             Self::Checking => "checking",
             Self::CatchingUp => "catching_up",
             Self::Waiting => "waiting",

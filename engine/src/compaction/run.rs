@@ -8,7 +8,7 @@ use super::copy::{Compacted, Image};
 use super::pace::Pace;
 use super::source::Live;
 use super::swap::{self, Pause};
-use super::{Report, Step, Usage, space};
+use super::{Report, Step, Usage, backlog, space};
 use crate::adapter::Connection;
 use crate::adapter::data_file::{Replaced, Tracker};
 use crate::engine::Engine;
@@ -98,13 +98,13 @@ impl Reporter<'_> {
         (self.observe)(&report);
     }
 
-    fn begin(&self, step: Step, expected: u64) {
+    pub fn begin(&self, step: Step, expected: u64) {
         self.bytes.set(0);
         self.change(|report| (report.step, report.bytes, report.expected) = (step, 0, expected));
     }
 
     /// An error when the compaction must end.
-    fn reach(&self, bytes: u64) -> Result<()> {
+    pub fn reach(&self, bytes: u64) -> Result<()> {
         if self.bytes.replace(bytes) / REPORT_BYTES == bytes / REPORT_BYTES {
             return Ok(());
         }
@@ -128,9 +128,11 @@ impl Reporter<'_> {
         }
     }
 
-    fn resume(&self, pause: Pause<'_>) {
+    pub fn resume(&self, pause: Pause<'_>) {
         let took = pause.since.elapsed();
         drop(pause);
+        let pauses = &self.shared.counters.compaction_pause_seconds;
+        pauses.observe_time(took);
         let mut report = self.report.borrow_mut();
         report.longest_pause = report.longest_pause.max(took);
     }
@@ -180,7 +182,7 @@ impl Run<'_> {
         reporter.resume(pause);
         let verifying = || reporter.begin(Step::Verifying, usage.used_bytes());
         let image = self.pass(&mut view, &written, &mut None, verifying)?;
-        drop(view);
+        self.end_view(view)?;
         reporter.begin(Step::Checking, image.bytes());
         image.check(&mut |bytes| reporter.reach(bytes))
     }
@@ -203,18 +205,22 @@ impl Run<'_> {
         }
         let begun = Instant::now();
         let image = self.pass(&mut view, &written, &mut pause, || ())?;
-        drop(view);
         let (took, pages) = (begun.elapsed(), written.len());
         tracing::debug!(?took, pages, span = self.pace.span(), "compaction pass");
         self.pace.note_pass(took, pages);
         reporter.resume_after(&mut pause, self.pace.hold_max());
         let is_blocked = pause.is_some() || (wants_pause && has_long_read);
         if let Some(pause) = pause {
+            drop(view);
             let swapped = self.swap(&pause, image);
             reporter.resume(pause);
             if !matches!(swapped, Err(Error::Busy)) {
                 return swapped;
             }
+        } else if has_long_read {
+            drop(view);
+        } else {
+            self.end_view(view)?;
         }
         if is_blocked {
             self.obstacle = Obstacle::Reads;
@@ -241,6 +247,11 @@ impl Run<'_> {
         let begun = view.and_then(|view| Ok((view, self.tracker.take()?)));
         shared.retire(connection);
         begun
+    }
+
+    fn end_view(&self, view: ReadView<'_>) -> Result<()> {
+        let sizes = (u64::from(self.header.page_bytes), self.pace.share());
+        backlog::checkpoint(self.engine, view, sizes, self.reporter)
     }
 
     /// Ends the pause, if there is one, when its time is up.

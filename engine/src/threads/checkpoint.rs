@@ -52,22 +52,35 @@ impl Checkpointer {
             return;
         }
         self.note(shared, |this| {
-            this.run(shared, options.checkpoint_drain_max, too_large)
+            this.run(shared, options.checkpoint_drain_max, too_large, None)
         });
     }
 
     /// Checkpoints whatever there is, unless a reader reads.
     pub(crate) fn when_idle(&mut self, shared: &Shared) {
         if shared.wal_bytes() > 0 && !self.must_wait() {
-            self.note(shared, |this| this.run(shared, IDLE_DRAIN_MAX, false));
+            self.note(shared, |this| this.run(shared, IDLE_DRAIN_MAX, false, None));
         }
+    }
+
+    /// Checkpoints the frames up to `until`, or all that are left. False when it could not.
+    pub(crate) fn in_part(mut self, shared: &Shared, until: Option<u64>) -> bool {
+        let (drain_max, mut is_done) = (shared.options.checkpoint_drain_max, false);
+        self.note(shared, |this| {
+            is_done = this.run(shared, drain_max, false, until)?;
+            Ok(is_done)
+        });
+        if let Some(connection) = self.connection.take() {
+            shared.retire(connection);
+        }
+        is_done
     }
 
     /// The last checkpoint, then the connection is closed.
     pub(crate) fn close(&mut self, shared: &Shared) {
         if shared.wal_bytes() > 0 {
             self.note(shared, |this| {
-                this.run(shared, shared.options.checkpoint_drain_max, true)
+                this.run(shared, shared.options.checkpoint_drain_max, true, None)
             });
         }
         if let Some(connection) = self.connection.take() {
@@ -110,8 +123,14 @@ impl Checkpointer {
         }
     }
 
-    /// True when the log is empty afterwards.
-    fn run(&mut self, shared: &Shared, drain_max: Duration, insist: bool) -> Result<bool> {
+    /// True when the log is empty afterwards, or in the file up to the frame `until`.
+    fn run(
+        &mut self,
+        shared: &Shared,
+        drain_max: Duration,
+        insist: bool,
+        until: Option<u64>,
+    ) -> Result<bool> {
         let gate = shared.store.gate();
         let started = Instant::now();
         let mut drained = gate.drain(drain_max);
@@ -127,7 +146,10 @@ impl Checkpointer {
             None => shared.store.internal()?,
         };
         let running = Running::begin(shared);
-        let outcome = shared.store.checkpoint(&mut connection);
+        let outcome = match until {
+            Some(frame) => connection.checkpoint_until(frame),
+            None => shared.store.checkpoint(&mut connection),
+        };
         drop(running);
         shared
             .counters
