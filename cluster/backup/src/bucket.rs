@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::sync_channel;
 use std::time::Duration;
 
-use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
 use object_store::{
     BackoffConfig, Certificate, ClientOptions, Error, ObjectStore, ObjectStoreExt, PutMode,
@@ -289,11 +289,12 @@ fn builder(
         .endpoint
         .as_ref()
         .is_some_and(|url| url.to_ascii_lowercase().starts_with("http://"));
+    let options = client(access, is_plain)?;
     let builder = AmazonS3Builder::new()
         .with_bucket_name(bucket)
         .with_region(region.unwrap_or_else(|| REGION_DEFAULT.to_owned()))
         .with_virtual_hosted_style_request(!access.path_style)
-        .with_client_options(client(access, is_plain)?)
+        .with_client_options(options.clone())
         // Not every store can remove several at once.
         .with_disable_bulk_delete(true)
         .with_retry(RetryConfig {
@@ -309,7 +310,22 @@ fn builder(
         true => builder.with_checksum_algorithm(Checksum::SHA256),
         false => builder,
     };
-    credentials::add(builder, access.credentials.as_deref(), variable)
+    let builder = credentials::add(builder, access.credentials.as_deref(), variable)?;
+    match builder.get_config_value(&AmazonS3ConfigKey::WebIdentityTokenFile) {
+        Some(_) => with_system_cas_for_sts(builder, options),
+        None => Ok(builder),
+    }
+}
+
+/// STS is usually public, also where the store has a CA of its own or no TLS. The store's client trusts no more than before.
+fn with_system_cas_for_sts(
+    builder: AmazonS3Builder,
+    options: ClientOptions,
+) -> Result<AmazonS3Builder, String> {
+    let options = options.with_no_system_certificates(false);
+    let for_sts = builder.clone().with_client_options(options).build();
+    let for_sts = for_sts.map_err(|error| error.to_string())?;
+    Ok(builder.with_credentials(for_sts.credentials().clone()))
 }
 
 fn client(access: &Access, is_plain: bool) -> Result<ClientOptions, String> {
