@@ -418,6 +418,31 @@ fn retention_keeps_what_precedes_a_base_backup_with_a_changed_byte() -> Result<(
 }
 
 #[test]
+fn expired_backups_are_removed_after_a_grace_period_that_follows_the_retention() -> Result<()> {
+    const MINUTE_MS: i64 = 60_000;
+    let dir = tempfile::tempdir()?;
+    let states = States::new(dir.path())?;
+    for (keep_minutes, grace_minutes) in [(1, 5), (60, 60), (30 * 24 * 60, 24 * 60)] {
+        let place = tempfile::tempdir()?;
+        let destination =
+            destination::open(text(place.path())?, &Access::default()).map_err(Error::msg)?;
+        let folder = Folder::new(&destination, &states.maker.cluster);
+        for index in [1, 3, 5] {
+            add_base(&folder, &states, index)?;
+        }
+        let keep = Duration::from_secs(keep_minutes * 60);
+        let remove = |minutes: i64| {
+            let now_ms = BEGUN_MS + 40 * DAY_MS + minutes * MINUTE_MS;
+            retention::remove(&folder, keep, now_ms).map_err(Error::msg)
+        };
+        ensure!(remove(0)? == 0 && remove(grace_minutes - 1)? == 0, "early");
+        ensure!(remove(grace_minutes)? > 0, "kept for {keep:?}");
+        ensure!(objects(place.path(), "base.json")?.len() == 2);
+    }
+    Ok(())
+}
+
+#[test]
 fn a_base_backup_that_another_node_has_repaired_meanwhile_stays() -> Result<()> {
     let (dir, place) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let states = States::new(dir.path())?;

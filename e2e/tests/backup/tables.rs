@@ -1,6 +1,8 @@
 //! One table, or one file, without a detour.
 
-use anyhow::{Context, Result, ensure};
+use std::cell::Cell;
+
+use anyhow::{Context, Result, bail, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::{converge, tidegate};
@@ -106,6 +108,78 @@ async fn a_dropped_table_is_found_in_the_list_and_restored_into_the_running_clus
             == 1,
         "the drop has cascaded"
     );
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_restore_in_steps_never_replaces_a_row_that_a_client_wrote_between_them() -> Result<()> {
+    let dir = TempDir::new()?;
+    let setup = [
+        "CREATE TABLE t (k UNIQUE ON CONFLICT REPLACE, v)",
+        "INSERT INTO t SELECT value, zeroblob(600000) FROM generate_series(1, 4)",
+    ];
+    let pair = Pair::start(&setup.map(str::to_owned), &[]).await?;
+    let (client, folder) = (pair.primary.client(), dir.path().join("backups"));
+    let url = client.url();
+    answer(&["backup", &url, "--to", text(&folder)?]).await?;
+    let words = [
+        "restore",
+        text(&folder)?,
+        "--into",
+        &url,
+        "--table",
+        "t",
+        "--in-steps",
+    ];
+    // A client that comes after the last step proves nothing.
+    for _ in 0..20 {
+        run(&pair.primary, "DROP TABLE t").await?;
+        let is_over = Cell::new(false);
+        let restoring = async {
+            let outcome = tidegate(&words, COMMAND_LIMIT).await;
+            is_over.set(true);
+            outcome
+        };
+        let writing = async {
+            while !is_over.get() {
+                let insert = client.execute("INSERT OR ABORT INTO t VALUES (4, 'client')", &[]);
+                if insert.await.is_acknowledged() {
+                    return true;
+                }
+            }
+            false
+        };
+        let (outcome, has_written) = tokio::join!(restoring, writing);
+        let (code, said) = outcome?;
+        if has_written {
+            let kept = run(&pair.primary, "SELECT k FROM t WHERE v = 'client'").await?;
+            ensure!(kept.len() == 1, "the client's row was replaced: {said}");
+            ensure!(code == 1 && said.contains("may be incomplete"), "{said}");
+            return Ok(());
+        }
+        ensure!(code == 0, "{said}");
+    }
+    bail!("no client could write between two steps")
+}
+
+#[tokio::test]
+async fn writing_a_file_removes_nothing_beside_it() -> Result<()> {
+    let dir = TempDir::new()?;
+    let pair = Pair::start(&setup(), &[]).await?;
+    let (url, folder) = (pair.primary.client().url(), dir.path().join("backups"));
+    answer(&["backup", &url, "--to", text(&folder)?]).await?;
+    for (command, source) in [("restore", text(&folder)?), ("backup", &url)] {
+        let place = TempDir::new()?;
+        let (file, other) = (
+            place.path().join("x.db"),
+            place.path().join("x.db.restoring"),
+        );
+        std::fs::create_dir(&other)?;
+        std::fs::write(other.join("notes"), "kept")?;
+        answer(&[command, source, "--file", text(&file)?]).await?;
+        ensure!(std::fs::read(other.join("notes"))? == b"kept", "{command}");
+        ensure!(std::fs::read_dir(place.path())?.count() == 2, "{command}");
+    }
     Ok(())
 }
 
