@@ -66,6 +66,23 @@ class Scaling(Commands):
             cluster.write("INSERT OR IGNORE INTO t VALUES (3)")
             self.says(n4, "sql -c 'SELECT group_concat(id) FROM t'", 0, "1,2,3")
 
+    def test_a_witness_replaces_a_voter_and_decides_a_failover(self):
+        with Cluster(4, *SETTINGS) as cluster:
+            n1, n2, n3, n4 = cluster.nodes.values()
+            n4.command.append("--role=witness")
+            n4.launch()
+            self.says(n1, f"members add n4 {n4.peer_url}", 0, "witness")
+            self.says(n1, "members promote n4", 0, "is a voter")
+            self.says(n1, "members never-primary n4", 1, "n4 is a witness")
+            if not n1.is_primary():
+                self.says(n1, "switchover --to n1", 0, "n1 is the primary")
+            self.says(n1, "members remove n3", 0, "is no longer a member")
+            n3.kill()
+            cluster.write("INSERT OR IGNORE INTO t VALUES (1)")
+            n1.kill()
+            self.assertIs(cluster.primary(), n2)
+            self.says(n2, "sql -c 'SELECT id + 776 FROM t'", 0, "777")
+
 
 class Failover(Commands):
     def test_a_read_replica_blocks_no_failover_and_a_pause_blocks_every_automatic_one(self):
