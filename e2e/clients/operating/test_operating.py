@@ -33,7 +33,7 @@ class Case(unittest.TestCase):
         return self.directory / name
 
     def run_command(self, *arguments, before=(), **variables):
-        environment = {name: value for name, value in os.environ.items() if not re.match("AWS_|.*_proxy", name, re.I)}
+        environment = {name: value for name, value in os.environ.items() if not re.match("(?i)AWS_|.*_proxy", name)}
         ran = subprocess.run(
             [*before, DAEMON, *arguments],
             env=environment | variables,
@@ -62,7 +62,7 @@ class Certificates(Case):
     def test_the_metric_has_the_expiry_of_an_intermediate_ca(self):
         leaf, middle = chain(self.root, middle=(-9, 2))
         metrics = self.start(leaf.save(self.directory, middle)).health("/metrics")
-        expiry = re.search(r'^tidegate_tls_cert_not_after_seconds.*"client".* (\S+)$', metrics, re.M)[1]
+        expiry = re.search(r'^tidegate_tls_cert_not_after_seconds.*"client".* (\S+)$', metrics, re.MULTILINE)[1]
         self.assertEqual(float(expiry), middle.certificate.not_valid_after_utc.timestamp())
 
     def test_a_certificate_with_a_day_left_is_a_warning(self):
