@@ -19,6 +19,8 @@ use crate::mounted::EngineSlot;
 const PAUSE_MS_MIN: u64 = 100;
 /// No limit is longer than a day.
 const LIMIT_MS_MAX: u64 = 86_400_000;
+/// The log reaches a fraction of this between two ordinary checkpoints.
+const WAL_BYTES_MIN: u64 = 16 << 20;
 
 /// The route.
 pub fn router(engine: EngineSlot) -> Router {
@@ -42,6 +44,7 @@ pub fn database_json(engine: &Engine) -> Value {
 struct Request {
     max_pause_ms: Option<u64>,
     wait_ms: Option<u64>,
+    max_wal_bytes: Option<u64>,
 }
 
 async fn start(State(slot): State<EngineSlot>, body: String) -> Response<Body> {
@@ -62,10 +65,16 @@ async fn start(State(slot): State<EngineSlot>, body: String) -> Response<Body> {
         let why = "the pause must be at least 100 ms, and neither limit may exceed a day";
         return told(StatusCode::BAD_REQUEST, why);
     }
+    let wal_bytes_max = request.max_wal_bytes;
+    if wal_bytes_max.is_some_and(|bytes| bytes < WAL_BYTES_MIN) {
+        let why = "the limit of the write-ahead log must be at least 16 MiB";
+        return told(StatusCode::BAD_REQUEST, why);
+    }
     let usual = Limits::default();
     let limits = Limits {
         pause_max: pause.map_or(usual.pause_max, Duration::from_millis),
         wait_max: wait.map_or(usual.wait_max, Duration::from_millis),
+        wal_bytes_max,
     };
     let serves = |engine: &Engine| matches!(engine.role(), Role::Primary | Role::Replica);
     let Some(engine) = slot.get().filter(|engine| serves(engine)) else {

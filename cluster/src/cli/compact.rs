@@ -26,13 +26,19 @@ pub struct CompactArgs {
     /// How long to keep catching up and waiting for long reads before giving up
     #[arg(long, value_name = "DURATION", value_parser = units::duration, default_value = "60s")]
     wait: Duration,
+    /// Size of the write-ahead log at which to give up [default: the size of the database, at least 1GiB]
+    #[arg(long, value_name = "SIZE", value_parser = units::bytes)]
+    max_wal: Option<u64>,
 }
 
 /// Compacts. Exit code 1 when it is refused or fails, 2 when the node is lost meanwhile.
 pub async fn run(args: CompactArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(CLIENT_DEFAULT)?;
-    let limits =
-        json!({"max_pause_ms": args.max_pause.as_millis(), "wait_ms": args.wait.as_millis()});
+    let limits = json!({
+        "max_pause_ms": args.max_pause.as_millis(),
+        "wait_ms": args.wait.as_millis(),
+        "max_wal_bytes": args.max_wal,
+    });
     let (status, mut report) = node.order("compact", &limits).await?;
     if status != 202 {
         return Ok(roles::tell(status, &report, output));

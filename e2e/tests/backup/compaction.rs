@@ -24,6 +24,7 @@ use super::{COMMAND_LIMIT, DATABASE, answer, archiving, files, restore, text, wa
 const PATIENT: Limits = Limits {
     pause_max: Duration::from_secs(600),
     wait_max: Duration::from_secs(600),
+    wal_bytes_max: None,
 };
 
 /// Long rows, long and short index entries, and trees whose roots lie behind the free pages.
@@ -242,6 +243,30 @@ fn the_log_of_a_long_pass_is_checkpointed_in_steps_between_which_writes_continue
 }
 
 #[test]
+fn a_compaction_gives_up_when_the_log_outgrows_its_limit() -> Result<()> {
+    let dir = TempDir::new()?;
+    let data = dir.path().join("data");
+    let bed = Bed::fragmented(&data, 4096)?;
+    let limits = Limits {
+        wal_bytes_max: Some(8 << 20),
+        ..PATIENT
+    };
+    let refused = bed.engine.compact(limits, &|report| {
+        if report.step == Step::Verifying && report.bytes == 0 {
+            let written = bed.both("INSERT INTO empty VALUES (zeroblob(9000000))");
+            written.unwrap_or_else(|error| panic!("{error:#}"));
+        }
+    });
+    ensure!(format!("{refused:?}").contains("--max-wal"), "{refused:?}");
+    ensure!(bed.engine.stats().wal_bytes < 1 << 20, "the log is left");
+    ensure!(!format!("{:?}", files(&data)?).contains("incoming"));
+    bed.engine.compact(limits, &|_| ())?;
+    let (left, _dir) = after_a_kill(&data)?;
+    ensure!(contents(&left, USER_TABLES)? == contents(&bed.model, USER_TABLES)?);
+    Ok(())
+}
+
+#[test]
 fn a_replica_that_is_promoted_at_any_step_of_a_compaction_keeps_its_writes() -> Result<()> {
     let dir = TempDir::new()?;
     let data = dir.path().join("data");
@@ -439,6 +464,7 @@ async fn both_nodes_are_compacted_under_writes_and_stay_equal() -> Result<()> {
     for body in [
         json!({"max_pause_ms": 0}),
         json!({"wait_ms": u64::MAX}),
+        json!({"max_wal_bytes": 1}),
         json!({"fast": true}),
     ] {
         ensure!(

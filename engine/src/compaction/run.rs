@@ -26,6 +26,8 @@ const REPORT_BYTES: u64 = 1 << 20;
 const RETRY_AFTER: Duration = Duration::from_millis(250);
 /// After so many attempts, and only then, reads outside transactions are restarted.
 const ATTEMPTS_BEFORE_RESTART: u32 = 8;
+/// By default the write-ahead log may grow to the size of the database, or to this if that is more.
+const WAL_BYTES_ALLOWED: u64 = 1 << 30;
 
 /// What a compaction may cost the clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +37,9 @@ pub struct Limits {
     /// How long it goes on catching up, and waiting for reads to end, before it gives up. At least four times as long as
     /// the first pass took.
     pub wait_max: Duration,
+    /// It gives up when the write-ahead log, which no checkpoint empties during a pass, exceeds this. By default the size
+    /// of the database, and at least 1 GiB.
+    pub wal_bytes_max: Option<u64>,
 }
 
 impl Default for Limits {
@@ -42,6 +47,7 @@ impl Default for Limits {
         Self {
             pause_max: Duration::from_secs(1),
             wait_max: Duration::from_secs(60),
+            wal_bytes_max: None,
         }
     }
 }
@@ -56,6 +62,7 @@ pub(super) fn run(engine: &Engine, limits: Limits, reporter: &Reporter<'_>) -> R
     let mut run = Run {
         engine,
         limits,
+        wal_bytes_max: (limits.wal_bytes_max).unwrap_or(usage.bytes.max(WAL_BYTES_ALLOWED)),
         reporter,
         tracker: shared
             .store
@@ -141,6 +148,7 @@ impl Reporter<'_> {
 struct Run<'a> {
     engine: &'a Engine,
     limits: Limits,
+    wal_bytes_max: u64,
     reporter: &'a Reporter<'a>,
     tracker: Tracker,
     header: Header,
@@ -181,7 +189,10 @@ impl Run<'_> {
         let (mut view, written) = self.begin_view(reader, &pause)?;
         reporter.resume(pause);
         let verifying = || reporter.begin(Step::Verifying, usage.used_bytes());
-        let image = self.pass(&mut view, &written, &mut None, verifying)?;
+        let image = match self.pass(&mut view, &written, &mut None, verifying) {
+            Ok(image) => image,
+            Err(error) => return Err(self.abandon(view, None, error)),
+        };
         self.end_view(view)?;
         reporter.begin(Step::Checking, image.bytes());
         image.check(&mut |bytes| reporter.reach(bytes))
@@ -204,7 +215,10 @@ impl Run<'_> {
             reporter.resume(pause);
         }
         let begun = Instant::now();
-        let image = self.pass(&mut view, &written, &mut pause, || ())?;
+        let image = match self.pass(&mut view, &written, &mut pause, || ()) {
+            Ok(image) => image,
+            Err(error) => return Err(self.abandon(view, pause, error)),
+        };
         let (took, pages) = (begun.elapsed(), written.len());
         tracing::debug!(?took, pages, span = self.pace.span(), "compaction pass");
         self.pace.note_pass(took, pages);
@@ -254,6 +268,17 @@ impl Run<'_> {
         backlog::checkpoint(self.engine, view, sizes, self.reporter)
     }
 
+    /// A pass that has given up leaves no long log either, whose checkpoint would be one long pause.
+    fn abandon(&self, view: ReadView<'_>, pause: Option<Pause<'_>>, error: Error) -> Error {
+        if let Some(pause) = pause {
+            self.reporter.resume(pause);
+        }
+        if matches!(error, Error::Refused { .. }) {
+            self.end_view(view).ok();
+        }
+        error
+    }
+
     /// Ends the pause, if there is one, when its time is up.
     fn pass(
         &mut self,
@@ -272,6 +297,7 @@ impl Run<'_> {
             usable_bytes: self.header.usable_bytes(),
             on_page: &mut || {
                 reporter.resume_after(pause, self.pace.hold_max());
+                check_wal(reporter.shared, self.wal_bytes_max)?;
                 reporter.reach(reporter.bytes.get() + page_bytes)
             },
         };
@@ -326,6 +352,17 @@ impl Run<'_> {
 
 pub(super) fn refused(message: String) -> Error {
     Error::refused("compaction", message)
+}
+
+fn check_wal(shared: &Shared, bytes_max: u64) -> Result<()> {
+    match shared.wal_bytes() <= bytes_max {
+        true => Ok(()),
+        false => Err(refused(format!(
+            "the write-ahead log grew beyond {} MiB while the database was copied; try again under less load, or raise \
+             --max-wal",
+            bytes_max >> 20
+        ))),
+    }
 }
 
 fn read_header(shared: &Shared, reader: &mut Connection) -> Result<Header> {
