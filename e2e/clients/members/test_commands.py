@@ -114,6 +114,15 @@ class Failover(Commands):
             cluster.write("INSERT OR IGNORE INTO t VALUES (1)")
             self.says(others[0], "members", 0, f"{old.name}, n4")
 
+    def test_the_last_voter_names_those_that_are_down(self):
+        with Cluster(3, *SETTINGS) as cluster:
+            n1, n2, n3 = cluster.nodes.values()
+            n2.kill()
+            n3.kill()
+            for command, code in [("members", 0), ("status", 1)]:
+                self.says(n1, command, code, "no quorum")
+                self.says(n1, command, code, "n2, n3")
+
     def test_a_never_primary_voter_is_not_elected(self):
         with Cluster(3, *SETTINGS) as cluster:
             n1, n2, n3 = cluster.nodes.values()
