@@ -55,7 +55,8 @@ pub use reads::{Reads, table_exists};
 use remembered::Remembered;
 pub(crate) use spared::{at_disk, sparing};
 use statements::{
-    StatementCache, bind_all, describe_parameters, first_word, lacks_undo, step_to_end,
+    StatementCache, bind_all, describe_parameters, drop_journal, first_word, lacks_undo,
+    step_to_end,
 };
 pub(crate) use supervised::Interval;
 pub(crate) use translate::real_as_text;
@@ -81,6 +82,8 @@ pub struct Connection {
     /// See [`Self::take_half_written`].
     is_half_written: bool,
     ignores_violations: bool,
+    /// See [`Self::without_journal`].
+    skips_journal: bool,
 }
 
 /// The row under the cursor.
@@ -177,6 +180,7 @@ impl Database {
             kept_rows: false,
             is_half_written: false,
             ignores_violations: false,
+            skips_journal: false,
         })
     }
 }
@@ -229,6 +233,13 @@ impl Connection {
         each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
     ) -> Result<i64> {
         let mut statement = self.take_statement(sql)?;
+        let begins_with = |word| first_word(sql).eq_ignore_ascii_case(word);
+        if self.skips_journal && (begins_with("CREATE") || begins_with("ALTER")) {
+            drop_journal(&statement);
+            let outcome = self.drive(&mut statement, params, each);
+            self.is_half_written |= outcome.is_err();
+            return outcome;
+        }
         let outcome = self.drive(&mut statement, params, each);
         if outcome.is_ok() {
             self.cache.put(sql, statement);

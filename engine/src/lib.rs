@@ -20,6 +20,7 @@
 //! | `schema`, `ddl`, `defaults`, `renewal` | tables, triggers, and their names and texts as they were declared |
 //! | `checks` | digests for consistency checks, and integrity checks |
 //! | `snapshot`, `sqlite_file`, `progress` | snapshots, import and restore of whole databases |
+//! | `bulk` | schema statements that write more than fits into memory |
 //! | `compaction` | returning the space of deleted data while the node serves |
 //! | `store`, `gate`, `disk` | a data directory, its files, and the one factory of connections |
 //! | `adapter` | the embedded engine; nothing else names its types |
@@ -28,6 +29,7 @@
 pub mod activity;
 pub mod adapter;
 pub mod batch;
+mod bulk;
 pub mod change;
 pub mod checks;
 pub mod clock;

@@ -2,11 +2,15 @@
 //!
 //! Pages that do not fit into the cache go to the write-ahead log before the transaction ends. But
 //! the engine's COMMIT reads all of them back at once and writes them again, and so needs twice
-//! their size of memory. What this node has not got must be refused before.
+//! their size of memory. What this node has not got must be refused before, or left out of the COMMIT.
+
+use std::sync::Arc;
+
+use turso_core as tc;
 
 use super::translate::contain;
 use super::{Connection, Watermark};
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 impl Connection {
     /// Size of a page.
@@ -29,12 +33,71 @@ impl Connection {
         }
     }
 
+    /// Size of the database as this connection sees it.
+    pub(crate) fn database_bytes(&mut self) -> Result<u64> {
+        let pages = self.query_integer("PRAGMA page_count", &[])?;
+        Ok(pages.unwrap_or(0).unsigned_abs() * self.page_bytes())
+    }
+
+    /// Bytes that the open transaction has written to the log. A page may be among them more than once.
+    pub(crate) fn spilled_bytes(&mut self, begun: Watermark) -> Result<u64> {
+        let frames = self.watermark()?.max_frame.saturating_sub(begun.max_frame);
+        Ok(frames * self.page_bytes())
+    }
+
+    /// Has COMMIT write only the changed pages that are in the cache. The others are in the log already, and its
+    /// commit frame covers them, as in SQLite. No statement may be running. After an error, roll back.
+    pub fn commit_only_cached_pages(&mut self) -> Result<()> {
+        let pages = self.database_bytes()? / self.page_bytes();
+        let pager = self.inner.get_pager();
+        let listed = contain(|| {
+            let mut changed = Vec::new();
+            for number in 1..=usize::try_from(pages).unwrap_or(usize::MAX) {
+                // The first page is never evicted, and makes sure that there is a commit frame.
+                let page = pager.cache_get(number)?;
+                let page = page.filter(|page| page.is_dirty() || number == 1);
+                changed.extend(page.map(|page| (number, page.get().buffer().cloned())));
+            }
+            let is_whole = changed.first().is_some_and(|(number, _)| *number == 1)
+                && changed.iter().all(|(_, content)| content.is_some());
+            if !is_whole {
+                return Ok(false);
+            }
+            // This is the only way to empty the engine's list of changed pages.
+            pager.clear_page_cache(true);
+            for (number, content) in changed {
+                let page = Arc::new(tc::Page::new(number as i64));
+                content.into_iter().for_each(|c| page.get().set_buffer(c));
+                pager.upsert_page_in_cache(number, page.clone(), false)?;
+                pager.add_dirty(&page)?;
+            }
+            Ok(true)
+        });
+        match listed.map_err(|error| self.note(error))? {
+            true => Ok(()),
+            false => Err(Error::Io("a changed page is not in the cache".into())),
+        }
+    }
+
+    /// Runs `work`, whose CREATE and ALTER statements keep no statement journal: the engine holds that in memory, with
+    /// a copy of each page that is changed. When one of them fails, see [`Self::take_half_written`].
+    pub(crate) fn without_journal<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        self.skip_journal(true);
+        let done = work(self);
+        self.skip_journal(false);
+        done
+    }
+
+    /// The same for a caller that cannot lend the connection.
+    pub(crate) fn skip_journal(&mut self, skips: bool) {
+        self.skips_journal = skips;
+    }
+
     /// Bytes of the pages that the open transaction has moved out of the cache, if they are more
     /// than `bytes_max`. `begun` is the watermark at its beginning.
     pub fn spilled_over(&mut self, begun: Watermark, bytes_max: u64) -> Result<Option<u64>> {
         let page_bytes = self.page_bytes();
-        let frames = self.watermark()?.max_frame.saturating_sub(begun.max_frame);
-        if frames * page_bytes <= bytes_max {
+        if self.spilled_bytes(begun)? <= bytes_max {
             return Ok(None);
         }
         // A page may have gone there more than once; to count them means to read the log.

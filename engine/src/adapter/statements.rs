@@ -137,6 +137,12 @@ pub(super) fn lacks_undo(statement: &tc::Statement) -> bool {
     !program.is_readonly() && !journal.load(std::sync::atomic::Ordering::Relaxed)
 }
 
+/// Has a statement run without a statement journal.
+pub(super) fn drop_journal(statement: &tc::Statement) {
+    let journal = &statement.get_program().needs_stmt_subtransactions;
+    journal.store(false, std::sync::atomic::Ordering::Relaxed);
+}
+
 pub(super) fn describe_parameters(statement: &tc::Statement) -> Vec<Option<String>> {
     let parameters = statement.parameters();
     (1..=statement.parameters_count())

@@ -11,6 +11,7 @@ use crate::adapter::{Connection, Database};
 use crate::batch::BatchReader;
 use crate::batch::cache_budget::{CacheBudget, Need};
 use crate::batch::spool::Spool;
+use crate::bulk;
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::tail;
@@ -50,7 +51,7 @@ impl Applier {
     /// Begins to follow: whatever trigger is awake in this copy is put to sleep first.
     pub fn open(store: &Store) -> Result<Self> {
         let mut connection = store.applying()?;
-        in_transaction(&mut connection, (u64::MAX, 0), |connection| {
+        in_transaction(&mut connection, Seq::ZERO, (u64::MAX, 0), |connection| {
             triggers::put_to_sleep(connection)?;
             Ok(())
         })?;
@@ -169,6 +170,7 @@ impl Applier {
             Some(_) => work(&mut self.connection)?,
             None => in_transaction(
                 &mut self.connection,
+                position,
                 (self.bytes_max, self.cache_budget.bytes()),
                 work,
             )?,
@@ -205,7 +207,7 @@ pub(crate) fn exchange_tail(
             header.from
         )));
     }
-    let rows = in_transaction(connection, (bytes_max, 0), |connection| {
+    let rows = in_transaction(connection, fork, (bytes_max, 0), |connection| {
         triggers::put_to_sleep(connection)?;
         let head = read_head(connection)?;
         let own = tail::read(connection, fork, head)?;
@@ -233,6 +235,7 @@ pub(crate) fn exchange_tail(
 /// Runs `work` in a transaction; rolls back when it fails, or has changed too much. This much of it fits in memory.
 fn in_transaction<T>(
     connection: &mut Connection,
+    from: Seq,
     (bytes_max, cache_budget): (u64, u64),
     work: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
@@ -240,9 +243,8 @@ fn in_transaction<T>(
         let begun = connection.watermark()?;
         let done = work(connection)?;
         check_open(connection)?;
-        if let Some(bytes) =
-            connection.spilled_over(begun, bytes_max.saturating_sub(cache_budget))?
-        {
+        let left = bytes_max.saturating_sub(cache_budget);
+        if let Some(bytes) = bulk::fit_commit(connection, (begun, from), left)? {
             return Err(Error::SnapshotRequired(format!(
                 "a batch changes {} MiB, more than the {} MiB that this node has memory for",
                 (bytes + cache_budget) >> 20,

@@ -26,6 +26,7 @@ use turso_parser::lexer::Lexer;
 use turso_parser::token::TokenType;
 
 use crate::adapter::{Connection, Watermark};
+use crate::bulk;
 use crate::change::Seq;
 use crate::ddl::{self, DdlEffect};
 use crate::error::{Error, Result};
@@ -83,7 +84,7 @@ impl Ledger {
 
     /// An error if the transaction has changed more than a COMMIT has memory for.
     pub fn check_size(&self, connection: &mut Connection, bytes_max: u64) -> Result<()> {
-        match connection.spilled_over(self.begun, bytes_max)? {
+        match bulk::fit_commit(connection, (self.begun, self.before), bytes_max)? {
             None => Ok(()),
             Some(bytes) => Err(Error::TooLarge(format!(
                 "the transaction changes {} MiB, more than the {} MiB that this node has memory for; nothing was \

@@ -22,6 +22,7 @@ use std::time::Instant;
 
 use crate::activity::Phase;
 use crate::adapter::Connection;
+use crate::bulk;
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::logged::Ledger;
@@ -285,7 +286,7 @@ impl Attempt<'_> {
         if self.careful && !alone && self.connection.execute(SAVEPOINT, &[]).is_err() {
             return Next::Unclear;
         }
-        let outcome = passing::run(self.shared, self.connection, ledger, job, limits);
+        let outcome = self.run_statement(ledger, job, limits, alone);
         cancel.note(Phase::Committing);
         if self.connection.is_broken() || self.connection.is_autocommit() {
             let error = outcome.err().unwrap_or_else(|| Error::TransactionGone {
@@ -316,6 +317,22 @@ impl Attempt<'_> {
         }
         self.outcomes.push(outcome);
         Next::GoOn
+    }
+
+    fn run_statement(
+        &mut self,
+        ledger: &mut Ledger,
+        job: &WriteJob,
+        limits: RunLimits,
+        alone: bool,
+    ) -> Outcome {
+        let (shared, sql) = (self.shared, job.statement.sql());
+        let mut run = |c: &mut Connection| passing::run(shared, c, ledger, job, limits);
+        let bytes_max = shared.options.transaction_bytes_max;
+        match alone && is_ddl(job) && bulk::is_bulk(self.connection, sql, bytes_max)? {
+            true => self.connection.without_journal(run),
+            false => run(self.connection),
+        }
     }
 
     /// A write with a key leaves all of itself and its record, or nothing.

@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 
 use crate::activity::{Phase, WriteLockHold};
 use crate::adapter::{Connection, Description, table_exists};
+use crate::bulk;
 use crate::change::Seq;
 use crate::ddl::fold;
 use crate::error::{Error, Result};
@@ -485,9 +486,13 @@ impl<'a> Transaction<'a> {
         }
         let kind = &statement.inspected.kind;
         self.state.changed_schema |= matches!(kind, Kind::Ddl(_));
+        let bytes_max = self.shared.options.transaction_bytes_max;
         let outcome = match kind {
             Kind::Write(info) if !info.returning && !info.sets_off_more => {
                 self.write_plain(statement, limits)
+            }
+            Kind::Ddl(_) if bulk::is_bulk(&mut self.connection, statement.sql(), bytes_max)? => {
+                self.write_bulk(statement, limits)
             }
             // A RETURNING that is cut short, or a schema statement that fails half-way, must
             // leave nothing behind.
@@ -533,6 +538,18 @@ impl<'a> Transaction<'a> {
             return run(&mut self.connection);
         }
         self.state.rebuild.without_checks(&mut self.connection, run)
+    }
+
+    /// Nothing can undo it alone, so a failure after its first change ends the transaction.
+    fn write_bulk(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {
+        let before = self.connection.schema_version()?;
+        self.connection.skip_journal(true);
+        let outcome = self.write_plain(statement, limits);
+        self.connection.skip_journal(false);
+        if outcome.is_err() && self.stands() && self.connection.schema_version()? != before {
+            self.connection.execute("ROLLBACK", &[])?;
+        }
+        outcome
     }
 
     fn write_guarded(&mut self, statement: &Statement, limits: RunLimits) -> Result<Reply> {

@@ -7,10 +7,11 @@ use tidegate_engine::statement_gate::{Limits, SchemaFacts, inspect, set_query_re
 
 use crate::bed::{Bed, rows, run_all};
 
-const SCHEMA: [&str; 9] = [
+const SCHEMA: [&str; 10] = [
     "CREATE TABLE ship(id INTEGER PRIMARY KEY, name TEXT COLLATE NOCASE, built TEXT NOT NULL, tons INT)",
     "CREATE TABLE cargo(id INTEGER PRIMARY KEY, ship INT NOT NULL, port INT, weight INT)",
     "CREATE TABLE berth(port INT, quay INT, ship INT, PRIMARY KEY (port, quay))",
+    "CREATE TABLE crew(id INTEGER PRIMARY KEY, rank, state, name, UNIQUE (rank, state, name))",
     "CREATE INDEX ship_name ON ship(name)",
     "CREATE INDEX ship_built ON ship(built)",
     "CREATE INDEX cargo_ship ON cargo(ship)",
@@ -81,6 +82,14 @@ fn a_list_of_row_values_uses_no_index() {
     gains(
         "SELECT ship FROM berth WHERE (port, quay) IN (VALUES (1, 2), (3, 4))",
         "(port=?",
+    );
+}
+
+#[test]
+fn two_equalities_on_an_index_are_preferred_to_a_list_of_row_ids() {
+    gains(
+        "SELECT * FROM crew WHERE id IN (5, 6, 7) AND rank = 'mate' AND state = ?",
+        "(rowid=?)",
     );
 }
 

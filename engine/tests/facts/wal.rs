@@ -182,6 +182,30 @@ fn a_commit_logs_again_what_did_not_fit_into_the_cache() {
     assert!(before > WRITTEN / 2 && bed.wal_len() > before + WRITTEN);
 }
 
+/// Fact 75a.
+#[test]
+fn a_commit_frame_covers_the_pages_that_left_the_cache_before() {
+    let bed = Bed::new();
+    let mut c = bed.capturing();
+    let rows = "INSERT INTO t SELECT printf('%01000d', value) FROM generate_series(1, 10000)";
+    run_all(
+        &mut c,
+        &[
+            "PRAGMA cache_size = -1000",
+            "CREATE TABLE t(v)",
+            "BEGIN",
+            rows,
+        ],
+    );
+    c.commit_only_cached_pages().expect("they are listed");
+    let before = bed.wal_len();
+    run(&mut c, "COMMIT");
+    assert!(before > 8_000_000 && bed.wal_len() < before + 2_000_000);
+    let sum = "SELECT sum(CAST(v AS INTEGER)) FROM t";
+    let sum = bed.capturing().query_integer(sum, &[]);
+    assert_eq!(sum.expect("it is read"), Some(50_005_000));
+}
+
 /// Fact 54.
 #[test]
 fn pages_read_at_a_watermark_are_a_consistent_file_beside_a_writer() {

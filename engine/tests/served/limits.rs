@@ -234,6 +234,40 @@ async fn a_transaction_too_large_for_the_memory_is_undone_and_its_neighbours_are
 }
 
 #[tokio::test]
+async fn a_schema_change_may_be_larger_than_a_transaction() {
+    let node = Node::start_with(|options| options.transaction_bytes_max = 2 << 20);
+    let mut session = node.session();
+    ok(&mut session, "CREATE TABLE t(a, b, c)").await;
+    for _ in 0..24 {
+        let rows =
+            "INSERT INTO t SELECT hex(randomblob(350)), value, 7 FROM generate_series(1, 1000)";
+        ok(&mut session, rows).await;
+    }
+    let indexed = "SELECT count(*) FROM t INDEXED BY i WHERE a > ''";
+    ok(&mut session, "CREATE INDEX i ON t(a)").await;
+    assert_eq!(integer(&mut session, indexed).await, 24_000);
+
+    // Errors that are found before the first change leave the transaction open.
+    ok(&mut session, "BEGIN").await;
+    ok(&mut session, "INSERT INTO t VALUES ('x', 0, 7)").await;
+    for wrong in [
+        "ALTER TABLE t DROP COLUMN a",
+        "CREATE UNIQUE INDEX u ON t(b)",
+    ] {
+        assert!(run(&mut session, wrong).await.is_err(), "{wrong}");
+    }
+    ok(&mut session, "ALTER TABLE t DROP COLUMN b").await;
+    ok(&mut session, "COMMIT").await;
+    assert_eq!(integer(&mut session, indexed).await, 24_001);
+
+    ok(&mut session, "BEGIN").await;
+    ok(&mut session, "ALTER TABLE t DROP COLUMN c").await;
+    ok(&mut session, "ROLLBACK").await;
+    let sum = integer(&mut session, "SELECT sum(c) FROM t").await;
+    assert_eq!(sum, 7 * 24_001);
+}
+
+#[tokio::test]
 async fn what_is_refused_is_counted_by_its_reason() {
     let node = Node::start();
     let mut session = node.session();

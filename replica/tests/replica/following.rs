@@ -269,6 +269,23 @@ async fn a_replica_feeds_another() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_replica_applies_a_schema_change_that_is_larger_than_its_memory() {
+    let dir = tempfile::tempdir().unwrap();
+    let primary = Primary::start(&dir.path().join("n1")).await;
+    let rows = "INSERT INTO t SELECT hex(randomblob(350)), value FROM generate_series(1, 24000)";
+    primary.run(&["CREATE TABLE t (a, b)", rows]).await;
+    let replica = Replica::with_transaction_limit(4 << 20, &dir.path().join("n2"), &primary.url());
+    assert_eq!(replica.until_level(&primary).await.snapshots, 1);
+    for change in ["CREATE INDEX i ON t (a)", "ALTER TABLE t DROP COLUMN b"] {
+        primary.run(&[change]).await;
+        assert_eq!(replica.until_level(&primary).await.snapshots, 1, "{change}");
+    }
+    assert_equal(&primary, &replica);
+    replica.stop().await;
+    primary.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_batch_too_large_for_the_memory_of_a_replica_is_replaced_by_a_snapshot() {
     let dir = tempfile::tempdir().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;

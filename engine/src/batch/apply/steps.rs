@@ -160,7 +160,9 @@ impl<'c> Apply<'c> {
             if let LogItem::Ddl(ddl) = item {
                 let statement = parse_one(&ddl.sql)?;
                 let change = Change::before(self.connection, &ddl.sql, &statement)?;
-                rows::run(self.connection, &ddl.sql, std::iter::empty())?;
+                // Any error rolls the whole batch back.
+                self.connection
+                    .without_journal(|c| rows::run(c, &ddl.sql, std::iter::empty()))?;
                 change.note(self.connection)?;
             }
         }

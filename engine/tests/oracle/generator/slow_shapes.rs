@@ -22,7 +22,8 @@ impl Generator {
     pub(super) fn slow_shape(&mut self) -> String {
         match self.rng.below(100) {
             0..20 => self.membership(),
-            20..50 => self.over_subquery(),
+            20..46 => self.over_subquery(),
+            46..50 => self.listed_row_ids(),
             50..58 => self.union_page(),
             58..62 => self.extremes(),
             62..72 => self.keyset(),
@@ -121,6 +122,17 @@ impl Generator {
             ),
             _ => format!("SELECT * FROM {table} WHERE {test}"),
         }
+    }
+
+    fn listed_row_ids(&mut self) -> String {
+        let (table, fields) = self.any_table();
+        let (a, b) = (self.rng.pick(&fields), self.rng.pick(&fields));
+        let (x, y) = (self.comparand(a.kind), self.comparand(b.kind));
+        let (key, last) = (&fields[0].text, self.comparand(fields[0].kind));
+        format!(
+            "SELECT * FROM {table} WHERE {} = {x} AND {key} IN (1, 2, '3', 4.0, 5, 6, {last}) AND ({y} = {})",
+            a.text, b.text
+        )
     }
 
     /// A subquery or WITH table, joined and filtered. Half of the statements leave the tables' names out.

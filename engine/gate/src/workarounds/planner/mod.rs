@@ -12,6 +12,7 @@
 //! | [`keyset`] | scans for `(a, b) < (?, ?)` | a bound on `a` too |
 //! | [`pages`] | sorts all rows unless an index gives the whole order | a bound on the first term |
 //! | [`prefixes`] | scans for `LIKE 'a%'` | a range too |
+//! | [`row_ids`] | prefers two equalities on an index to a list of row ids | `IS TRUE` behind them |
 //! | [`joins`] | joins towards an indexed range, and groups a whole table for a subquery | CROSS JOIN, and `+` |
 //!
 //! [`before`] gives statements that mean the same in SQLite, and the workarounds for wrong results run on them. [`after`]
@@ -29,6 +30,7 @@ mod names_used;
 mod pages;
 mod prefixes;
 mod pushdown;
+mod row_ids;
 mod signs;
 mod terms;
 mod unions;
@@ -236,6 +238,7 @@ impl<'f> InScope<'f> for Pass<'f> {
     fn finish(&mut self, core: &mut OneSelect, order_by: &mut [SortedColumn]) -> Result<()> {
         if self.budget > 0 {
             let (scope, limit) = (&mut self.scope, self.limits.last().and_then(Option::as_ref));
+            self.changed |= row_ids::apply(core, scope);
             self.changed |= keyset::apply(core, scope)?;
             self.changed |= prefixes::apply(core, order_by, scope)?;
             self.changed |= pages::apply(core, order_by, limit, scope)?;

@@ -3,6 +3,7 @@
 use turso_parser::ast::*;
 
 use super::membership::LONG_LIST;
+use super::terms::unbracketed;
 use crate::workarounds::forms::{is_extreme, pair};
 
 /// Whether a sign was seen.
@@ -26,6 +27,7 @@ impl Signs {
                 ..
             } => true,
             Expr::InList { rhs, .. } => rhs.len() >= LONG_LIST,
+            Expr::Binary(left, Operator::And, right) => is_list(left) || is_list(right),
             Expr::Binary(left, operator, _) => *operator == Operator::Or || pair(left).is_some(),
             Expr::FunctionCall { name, args, .. } => is_extreme(name, args.len()),
             _ => false,
@@ -41,4 +43,8 @@ impl Signs {
     pub fn view(&mut self) {
         self.seen = true;
     }
+}
+
+fn is_list(expr: &Expr) -> bool {
+    matches!(unbracketed(expr), Expr::InList { not: false, .. })
 }
