@@ -12,59 +12,49 @@ pub(super) struct Indexed {
     indexes: Vec<Vec<String>>,
 }
 
-impl SchemaFacts {
-    /// Follows a schema statement. An altered table is forgotten until the schema is read again.
-    pub(super) fn note_indexes(&mut self, statement: &Stmt) {
-        match statement {
-            Stmt::CreateTable {
-                tbl_name,
-                body:
-                    CreateTableBody::ColumnsAndConstraints {
-                        columns,
-                        constraints,
-                        ..
-                    },
-                ..
-            } if self.table(tbl_name.name.as_str()).is_none() => {
-                let table = self.indexed.entry(key(tbl_name.name.as_str())).or_default();
-                for column in columns {
-                    let name = key(column.col_name.as_str());
-                    for constraint in &column.constraints {
-                        match constraint.constraint {
-                            ColumnConstraint::NotNull {
-                                nullable: false, ..
-                            } => table.not_null.push(name.clone()),
-                            ColumnConstraint::PrimaryKey { .. } | ColumnConstraint::Unique(_) => {
-                                table.indexes.push(vec![name.clone()]);
-                            }
-                            _ => {}
-                        }
+impl Indexed {
+    /// By the constraints of a CREATE TABLE.
+    pub(super) fn of(body: &CreateTableBody) -> Self {
+        let mut table = Self::default();
+        let CreateTableBody::ColumnsAndConstraints {
+            columns,
+            constraints,
+            ..
+        } = body
+        else {
+            return table;
+        };
+        for column in columns {
+            let name = key(column.col_name.as_str());
+            for constraint in &column.constraints {
+                match constraint.constraint {
+                    ColumnConstraint::NotNull {
+                        nullable: false, ..
+                    } => table.not_null.push(name.clone()),
+                    ColumnConstraint::PrimaryKey { .. } | ColumnConstraint::Unique(_) => {
+                        table.add_index(vec![name.clone()]);
                     }
-                }
-                for constraint in constraints {
-                    if let TableConstraint::PrimaryKey { columns, .. }
-                    | TableConstraint::Unique { columns, .. } = &constraint.constraint
-                    {
-                        table.indexes.push(leading(columns));
-                    }
+                    _ => {}
                 }
             }
-            Stmt::CreateIndex {
-                tbl_name,
-                columns,
-                where_clause: None,
-                ..
-            } => {
-                let table = self.indexed.entry(key(tbl_name.as_str())).or_default();
-                table.indexes.push(leading(columns));
-            }
-            Stmt::DropTable { tbl_name: name, .. } | Stmt::AlterTable(AlterTable { name, .. }) => {
-                self.indexed.remove(&key(name.name.as_str()));
-            }
-            _ => {}
         }
+        for constraint in constraints {
+            if let TableConstraint::PrimaryKey { columns, .. }
+            | TableConstraint::Unique { columns, .. } = &constraint.constraint
+            {
+                table.add_index(leading(columns));
+            }
+        }
+        table
     }
 
+    /// One more index that holds all rows, by its [`leading`] columns.
+    pub(super) fn add_index(&mut self, columns: Vec<String>) {
+        self.indexes.push(columns);
+    }
+}
+
+impl SchemaFacts {
     /// True when an index, or the table itself, is ordered by these columns first.
     pub(super) fn is_ordered_by(&self, table: &str, columns: &[&str]) -> bool {
         let is_row_id = |name: &&str| self.table(table).is_some_and(|table| table.is_row_id(name));
@@ -92,7 +82,8 @@ impl SchemaFacts {
     }
 }
 
-fn leading(columns: &[SortedColumn]) -> Vec<String> {
+/// The folded names of the columns before the first expression.
+pub(super) fn leading(columns: &[SortedColumn]) -> Vec<String> {
     let name = |column: &SortedColumn| match column.expr.as_ref() {
         Expr::Id(name) | Expr::Name(name) => Some(key(name.as_str())),
         _ => None,

@@ -38,6 +38,7 @@ mod classify;
 mod constraints;
 mod copies;
 mod ddl;
+mod definitions;
 mod evictions;
 mod facts_of;
 mod foreign_keys;

@@ -15,6 +15,25 @@ use crate::names;
 
 const REPLACE_IN_TRIGGERS: &str = "updates under REPLACE in triggers";
 
+/// What a schema statement uses that version 0.1.0 lacks.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Form {
+    feature: Option<&'static str>,
+    /// It is a kind of table or trigger.
+    is_of_tables: bool,
+}
+
+impl Form {
+    /// Of the statement as it is stored.
+    pub(super) fn of(statement: &Stmt) -> Self {
+        let of_tables = of_tables(statement);
+        Self {
+            feature: of_tables.or_else(|| new_form(statement)),
+            is_of_tables: of_tables.is_some(),
+        }
+    }
+}
+
 /// The feature that a schema statement uses, as it is stored, if version 0.1.0 lacks it.
 fn new_form(statement: &Stmt) -> Option<&'static str> {
     match statement {
@@ -94,9 +113,7 @@ impl SchemaFacts {
 
     /// The same for the schema as it would be after a statement.
     pub fn new_form_after(&self, statement: &Stmt) -> Option<&'static str> {
-        let known = self
-            .new_form
-            .or_else(|| of_tables(statement).or(new_form(statement)));
+        let known = self.new_form.or_else(|| Form::of(statement).feature);
         let may_link_triggers =
             matches!(statement, Stmt::CreateTrigger { .. } | Stmt::AlterTable(_));
         if known.is_some() || !may_link_triggers || self.triggers.is_empty() {
@@ -117,9 +134,8 @@ impl SchemaFacts {
     }
 
     /// Called for each statement that is applied to these facts.
-    pub(super) fn note_form(&mut self, statement: &Stmt) {
-        let of_tables = of_tables(statement);
-        self.has_table_features |= of_tables.is_some();
-        self.new_form = self.new_form.or(of_tables).or_else(|| new_form(statement));
+    pub(super) fn note_form(&mut self, form: Form) {
+        self.has_table_features |= form.is_of_tables;
+        self.new_form = self.new_form.or(form.feature);
     }
 }

@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use turso_parser::ast::*;
 
-use super::facts_of::{add_column, inputs, table_facts, trigger_facts};
+use super::definitions::{Definition, Definitions};
+use super::facts_of::{add_column, trigger_facts};
+use super::new_forms::Form;
 use super::parsing::parse;
 use super::place::Place;
-use super::schema_facts::{IndexFacts, Objection, SchemaFacts, key};
+use super::schema_facts::{Objection, SchemaFacts, key};
 use super::schema_source::SchemaSource;
 use super::view_facts::{VIEW_DEPTH_MAX, ViewDefinition, ViewFacts, ViewSigns, ViewSize};
 use super::weights::weight_of;
@@ -20,24 +22,49 @@ impl SchemaFacts {
     /// Reads the schema through a connection. What would not replicate, or cannot be read,
     /// becomes an objection; reading does not fail over it.
     pub fn read(connection: &mut impl SchemaSource) -> Result<Self> {
+        Self::default().read_again(connection)
+    }
+
+    /// The same, but parses only the tables and indexes whose texts these facts were not read from.
+    pub fn read_again(&self, connection: &mut impl SchemaSource) -> Result<Self> {
         let mut schema = connection.stored_schema()?;
-        let mut facts = Self::from_texts(schema.texts);
+        let mut facts = Self::from_texts_with(schema.texts, &self.definitions);
         facts.version = schema.version;
         for (stored, table) in &mut facts.tables {
             let declared = schema.declared_tables.remove(stored);
-            table.name = declared.unwrap_or_else(|| stored.clone());
+            let name = declared.as_ref().unwrap_or(stored);
+            if table.name != *name {
+                Arc::make_mut(table).name.clone_from(name);
+            }
         }
         Ok(facts)
     }
 
     /// From the texts of the schema table, in its order.
     pub fn from_texts(texts: impl IntoIterator<Item = (String, String)>) -> Self {
+        Self::from_texts_with(texts, &Definitions::new())
+    }
+
+    fn from_texts_with(
+        texts: impl IntoIterator<Item = (String, String)>,
+        known: &Definitions,
+    ) -> Self {
         let mut facts = Self::default();
+        let mut definitions = Definitions::with_capacity(known.len() + 1);
         for (name, sql) in texts {
-            if let Err(error) = facts.add_stored(&name, &sql) {
-                facts.object(&name, &error);
+            let added = match known.get(&sql) {
+                Some(definition) => {
+                    facts.define(definition);
+                    Ok(Some(definition.clone()))
+                }
+                None => facts.add_stored(&name, &sql),
+            };
+            match added {
+                Ok(definition) => definitions.extend(definition.map(|it| (sql, it))),
+                Err(error) => facts.object(&name, &error),
             }
         }
+        facts.definitions = Arc::new(definitions);
         for (table, error) in generated::unsupported_keys(&facts) {
             facts.object(&table, &error);
         }
@@ -49,16 +76,13 @@ impl SchemaFacts {
     /// The schema as it would be after this statement. Names that do not exist are passed
     /// over: whether the statement succeeds is the engine's to say.
     pub(super) fn apply(&mut self, statement: &Stmt) {
-        self.note_form(statement);
-        self.note_search(statement);
         self.parents_of_mixed_keys.take();
-        self.note_indexes(statement);
+        if let Some(definition) = Definition::of(statement) {
+            return self.define(&definition);
+        }
+        self.note_form(Form::of(statement));
+        self.note_search(statement);
         match statement {
-            Stmt::CreateTable { tbl_name, body, .. } => {
-                let table = table_facts(tbl_name.name.as_str(), body);
-                self.has_irregular_keys |= table.has_irregular_key();
-                self.tables.entry(key(&table.name)).or_insert(table);
-            }
             Stmt::CreateView {
                 view_name,
                 select,
@@ -75,28 +99,6 @@ impl SchemaFacts {
                     self.triggers.entry(name).or_insert(trigger);
                 }
             }
-            Stmt::CreateIndex {
-                idx_name,
-                tbl_name,
-                columns,
-                unique,
-                where_clause,
-                ..
-            } => {
-                let read = columns.iter().map(|c| &c.expr).chain(where_clause);
-                let read = read.filter(|_| *unique);
-                let is_column =
-                    |column: &SortedColumn| matches!(*column.expr, Expr::Id(_) | Expr::Name(_));
-                let index = IndexFacts {
-                    table: tbl_name.as_str().to_owned(),
-                    has_expression: !columns.iter().all(is_column),
-                    unique_inputs: read.flat_map(|expr| inputs(expr)).collect(),
-                    vector: where_clause.as_deref().and_then(vectors::stored),
-                };
-                self.has_vector_indexes |= index.vector.is_some();
-                let name = key(idx_name.name.as_str());
-                self.indexes.entry(name).or_insert(index);
-            }
             Stmt::DropTable { tbl_name, .. } => self.drop_table(tbl_name.name.as_str()),
             Stmt::DropView { view_name, .. } => {
                 self.views.remove(&key(view_name.name.as_str()));
@@ -112,18 +114,21 @@ impl SchemaFacts {
         }
     }
 
-    fn add_stored(&mut self, name: &str, sql: &str) -> Result<()> {
+    /// Returns the definition of the object, if that can stand in for its text from now on.
+    fn add_stored(&mut self, name: &str, sql: &str) -> Result<Option<Arc<Definition>>> {
         let mut statement = parse(sql)?;
-        vectors::declare(&mut statement, self)?;
-        self.apply(&statement);
-        if names::is_auxiliary(name) || crate::search::has_internal_names(&statement) {
-            return Ok(());
+        let depends_on_table = vectors::declare(&mut statement, self)?;
+        let definition = Definition::of(&statement).map(Arc::new);
+        match &definition {
+            Some(definition) => self.define(definition),
+            None => self.apply(&statement),
         }
-        match ddl::check(&mut statement, self, Place::Stored)? {
-            Some(_) => Ok(()),
+        let is_ours = names::is_auxiliary(name) || crate::search::has_internal_names(&statement);
+        if !is_ours && ddl::check(&mut statement, self, Place::Stored)?.is_none() {
             // A virtual table, a materialised view: never let through, so not in a file.
-            None => Err(classify::refuse(&statement)),
+            return Err(classify::refuse(&statement));
         }
+        Ok(definition.filter(|_| !depends_on_table))
     }
 
     fn object(&mut self, name: &str, error: &Error) {
@@ -145,6 +150,7 @@ impl SchemaFacts {
 
     fn drop_table(&mut self, name: &str) {
         self.tables.remove(&key(name));
+        self.indexed.remove(&key(name));
         self.triggers
             .retain(|_, trigger| !names::same(&trigger.table, name));
         self.indexes
@@ -152,10 +158,11 @@ impl SchemaFacts {
     }
 
     fn alter(&mut self, name: &str, body: &AlterTableBody) {
+        self.indexed.remove(&key(name));
         if let AlterTableBody::RenameTo(new) = body {
             return self.rename_table(name, new.as_str());
         }
-        let Some(table) = self.tables.get_mut(&key(name)) else {
+        let Some(table) = self.tables.get_mut(&key(name)).map(Arc::make_mut) else {
             return;
         };
         match body {
@@ -200,11 +207,15 @@ impl SchemaFacts {
         };
         for index in self.indexes.values_mut() {
             if names::same(&index.table, table) {
-                rename_input(&mut index.unique_inputs);
+                rename_input(&mut Arc::make_mut(index).unique_inputs);
             }
         }
         for known in self.tables.values_mut() {
             let own = names::same(&known.name, table);
+            if !own && !known.refers_to(table) {
+                continue;
+            }
+            let known = Arc::make_mut(known);
             if own {
                 rename(&mut known.primary_key);
                 rename_input(&mut known.unique_inputs);
@@ -237,18 +248,22 @@ impl SchemaFacts {
             }
         };
         if let Some(mut table) = self.tables.remove(&key(old)) {
-            table.name = new.to_owned();
+            Arc::make_mut(&mut table).name = new.to_owned();
             self.tables.insert(key(new), table);
         }
-        let keys = self.tables.values_mut().flat_map(|t| &mut t.foreign_keys);
+        let children = self.tables.values_mut().filter(|t| t.refers_to(old));
+        let keys = children.flat_map(|t| &mut Arc::make_mut(t).foreign_keys);
         keys.for_each(|key| rename(&mut key.parent));
         for trigger in self.triggers.values_mut() {
             rename(&mut trigger.table);
             let commands = trigger.commands.iter_mut();
             commands.for_each(|command| rename(&mut command.table));
         }
-        let indexes = self.indexes.values_mut();
-        indexes.for_each(|index| rename(&mut index.table));
+        for index in self.indexes.values_mut() {
+            if names::same(&index.table, old) {
+                Arc::make_mut(index).table = new.to_owned();
+            }
+        }
         for view in self.views.values_mut() {
             if let Some(reads) = view.weight.reads.remove(&key(old)) {
                 view.weight.reads.insert(key(new), reads);

@@ -7,7 +7,7 @@
 //! script is judged without an engine.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use turso_parser::ast::*;
 
@@ -19,10 +19,10 @@ use crate::names;
 #[derive(Debug, Clone, Default)]
 pub struct SchemaFacts {
     pub(super) version: i64,
-    pub(super) tables: BTreeMap<String, TableFacts>,
+    pub(super) tables: BTreeMap<String, Arc<TableFacts>>,
     pub(super) views: BTreeMap<String, ViewFacts>,
     pub(super) triggers: BTreeMap<String, TriggerFacts>,
-    pub(super) indexes: BTreeMap<String, IndexFacts>,
+    pub(super) indexes: BTreeMap<String, Arc<IndexFacts>>,
     pub(super) objections: Vec<Objection>,
     /// The FTS5 tables.
     pub(super) searches: BTreeMap<String, crate::search::SearchTable>,
@@ -38,8 +38,10 @@ pub struct SchemaFacts {
     pub(super) has_irregular_keys: bool,
     /// See [`SchemaFacts::parents_of_mixed_keys`].
     pub(super) parents_of_mixed_keys: OnceLock<Vec<String>>,
-    /// By the folded name of the table.
-    pub(super) indexed: BTreeMap<String, super::index_facts::Indexed>,
+    /// By the folded name of the table. An altered one is missing until the schema is read again.
+    pub(super) indexed: BTreeMap<String, Arc<super::index_facts::Indexed>>,
+    /// The stored tables and indexes that raised no objection.
+    pub(super) definitions: Arc<super::definitions::Definitions>,
     /// Some index may be a vector index.
     pub(super) has_vector_indexes: bool,
 }
@@ -196,12 +198,12 @@ impl SchemaFacts {
 
     /// A table, whatever the case of its name.
     pub fn table(&self, name: &str) -> Option<&TableFacts> {
-        self.tables.get(&key(name))
+        self.tables.get(&key(name)).map(Arc::as_ref)
     }
 
     /// All tables.
     pub fn tables(&self) -> impl Iterator<Item = &TableFacts> {
-        self.tables.values()
+        self.tables.values().map(Arc::as_ref)
     }
 
     /// True when a user's table has an AUTOINCREMENT column, so that `sqlite_sequence` is of
@@ -228,7 +230,7 @@ impl SchemaFacts {
     }
 
     pub(super) fn indexes_of(&self, table: &str) -> impl Iterator<Item = &IndexFacts> {
-        let indexes = self.indexes.values();
+        let indexes = self.indexes.values().map(Arc::as_ref);
         indexes.filter(move |index| names::same(&index.table, table))
     }
 
@@ -255,6 +257,12 @@ impl TableFacts {
             Some(column) if names::same(column, name) => true,
             _ => !is_column && names::is_rowid_alias(name),
         }
+    }
+
+    /// True when one of its foreign keys has this parent table.
+    pub(super) fn refers_to(&self, parent: &str) -> bool {
+        let mut keys = self.foreign_keys.iter();
+        keys.any(|key| names::same(&key.parent, parent))
     }
 
     /// True for a table that was declared WITHOUT ROWID.

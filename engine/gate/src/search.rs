@@ -183,13 +183,9 @@ impl SchemaFacts {
             && (self.search_table(name).is_some() || self.search_views.contains(&key(name)))
     }
 
-    /// Follows a schema statement.
+    /// Follows a statement that drops or renames a table.
     pub(crate) fn note_search(&mut self, statement: &Stmt) {
         match statement {
-            Stmt::CreateTable { tbl_name, .. } if self.table(tbl_name.name.as_str()).is_none() => {
-                let table = SearchTable::of_stand_in(statement).and_then(Result::ok);
-                (self.searches).extend(table.map(|table| (table.name.clone(), table)));
-            }
             Stmt::DropTable { tbl_name, .. } => {
                 self.searches.remove(&key(tbl_name.name.as_str()));
             }

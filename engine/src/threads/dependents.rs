@@ -93,7 +93,7 @@ impl<'a> Dependents<'a> {
 
     /// Fails unless these objects compile, after the views among them were corrected where that is possible.
     fn check(&self, connection: &mut Connection, objects: &[Object]) -> Result<()> {
-        let mut facts = Facts::read(connection)?;
+        let mut facts = self.facts.read_again(connection)?;
         for view in objects.iter().filter(|object| object.kind == "view") {
             if self.compile(connection, &facts, view)?.is_ok() {
                 continue;
@@ -104,7 +104,7 @@ impl<'a> Dependents<'a> {
                 let drop = format!("DROP VIEW {}", names::quote(&view.name));
                 logged::run_ddl(connection, &drop)?;
                 logged::run_ddl(connection, &create.sql)?;
-                facts = Facts::read(connection)?;
+                facts = facts.read_again(connection)?;
             }
         }
         for object in objects {

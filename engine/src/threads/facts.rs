@@ -47,10 +47,19 @@ pub(crate) struct CurrentFacts {
 impl Facts {
     /// Reads the schema as the connection sees it, inside a transaction or not.
     pub(crate) fn read(connection: &mut Connection) -> Result<Self> {
+        Self::read_after(&SchemaFacts::default(), connection)
+    }
+
+    /// The same, parsing only what differs from these facts.
+    pub(crate) fn read_again(&self, connection: &mut Connection) -> Result<Self> {
+        Self::read_after(&self.facts, connection)
+    }
+
+    fn read_after(before: &SchemaFacts, connection: &mut Connection) -> Result<Self> {
         let version = connection.schema_version()?;
         Ok(Self {
             version,
-            facts: Opaque::new(SchemaFacts::read(connection)?),
+            facts: Opaque::new(before.read_again(connection)?),
             remembered: Mutex::default(),
             catalog: Catalog::default(),
             names: OnceLock::new(),
@@ -142,10 +151,11 @@ impl CurrentFacts {
 
     /// Reads them again if the schema moved. Call it outside a transaction.
     pub(crate) fn refresh(&self, connection: &mut Connection) -> Result<()> {
-        if self.get().are_of(connection)? {
+        let known = self.get();
+        if known.are_of(connection)? {
             return Ok(());
         }
-        let fresh = Arc::new(Facts::read(connection)?);
+        let fresh = Arc::new(known.read_again(connection)?);
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
         Ok(())
     }

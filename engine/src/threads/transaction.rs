@@ -346,7 +346,7 @@ impl<'a> Transaction<'a> {
             self.facts = self.shared.facts.get();
         } else if self.state.changed_schema || !self.state.has_checked_facts {
             if !self.facts.are_of(&mut self.connection)? {
-                self.facts = Arc::new(Facts::read(&mut self.connection)?);
+                self.facts = Arc::new(self.facts.read_again(&mut self.connection)?);
             }
             self.state.has_checked_facts = self.is_writing();
         }

@@ -27,7 +27,7 @@ pub(crate) fn around(
     check_triggers(connection, statement)?;
     run(connection)?;
     check_triggers(connection, statement)?;
-    let after = SchemaFacts::read(connection)?;
+    let after = facts.read_again(connection)?;
     change(connection, &after, None, run_own)
 }
 

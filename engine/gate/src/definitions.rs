@@ -1,0 +1,117 @@
+//! What a CREATE TABLE or CREATE INDEX adds to [`SchemaFacts`].
+//!
+//! That depends on its text alone. So when the schema is read again after a change, the definitions of the last
+//! reading stand in for all texts that are the same, and only the changed objects are parsed.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use turso_parser::ast::*;
+
+use super::facts_of::{inputs, table_facts};
+use super::index_facts::{Indexed, leading};
+use super::new_forms::Form;
+use super::schema_facts::{IndexFacts, SchemaFacts, TableFacts, key};
+use super::search::SearchTable;
+use super::vectors;
+
+/// By the stored text of the object.
+pub(super) type Definitions = HashMap<String, Arc<Definition>>;
+
+/// A table or an index.
+#[derive(Debug)]
+pub(super) struct Definition {
+    /// Folded.
+    name: String,
+    form: Form,
+    object: Object,
+}
+
+#[derive(Debug)]
+enum Object {
+    Table {
+        facts: Arc<TableFacts>,
+        indexed: Arc<Indexed>,
+        search: Option<Box<SearchTable>>,
+    },
+    Index {
+        facts: Arc<IndexFacts>,
+        /// Its leading plain columns, if it holds all rows.
+        order: Option<Vec<String>>,
+    },
+}
+
+impl Definition {
+    /// `None` for any other statement.
+    pub(super) fn of(statement: &Stmt) -> Option<Self> {
+        let (name, object) = match statement {
+            Stmt::CreateTable { tbl_name, body, .. } => {
+                let search = SearchTable::of_stand_in(statement).and_then(Result::ok);
+                let table = Object::Table {
+                    facts: Arc::new(table_facts(tbl_name.name.as_str(), body)),
+                    indexed: Arc::new(Indexed::of(body)),
+                    search: search.map(Box::new),
+                };
+                (tbl_name, table)
+            }
+            Stmt::CreateIndex {
+                idx_name,
+                tbl_name,
+                columns,
+                unique,
+                where_clause,
+                ..
+            } => {
+                let read = columns.iter().map(|c| &c.expr).chain(where_clause);
+                let read = read.filter(|_| *unique);
+                let is_column =
+                    |column: &SortedColumn| matches!(*column.expr, Expr::Id(_) | Expr::Name(_));
+                let facts = Arc::new(IndexFacts {
+                    table: tbl_name.as_str().to_owned(),
+                    has_expression: !columns.iter().all(is_column),
+                    unique_inputs: read.flat_map(|expr| inputs(expr)).collect(),
+                    vector: where_clause.as_deref().and_then(vectors::stored),
+                });
+                let order = where_clause.is_none().then(|| leading(columns));
+                (idx_name, Object::Index { facts, order })
+            }
+            _ => return None,
+        };
+        Some(Self {
+            name: key(name.name.as_str()),
+            form: Form::of(statement),
+            object,
+        })
+    }
+}
+
+impl SchemaFacts {
+    /// Adds the object, unless one has its name.
+    pub(super) fn define(&mut self, Definition { name, form, object }: &Definition) {
+        self.note_form(*form);
+        match object {
+            Object::Table { .. } if self.tables.contains_key(name) => {}
+            Object::Index { .. } if self.indexes.contains_key(name) => {}
+            Object::Table {
+                facts,
+                indexed,
+                search,
+            } => {
+                self.has_irregular_keys |= facts.has_irregular_key();
+                self.tables.insert(name.clone(), facts.clone());
+                self.indexed.insert(name.clone(), indexed.clone());
+                if let Some(search) = search.as_deref() {
+                    self.searches.insert(search.name.clone(), search.clone());
+                }
+            }
+            Object::Index { facts, order } => {
+                self.has_vector_indexes |= facts.vector.is_some();
+                self.indexes.insert(name.clone(), facts.clone());
+                if let Some(order) = order {
+                    let table = self.indexed.entry(key(&facts.table)).or_default();
+                    Arc::make_mut(table).add_index(order.clone());
+                }
+            }
+        }
+    }
+}
