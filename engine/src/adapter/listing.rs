@@ -46,9 +46,23 @@ pub struct Inside {
     names: Option<Arc<Names>>,
     /// The engine's texts of the tables, by their folded names.
     tables: Option<HashMap<String, String>>,
+    /// The only name that the rows are made for, as [`name_key`] has it.
+    wanted: Option<String>,
+}
+
+/// Equal for names that are equal under any collation.
+fn name_key(name: &str) -> String {
+    fold(name.trim_end())
 }
 
 impl Inside {
+    /// When only rows with one name in one of their columns will be read: a test for that name. Other rows may be
+    /// left out.
+    pub(crate) fn wanted(&self) -> Option<impl Fn(&str) -> bool + use<>> {
+        let wanted = self.wanted.clone()?;
+        Some(move |name: &str| name.trim_end().eq_ignore_ascii_case(&wanted))
+    }
+
     /// The declared names. Read once: no statement that reads them changes them.
     pub(crate) fn names(&mut self) -> Result<Arc<Names>> {
         if let Some(names) = &self.names {
@@ -213,6 +227,7 @@ impl tc::InternalVirtualTable for Listing {
                 connection,
                 names: None,
                 tables: None,
+                wanted: None,
             },
             argument: None,
             rows: None,
@@ -294,20 +309,19 @@ impl Cursor {
 
     /// The rows that can have this name in a column, in whatever way it is compared.
     fn choose(&mut self, column: usize, name: &str) -> Vec<usize> {
-        let key = |name: &str| fold(name.trim_end());
         let rows = self.rows.as_deref().unwrap_or_default();
         let places = self.by_name.entry(column).or_insert_with(|| {
             let mut places: HashMap<String, Vec<usize>> = HashMap::new();
             for (place, row) in rows.iter().enumerate() {
                 let name = row.get(column).and_then(|value| value.to_text());
                 places
-                    .entry(key(name.unwrap_or_default()))
+                    .entry(name_key(name.unwrap_or_default()))
                     .or_default()
                     .push(place);
             }
             places
         });
-        places.get(&key(name)).cloned().unwrap_or_default()
+        places.get(&name_key(name)).cloned().unwrap_or_default()
     }
 
     fn place(&self) -> usize {
@@ -334,7 +348,11 @@ impl tc::InternalVirtualTableCursor for Cursor {
         let schema = arguments.get(1).and_then(|value| value.to_text());
         let is_main = schema.is_none_or(|schema| schema.eq_ignore_ascii_case("main"));
         let argument = given.filter(|_| column.is_none() && is_main);
-        if self.rows.is_none() || self.argument.as_deref() != argument {
+        // Most statements ask for one name. A join asks for another, and then all rows are made.
+        let name = given.filter(|_| column.is_some()).map(name_key);
+        let lacks_rows = self.inside.wanted.is_some() && self.inside.wanted != name;
+        if self.rows.is_none() || lacks_rows || self.argument.as_deref() != argument {
+            self.inside.wanted = name.filter(|_| self.rows.is_none());
             self.argument = argument.map(str::to_owned);
             self.rows = Some(self.make().map_err(to_core_error)?);
             self.by_name.clear();

@@ -164,35 +164,44 @@ const FOREIGN_KEY_LIST: Listing = Listing {
 };
 
 fn schema(inside: &mut Inside) -> Rows {
-    let (names, texts) = (inside.names()?, Texts::read(inside)?);
-    let is_counting = is_counting(inside);
-    let mut rows = Vec::new();
+    let (names, is_counting, wanted) = (inside.names()?, is_counting(inside), inside.wanted());
+    let mut stored = Vec::new();
     let sql =
         "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema WHERE type <> 'trigger'";
     inside.read(sql, &[], |row| {
-        let (kind, name, table) = (row.text(0)?, row.text(1)?, row.text(2)?);
-        if is_visible(table, is_counting) && !names::is_auxiliary(name) {
-            let stored = row.get(4).as_text();
-            let text = stored.map(|stored| texts.shown(kind, name, stored, &names));
-            let name = match kind {
-                "index" => names.index(name, table),
-                _ => names.table(name).to_owned(),
-            };
-            let declared = text.as_deref().and_then(SearchTable::declared);
-            let root = match declared {
-                Some(_) => Value::Integer(0),
-                None => row.value(3)?,
-            };
-            rows.push(vec![
-                kind.into(),
-                name.into(),
-                names.table(table).into(),
-                root,
-                declared.or(text).map_or(Value::Null, Value::from),
-            ]);
+        let (name, table) = (row.text(1)?, row.text(2)?);
+        let is_wanted = wanted.as_ref().is_none_or(|is| is(name) || is(table));
+        if is_wanted && is_visible(table, is_counting) && !names::is_auxiliary(name) {
+            stored.push(row.to_values()?);
         }
         Ok(())
     })?;
+    let objects = stored.iter().map(|row| (text_at(row, 0), text_at(row, 1)));
+    let texts = match wanted {
+        Some(_) => Texts::of(inside, objects)?,
+        None => Texts::read(inside)?,
+    };
+    let shown = stored.iter().map(|row| {
+        let (kind, name, table) = (text_at(row, 0), text_at(row, 1), text_at(row, 2));
+        let text = row[4].as_text().map(|sql| texts.shown(kind, name, sql, &names));
+        let name = match kind {
+            "index" => names.index(name, table),
+            _ => names.table(name).to_owned(),
+        };
+        let declared = text.as_deref().and_then(SearchTable::declared);
+        let root = match declared {
+            Some(_) => Value::Integer(0),
+            None => row[3].clone(),
+        };
+        vec![
+            kind.into(),
+            name.into(),
+            names.table(table).into(),
+            root,
+            declared.or(text).map_or(Value::Null, Value::from),
+        ]
+    });
+    let mut rows = shown.collect();
     remove_keys_without_rowid(inside, &mut rows)?;
     let triggers = triggers::trigger_set(inside)?;
     let visible = triggers.iter().filter(|t| !names::is_auxiliary(&t.name));
@@ -200,11 +209,15 @@ fn schema(inside: &mut Inside) -> Rows {
     Ok(rows)
 }
 
+fn text_at(row: &[Value], column: usize) -> &str {
+    row[column].as_text().unwrap_or_default()
+}
+
 /// In SQLite the index of such a key is the table itself, and has no row in the schema table.
 fn remove_keys_without_rowid(inside: &mut Inside, rows: &mut Vec<Vec<Value>>) -> Result<()> {
     let mut keys = Vec::new();
-    for row in rows.iter().filter(|row| row[0].as_text() == Some("table")) {
-        let table = row[1].as_text().unwrap_or_default();
+    let automatic = rows.iter().filter(|row| row[4] == Value::Null);
+    for table in automatic.map(|row| text_at(row, 2)) {
         if inside
             .stored_table(table)?
             .is_some_and(|sql| is_without_rowid(&sql))

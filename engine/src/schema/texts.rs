@@ -37,6 +37,19 @@ impl Texts {
         Self::between(source, KEY, "text;")
     }
 
+    /// Those of a few objects, by kind and name.
+    pub(crate) fn of<'o>(
+        source: &mut impl Reads,
+        objects: impl IntoIterator<Item = (&'o str, &'o str)>,
+    ) -> Result<Self> {
+        let mut texts = HashMap::new();
+        for (kind, name) in objects {
+            let key = key(kind, name);
+            texts.extend(Self::between(source, &key, &key)?.0);
+        }
+        Ok(Self(texts))
+    }
+
     /// Those of triggers.
     pub(crate) fn of_triggers(source: &mut impl Reads) -> Result<Self> {
         Self::between(source, "text:trigger:", "text:trigger;")
@@ -74,8 +87,7 @@ pub(crate) fn shown(
     name: &str,
     stored: &str,
 ) -> Result<String> {
-    let key = key(kind, name);
-    match Texts::between(source, &key, &key)?.declared(kind, name, stored) {
+    match Texts::of(source, [(kind, name)])?.declared(kind, name, stored) {
         Some(declared) => Ok(declared.to_owned()),
         None => Ok(printed(kind, stored, &Names::read(source)?)),
     }
