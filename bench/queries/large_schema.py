@@ -61,7 +61,7 @@ def main() -> None:
             print(f"| `{sql}` | {theirs / 1e3:.1f} | {ours / 1e3:.1f} | {peak_mib(primary)} | {peak_mib(replica)} |")
         if "a batch changes" in replica.log():
             sys.exit("the replica took a snapshot")
-        subprocess.run([primary.command[0], "converge", replica.peer_url], check=True, stdout=2)
+        primary.converge()
 
 
 if __name__ == "__main__":

@@ -183,7 +183,9 @@ fn schema(inside: &mut Inside) -> Rows {
     };
     let shown = stored.iter().map(|row| {
         let (kind, name, table) = (text_at(row, 0), text_at(row, 1), text_at(row, 2));
-        let text = row[4].as_text().map(|sql| texts.shown(kind, name, sql, &names));
+        let text = row[4]
+            .as_text()
+            .map(|sql| texts.shown(kind, name, sql, &names));
         let name = match kind {
             "index" => names.index(name, table),
             _ => names.table(name).to_owned(),

@@ -28,6 +28,10 @@ async fn what_is_asked_of_the_schema_is_answered_as_by_sqlite_on_every_node() {
         "SELECT name FROM sqlite_schema WHERE type = 'table' AND name <> 'sqlite_sequence' ORDER BY rowid",
         "SELECT sqlite_master.name FROM main.sqlite_master WHERE sqlite_master.name = 'Post'",
         "SELECT count(*) FROM sqlite_master WHERE name = 'post'",
+        // Rows are made for the first name alone, and for the second all of them.
+        "SELECT type, name, sql FROM sqlite_master WHERE tbl_name = 'post' COLLATE NOCASE ORDER BY name",
+        "SELECT tbl_name FROM sqlite_master WHERE name = 'sqlite_autoindex_User_1'",
+        "SELECT (SELECT sql FROM sqlite_master WHERE name = column1) FROM (VALUES ('Post'), ('User'), (NULL), ('Post'))",
         "SELECT m.name FROM lower LEFT JOIN sqlite_master AS m ON m.type = 'view'",
         "SELECT u.\"id\", m.name FROM \"User\" u LEFT JOIN sqlite_master m ON m.name = 'Post' AND u.\"id\" = 2",
         "SELECT name FROM (SELECT * FROM sqlite_master UNION ALL SELECT * FROM sqlite_temp_master) \
