@@ -1,5 +1,6 @@
 //! What ships beside the server: the shell, dump, import and the deployment files.
 
+mod commands;
 mod deploy;
 mod dump;
 mod import;
@@ -7,3 +8,4 @@ mod names;
 mod search;
 mod shell;
 mod table_kinds;
+mod vectors;

@@ -3,18 +3,13 @@
 
 mod statements;
 
-use std::path::Path;
-use std::time::Duration;
-
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use rusqlite::Connection;
 use tempfile::TempDir;
-use tidegate_e2e::Node;
 use tidegate_e2e::listed::{promote, started};
-use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
 
-const LIMIT: Duration = Duration::from_secs(120);
+use crate::commands::{are_equal, ask, command, restored_file, sql, text};
 
 /// STORED columns before and between others, more rows than the import moves at once, long values, and short rows.
 const FILE: &str = r#"
@@ -83,22 +78,20 @@ async fn tables_of_every_kind_survive_import_kill_promotion_dump_and_restore() -
 
     let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
     sql(&nodes[0], BEFORE_KILL).await?;
-    are_equal(&nodes[0]).await?;
+    are_equal(&nodes[0], &[]).await?;
     for node in &mut nodes {
         node.kill()?;
         node.spawn()?;
         node.wait_ready(READY_LIMIT).await?;
     }
-    are_equal(&nodes[0]).await?;
+    are_equal(&nodes[0], &[]).await?;
     nodes[0].kill()?;
     promote(&nodes[1], &["--accept-loss", "any"]).await?;
     sql(&nodes[1], AFTER_PROMOTION).await?;
 
     let dumped = Connection::open_in_memory()?;
     dumped.execute_batch(&sql(&nodes[1], ".dump").await?)?;
-    let (backups, plain) = (place("backups"), place("plain.db"));
-    command(&["backup", &nodes[1].client().url(), "--to", text(&backups)?]).await?;
-    command(&["restore", text(&backups)?, "--file", text(&plain)?]).await?;
+    let plain = restored_file(&nodes[1], dir.path()).await?;
     let restored = Connection::open(&plain)?;
     for question in QUESTIONS {
         let right = ask(&original, question)?;
@@ -115,28 +108,4 @@ async fn tables_of_every_kind_survive_import_kill_promotion_dump_and_restore() -
     ensure!(ask(&dumped, "SELECT '' || wr FROM pragma_table_list('Tag')")? == "1");
     restored.execute_batch("INSERT INTO Words VALUES ('third', 5, 'new')")?;
     command(&["check", text(&plain)?]).await.map(drop)
-}
-
-async fn are_equal(primary: &Node) -> Result<()> {
-    let (code, said) = converge(primary, &[]).await?;
-    ensure!(code == 0, "{said}");
-    Ok(())
-}
-
-async fn command(words: &[&str]) -> Result<String> {
-    let (code, said) = tidegate(words, LIMIT).await?;
-    ensure!(code == 0, "{words:?}: {said}");
-    Ok(said)
-}
-
-async fn sql(node: &Node, sql: &str) -> Result<String> {
-    command(&["sql", &node.client().url(), "--mode", "list", "-c", sql]).await
-}
-
-fn ask(sqlite: &Connection, sql: &str) -> Result<String> {
-    Ok(sqlite.query_row(sql, [], |row| row.get(0))?)
-}
-
-fn text(path: &Path) -> Result<&str> {
-    path.to_str().context("a path in UTF-8")
 }

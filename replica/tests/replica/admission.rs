@@ -270,13 +270,15 @@ async fn new_schema_features_and_a_follower_without_them_exclude_each_other() {
         refused.to_string().starts_with("generated columns on n2: "),
         "{refused}"
     );
-    let view = "CREATE TABLE u (a UNIQUE); CREATE VIEW v AS SELECT a FROM u";
+    let view = "CREATE TABLE u (a UNIQUE, e F32_BLOB(2)); CREATE VIEW v AS SELECT a FROM u";
     session.execute_script(view).await.unwrap();
     for sql in [
         "CREATE TABLE t (a PRIMARY KEY) WITHOUT ROWID",
         "CREATE TABLE t (a UNIQUE ON CONFLICT REPLACE)",
         "CREATE TRIGGER r AFTER INSERT ON u BEGIN UPDATE OR REPLACE u SET a = 1; END",
         "CREATE TRIGGER r INSTEAD OF INSERT ON v BEGIN SELECT 1; END",
+        "CREATE VIRTUAL TABLE t USING fts5(a)",
+        "CREATE INDEX i ON u (libsql_vector_idx(e))",
     ] {
         let refused = session.execute_script(sql).await.unwrap_err();
         assert!(refused.to_string().contains(" on n2: "), "{sql}: {refused}");

@@ -9,7 +9,7 @@ use tidegate_e2e::client::Outcome;
 use tidegate_e2e::listed::{run, started};
 use tidegate_e2e::rng::Rng;
 
-use super::{LIMIT, are_equal};
+use crate::commands::{LIMIT, are_equal};
 
 /// One statement in each line, and an empty line between two scripts. Each drops what it has made.
 const WRITTEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/sql/table_kinds.sql");
@@ -31,7 +31,7 @@ async fn statements_on_tables_of_every_kind_answer_as_in_sqlite_and_replicate() 
         )
         .await?;
     }
-    are_equal(&nodes[0]).await
+    are_equal(&nodes[0], &[]).await
 }
 
 #[tokio::test]
@@ -63,7 +63,7 @@ async fn a_temp_table_belongs_to_its_stream_and_is_dropped_after_it() -> Result<
     nodes[0]
         .wait_for("to drop the table", LIMIT, is_freed)
         .await?;
-    are_equal(&nodes[0]).await
+    are_equal(&nodes[0], &[]).await
 }
 
 #[tokio::test]
@@ -158,7 +158,7 @@ fn generated(seed: u64) -> Vec<String> {
     let mut rng = Rng::new(seed);
     let mut script: Vec<String> = [
         "CREATE TABLE t@ (g <INT|TEXT|REAL|> AS (<a * 2|a % 5|a>) <STORED|> <|NOT NULL|UNIQUE>, \
-         id INTEGER PRIMARY KEY <|ON CONFLICT REPLACE>, a INT <|NOT NULL DEFAULT 3> UNIQUE <|ON CONFLICT REPLACE>, \
+         id INTEGER PRIMARY KEY <|ON CONFLICT REPLACE>, a INT <|NOT NULL DEFAULT 3|NOT NULL ON CONFLICT REPLACE DEFAULT 3> UNIQUE <|ON CONFLICT REPLACE>, \
          b TEXT <|COLLATE NOCASE>) <|WITHOUT ROWID>",
         "CREATE <UNIQUE|> INDEX i@ ON t@ (<b|b, g>) <|WHERE a != 2>",
         "CREATE TABLE u@ (k INTEGER PRIMARY KEY, v UNIQUE)",
