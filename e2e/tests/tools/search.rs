@@ -1,7 +1,6 @@
 //! FTS5 tables beside C SQLite: statement by statement, in suspended transactions, and from a file through a cluster
 //! back into SQLite.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,14 +10,14 @@ use rusqlite::types::ValueRef;
 use tempfile::TempDir;
 use tidegate_e2e::Node;
 use tidegate_e2e::listed::{promote, started};
-use tidegate_e2e::node::{converge, tidegate};
+use tidegate_e2e::node::converge;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::readiness::never_ready_while_diverging;
 use tidegate_engine::locking::Isolation;
 use tidegate_engine::log::slots::{self, Slot, SlotState};
 use tidegate_engine::{Engine, Options, Params, ResultSet, Seq, Session, Value};
 
-const LIMIT: Duration = Duration::from_secs(120);
+use crate::commands::{LIMIT, are_equal, ask, command, restored_file, sql, text};
 
 fn engine(dir: &TempDir) -> Result<Arc<Engine>> {
     let mut options = Options::new(dir.path().join("data"));
@@ -76,6 +75,12 @@ async fn in_tidegate(session: &mut Session, sql: &str) -> tidegate_engine::Resul
     Ok(shown(names.collect(), result.rows))
 }
 
+/// A trigger that would see the id of a row in the queue.
+const ASKS_FOR_ID: &str = "CREATE TABLE events (a); CREATE TABLE ids (a);
+    CREATE TRIGGER asks AFTER INSERT ON ids BEGIN SELECT last_insert_rowid(); END;
+    CREATE TRIGGER fires AFTER INSERT ON events BEGIN
+        INSERT INTO bare (bare) VALUES ('optimize'); INSERT INTO ids VALUES (1); END";
+
 #[tokio::test]
 async fn statements_on_fts5_tables_answer_as_in_sqlite() -> Result<()> {
     let dir = TempDir::new()?;
@@ -105,6 +110,16 @@ async fn statements_on_fts5_tables_answer_as_in_sqlite() -> Result<()> {
             assert_eq!(ours, in_sqlite(&sqlite, values)?, "after {line}");
         }
     }
+    let fired = "INSERT INTO events VALUES (1)";
+    session.execute_script(ASKS_FOR_ID).await?;
+    let refused = in_tidegate(&mut session, fired)
+        .await
+        .err()
+        .context(fired)?;
+    ensure!(
+        refused.to_string().contains("last_insert_rowid()"),
+        "{refused}"
+    );
     for sql in [
         "DELETE FROM notes_data",
         "REPLACE INTO notes_content (id) VALUES (1)",
@@ -264,9 +279,7 @@ async fn an_index_survives_import_repair_kill_promotion_dump_and_restore() -> Re
     dumped.execute_batch(&dump)?;
     let mut loaded = engine(&dir)?.session();
     loaded.execute_script(&dump).await?;
-    let (backups, plain) = (place("backups"), place("plain.db"));
-    command(&["backup", &nodes[1].client().url(), "--to", text(&backups)?]).await?;
-    command(&["restore", text(&backups)?, "--file", text(&plain)?]).await?;
+    let plain = restored_file(&nodes[1], dir.path()).await?;
     let restored = Connection::open(&plain)?;
     for question in QUESTIONS {
         let right = ask(&original, question)?;
@@ -304,28 +317,4 @@ async fn planted_block_is_repaired(replica: &mut Node) -> Result<()> {
     are_equal(replica, &["--repair"]).await?;
     replica.wait_ready(READY_LIMIT).await?;
     are_equal(replica, &[]).await
-}
-
-async fn are_equal(node: &Node, more: &[&str]) -> Result<()> {
-    let (code, said) = converge(node, more).await?;
-    ensure!(code == 0, "{said}");
-    Ok(())
-}
-
-async fn command(words: &[&str]) -> Result<String> {
-    let (code, said) = tidegate(words, LIMIT).await?;
-    ensure!(code == 0, "{words:?}: {said}");
-    Ok(said)
-}
-
-async fn sql(node: &Node, sql: &str) -> Result<String> {
-    command(&["sql", &node.client().url(), "--mode", "list", "-c", sql]).await
-}
-
-fn ask(sqlite: &Connection, sql: &str) -> Result<String> {
-    Ok(sqlite.query_row(sql, [], |row| row.get(0))?)
-}
-
-fn text(path: &Path) -> Result<&str> {
-    path.to_str().context("a path in UTF-8")
 }

@@ -172,6 +172,22 @@ REPLACE INTO authors (id, name) VALUES (3, 'Ed')
 UPDATE authors SET name = 'Flo' WHERE id = 4
 DELETE FROM authors WHERE id = 5
 SELECT rowid, * FROM names('cy OR di OR ed OR flo')
+-- A rebuild in a trigger indexes the rows of that moment
+CREATE TABLE pages (id INTEGER PRIMARY KEY, title TEXT COLLATE NOCASE)
+CREATE VIRTUAL TABLE titles USING fts5(title, content = pages, content_rowid = id)
+CREATE TRIGGER pages_ai AFTER INSERT ON pages BEGIN INSERT INTO titles(titles) VALUES('rebuild'); END
+CREATE TRIGGER pages_ad AFTER DELETE ON pages BEGIN INSERT INTO titles (titles, rowid, title) VALUES ('delete', old.id, old.title); END
+BEGIN
+INSERT INTO pages (title) VALUES ('Red'), ('red fox'), ('Blue')
+DELETE FROM pages WHERE id = 2
+UPDATE pages SET title = 'green' WHERE id = 3
+SELECT rowid FROM titles('red OR blue')
+COMMIT
+SELECT rowid, rank FROM titles('red OR blue')
+SELECT rowid FROM titles('green OR fox')
+-- The content table's collation does not show
+SELECT rowid, title = 'RED', title IN ('RED'), 'RED' = title FROM titles ORDER BY title
+SELECT t.rowid, t.title = p.title, p.title = t.title FROM titles t, (SELECT upper(title) COLLATE NOCASE AS title FROM pages) p ORDER BY 1, 2, 3
 -- Schema changes
 !ALTER TABLE names ADD COLUMN more
 !CREATE INDEX i ON names (name)

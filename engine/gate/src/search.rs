@@ -29,6 +29,7 @@ use turso_parser::ast::*;
 
 use crate::error::Result;
 use crate::schema_facts::{SchemaFacts, key};
+use crate::steps::{self, Step};
 use crate::syntax::sql_error;
 use crate::walk::{self, Visitor};
 use crate::workarounds::parsed::select_of;
@@ -108,6 +109,27 @@ pub(crate) fn check_write(table: &str, replaces: bool, facts: &SchemaFacts) -> R
         }
         _ => Ok(()),
     }
+}
+
+/// Refuses a change whose trigger writes to a queue and then fires one that asks for `last_insert_rowid()`, which would
+/// be the id of the queue's row.
+pub(crate) fn check_beside_session_values(step: &Step<'_>, facts: &SchemaFacts) -> Result<()> {
+    for trigger in step.triggers(facts) {
+        let mut commands = trigger.commands.iter();
+        let Some(at) = commands.position(|c| c.table.starts_with(QUEUE_PREFIX)) else {
+            continue;
+        };
+        for later in steps::of(facts, &trigger.commands[at..]) {
+            if let Some(asking) = later.triggers(facts).find(|t| t.uses_session_values) {
+                return Err(sql_error(format!(
+                    "trigger {} cannot call last_insert_rowid(), changes() or total_changes(), because trigger {} \
+                     fires it after a write to an FTS5 table; move that write to the end",
+                    asking.name, trigger.name
+                )));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Rewrites a statement or trigger that names FTS5 tables. Says whether it changed anything.

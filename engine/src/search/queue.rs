@@ -40,7 +40,8 @@ struct Pass<'s, 'a, R> {
     settings: Settings,
     /// The rows of the content table that are done.
     seen: HashSet<i64>,
-    /// Commands that read the content table. It has its final state, so they run last.
+    /// Commands that read the content table. It has its final state, so they run last, and a rebuild includes the
+    /// changes that follow it in the queue.
     rebuilds: bool,
     checks: Option<bool>,
     last_id: Option<i64>,
@@ -114,7 +115,7 @@ pub(super) fn index(connection: &mut Connection, table: &SearchTable) -> Result<
     Ok(last_id)
 }
 
-/// How many rows a queue has. They are numbered from 1, and only all are deleted.
+/// How many rows a queue has. They are numbered from 1; a trigger's `rebuild` can leave gaps, which count.
 pub(super) fn length(source: &mut impl Reads, table: &SearchTable) -> Result<u64> {
     let sql = format!("SELECT max(n) FROM {}", names::quote(&table.queue()));
     let last = value(source, &sql, &[])?.and_then(|last| last.as_integer());
@@ -235,7 +236,10 @@ impl<R: Reads> Pass<'_, '_, R> {
                 return Err(failed(message.into()));
             }
             "delete" => return row.new_id.map_or(Ok(()), |id| self.delete(id, row.new)),
-            "delete-all" => self.writer.delete_all(self.shadows),
+            "delete-all" => {
+                self.rebuilds = false;
+                self.writer.delete_all(self.shadows)
+            }
             "rebuild" => {
                 self.rebuilds = true;
                 Ok(())
@@ -265,11 +269,17 @@ impl<R: Reads> Pass<'_, '_, R> {
     }
 
     fn insert(&mut self, id: i64, values: &[Value]) -> Result<()> {
+        if self.rebuilds {
+            return Ok(());
+        }
         let texts = self.shadows.index.texts(values);
         (self.writer.insert(self.shadows, id, &texts)).map_err(from_library)
     }
 
     fn delete(&mut self, id: i64, values: &[Value]) -> Result<()> {
+        if self.rebuilds {
+            return Ok(());
+        }
         let texts = self.shadows.index.texts(values);
         (self.writer.delete(self.shadows, id, &texts)).map_err(from_library)
     }

@@ -11,8 +11,9 @@ use crate::error::Result;
 use crate::names;
 use crate::schema_facts::{SchemaFacts, key};
 use crate::syntax::sql_error;
+use crate::types::Collation;
 use crate::walk::{self, Visitor};
-use crate::workarounds::parsed::select_of;
+use crate::workarounds::parsed::{expr_of, select_of};
 use crate::workarounds::scope::{Scope, Source};
 use crate::workarounds::{aliases, views};
 
@@ -437,6 +438,21 @@ impl<'f> Pass<'f> {
         self.frames[frame].reads[at].call(function, arguments.collect())
     }
 
+    /// True when a column is read from an external content table that gives it a collation. FTS5's have none.
+    fn is_collated(&mut self, (frame, at): Place, field: Field) -> bool {
+        let read = &self.frames[frame].reads[at];
+        let is_read = read.stored == Stored::Source && read.plan.terms.is_empty();
+        let (Field::Column(column), Some((content, _)), true) =
+            (field, read.table.content(), is_read)
+        else {
+            return false;
+        };
+        let name = read.table.content_column(column);
+        let content = self.scope.target(&Name::exact(content), None);
+        let mut columns = content.columns.as_deref().unwrap_or_default().iter();
+        columns.any(|c| names::same(&c.name, &name) && c.kind.collation != Collation::Binary)
+    }
+
     /// What takes the place of a name or of a call, if anything does.
     fn replacement(&mut self, expr: &mut Expr) -> Result<Option<Expr>> {
         if let Expr::FunctionCall { name, args, .. } = expr
@@ -446,7 +462,12 @@ impl<'f> Pass<'f> {
         }
         match (self.meaning(expr)?, expr) {
             (Meaning::Field((frame, at), field), _) => {
-                self.frames[frame].reads[at].field(field).map(Some)
+                let column = self.frames[frame].reads[at].field(field)?;
+                match self.is_collated((frame, at), field) {
+                    // A function's value has no collation.
+                    true => expr_of(&format!("ifnull({column}, NULL)")).map(Some),
+                    false => Ok(Some(column)),
+                }
             }
             // A content table may have a column of the same name.
             (Meaning::Other(source), Expr::Id(name)) if !source.is_empty() => {
@@ -475,6 +496,16 @@ impl Visitor for Pass<'_> {
             let matches = Expr::Parenthesized(vec![std::mem::take(expr).into()]);
             let negated = Expr::unary(UnaryOperator::Not, matches);
             *expr = Expr::Parenthesized(vec![negated.into()]);
+        }
+        // Of two columns, the left one decides how they compare.
+        if let Expr::Binary(left, operator, right) = expr
+            && operator.is_comparison()
+            && matches!(**right, Expr::Id(_) | Expr::Qualified(..))
+            && let Meaning::Field(place, field) = self.meaning(left)?
+            && self.is_collated(place, field)
+        {
+            let column = std::mem::take(&mut **left);
+            **left = Expr::Collate(column.into(), Name::exact("BINARY".to_owned()));
         }
         self.as_subquery(expr)
     }

@@ -30,10 +30,55 @@ pub(super) fn statement(statement: &mut Stmt, pass: &mut Pass<'_>) -> Result<()>
             ..
         } => {
             walk::optional(when_clause, pass)?;
+            for written in std::mem::take(commands) {
+                match rebuilt_table(&written, pass) {
+                    Some(table) => commands.extend(rebuild(table)?),
+                    None => commands.push(written),
+                }
+            }
             commands.iter_mut().try_for_each(|c| command(c, pass))?;
             check_row_ids(commands)
         }
         _ => Ok(()),
+    }
+}
+
+/// The table with external content that a trigger's statement rebuilds.
+fn rebuilt_table<'f>(command: &TriggerCmd, pass: &Pass<'f>) -> Option<&'f SearchTable> {
+    let TriggerCmd::Insert {
+        tbl_name,
+        col_names,
+        select,
+        ..
+    } = command
+    else {
+        return None;
+    };
+    let table = pass.scope.facts.search_table(tbl_name.as_str())?;
+    let is_rebuild = matches!(&col_names[..], [column] if names::same(column.as_str(), &table.name))
+        && names::same(&select.to_string(), "VALUES ('rebuild')");
+    (is_rebuild && !table.has_content() && !table.is_contentless()).then_some(table)
+}
+
+/// Queues the rows that the content table has now, in place of the changes so far. The queue is read later, when that
+/// table may have other rows.
+fn rebuild(table: &SearchTable) -> Result<Vec<TriggerCmd>> {
+    let (name, queue) = (names::quote(&table.name), names::quote(&table.queue()));
+    let columns = table.declaration.columns.iter();
+    let columns: String = columns
+        .map(|c| format!(", {}", names::quote(&c.name)))
+        .collect();
+    commands_of(&format!(
+        "DELETE FROM {queue} WHERE command IS NULL OR command IN ('delete', 'delete-all'); \
+         INSERT INTO {name} ({name}) VALUES ('delete-all'); \
+         INSERT INTO {name} (rowid{columns}) SELECT rowid{columns} FROM main.{name}"
+    ))
+}
+
+fn commands_of(body: &str) -> Result<Vec<TriggerCmd>> {
+    match crate::parse(&format!("CREATE TRIGGER t INSERT ON t BEGIN {body}; END"))? {
+        Stmt::CreateTrigger { commands, .. } => Ok(commands),
+        _ => Err(sql_error(format!("not the body of a trigger: {body}"))),
     }
 }
 
@@ -72,10 +117,7 @@ fn command(command: &mut TriggerCmd, pass: &mut Pass<'_>) -> Result<()> {
     let changed = std::mem::take(&mut pass.changed);
     statement(&mut whole, pass)?;
     if pass.changed {
-        let text = format!("CREATE TRIGGER t INSERT ON t BEGIN {whole}; END");
-        if let Stmt::CreateTrigger { mut commands, .. } = crate::parse(&text)? {
-            *command = commands.remove(0);
-        }
+        *command = commands_of(&whole.to_string())?.remove(0);
     }
     pass.changed |= changed;
     Ok(())
