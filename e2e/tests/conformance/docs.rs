@@ -48,17 +48,17 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   STORED, and `restore --file` writes VIRTUAL. ADD COLUMN fails if the new column cannot be computed for a row. Declare
   generated columns last: otherwise `DELETE ... RETURNING` is restricted. An UPDATE that violates NOT NULL on
   such a column fails with `SQLITE_CONSTRAINT_CHECK`. In a BEFORE trigger, NEW has its computed value, where SQLite may
-  show NULL or a value computed from the row id -1. In a table with generated columns, an UPDATE that sets NULL fails
-  even where NOT NULL is declared ON CONFLICT REPLACE; `UPDATE OR REPLACE` works. A string in double quotes stays a
-  string when a column of that name is added.
+  show NULL or a value computed from the row id -1. A string in double quotes stays a string when a column of that name
+  is added.
 - **WITHOUT ROWID** tables are [stored with row ids](adr/0228-without-rowid-tables-have-row-ids.md), which `_rowid_`
-  shows, and `restore --file` writes them so. A SELECT of that table alone scans it in key order. Joins, views, triggers
-  and CREATE TABLE AS may read it in the order of insertion: use ORDER BY.
-  An UPDATE of several rows may visit them in another order than SQLite does, and automatic indexes may have other
-  numbers.
+  shows, and `restore --file` writes them so. A SELECT of that table alone scans it in key order, also through a view.
+  Joins, triggers and an UPDATE of several rows may visit the rows in the order of insertion; as in SQLite, only
+  ORDER BY guarantees an order. Automatic indexes may have other numbers.
 - **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
-  the table has such a key and a second one. Where ON UPDATE CASCADE collides with an orphaned row on such a key, it
-  replaces that row; SQLite fails.
+  the table has such a key and a second one.
+- **NOT NULL ON CONFLICT.** An UPDATE that sets such a column to NULL fails if the table has a BEFORE UPDATE trigger. It
+  also fails if the table has generated columns or a key that replaces, unless the clause is REPLACE and the UPDATE is
+  not in a trigger. `UPDATE OR REPLACE` and `UPDATE OR IGNORE` always work.
 - **INSTEAD OF triggers.** RENAME COLUMN fails if such a trigger mentions the old name, and the trigger or any view
   names the table. In a database with FTS5 tables, any rename of a name that it mentions fails. Drop the trigger first.
 - **TEMP tables** and their indexes last as long as their Hrana stream, which [expires when idle](http.md), and at most

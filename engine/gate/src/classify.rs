@@ -9,8 +9,8 @@ use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    check, ddl, evictions, generated, instead_of, maintenance, objects, pragmas, reach, rewrite,
-    search, steps, texts, unsupported, vectors, walk, without_rowid, workarounds,
+    check, ddl, evictions, generated, instead_of, maintenance, null_conflicts, objects, pragmas,
+    reach, rewrite, search, steps, texts, unsupported, vectors, walk, without_rowid, workarounds,
 };
 use crate::error::Result;
 use crate::names;
@@ -179,6 +179,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     inspector.rewritten |= instead_of::lower_write(statement, facts)?;
     let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
+    inspector.rewritten |= null_conflicts::lower(statement, facts)?;
     workarounds::check_returning(statement)?;
     generated::check_returning(statement, facts)?;
     reach::check_ignore(facts, &target)?;
@@ -258,13 +259,15 @@ fn finish(
 
 /// Refuses a write by what it can set off. `asks_session`: one of its triggers asks for a session's values.
 fn check_steps(statement: &Stmt, facts: &SchemaFacts, asks_session: bool) -> Result<()> {
-    let command = Command::of(statement).filter(|c| c.replaces || facts.has_table_features);
+    let has_features = facts.has_table_features || (asks_session && !facts.searches.is_empty());
+    let command = Command::of(statement).filter(|c| c.replaces || has_features);
     for step in steps::of(facts, command.as_slice()) {
         evictions::check(&step, facts)?;
         generated::check_upsert(&step, facts)?;
         generated::check_row_id(&step, facts)?;
         if asks_session {
             without_rowid::check_beside_session_values(&step, facts)?;
+            search::check_beside_session_values(&step, facts)?;
         }
     }
     Ok(())

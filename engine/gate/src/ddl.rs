@@ -173,9 +173,9 @@ fn create_table_as(
     if inspector.parameters {
         return Err(refusals::CREATE_AS_PARAMETERS.refuse(name.name.as_str()));
     }
-    if inspector.searches && crate::search::rewrite_select(select, facts)?
-        || inspector.suspects.any()
-    {
+    let is_searched = inspector.searches && crate::search::rewrite_select(select, facts)?;
+    workarounds::key_order::fix_select(select, facts)?;
+    if is_searched || inspector.suspects.any() {
         workarounds::fix_select(select, facts)?;
     }
     rewrite::name_columns_of(select)?;

@@ -10,7 +10,7 @@ use super::refusals;
 use super::schema_facts::{Command, Event, ForeignKey, SchemaFacts, TableFacts, TriggerFacts, key};
 use super::steps::{self, Cause, Step};
 use super::{Inspected, Kind, parse};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 
 /// The tables that need attention while a statement runs, by their folded names.
@@ -22,6 +22,10 @@ pub struct Watched {
     pub generated: Vec<String>,
     /// Rows of these can be evicted in any way but by the INSERT OR REPLACE of a statement or trigger.
     pub replacing: Vec<String>,
+    /// ON UPDATE CASCADE can collide with a row of these. SQLite then fails, and the engine evicts the row.
+    pub cascading: Vec<String>,
+    /// The updated columns whose `NOT NULL ON CONFLICT` the engine may not apply, as `table.column`.
+    null_conflicts: Vec<String>,
 }
 
 impl Watched {
@@ -50,14 +54,56 @@ impl Watched {
                     &mut watched.replacing,
                     evicts && (updates || table.replaces),
                 ),
+                (
+                    &mut watched.cascading,
+                    evicts && step.cause == Cause::ForeignKey && cascades_into_key(table, facts),
+                ),
             ] {
                 if is_among && !tables.contains(&step.table) {
                     tables.push(step.table.clone());
                 }
             }
+            if updates && step.cause == Cause::Statement && !step.replaces {
+                let columns = table.null_conflicts.iter();
+                let columns = columns.map(|known| format!("{}.{}", step.table, known.column));
+                watched.null_conflicts.extend(columns);
+            }
         }
         watched
     }
+
+    /// Refuses a statement that has collided with a row of the table at this place of `evicting`, if it must not.
+    pub fn check_collision(&self, at: usize) -> Result<()> {
+        match self.cascading.contains(&self.evicting[at]) {
+            true => Err(refusals::ON_CONFLICT_REPLACE.refuse(&self.evicting[at])),
+            false => Ok(()),
+        }
+    }
+
+    /// Adds to a NOT NULL violation that the column's conflict clause was not applied.
+    pub fn explain(&self, mut error: Error) -> Error {
+        if let Error::Sql { message, .. } = &mut error
+            && let Some((_, column)) = message.split_once("NOT NULL constraint failed: ")
+            && self.null_conflicts.contains(&key(column))
+        {
+            *message += "; the column's ON CONFLICT clause is not supported in this UPDATE: write UPDATE OR REPLACE, \
+                         OR IGNORE, OR FAIL or OR ROLLBACK";
+        }
+        error
+    }
+}
+
+/// True when ON UPDATE CASCADE changes a column of a unique key.
+fn cascades_into_key(table: &TableFacts, facts: &SchemaFacts) -> bool {
+    let is_unique = |column: &String| {
+        let mut indexes = facts.indexes_of(&table.name);
+        table.unique_inputs.contains(&key(column))
+            || indexes.any(|index| index.unique_inputs.contains(&key(column)))
+    };
+    let mut keys = table.foreign_keys.iter();
+    keys.any(|foreign| {
+        foreign.on_update == RefAct::Cascade && foreign.columns.iter().any(is_unique)
+    })
 }
 
 /// False for most statements, which then need not be parsed again.

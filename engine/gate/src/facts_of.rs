@@ -2,6 +2,7 @@
 
 use turso_parser::ast::*;
 
+use super::null_conflicts::NullConflict;
 use super::schema_facts::{
     Action, Command, Event, ForeignKey, Generated, TableFacts, TriggerFacts, key,
 };
@@ -30,16 +31,6 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
     };
     columns.iter().for_each(|c| add_column(&mut table, c));
     for constraint in constraints {
-        table.has_on_conflict_fail |= matches!(
-            constraint.constraint,
-            TableConstraint::PrimaryKey {
-                conflict_clause: FAIL,
-                ..
-            } | TableConstraint::Unique {
-                conflict_clause: FAIL,
-                ..
-            }
-        );
         match &constraint.constraint {
             TableConstraint::ForeignKey {
                 columns,
@@ -55,21 +46,13 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
                 auto_increment,
                 conflict_clause,
             } => {
-                table.replaces |= *conflict_clause == REPLACE;
-                table.keys += 1;
-                table.is_key_first = table.unique_inputs.is_empty();
-                table.autoincrement |= *auto_increment;
-                table.primary_key = sorted_names(columns);
-                (table.unique_inputs).extend(columns.iter().flat_map(|c| inputs(&c.expr)));
+                table.note_primary_key(sorted_names(columns), *auto_increment);
+                table.note_key(key_inputs(columns), *conflict_clause);
             }
             TableConstraint::Unique {
                 columns,
                 conflict_clause,
-            } => {
-                table.replaces |= *conflict_clause == REPLACE;
-                table.keys += 1;
-                (table.unique_inputs).extend(columns.iter().flat_map(|c| inputs(&c.expr)));
-            }
+            } => table.note_key(key_inputs(columns), *conflict_clause),
             TableConstraint::Check { .. } => {}
         }
     }
@@ -79,6 +62,27 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
         table.row_id = column.filter(|c| is_row_id(c)).map(|_| key.clone());
     }
     table
+}
+
+impl TableFacts {
+    /// Comes before [`Self::note_key`] for the same key.
+    fn note_primary_key(&mut self, columns: Vec<String>, autoincrement: bool) {
+        self.is_key_first = self.unique_inputs.is_empty();
+        self.autoincrement |= autoincrement;
+        self.primary_key = columns;
+    }
+
+    /// A primary or unique key that reads these columns.
+    fn note_key(&mut self, inputs: Vec<String>, on_conflict: Option<ResolveType>) {
+        self.has_on_conflict_fail |= on_conflict == FAIL;
+        self.replaces |= on_conflict == REPLACE;
+        self.keys += 1;
+        self.unique_inputs.extend(inputs);
+    }
+}
+
+fn key_inputs(columns: &[SortedColumn]) -> Vec<String> {
+    columns.iter().flat_map(|c| inputs(&c.expr)).collect()
 }
 
 /// An integer key is the row id, unless it counts down.
@@ -103,16 +107,6 @@ fn is_row_id(column: &ColumnDefinition) -> bool {
 pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
     let name = column.col_name.as_str().to_owned();
     for constraint in &column.constraints {
-        table.has_on_conflict_fail |= matches!(
-            constraint.constraint,
-            ColumnConstraint::PrimaryKey {
-                conflict_clause: FAIL,
-                ..
-            } | ColumnConstraint::NotNull {
-                conflict_clause: FAIL,
-                ..
-            } | ColumnConstraint::Unique(FAIL)
-        );
         match &constraint.constraint {
             ColumnConstraint::ForeignKey {
                 clause,
@@ -127,18 +121,16 @@ pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
                 conflict_clause,
                 ..
             } => {
-                table.replaces |= *conflict_clause == REPLACE;
-                table.keys += 1;
-                table.is_key_first = table.unique_inputs.is_empty();
-                table.autoincrement |= *auto_increment;
-                table.primary_key = vec![name.clone()];
-                table.unique_inputs.push(key(&name));
+                table.note_primary_key(vec![name.clone()], *auto_increment);
+                table.note_key(vec![key(&name)], *conflict_clause);
             }
             ColumnConstraint::Unique(conflict_clause) => {
-                table.replaces |= *conflict_clause == REPLACE;
-                table.keys += 1;
-                table.unique_inputs.push(key(&name));
+                table.note_key(vec![key(&name)], *conflict_clause);
             }
+            ColumnConstraint::NotNull {
+                conflict_clause: FAIL,
+                ..
+            } => table.has_on_conflict_fail = true,
             ColumnConstraint::Generated { expr, .. } => table.generated.push(Generated {
                 name: key(&name),
                 inputs: inputs(expr),
@@ -154,6 +146,7 @@ pub(super) fn add_column(table: &mut TableFacts, column: &ColumnDefinition) {
     } else {
         table.sized_types.remove(&key(&name));
     }
+    table.null_conflicts.extend(NullConflict::of(column));
     table.columns.push(name);
     table.types.push(ColumnType::of(column));
 }

@@ -52,6 +52,7 @@ mod limits;
 mod maintenance;
 mod new_forms;
 mod not_null_keys;
+mod null_conflicts;
 mod objects;
 mod parsing;
 mod place;

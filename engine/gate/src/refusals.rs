@@ -52,7 +52,7 @@ pub(crate) const UPDATE_OR_REPLACE: Refusal = Refusal {
 pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
     reason: "on_conflict_replace",
     what: "in a table with a key declared ON CONFLICT REPLACE: an upsert with a target or DO UPDATE, if there is a \
-              second key, and SET DEFAULT of a unique column",
+              second key; SET DEFAULT of a unique column; ON UPDATE CASCADE that collides with another row",
     why: "beside a key declared ON CONFLICT REPLACE, the engine resolves this conflict differently from SQLite",
     instead: "use an UPDATE and an INSERT, or declare the key without ON CONFLICT REPLACE",
 };

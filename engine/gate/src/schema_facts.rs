@@ -83,6 +83,7 @@ pub struct TableFacts {
     pub(super) generated: Vec<Generated>,
     /// One of its keys is declared ON CONFLICT REPLACE.
     pub(super) replaces: bool,
+    pub(super) null_conflicts: Vec<super::null_conflicts::NullConflict>,
     /// The number of its PRIMARY KEY and UNIQUE constraints.
     pub(super) keys: usize,
     /// It was declared WITHOUT ROWID.

@@ -6,6 +6,7 @@ use crate::error::Result;
 use crate::log::{DELETE_RECORD, logged};
 use crate::names;
 use crate::statement_gate::Watched;
+use crate::threads::keys;
 
 /// Runs a statement with the triggers that it needs, and logs what it evicted.
 pub(crate) fn run<T>(
@@ -13,7 +14,20 @@ pub(crate) fn run<T>(
     watched: &Watched,
     run: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
+    match watched.cascading.is_empty() {
+        true => run_and_log(connection, watched, run),
+        // It may be refused after it has run.
+        false => keys::undone_on_error(connection, |c| run_and_log(c, watched, run)),
+    }
+}
+
+fn run_and_log<T>(
+    connection: &mut Connection,
+    watched: &Watched,
+    run: impl FnOnce(&mut Connection) -> Result<T>,
+) -> Result<T> {
     let (outcome, colliding) = connection.watching(watched, run);
+    let outcome = outcome.map_err(|error| watched.explain(error));
     // Any other error undoes the statement.
     let may_stay = outcome
         .as_ref()
@@ -32,6 +46,7 @@ fn log(connection: &mut Connection, watched: &Watched, colliding: Colliding) -> 
     let insert = "INSERT INTO turso_cdc (change_id, change_time, change_txn_id, change_type, table_name, id) \
                   VALUES (?1 + 1, unixepoch(), (SELECT change_txn_id FROM turso_cdc WHERE change_id = ?1), ?2, ?3, ?4)";
     for (at, id) in colliding {
+        watched.check_collision(at)?;
         let table = watched.evicting[at].as_str();
         let rowid = names::quote(&connection.rowid_name(table).unwrap_or_default());
         let find = format!("SELECT 1 FROM {} WHERE {rowid} = ?", names::quote(table));

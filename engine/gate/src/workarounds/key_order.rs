@@ -1,16 +1,19 @@
 //! Statements that name a WITHOUT ROWID table, which is stored with row ids.
 //!
 //! SQLite scans such a table in the order of its key, and applications rely on that without an ORDER BY. So a plain
-//! scan goes through the key's index. `rowid` and `oid` are no columns of it; `_rowid_` stays, for tools that page.
+//! scan goes through the key's index, also in a view that is read alone. `rowid` and `oid` are no columns of it;
+//! `_rowid_` stays, for tools that page.
 
 use turso_parser::ast::*;
 
 use super::scope::{self, InScope, Scope, Source};
+use super::views;
 use crate::error::Result;
 use crate::facts_of::inputs;
 use crate::names;
 use crate::schema_facts::{SchemaFacts, TableFacts, key};
 use crate::syntax::sql_error;
+use crate::view_facts::VIEW_DEPTH_MAX;
 use crate::walk::{self, Visitor};
 
 /// Aggregates whose value does not depend on the order of rows.
@@ -18,13 +21,8 @@ const UNORDERED: [&str; 6] = ["count", "min", "max", "sum", "avg", "total"];
 
 /// Says whether it changed the statement.
 pub(crate) fn fix(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
-    if !facts.has_table_features || !facts.tables().any(TableFacts::is_without_rowid) {
+    let Some(mut pass) = Pass::new(facts) else {
         return Ok(false);
-    }
-    let mut pass = Pass {
-        scope: Scope::new(facts),
-        aliases: Vec::new(),
-        changed: false,
     };
     let (target, named): (_, Vec<&Name>) = match &*statement {
         Stmt::Insert {
@@ -48,6 +46,15 @@ pub(crate) fn fix(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
     Ok(pass.changed)
 }
 
+/// The same for a SELECT that is part of something else.
+pub(crate) fn fix_select(select: &mut Select, facts: &SchemaFacts) -> Result<bool> {
+    let Some(mut pass) = Pass::new(facts) else {
+        return Ok(false);
+    };
+    walk::select(select, &mut pass)?;
+    Ok(pass.changed)
+}
+
 struct Pass<'f> {
     scope: Scope<'f>,
     /// The folded aliases of result columns.
@@ -56,6 +63,17 @@ struct Pass<'f> {
 }
 
 impl<'f> Pass<'f> {
+    /// `None` where the schema has no such table.
+    fn new(facts: &'f SchemaFacts) -> Option<Self> {
+        let is_needed =
+            facts.has_table_features && facts.tables().any(TableFacts::is_without_rowid);
+        is_needed.then(|| Self {
+            scope: Scope::new(facts),
+            aliases: Vec::new(),
+            changed: false,
+        })
+    }
+
     fn table(&self, source: &Source) -> Option<&'f TableFacts> {
         let table = self.scope.facts.table(source.table.as_deref()?);
         table.filter(|table| table.is_without_rowid)
@@ -84,25 +102,55 @@ impl<'f> Pass<'f> {
     }
 
     /// The index of the key, for a SELECT that would otherwise scan the table.
-    fn index_for(&self, columns: &[ResultColumn], filter: Option<&Expr>) -> Option<String> {
+    fn index_for(&self, filter: Option<&Expr>) -> Option<String> {
         let [source] = self.scope.sources() else {
             return None;
         };
         let table = self.table(source).filter(|table| table.is_key_first)?;
-        let is_unordered = |column: &ResultColumn| {
-            matches!(column, ResultColumn::Expr(expr, _) if matches!(&**expr,
-                Expr::FunctionCall { name, .. } | Expr::FunctionCallStar { name, .. }
-                    if UNORDERED.iter().any(|known| names::same(known, name.as_str()))))
-        };
         let may_search = filter.is_some_and(|filter| {
             let is_indexed =
                 |word: &String| table.unique_inputs.contains(word) || table.is_row_id(word);
             self.scope.facts.indexes_of(&table.name).next().is_some()
                 || inputs(filter).iter().any(is_indexed)
         });
-        let is_scan = !may_search && !columns.iter().all(is_unordered);
-        is_scan.then(|| format!("sqlite_autoindex_{}_1", key(&table.name)))
+        (!may_search).then(|| format!("sqlite_autoindex_{}_1", key(&table.name)))
     }
+
+    /// The SELECT of a view of one such table, in the order of the key.
+    fn ordered_view(&self, name: &QualifiedName, is_filtered: bool) -> Result<Option<Select>> {
+        let (facts, view) = (self.scope.facts, name.name.as_str());
+        let Some(table) = table_behind(view, facts).filter(|table| table.is_without_rowid) else {
+            return Ok(None);
+        };
+        // The key's index must not keep a condition from another one. A WITH table could hide what the view reads.
+        let has_others = table.keys > 1 || facts.indexes_of(&table.name).next().is_some();
+        if (is_filtered && has_others) || self.scope.with_tables() > 0 {
+            return Ok(None);
+        }
+        let Some(mut select) = views::definition(view, &self.scope, false)? else {
+            return Ok(None);
+        };
+        Ok(fix_select(&mut select, facts)?.then_some(select))
+    }
+}
+
+/// The only table that a view reads, also through other views.
+fn table_behind<'f>(view: &'f str, facts: &'f SchemaFacts) -> Option<&'f TableFacts> {
+    let mut name = view;
+    for _ in 0..VIEW_DEPTH_MAX {
+        let mut read = facts.read_by_view(name);
+        name = read.next().filter(|_| read.next().is_none())?;
+        if let Some(table) = facts.table(name) {
+            return Some(table);
+        }
+    }
+    None
+}
+
+fn is_unordered(column: &ResultColumn) -> bool {
+    matches!(column, ResultColumn::Expr(expr, _) if matches!(&**expr,
+        Expr::FunctionCall { name, .. } | Expr::FunctionCallStar { name, .. }
+            if UNORDERED.iter().any(|known| names::same(known, name.as_str()))))
 }
 
 impl Visitor for Pass<'_> {
@@ -154,11 +202,22 @@ impl<'f> InScope<'f> for Pass<'f> {
         } = core
             && order_by.is_empty()
             && (self.scope.depth() == 1 || where_clause.is_none())
-            && let Some(index) = self.index_for(columns, where_clause.as_deref())
-            && let SelectTable::Table(_, _, indexed @ None) = &mut *from.select
+            && from.joins.is_empty()
+            && !columns.iter().all(is_unordered)
+            && let SelectTable::Table(name, alias, indexed @ None) = &mut *from.select
         {
-            *indexed = Some(Indexed::IndexedBy(Name::exact(index)));
-            self.changed = true;
+            if let Some(index) = self.index_for(where_clause.as_deref()) {
+                *indexed = Some(Indexed::IndexedBy(Name::exact(index)));
+                self.changed = true;
+            } else if let Some(select) = self.ordered_view(name, where_clause.is_some())? {
+                let alias = alias.as_ref().map_or(&name.name, As::name).clone();
+                *from.select = SelectTable::Select {
+                    select,
+                    alias: Some(As::As(alias)),
+                    lateral: false,
+                };
+                self.changed = true;
+            }
         }
         Ok(())
     }

@@ -99,6 +99,11 @@ fn select_behind(
     {
         return Ok(None);
     }
+    definition(text, scope, has_to_be)
+}
+
+/// The SELECT that can stand for a view here.
+pub(super) fn definition(text: &str, scope: &Scope<'_>, has_to_be: bool) -> Result<Option<Select>> {
     let Some((select, columns)) = scope.facts.view(text) else {
         return Ok(None);
     };
