@@ -35,6 +35,7 @@ use tidegate_engine::statement_gate;
 /// hand says which.
 const SEEDS: Range<u64> = 56..128;
 const SLOW_SEEDS: Range<u64> = 0..30;
+const KINDS_SEEDS: Range<u64> = 0..20;
 /// Longest time to make one script smaller.
 const SHRINK_MAX: Duration = Duration::from_secs(4);
 /// Of all questions the statement gate may refuse this share.
@@ -48,6 +49,11 @@ fn every_answer_is_sqlites_or_a_refusal() {
 #[test]
 fn so_is_every_answer_to_a_query_that_is_rewritten_for_speed() {
     ask(Case::slow, SLOW_SEEDS);
+}
+
+#[test]
+fn so_is_every_answer_with_the_kinds_of_tables_that_the_engine_lacks() {
+    ask(Case::kinds, KINDS_SEEDS);
 }
 
 fn number(name: &str) -> Option<u64> {
@@ -136,15 +142,22 @@ fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
             return;
         }
         setup.after.push(question);
-        if !tables_are_equal(seed, &setup, judge, tally) {
+        if !tables_are_equal(seed, &setup, &case.checks, judge, tally) {
             return;
         }
     }
 }
 
-fn tables_are_equal(seed: u64, setup: &Setup, judge: &mut Judge, tally: &mut Tally) -> bool {
-    for table in &setup.tables {
-        let question = Question::plain(format!("SELECT * FROM \"{}\"", table.name));
+fn tables_are_equal(
+    seed: u64,
+    setup: &Setup,
+    checks: &[Question],
+    judge: &mut Judge,
+    tally: &mut Tally,
+) -> bool {
+    let tables = setup.tables.iter();
+    let rows = tables.map(|table| Question::plain(format!("SELECT * FROM \"{}\"", table.name)));
+    for question in rows.chain(checks.iter().cloned()) {
         if let Verdict::Differs(found) = judge.read(&question) {
             let script = Script {
                 setup: setup.clone(),

@@ -71,8 +71,9 @@ impl Node {
     /// Drops everything. False if something stays: then only a new node helps.
     pub fn clear(&mut self) -> bool {
         self.enforce_foreign_keys(false);
+        // An FTS5 table goes before its shadow tables, and takes them along.
         let objects = "SELECT type, name FROM sqlite_schema WHERE type IN ('view', 'table') \
-                       AND name NOT LIKE 'sqlite_%' ORDER BY type DESC";
+                       AND name NOT LIKE 'sqlite_%' ORDER BY type DESC, rootpage > 0";
         let Answer::Rows(objects) = self.ask(&Question::plain(objects)) else {
             return false;
         };
@@ -80,8 +81,10 @@ impl Node {
             let [Value::Text(kind), Value::Text(name)] = &object[..] else {
                 return false;
             };
-            self.ask(&Question::plain(format!("DROP {kind} \"{name}\"")))
-                .is_ok()
+            self.ask(&Question::plain(format!(
+                "DROP {kind} IF EXISTS \"{name}\""
+            )))
+            .is_ok()
         })
     }
 }

@@ -17,6 +17,9 @@ pub struct Table {
     pub columns: Vec<(String, String)>,
     /// Constraints of the table.
     pub rules: Vec<String>,
+    /// What follows its columns.
+    pub options: &'static str,
+    /// With a value for each generated column too, which is not inserted.
     pub rows: Vec<Vec<String>>,
 }
 
@@ -50,9 +53,18 @@ impl Table {
         let parts: Vec<String> = declared.chain(self.rules.iter().cloned()).collect();
         let parts: Vec<&str> = parts.iter().map(|part| part.trim()).collect();
         let name = quote(&self.name);
-        let mut statements = vec![format!("CREATE TABLE {name} ({})", parts.join(", "))];
+        let mut statements = vec![format!(
+            "CREATE TABLE {name} ({}) {}",
+            parts.join(", "),
+            self.options
+        )];
         if !self.rows.is_empty() {
-            let rows = self.rows.iter().map(|row| format!("({})", row.join(", ")));
+            let rows = self.rows.iter().map(|row| {
+                let values = row.iter().zip(&self.columns);
+                let stored = values.filter(|(_, (_, declaration))| !declaration.contains("AS ("));
+                let values: Vec<&str> = stored.map(|(value, _)| value.as_str()).collect();
+                format!("({})", values.join(", "))
+            });
             let rows: Vec<String> = rows.collect();
             statements.push(format!(
                 "INSERT OR IGNORE INTO {name} VALUES {}",

@@ -10,6 +10,7 @@
 
 mod conditions;
 mod expressions;
+mod kinds;
 mod mappers;
 mod queries;
 mod reports;
@@ -90,6 +91,8 @@ pub struct Case {
     pub objects: Vec<String>,
     pub reads: Vec<Question>,
     pub writes: Vec<Question>,
+    /// Asked after each write, besides the rows of all tables.
+    pub checks: Vec<Question>,
 }
 
 pub struct Generator {
@@ -117,6 +120,7 @@ impl Case {
             objects,
             reads: (0..SLOW_READS).map(read).collect(),
             writes: Vec::new(),
+            checks: Vec::new(),
         }
     }
 
@@ -130,6 +134,7 @@ impl Case {
             objects,
             reads,
             writes,
+            checks: Vec::new(),
         }
     }
 }

@@ -131,6 +131,7 @@ impl Generator {
             name: name.to_owned(),
             columns: declared,
             rules,
+            options: "",
             rows,
         }
     }

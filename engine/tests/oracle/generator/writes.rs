@@ -14,7 +14,7 @@ impl Generator {
             .filter(|r| r.is_table)
             .cloned()
             .collect();
-        let table = self.rng.pick(&tables);
+        let mut table = self.rng.pick(&tables);
         let name = self.quoted(&table.name);
         let fields = table.columns.iter().map(|column| Field {
             text: format!("{name}.{}", self.quoted(&column.name)),
@@ -22,6 +22,7 @@ impl Generator {
             kind: column.kind,
         });
         let fields: Vec<Field> = fields.collect();
+        table.columns = table.stored().cloned().collect();
         self.named.push(table.name.clone());
         let (at, column) = self.plain_column(&table);
         let target = self.quoted(&column.name);
