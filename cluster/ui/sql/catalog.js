@@ -43,7 +43,7 @@ export async function listTables(send) {
  * @returns {Promise<Table>}
  */
 export async function describe(send, entry) {
-  const { rows } = await run(send, "SELECT * FROM pragma_table_xinfo(?)", text(entry.name));
+  const { rows } = await run(send, "SELECT * FROM pragma_table_xinfo(?) WHERE hidden <> 1", text(entry.name));
   if (rows.length === 0) throw new Error(`There is no table ${entry.name}.`);
   const columns = rows.map((row) => {
     const [, name, type, required, fallback, key] = row.map(plain);

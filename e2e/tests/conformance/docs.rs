@@ -46,10 +46,9 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
 - **Generated columns.** A STORED column is computed when it is read, like a VIRTUAL one
   ([why](adr/0227-generated-columns-are-virtual.md)); index it if its expression is expensive. The catalog and dumps say
   STORED, and `restore --file` writes VIRTUAL. ADD COLUMN fails if the new column cannot be computed for a row. Declare
-  generated columns last: otherwise `DELETE ... RETURNING` is restricted. An UPDATE that violates NOT NULL on
-  such a column fails with `SQLITE_CONSTRAINT_CHECK`. In a BEFORE trigger, NEW has its computed value, where SQLite may
-  show NULL or a value computed from the row id -1. A string in double quotes stays a string when a column of that name
-  is added.
+  generated columns last: otherwise `DELETE ... RETURNING` is restricted. In a BEFORE trigger, NEW has the computed
+  value, where SQLite may show NULL or a value computed from the row id -1. A string in double quotes stays a string when
+  a column of that name is added.
 - **WITHOUT ROWID** tables are [stored with row ids](adr/0228-without-rowid-tables-have-row-ids.md), which `_rowid_`
   shows, and `restore --file` writes them so. A SELECT of that table alone scans it in key order, also through a view.
   Joins, triggers and an UPDATE of several rows may visit the rows in the order of insertion; as in SQLite, only

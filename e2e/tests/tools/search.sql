@@ -9,8 +9,9 @@ CREATE TABLE taken_idx (a)
 !CREATE VIRTUAL TABLE taken USING fts5(a)
 SELECT type, name, tbl_name, rootpage > 0 FROM sqlite_schema WHERE type = 'table' ORDER BY name
 SELECT sql FROM sqlite_schema WHERE name = 'Notes'
-SELECT name, type FROM pragma_table_list WHERE name LIKE 'notes%' ORDER BY 1
+SELECT name, type, ncol FROM pragma_table_list WHERE name LIKE 'notes%' ORDER BY 1
 SELECT * FROM pragma_table_info('notes')
+SELECT * FROM pragma_table_xinfo('NOTES')
 INSERT INTO notes VALUES ('Foxes', 'The quick brown fox jumps over the lazy dog', 'a')
 INSERT INTO notes (body, title) VALUES ('Dogs are running, and a dog runs', 'Café dogs'), (NULL, 12.5), (x'666f78', 7)
 INSERT INTO notes (rowid, title, body, id) VALUES (40, 'fox fox fox', 'A fox and a hound. The hound sleeps.', 'z')

@@ -133,7 +133,12 @@ fn from_io_error(message: &str) -> Error {
 }
 
 fn constraint_code(message: &str) -> &'static str {
-    const CODES: [(&str, &str); 5] = [
+    const CODES: [(&str, &str); 6] = [
+        // The gate's stand-in for that constraint (ADR 227).
+        (
+            "CHECK constraint failed: NOT NULL of a generated column",
+            "SQLITE_CONSTRAINT_NOTNULL",
+        ),
         ("UNIQUE constraint", "SQLITE_CONSTRAINT_UNIQUE"),
         ("PRIMARY KEY constraint", "SQLITE_CONSTRAINT_PRIMARYKEY"),
         ("NOT NULL constraint", "SQLITE_CONSTRAINT_NOTNULL"),

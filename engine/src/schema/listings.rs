@@ -316,6 +316,10 @@ fn table_list(inside: &mut Inside, table: Option<&str>) -> Rows {
         if let Some(kind) = kind {
             row[2] = kind.into();
         }
+        if kind == Some("virtual") {
+            // With its two hidden columns.
+            row[3] = (row[3].as_integer().unwrap_or(0) + 2).into();
+        }
     }
     Ok(rows)
 }
@@ -336,6 +340,20 @@ fn search_kind(inside: &mut Inside, name: &str) -> Result<Option<&'static str>> 
 fn table_columns(inside: &mut Inside, which: &str, table: &str) -> Rows {
     let mut rows = pragma(inside, which, Some(table))?;
     table_info::as_declared(inside, table, &mut rows)?;
+    if which == "table_xinfo" && search_kind(inside, table)? == Some("virtual") {
+        for name in [inside.names()?.table(&fold(table)), "rank"] {
+            let (at, no) = (Value::Integer(rows.len() as i64), Value::Integer(0));
+            rows.push(vec![
+                at,
+                name.into(),
+                "".into(),
+                no.clone(),
+                Value::Null,
+                no,
+                Value::Integer(1),
+            ]);
+        }
+    }
     for row in &mut rows {
         row.extend([table.into(), "main".into()]);
     }

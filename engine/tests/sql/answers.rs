@@ -677,6 +677,16 @@ fn texts_in_double_quotes_are_texts_in_checks_and_indexes() {
 }
 
 #[test]
+fn null_in_a_generated_column_violates_not_null() {
+    let mut both =
+        Both::with("CREATE TABLE t (a, g AS (a + 1) NOT NULL); INSERT INTO t VALUES (1)");
+    for sql in ["INSERT INTO t VALUES (NULL)", "UPDATE t SET a = NULL"] {
+        let error = both.ask(sql, &[]).unwrap_err();
+        assert_eq!(error.code(), "SQLITE_CONSTRAINT_NOTNULL", "{sql}: {error}");
+    }
+}
+
+#[test]
 fn pragmas_that_run_can_be_selected_from() {
     let mut both =
         Both::with("CREATE TABLE p (id INTEGER PRIMARY KEY); CREATE TABLE c (p REFERENCES p(id));");
