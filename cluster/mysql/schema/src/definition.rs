@@ -20,7 +20,7 @@ use super::column_type::{quote_name, quote_text};
 
 use super::keys::{Check, ForeignKey, Key, KeyKind, action, key_part};
 use super::mark::called;
-pub use super::spelling::{bare, word_of};
+pub use super::spelling::{bare, constant_of, word_of};
 use super::spelling::{last_name, names};
 use super::types::MysqlError;
 pub use collation::{Charset, counts_case};

@@ -1,9 +1,9 @@
 //! From a shape to the parser's tree. Forms that the parser does not know are respelled as forms that it does.
 
-use sqlparser::ast::{Expr, Statement};
+use sqlparser::ast::{Delete, Expr, Statement};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
-use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
+use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer, Whitespace};
 
 use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
 use crate::limits;
@@ -70,6 +70,7 @@ pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, 
 }
 
 /// The parser takes the modifiers of UPDATE and DELETE for tables. It knows IGNORE as SQLite's `OR IGNORE`.
+/// That of a DELETE becomes a hint: see [`ignores_errors`].
 fn without_modifiers(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlError> {
     let is_delete = is(tokens, 0, "DELETE");
     if !is_delete && !is(tokens, 0, "UPDATE") {
@@ -86,12 +87,19 @@ fn without_modifiers(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlError> 
         tokens.drain(at..at + 2);
     }
     match (is(tokens, 1, "IGNORE"), is_delete) {
-        (true, true) => return Err(MysqlError::unsupported("DELETE IGNORE")),
+        (true, true) => {
+            tokens[1].token = Token::Whitespace(Whitespace::MultiLineComment("+".into()))
+        }
         (true, false) => tokens.insert(1, TokenWithSpan::wrap(Token::make_keyword("OR"))),
         _ if is(tokens, 1, "OR") => return Err(MysqlError::unsupported("this form of UPDATE")),
         _ => {}
     }
     Ok(())
+}
+
+/// True for DELETE IGNORE. The client's own hints are comments, which [`tokens`] drops.
+pub fn ignores_errors(delete: &Delete) -> bool {
+    !delete.optimizer_hints.is_empty()
 }
 
 /// `UPDATE a, b SET …` is a join, which the parser takes with its own word only.

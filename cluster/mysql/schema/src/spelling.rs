@@ -4,10 +4,17 @@ use sqlparser::ast::{Expr, Ident, ObjectName, UnaryOperator, Value as Literal};
 
 use super::types::MysqlError;
 
-/// A constant as text: `utf8mb4`, `'x'`, `5`, `-1`.
+/// A name or a constant as text: `utf8mb4`, `5`.
 pub fn word_of(expr: &Expr) -> Option<String> {
     match expr {
         Expr::Identifier(name) => Some(name.value.clone()),
+        other => constant_of(other),
+    }
+}
+
+/// A constant as text: `'x'`, `5`, `-1`. A name is none, even if it has only digits.
+pub fn constant_of(expr: &Expr) -> Option<String> {
+    match expr {
         Expr::Value(literal) => match &literal.value {
             Literal::Number(text, _) => Some(text.clone()),
             Literal::SingleQuotedString(text) | Literal::DoubleQuotedString(text) => {
@@ -22,7 +29,7 @@ pub fn word_of(expr: &Expr) -> Option<String> {
         Expr::UnaryOp {
             op: UnaryOperator::Minus,
             expr,
-        } => word_of(expr).map(|text| format!("-{text}")),
+        } => constant_of(expr).map(|text| format!("-{text}")),
         _ => None,
     }
 }

@@ -30,8 +30,15 @@ SELECT * FROM c ORDER BY id
 => '21' | '2' | '21' | ''
 DELETE LOW_PRIORITY QUICK FROM c WHERE id = 1
 => 1 affected
+DELETE IGNORE FROM c WHERE 1 / (id - 12) = 1
+=> 1 affected
+DELETE LOW_PRIORITY QUICK IGNORE c.* FROM c LEFT JOIN p ON p.id = c.id - 20 WHERE p.id = 1
+=> 1 affected
 DELETE IGNORE FROM p
 => 1 affected
+=! error 1235
+DELETE IGNORE p FROM p JOIN c ON c.p = p.id
+=> 0 affected
 =! error 1235
 -- A table that is missing cannot be locked.
 LOCK TABLES c WRITE, nothing READ

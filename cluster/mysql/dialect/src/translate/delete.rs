@@ -3,6 +3,7 @@
 use sqlparser::ast::{Delete, FromTable, TableFactor, TableWithJoins, Truncate};
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::parsing;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Plan, Step};
 use tidegate_sql::names;
 
@@ -46,12 +47,27 @@ impl Translator<'_> {
         }
     }
 
+    /// IGNORE would skip each row that a foreign key keeps, directly or at the end of a cascade.
+    fn check_ignore(&self, table: &Table, delete: &Delete) -> Result<(), MysqlError> {
+        let mut keys = self.context.definitions.references_to(&table.name);
+        if parsing::ignores_errors(delete)
+            && self.context.foreign_key_checks
+            && keys.next().is_some()
+        {
+            return Err(MysqlError::unsupported(
+                "DELETE IGNORE from a table that a foreign key references",
+            ));
+        }
+        Ok(())
+    }
+
     fn delete_from_one(
         &mut self,
         table: &Table,
         alias: &str,
         delete: &Delete,
     ) -> Result<Plan, MysqlError> {
+        self.check_ignore(table, delete)?;
         let condition = self.seeing(table, alias, |this| {
             let condition = this.filter("where clause", delete.selection.as_ref())?;
             match delete.limit.as_ref() {
@@ -99,6 +115,7 @@ impl Translator<'_> {
                 let message = format!("Unknown table '{target}' in MULTI DELETE");
                 return Err(MysqlError::new(1109, "42S02", message));
             };
+            self.check_ignore(table, delete)?;
             let id = row_id(table);
             let rows = compose(
                 "SELECT {}.{id} AS \"id\" FROM {from}{condition}",

@@ -262,7 +262,9 @@ impl<'a> Translator<'a> {
             && match statement {
                 Statement::Insert(insert) => !insert.ignore,
                 Statement::Update(update) => update.or.is_none(),
-                Statement::Delete(_) => true,
+                Statement::Delete(delete) => {
+                    !tidegate_mysql_schema::parsing::ignores_errors(delete)
+                }
                 _ => false,
             };
         self.refuses_zero = is_strict_write && modes.division_errors;

@@ -227,7 +227,7 @@ impl Translator<'_> {
 
 /// The one number that is too large without its sign.
 fn is_least(expr: &Expr) -> bool {
-    tidegate_mysql_schema::definition::word_of(expr)
+    tidegate_mysql_schema::definition::constant_of(expr)
         .is_some_and(|text| text == "9223372036854775808")
 }
 

@@ -184,7 +184,7 @@ impl Translator<'_> {
 
     pub(super) fn row_count(&mut self, count: &Expr) -> Result<Sql, MysqlError> {
         // 18446744073709551615 means all.
-        let number = tidegate_mysql_schema::definition::word_of(count);
+        let number = tidegate_mysql_schema::definition::constant_of(count);
         if number.is_some_and(|n| n.parse::<u64>().is_ok_and(|n| i64::try_from(n).is_err())) {
             return Ok(Sql::number(-1));
         }

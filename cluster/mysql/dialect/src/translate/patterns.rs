@@ -2,7 +2,7 @@
 
 use sqlparser::ast::Expr;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::word_of;
+use tidegate_mysql_schema::definition::constant_of;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
@@ -22,7 +22,8 @@ impl Translator<'_> {
     ) -> Result<Typed, MysqlError> {
         let (given, pattern) = (self.expression(expr)?, self.expression(pattern)?);
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
-        let survives_folding = escape.is_none_or(|escape| word_of(escape).is_some_and(has_no_case));
+        let survives_folding =
+            escape.is_none_or(|escape| constant_of(escape).is_some_and(has_no_case));
         let escape = match escape {
             None => Sql::fixed("'\\'"),
             Some(escape) => self.expression(escape)?.sql,
