@@ -95,6 +95,47 @@ switch ($step) {
         foreach (['products', 'orders', 'coupons', 'customers', 'stock'] as $report) {
             check(count(rest("/wc-analytics/reports/$report", $days)), 1);
         }
+        foreach (['orders' => 'orders_count', 'products' => 'orders_count', 'coupons' => 'orders_count', 'customers' => 'customers_count'] as $report => $total) {
+            check(rest("/wc-analytics/reports/$report/stats", $days + ['interval' => 'week'])['totals'][$total], 1);
+        }
+        foreach (['categories', 'variations', 'taxes', 'taxes/stats', 'downloads', 'downloads/stats', 'stock/stats'] as $report) {
+            rest("/wc-analytics/reports/$report", $days);
+        }
+        rest('/wc-analytics/leaderboards', $days);
+        check(rest('/wc/v3/reports/sales')[0]['total_orders'], 1);
+        break;
+    case 'variations':
+        $size = new WC_Product_Attribute();
+        $size->set_name('size');
+        $size->set_options(['short', 'long']);
+        $size->set_variation(true);
+        $rope = new WC_Product_Variable();
+        $rope->set_props(['name' => 'Rope', 'attributes' => [$size]]);
+        $rope->save();
+        foreach (['short' => '4.50', 'long' => '12'] as $name => $price) {
+            $variation = new WC_Product_Variation();
+            $variation->set_props(['parent_id' => $rope->get_id(), 'attributes' => ['size' => $name], 'regular_price' => $price]);
+            $variation->save();
+        }
+        WC_Product_Variable::sync($rope->get_id());
+        check(wc_get_product($rope->get_id())->get_variation_price('max'), 12);
+        check(array_column(rest('/wc/v3/products', ['orderby' => 'price', 'order' => 'asc']), 'name'), ['Rope', 'Anchor']);
+        break;
+    case 'refund':
+        [$order] = wc_get_orders(['type' => 'shop_order']);
+        wc_create_refund(['order_id' => $order->get_id(), 'amount' => '4.98']);
+        check(wc_get_order($order->get_id())->get_remaining_refund_amount(), 30);
+        check(array_column(rest('/wc/v3/orders', ['search' => 'pilot']), 'id'), [$order->get_id()]);
+        break;
+    case 'tools':
+        $tools = new WC_REST_System_Status_Tools_Controller();
+        foreach (['clear_transients', 'clear_expired_transients', 'delete_orphaned_variations', 'clear_expired_download_permissions',
+            'regenerate_product_lookup_tables', 'recount_terms', 'clear_sessions', 'verify_db_tables'] as $tool) {
+            check([$tool, $tools->execute_tool($tool)['success']], [$tool, true]);
+        }
+        WC_Install::create_tables();
+        ActionScheduler::runner()->run();
+        check(as_get_scheduled_actions(['status' => 'failed', 'search' => 'lookup'], 'ids'), []);
         break;
     case 'matomo':
         (new WpMatomo\Installer(new WpMatomo\Settings()))->install();
@@ -109,6 +150,24 @@ switch ($step) {
             $pages = matomo_report('Actions.getPageUrls', ['flat' => 1, 'period' => $period, 'filter_sort_column' => 'nb_hits']);
             check($pages->getColumn('nb_hits'), [2, 1]);
         }
+        break;
+    case 'all-reports':
+        foreach (matomo_report('API.getReportMetadata') as $report) {
+            matomo_report("$report[module].$report[action]", ['period' => 'week'] + ($report['parameters'] ?? []));
+        }
+        break;
+    case 'segments':
+        foreach (['pageUrl=@Aarhus;browserCode==FF' => 1, 'pageTitle==Oslo,visitCount>5' => 0] as $segment => $visits) {
+            check(matomo_report('VisitsSummary.get', ['segment' => $segment])->getFirstRow()->getColumn('nb_visits'), $visits);
+        }
+        $transitions = matomo_report('Transitions.getTransitionsForPageTitle', ['pageTitle' => 'Aarhus']);
+        check($transitions['pageMetrics']['pageviews'], 1);
+        break;
+    case 'erase':
+        $visit = matomo_report('Live.getLastVisitsDetails')->getFirstRow()->getColumn('idVisit');
+        check(matomo_report('PrivacyManager.deleteDataSubjects', ['visits' => [['idsite' => 1, 'idvisit' => $visit]]])['log_visit'], 1);
+        Piwik\Access::doAsSuperUser(fn () => (new Piwik\Plugins\PrivacyManager\LogDataPurger(
+            Piwik\Container\StaticContainer::get(Piwik\LogDeleter::class), new Piwik\DataAccess\RawLogDao()))->purgeData(0, true));
         break;
     default:
         throw new Exception("no step $step");
