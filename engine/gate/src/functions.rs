@@ -161,6 +161,7 @@ const MYSQL: &str = "\
     mysql_extreme mysql_field mysql_find_in_set mysql_fit mysql_fixed mysql_format \
     mysql_from_base64 mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc \
     mysql_hex mysql_hour mysql_index \
+    mysql_bits mysql_inet6_aton mysql_inet6_ntoa mysql_rand mysql_variance \
     mysql_inet_aton mysql_inet_ntoa mysql_insert mysql_joined mysql_json mysql_json_append \
     mysql_json_array mysql_json_contains mysql_json_contains_path mysql_json_extract \
     mysql_json_keys mysql_json_length mysql_json_merge_patch mysql_json_object mysql_json_quote \

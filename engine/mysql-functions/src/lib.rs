@@ -33,6 +33,7 @@ pub mod patterns;
 pub mod read_date;
 mod search;
 mod soundex;
+mod statistics;
 mod texts;
 pub mod upserts;
 mod variables;
@@ -53,6 +54,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         format::FUNCTIONS,
         intervals::FUNCTIONS,
         texts::FUNCTIONS,
+        statistics::FUNCTIONS,
         binary::FUNCTIONS,
         numbers::FUNCTIONS,
         decimals::FUNCTIONS,

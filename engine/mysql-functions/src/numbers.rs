@@ -1,6 +1,8 @@
 //! Functions of numbers.
 
-use super::convert::{integer, number, print_fixed, round_to, text};
+use std::net::IpAddr;
+
+use super::convert::{bytes, from_bytes, integer, number, print_fixed, round_to, text};
 use super::{Function, Outcome, error_text, function, unless_null, wide};
 use crate::value::Value;
 
@@ -111,6 +113,19 @@ pub(super) const FUNCTIONS: &[Function] = &[
                 _ => Value::Null,
             })
         })
+    }),
+    function("mysql_inet6_aton", (1, 1), |a| {
+        Ok(match text(&a[0]).and_then(|address| address.parse().ok()) {
+            Some(IpAddr::V4(address)) => from_bytes(address.octets().into()),
+            Some(IpAddr::V6(address)) => from_bytes(address.octets().into()),
+            None => Value::Null,
+        })
+    }),
+    function("mysql_inet6_ntoa", (1, 1), |a| {
+        let octets = bytes(&a[0]).unwrap_or_default();
+        let address = (<[u8; 4]>::try_from(&*octets).map(IpAddr::from))
+            .or_else(|_| <[u8; 16]>::try_from(&*octets).map(IpAddr::from));
+        Ok(address.map_or(Value::Null, |address| Value::Text(address.to_string())))
     }),
     function("mysql_inet_ntoa", (1, 1), |a| {
         unless_null(a, |a| {

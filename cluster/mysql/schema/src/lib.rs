@@ -29,6 +29,7 @@ pub mod mark;
 pub mod parsing;
 pub mod places;
 pub mod quoting;
+mod rare_forms;
 pub mod spelling;
 pub mod sql;
 #[doc(hidden)]

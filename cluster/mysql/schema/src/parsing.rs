@@ -6,8 +6,8 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer, Whitespace};
 
 use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
-use crate::limits;
 use crate::types::{Modes, MysqlError};
+use crate::{limits, rare_forms};
 
 /// The function that stands for DESC in GROUP BY.
 pub const DESCENDING: &str = "_descending";
@@ -57,9 +57,11 @@ pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, 
     without_modifiers(&mut tokens)?;
     joined_update(&mut tokens);
     directions_of_groups(&mut tokens);
-    let statements = parser(tokens, modes)
-        .parse_statements()
-        .map_err(|error| syntax(&error))?;
+    let mut usual = parser(tokens, modes);
+    let statements = usual.parse_statements().or_else(|error| {
+        let tokens = rare_forms::respelled(&usual.into_tokens())?;
+        (parser(tokens, modes).parse_statements()).map_err(|_| syntax(&error))
+    })?;
     match <[Statement; 1]>::try_from(statements) {
         Ok([statement]) => Ok(statement),
         Err(several) if several.is_empty() => {
@@ -144,7 +146,7 @@ pub fn is(tokens: &[TokenWithSpan], at: usize, text: &str) -> bool {
     matches!(token, Some(Token::Word(word)) if word.quote_style.is_none() && word.value.eq_ignore_ascii_case(text))
 }
 
-fn keyword(text: &str) -> TokenWithSpan {
+pub(crate) fn keyword(text: &str) -> TokenWithSpan {
     TokenWithSpan::wrap(Token::make_keyword(text))
 }
 

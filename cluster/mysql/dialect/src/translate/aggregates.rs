@@ -8,7 +8,7 @@ use sqlparser::ast::{
     Value as Literal,
 };
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_schema::types::{MysqlError, flags};
 use tidegate_sql::forms::DECIMAL;
 
 use super::Translator;
@@ -60,7 +60,20 @@ impl Translator<'_> {
             return self.group_concat(list);
         }
         let args = arguments(list)?;
-        let ([arg], true) = (args.as_slice(), clauses(list).is_empty()) else {
+        if let ("json_objectagg", [key, value]) = (name, args.as_slice()) {
+            let (key, value) = (self.expression(key)?, self.expression(value)?);
+            let object = compose(
+                "json_group_object({}, {}){}",
+                &[&key.text(), &as_json_value(&value), over],
+            );
+            let sql = compose("mysql_json(nullif({}, '{}'))", &[&object, &"{}"]);
+            return Ok(Typed {
+                aggregate: true,
+                ..Typed::new(sql, Class::Json)
+            });
+        }
+        let is_plain = clauses(list).is_empty() && name != "json_objectagg";
+        let ([arg], true) = (args.as_slice(), is_plain) else {
             return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         };
         let arg = self.expression(arg)?;
@@ -119,26 +132,34 @@ impl Translator<'_> {
                 };
                 Typed::new(of(name, arg.number()), Class::Double).with_decimals(digits)
             }
+            "json_arrayagg" => {
+                let array = of("json_group_array", as_json_value(&arg));
+                Typed::new(
+                    compose("mysql_json(nullif({}, '[]'))", &[&array]),
+                    Class::Json,
+                )
+            }
+            "bit_and" | "bit_or" | "bit_xor" => {
+                let number = if arg.may_be_digits() {
+                    arg.text()
+                } else {
+                    arg.number()
+                };
+                let sql = compose(
+                    "mysql_bits({}, '{}')",
+                    &[&of("group_concat", number), &name],
+                );
+                let mut bits = Typed::unsigned(sql);
+                bits.kind.flags |= flags::UNSIGNED;
+                bits
+            }
+            // Earlier releases have the engine's function too.
             "stddev_samp" => Typed::new(of("stddev", arg.number()), Class::Double),
-            "json_arrayagg" if arg.class == Class::Json => Typed::new(
-                compose(
-                    "mysql_json(json_group_array(json({})){})",
-                    &[&arg.sql, over],
-                ),
-                Class::Json,
-            ),
-            "json_arrayagg" => Typed::new(
-                compose(
-                    "mysql_json(json_group_array({}){over})",
-                    &[&arg.in_json(), &over],
-                ),
-                Class::Json,
-            ),
             _ => {
-                return Err(MysqlError::unsupported(&format!(
-                    "the function {}()",
-                    name.to_uppercase()
-                )));
+                let (numbers, is_sample) = (of("group_concat", arg.number()), name == "var_samp");
+                let variance = compose("mysql_variance({}, {})", &[&numbers, &u8::from(is_sample)]);
+                let root = if name.starts_with("std") { "sqrt" } else { "" };
+                Typed::new(compose("{}({})", &[&root, &variance]), Class::Double)
             }
         };
         Ok(Typed {
@@ -257,6 +278,13 @@ impl Translator<'_> {
             aggregate: true,
             ..strings.result(sql)
         })
+    }
+}
+
+fn as_json_value(typed: &Typed) -> Sql {
+    match typed.class {
+        Class::Json => compose("json({})", &[&typed.sql]),
+        _ => typed.in_json(),
     }
 }
 

@@ -62,6 +62,8 @@ pub(super) const CALLS: &[Row] = &[
     ("to_base64", 1, 1, "mysql_to_base64(&1)", Text),
     ("from_base64", 1, 1, "mysql_from_base64(&1)", Class::Bytes),
     ("inet_aton", 1, 1, "mysql_inet_aton(&1)", Integer),
+    ("inet6_aton", 1, 1, "mysql_inet6_aton(&1)", Class::Bytes),
+    ("inet6_ntoa", 1, 1, "mysql_inet6_ntoa($1)", Text),
     ("inet_ntoa", 1, 1, "mysql_inet_ntoa(#1)", Text),
     ("conv", 3, 3, "mysql_conv(&1, #2, #3)", Text),
     ("bin", 1, 1, "mysql_conv(~1, 10, 2)", Text),

@@ -92,6 +92,8 @@ impl Translator<'_> {
             ("values", [Expr::CompoundIdentifier(parts)]) if self.excluded && !parts.is_empty() => {
                 self.excluded_column(&parts[parts.len() - 1].value)?
             }
+            ("rand", [seed]) => self.seeded_random(seed)?,
+            ("get_format", _) => return Err(MysqlError::unsupported("the function GET_FORMAT()")),
             ("row", _) => return Err(not_as_wide(1)),
             ("values", _) => {
                 return Err(MysqlError::unsupported(

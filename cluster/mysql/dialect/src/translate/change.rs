@@ -3,15 +3,18 @@
 use sqlparser::ast::{
     Assignment, AssignmentTarget, Expr, OrderByExpr, TableFactor, TableWithJoins, Update,
 };
+use tidegate_mysql_functions::error_text;
 use tidegate_mysql_schema::definition::{Table, bare};
+use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::called;
-use tidegate_mysql_schema::types::{Answers, MysqlError, Plan};
+use tidegate_mysql_schema::types::{Answers, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
 use super::Translator;
 use super::aggregates::is_descending;
+use super::order::Sorted;
 use super::scope::{Scope, row_id};
-use super::sql::{Joined, Sql, compose};
+use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Typed};
 use super::upsert::{Assignments, Set};
 
@@ -58,7 +61,7 @@ impl Translator<'_> {
         update: &Update,
     ) -> Result<Plan, MysqlError> {
         self.allow_chosen_id(update.assignments.iter().map(|set| &set.value));
-        let (sets, condition) = self.seeing(table, alias, |this| {
+        let (sets, condition, order) = self.seeing(table, alias, |this| {
             // Before SET, which changes what the columns' names mean.
             let condition = this.filter("where clause", update.selection.as_ref())?;
             let condition = match (condition, update.limit.as_ref()) {
@@ -67,7 +70,12 @@ impl Translator<'_> {
                     Some(this.limited(table, alias, condition, &update.order_by, limit)?)
                 }
             };
-            Ok((this.sets(table, alias, &update.assignments)?, condition))
+            let order = this.order_of_rows(&update.order_by)?;
+            Ok((
+                this.sets(table, alias, &update.assignments)?,
+                condition,
+                order,
+            ))
         })?;
         // The engine would run a correlated subquery of this table on rows that are changed already. A view may read it
         // under its own name, so any subquery of it counts.
@@ -86,7 +94,13 @@ impl Translator<'_> {
                 condition,
             );
         }
+        let key = self
+            .key_for_order(table, &sets)
+            .filter(|_| !order.is_empty());
         let sets = self.assignments(table, alias, &sets)?;
+        if let Some(key) = key {
+            return Ok(self.update_in_order((table, alias), key, sets, condition, &order));
+        }
         let target = aliased(&table.name, alias);
         let mut chosen = None;
         if self.chosen_id.is_some() {
@@ -111,6 +125,98 @@ impl Translator<'_> {
                 (Some(only), _) => Plan::Run(vec![only]),
             },
         )
+    }
+
+    /// The primary key of a table whose rows have to be changed in order, as by `SET place = place + 1` on a unique key.
+    fn key_for_order<'t>(&self, table: &'t Table, sets: &[Set]) -> Option<&'t Key> {
+        let is_unique = |key: &&Key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
+        let parts = || {
+            table
+                .keys
+                .iter()
+                .filter(is_unique)
+                .flat_map(|key| &key.parts)
+        };
+        let shifts_key = sets.iter().any(|set| {
+            set.value
+                .as_ref()
+                .is_some_and(|value| value.has(Trait::Column))
+                && parts().any(|(name, _)| names::same(name, &set.column.name))
+        });
+        // These would see the INSERT, or change a row before its turn.
+        let has_effects = self
+            .context
+            .definitions
+            .triggers(&table.name)
+            .next()
+            .is_some()
+            || (table.foreign_keys.iter()).any(|key| names::same(&key.parent, &table.name));
+        let primary = table.keys.iter().find(|key| key.kind == KeyKind::Primary);
+        primary.filter(|_| shifts_key && !has_effects && self.chosen_id.is_none())
+    }
+
+    /// The engine's UPDATE has no order, but its upsert has: each row is offered again, and meets itself.
+    fn update_in_order(
+        &mut self,
+        (table, alias): (&Table, &str),
+        key: &Key,
+        sets: Assignments,
+        condition: Option<Sql>,
+        order: &[Sorted],
+    ) -> Plan {
+        let (order, expected) = self.order_clause(order);
+        let conditions = expected.into_iter().map(|expected| expected.sql);
+        let conditions =
+            Vec::from_iter(conditions.chain([condition.unwrap_or_else(|| Sql::number(1))]));
+        let target = aliased(&table.name, alias);
+        let mut sql = compose(
+            "INSERT INTO {target} SELECT * FROM (SELECT * FROM {target} WHERE {}{} LIMIT {}) WHERE 1 \
+             ON CONFLICT DO UPDATE SET {}",
+            &[
+                &target,
+                &conditions.joined(" AND "),
+                &order,
+                &i64::MAX,
+                &sets.list,
+            ],
+        );
+        if let Some(changed) = sets.changed.filter(|_| !self.context.found_rows) {
+            sql += compose(" WHERE {}", &[&changed]);
+        }
+        let write = self.counted(sql);
+        // SQLite lets other clients store NULL in a primary key, and such a row would not meet itself.
+        let parts = key
+            .parts
+            .iter()
+            .map(|(name, _)| format!("{} IS NULL", names::quote(name)));
+        let refusal = MysqlError::unsupported("UPDATE … ORDER BY with NULL in a primary key");
+        let refusal = self.bind_text(&error_text::build(
+            refusal.number,
+            "42000",
+            &refusal.message,
+        ));
+        let check = compose(
+            "SELECT {} FROM {} WHERE {} LIMIT 1",
+            &[&refusal, &target, &Vec::from_iter(parts).join(" OR ")],
+        );
+        let check = Step {
+            must_be_empty: true,
+            ..self.step(check, Answers::Nothing)
+        };
+        Plan::Run(vec![check, write])
+    }
+
+    /// The values behind the ORDER BY of a write.
+    pub(super) fn order_of_rows(
+        &mut self,
+        order: &[OrderByExpr],
+    ) -> Result<Vec<Sorted>, MysqlError> {
+        let mut terms = Vec::with_capacity(order.len());
+        for term in order {
+            let typed = self.in_clause("order clause", |this| this.expression(&term.expr))?;
+            terms.push((typed, is_descending(term)));
+        }
+        Ok(terms)
     }
 
     /// `UPDATE target SET … from WHERE condition`, for the rows that the client counts.
@@ -160,11 +266,7 @@ impl Translator<'_> {
         order: &[OrderByExpr],
         limit: &Expr,
     ) -> Result<Sql, MysqlError> {
-        let mut terms = Vec::with_capacity(order.len());
-        for term in order {
-            let typed = self.in_clause("order clause", |this| this.expression(&term.expr))?;
-            terms.push((typed, is_descending(term)));
-        }
+        let terms = self.order_of_rows(order)?;
         let id = row_id(table);
         let quoted = names::quote(alias);
         let mut sql = compose(

@@ -317,6 +317,7 @@ impl Translator<'_> {
             return Err(MysqlError::new(1136, "21S01", message));
         }
         let sql = self.assign_in_rows(sql, outputs.len())?;
+        self.see_selected(table, columns, &outputs, strict);
         let renamed: Vec<String> = (0..outputs.len()).map(|at| format!("\"c{at}\"")).collect();
         let with = compose(
             "WITH \"mysql_rows\"({}) AS ({sql})",

@@ -297,7 +297,7 @@ fn unsupported_brackets() -> MysqlError {
     )
 }
 
-/// True with LIMIT 1, for aggregates without groups, and for a SELECT of one subquery that has LIMIT 1.
+/// True with LIMIT 1, without FROM, for aggregates without groups, and for a SELECT of one subquery that has LIMIT 1.
 fn has_one_row_at_most(query: &Query, is_aggregated: bool) -> bool {
     if let Some(LimitClause::LimitOffset {
         limit: Some(count), ..
@@ -312,6 +312,7 @@ fn has_one_row_at_most(query: &Query, is_aggregated: bool) -> bool {
     let has_groups =
         !matches!(&select.group_by, GroupByExpr::Expressions(terms, _) if terms.is_empty());
     match select.from.as_slice() {
+        [] => true,
         _ if is_aggregated && !has_groups => true,
         [
             TableWithJoins {

@@ -112,6 +112,8 @@ pub struct Translator<'a> {
     excluded: bool,
     /// `AS new` behind VALUES: another name for that row.
     row_alias: Option<(String, Vec<String>)>,
+    /// In INSERT … SELECT: the columns of the SELECT that become values of that row unchanged.
+    selected: Option<Scope>,
     /// Names of the unnamed columns of the outermost SELECT: the client's own text.
     titles: Vec<String>,
     /// A division by zero is an error here: a strict write.
@@ -226,6 +228,7 @@ impl<'a> Translator<'a> {
             clause: "field list",
             excluded: false,
             row_alias: None,
+            selected: None,
             titles,
             refuses_zero: false,
             is_write: false,

@@ -4,8 +4,9 @@
 //! column. So there the value is computed from a random seed, the row and the number of the call, and each
 //! repetition gives the same.
 
+use sqlparser::ast::Expr;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::Parameter;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 use super::Translator;
 use super::groups::rows_in;
@@ -60,6 +61,25 @@ impl Translator<'_> {
             variables.is_random = true;
         }
         Some(Typed::new(sql, class))
+    }
+
+    /// `RAND(seed)`: a constant seed gives its sequence, one value for each row; any other starts one for each row.
+    pub(super) fn seeded_random(&mut self, seed: &Expr) -> Result<Typed, MysqlError> {
+        let seed = self.expression(seed)?;
+        let is_listed = matches!(self.clause, "field list" | "order clause");
+        let place = match self.scopes.last() {
+            _ if !seed.is_constant() => Sql::number(1),
+            Some(scope) if scope.takes_aggregates && !scope.is_in_aggregate && is_listed => {
+                Sql::fixed("row_number() OVER ()").marked(Trait::Window)
+            }
+            _ => {
+                return Err(MysqlError::unsupported(
+                    "RAND(n) outside a query's select list and ORDER BY",
+                ));
+            }
+        };
+        let sql = compose("mysql_rand({}, {})", &[&seed.number(), &place]);
+        Ok(Typed::new(sql, Class::Double).over([&seed]))
     }
 
     /// 32 random hexadecimal digits for this call and the current row.

@@ -64,6 +64,8 @@ pub struct Scope {
     pub needs_groups: bool,
     /// Its groups, once they are a subquery that its other clauses read.
     pub groups: Option<Groups>,
+    /// Its WINDOW clause.
+    pub windows: Vec<sqlparser::ast::NamedWindowDefinition>,
     /// Columns that SET has given a new value.
     pub replaced: Vec<(ColumnId, Sql)>,
     /// In a write: the text that tells its rows apart, and how many random values were asked for.

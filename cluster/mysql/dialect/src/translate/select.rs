@@ -204,7 +204,10 @@ impl Translator<'_> {
     ) -> Result<(Sql, Vec<Output>), MysqlError> {
         check_plain(select)?;
         self.spend(STRUCTURE)?;
-        self.scopes.push(Scope::default());
+        self.scopes.push(Scope {
+            windows: select.named_window.clone(),
+            ..Scope::default()
+        });
         let done = self.select_in_scope(select, tail, is_read);
         self.scopes.pop();
         done
@@ -448,7 +451,6 @@ fn check_plain(select: &Select) -> Result<(), MysqlError> {
         && select.cluster_by.is_empty()
         && select.distribute_by.is_empty()
         && select.sort_by.is_empty()
-        && select.named_window.is_empty()
         && select.qualify.is_none()
         && select.value_table_mode.is_none();
     if is_plain {

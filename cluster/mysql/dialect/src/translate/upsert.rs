@@ -17,10 +17,10 @@ use tidegate_sql::{forms, names};
 
 use super::Translator;
 use super::insert::{is_default, target};
-use super::scope::row_id;
+use super::scope::{Field, Scope, Source, row_id};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::stored::Manner;
-use super::typed::Shape;
+use super::typed::{Output, Shape};
 
 /// The clause of an upsert that can change no row.
 pub(super) const DO_NOTHING: &str = " ON CONFLICT DO NOTHING";
@@ -53,7 +53,17 @@ impl Translator<'_> {
         let name = called(&table.name);
         self.excluded = true;
         self.allow_chosen_id_in_upsert(table, sets);
+        let is_selected = self.selected.is_some();
+        self.scopes.extend(self.selected.take());
         let sets = self.seeing(table, name, |this| this.sets(table, name, sets));
+        self.scopes.clear();
+        let sets = sets.map_err(|error| match error.number {
+            1054 if is_selected => MysqlError::unsupported(&format!(
+                "in ON DUPLICATE KEY UPDATE, a column that the SELECT does not insert unchanged: {}",
+                error.message
+            )),
+            _ => error,
+        });
         self.excluded = false;
         self.row_alias = None;
         let Assignments { list, changed } = self.assignments(table, name, &sets?)?;
@@ -84,6 +94,51 @@ impl Translator<'_> {
             );
         }
         Ok(Some(sql))
+    }
+
+    /// Lets the update of an INSERT … SELECT name the SELECT's columns, where `VALUES(column)` has the same value.
+    pub(super) fn see_selected(
+        &mut self,
+        table: &Table,
+        columns: &[ColumnDefinition],
+        outputs: &[Output],
+        strict: bool,
+    ) {
+        let (own, mut scope) = (self.source_of(table, ""), Scope::default());
+        for (column, (_, output)) in columns.iter().zip(outputs) {
+            let field = own.fields.iter().find(|field| field.name == column.name);
+            let Some((id, field)) = output.sql.as_column().zip(field) else {
+                continue;
+            };
+            let (from, to) = (&output.kind, &field.ty.kind);
+            let is_kept = output.class == field.ty.class
+                && (from.decimals <= to.decimals || output.is_string())
+                && (from.wire == to.wire || output.class != Class::Double)
+                && (strict || from.length <= to.length);
+            let known = scope
+                .sources
+                .iter()
+                .position(|source| source.alias == id.alias);
+            let at = known.unwrap_or(scope.sources.len());
+            if known.is_none() {
+                scope.sources.push(Source {
+                    alias: id.alias.clone(),
+                    table: String::new(),
+                    fields: Vec::new(),
+                });
+            }
+            let fields = &mut scope.sources[at].fields;
+            if is_kept && !column.auto_increment && fields.iter().all(|field| field.name != id.name)
+            {
+                fields.push(Field {
+                    name: id.name.clone(),
+                    origin: None,
+                    value: Some(compose("excluded.{}", &[&Sql::column("", &column.name)])),
+                    ..field.clone()
+                });
+            }
+        }
+        self.selected = Some(scope);
     }
 
     /// A row may meet different rows in different keys. MySQL changes that of the first key in its order; the

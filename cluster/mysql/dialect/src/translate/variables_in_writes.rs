@@ -10,7 +10,6 @@ use tidegate_mysql_schema::types::{ASSIGNED, Answers, MysqlError, Parameter, Pla
 use tidegate_sql::names;
 
 use super::Translator;
-use super::aggregates::is_descending;
 use super::scope::row_id;
 use super::select::where_clause;
 use super::sets::{column_at, numbered};
@@ -111,11 +110,7 @@ impl Translator<'_> {
         let (sorted, sets) = self.seeing(table, alias, |this| {
             let mut conditions =
                 Vec::from_iter(this.filter("where clause", update.selection.as_ref())?);
-            let mut terms = Vec::new();
-            for term in &update.order_by {
-                let typed = this.in_clause("order clause", |this| this.expression(&term.expr))?;
-                terms.push((typed, is_descending(term)));
-            }
+            let terms = this.order_of_rows(&update.order_by)?;
             let (order, expected) = this.order_clause(&terms);
             conditions.extend(expected);
             let count = update.limit.as_ref().map(|limit| this.row_count(limit));

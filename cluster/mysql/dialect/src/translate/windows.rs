@@ -1,10 +1,12 @@
 //! Window functions.
 
 use sqlparser::ast::{
-    FunctionArgumentList, WindowFrame, WindowFrameBound, WindowFrameUnits, WindowSpec, WindowType,
+    FunctionArgumentList, NamedWindowExpr, WindowFrame, WindowFrameBound, WindowFrameUnits,
+    WindowSpec, WindowType,
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_sql::names;
 
 use super::Translator;
 use super::aggregates::{is_aggregate, is_descending};
@@ -67,13 +69,8 @@ impl Translator<'_> {
 
     /// ` OVER (…)`
     fn over(&mut self, over: &WindowType) -> Result<Sql, MysqlError> {
-        let WindowType::WindowSpec(spec) = over else {
-            return Err(MysqlError::unsupported("named windows"));
-        };
+        let spec = &self.with_named_windows(over)?;
         let mut parts = Vec::new();
-        if spec.window_name.is_some() {
-            return Err(MysqlError::unsupported("named windows"));
-        }
         if !spec.partition_by.is_empty() {
             let by = self.expressions(&spec.partition_by)?;
             let by: Vec<Sql> = by.iter().map(Typed::identity).collect();
@@ -96,6 +93,45 @@ impl Translator<'_> {
             parts.push(self.frame(frame)?);
         }
         Ok(compose(" OVER ({})", &[&parts.joined(" ")]).marked(Trait::Window))
+    }
+
+    /// A window with all that it takes from those of the WINDOW clause.
+    fn with_named_windows(&self, over: &WindowType) -> Result<WindowSpec, MysqlError> {
+        let mut spec = match over {
+            WindowType::WindowSpec(spec) => spec.clone(),
+            WindowType::NamedWindow(name) => WindowSpec {
+                window_name: Some(name.clone()),
+                partition_by: Vec::new(),
+                order_by: Vec::new(),
+                window_frame: None,
+            },
+        };
+        let mut unused = Vec::from_iter(self.scopes.last().iter().flat_map(|scope| &scope.windows));
+        while let Some(name) = spec.window_name.take() {
+            self.spend(unused.len())?;
+            let at = unused
+                .iter()
+                .position(|named| names::same(&named.0.value, &name.value));
+            let Some(NamedWindowExpr::WindowSpec(base)) = at.map(|at| &unused.swap_remove(at).1)
+            else {
+                let message = format!("Window name '{}' is not defined.", name.value);
+                return Err(MysqlError::new(3579, "HY000", message));
+            };
+            if !spec.partition_by.is_empty()
+                || (!spec.order_by.is_empty() && !base.order_by.is_empty())
+            {
+                let message = format!(
+                    "A window cannot define again what it takes from '{}'",
+                    name.value
+                );
+                return Err(MysqlError::new(3583, "HY000", message));
+            }
+            spec.window_name.clone_from(&base.window_name);
+            spec.partition_by.clone_from(&base.partition_by);
+            spec.order_by.extend_from_slice(&base.order_by);
+            spec.window_frame = spec.window_frame.or_else(|| base.window_frame.clone());
+        }
+        Ok(spec)
     }
 
     fn frame(&mut self, frame: &WindowFrame) -> Result<Sql, MysqlError> {

@@ -1,0 +1,180 @@
+//! Valid MySQL that the parser has just rejected: it is respelled, or refused by its name instead of as a syntax error.
+
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+
+use crate::parsing::{is, keyword};
+use crate::types::MysqlError;
+
+/// Statements, by their first word.
+const STATEMENTS: [&str; 16] = [
+    "BINLOG",
+    "CACHE",
+    "CHANGE",
+    "CLONE",
+    "GET",
+    "HELP",
+    "IMPORT",
+    "INSTALL",
+    "PURGE",
+    "RESET",
+    "RESIGNAL",
+    "RESTART",
+    "SHUTDOWN",
+    "SIGNAL",
+    "STOP",
+    "UNINSTALL",
+];
+/// Parts of statements.
+const PARTS: [[&str; 2]; 7] = [
+    ["SOUNDS", "LIKE"],
+    ["FROM", "FIRST"],
+    ["FROM", "LAST"],
+    ["PROCEDURE", "ANALYSE"],
+    ["CHAR", "BINARY"],
+    ["CHAR", "ASCII"],
+    ["CHAR", "UNICODE"],
+];
+const QUERIES: [&str; 3] = ["SELECT", "WITH", "VALUES"];
+const SETS: [&str; 3] = ["UNION", "EXCEPT", "INTERSECT"];
+/// What ends a list of tables.
+const CLAUSES: [&str; 11] = [
+    "WHERE", "GROUP", "HAVING", "WINDOW", "ORDER", "LIMIT", "SELECT", "SET", "UPDATE", "FOR",
+    "INTO",
+];
+
+/// What stands between a pair of parentheses.
+#[derive(Default)]
+struct Level {
+    /// Where its own tokens begin in the result.
+    start: usize,
+    /// A list of tables is being read.
+    is_in_from: bool,
+    /// It is such a list itself.
+    is_tables: bool,
+    /// It is `((SELECT …) UNION …)`.
+    is_set: bool,
+    /// It is `CHAR(… USING …)`.
+    has_charset: bool,
+}
+
+/// The same statement in forms that the parser knows.
+pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlError> {
+    if let Some(name) = (0..tokens.len()).find_map(|at| unsupported(tokens, at)) {
+        return Err(MysqlError::unsupported(&name));
+    }
+    let (mut all, mut outer, mut level) = (Vec::new(), Vec::new(), Level::default());
+    let mark = TokenWithSpan::wrap;
+    let select_all = || [keyword("SELECT"), mark(Token::Mul), keyword("FROM")];
+    for (at, token) in tokens.iter().enumerate() {
+        let is_any = |at: usize, words: &[&str]| words.iter().any(|word| is(tokens, at, word));
+        let before = at.wrapping_sub(1);
+        let follows = |mark: Token| tokens.get(before).is_some_and(|token| token.token == mark);
+        match &token.token {
+            Token::LParen => {
+                let is_table = is_any(before, &["FROM", "JOIN"])
+                    || follows(Token::Comma)
+                    || follows(Token::LParen);
+                let is_tables = level.is_in_from && is_table && !is_any(at + 1, &QUERIES);
+                all.push(token.clone());
+                let inner = Level {
+                    start: all.len(),
+                    is_in_from: is_tables,
+                    is_tables,
+                    ..Level::default()
+                };
+                outer.push(std::mem::replace(&mut level, inner));
+            }
+            Token::RParen => {
+                let inner = std::mem::replace(&mut level, outer.pop().unwrap_or_default());
+                all.push(token.clone());
+                if inner.is_set {
+                    let head = select_all().into_iter().chain([mark(Token::LParen)]);
+                    all.splice(inner.start..inner.start, head);
+                    all.extend([
+                        keyword("AS"),
+                        mark(Token::make_word("_", Some('`'))),
+                        token.clone(),
+                    ]);
+                } else if inner.has_charset {
+                    all.splice(
+                        inner.start - 2..inner.start - 2,
+                        [keyword("CONVERT"), mark(Token::LParen)],
+                    );
+                }
+            }
+            Token::Comma if level.is_tables && level.is_in_from => all.push(keyword("JOIN")),
+            // The scanner has made a parameter of each variable.
+            Token::Assignment if before < at && matches!(tokens[before].token, Token::Word(_)) => {
+                all.push(mark(Token::Eq));
+            }
+            _ if at == 0 && is(tokens, at, "TABLE") => all.extend(select_all()),
+            _ if is(tokens, at, "INT") && is_any(before, &["SIGNED", "UNSIGNED"]) => {}
+            _ if is(tokens, at, "MID") && opens(tokens, at + 1) => all.push(keyword("SUBSTRING")),
+            _ if is(tokens, at, "FROM") && is_any(before, &["BOTH", "LEADING", "TRAILING"]) => {
+                all.extend([mark(Token::SingleQuotedString(" ".into())), token.clone()]);
+            }
+            _ if is(tokens, at, "USING") && is(&all, level.start.wrapping_sub(2), "CHAR") => {
+                level.has_charset = true;
+                all.extend([mark(Token::RParen), token.clone()]);
+            }
+            _ => {
+                level.is_set |= is_any(at, &SETS) && level.start > 0 && opens(&all, level.start);
+                level.is_in_from &= !is_any(at, &CLAUSES) && !is_any(at, &SETS);
+                level.is_in_from |=
+                    is(tokens, at, "FROM") && (level.start == 0 || is_query(&all, level.start));
+                all.push(token.clone());
+            }
+        }
+    }
+    Ok(all)
+}
+
+fn opens(tokens: &[TokenWithSpan], at: usize) -> bool {
+    tokens
+        .get(at)
+        .is_some_and(|token| token.token == Token::LParen)
+}
+
+/// True for a parenthesis with a comma among its first tokens.
+fn has_several_arguments(tokens: &[TokenWithSpan], at: usize) -> bool {
+    let depths = tokens.iter().skip(at).take(100).scan(0, |depth, token| {
+        *depth += i32::from(token.token == Token::LParen) - i32::from(token.token == Token::RParen);
+        (*depth > 0).then_some((*depth, &token.token))
+    });
+    depths.into_iter().any(|found| found == (1, &Token::Comma))
+}
+
+fn is_query(tokens: &[TokenWithSpan], at: usize) -> bool {
+    QUERIES.iter().any(|word| is(tokens, at, word))
+}
+
+/// The name of the form that begins here.
+fn unsupported(tokens: &[TokenWithSpan], at: usize) -> Option<String> {
+    let next = || tokens.get(at + 1).map(|token| &token.token);
+    if let Some(name) = STATEMENTS
+        .iter()
+        .find(|name| at == 0 && is(tokens, 0, name))
+    {
+        return Some(format!("{name} statements"));
+    }
+    if let Some(words) = PARTS
+        .iter()
+        .find(|[a, b]| is(tokens, at, a) && is(tokens, at + 1, b))
+    {
+        return Some(words.join(" "));
+    }
+    let name = match () {
+        () if tokens[at].token == Token::LBrace && is(tokens, at + 1, "OJ") => "{ OJ … }",
+        () if is(tokens, at, "WEIGHT_STRING") && opens(tokens, at + 1) => {
+            "the function WEIGHT_STRING()"
+        }
+        () if is(tokens, at, "MATCH") && matches!(next(), Some(Token::Word(_))) => {
+            "MATCH without parentheses"
+        }
+        () if is(tokens, at, "INTERVAL") && has_several_arguments(tokens, at + 1) => {
+            "the function INTERVAL()"
+        }
+        () => return None,
+    };
+    Some(name.to_owned())
+}

@@ -1,0 +1,45 @@
+-- Valid forms that the parser lacks: each is run, or refused with 1235.
+CREATE TABLE t(id INT PRIMARY KEY, s VARCHAR(9))
+=> ok
+INSERT INTO t VALUES (1, ' ab '), (2, 'cd')
+=> 2 affected
+SELECT MID(s, 2, 1), TRIM(BOTH FROM s), TRIM(LEADING FROM s), TRIM(TRAILING FROM s) FROM t ORDER BY id
+=> 'a' | 'ab' | 'ab ' | ' ab'
+=> 'd' | 'cd' | 'cd' | 'cd'
+SELECT CAST('7' AS SIGNED INT), CAST('8' AS UNSIGNED INT), CHAR(65, 66 USING utf8mb4)
+=> '7' | '8' | 'AB'
+SELECT id FROM t WHERE id IN ((SELECT 1) UNION (SELECT 3))
+=> '1'
+SELECT ((SELECT 1) UNION (SELECT 1))
+=> '1'
+SELECT COUNT(*) FROM t a, (t b, t c)
+=> '8'
+SELECT COUNT(*) FROM ((t a, t b), t c) WHERE a.id IN (1, 5)
+=> '4'
+UPDATE t SET s := 'ef' WHERE id = 2
+=> 1 affected
+SELECT x.m FROM t, (SELECT 5 AS m) x WHERE id = 1
+=> '5'
+SELECT HEX(INET6_ATON('::1')), HEX(INET6_ATON('10.0.0.1')), INET6_ATON('x'), INET6_ATON(NULL)
+=> '00000000000000000000000000000001' | '0A000001' | NULL | NULL
+SELECT INET6_NTOA(INET6_ATON('2001:DB8:0:0:0:0:0:1')), INET6_NTOA(INET6_ATON('::ffff:1.2.3.4')), INET6_NTOA(x'0A000001'), INET6_NTOA(x'00')
+=> '2001:db8::1' | '::ffff:1.2.3.4' | '10.0.0.1' | NULL
+SELECT id FROM t WHERE s SOUNDS LIKE 'ef'
+=> '2'
+=! error 1235
+SELECT INTERVAL(5, 1, 10)
+=> '1'
+=! error 1235
+SELECT GET_FORMAT(DATE, 'ISO')
+=> '%Y-%m-%d'
+=! error 1235
+SELECT COUNT(*) FROM { OJ t a LEFT JOIN t b ON a.id = b.id }
+=> '2'
+=! error 1235
+SIGNAL SQLSTATE '01000'
+=> ok
+=! error 1235
+SELECT id FROM t WHERE
+=> error 1064
+SELECT (1))
+=> error 1064
