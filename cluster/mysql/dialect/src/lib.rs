@@ -19,6 +19,7 @@ mod upkeep;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 use parsing::{parse, tokens};
+pub use stored_programs::refusal_of_body;
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
 #[doc(hidden)]
 pub use tidegate_mysql_schema::catalogue::query_plan;

@@ -17,32 +17,10 @@ pub(super) fn plan(
     tokens: &[TokenWithSpan],
     context: &Context<'_>,
 ) -> Option<Result<Plan, MysqlError>> {
-    let verb = ["CREATE", "ALTER", "DROP", "CALL"]
-        .into_iter()
-        .find(|verb| is(tokens, 0, verb))?;
-    if verb == "CALL" {
+    if is(tokens, 0, "CALL") {
         return Some(Err(unsupported("PROCEDURE", name_at(tokens, 1))));
     }
-    let replaces = is(tokens, 1, "OR") && is(tokens, 2, "REPLACE");
-    let first = if replaces { 3 } else { 1 };
-    let has_options = OPTIONS.iter().any(|option| is(tokens, first, option));
-    let last = first + if has_options { OPTION_TOKENS_MAX } else { 0 };
-    let object_at = |at| {
-        Some((
-            at,
-            OBJECTS.into_iter().find(|object| is(tokens, at, object))?,
-        ))
-    };
-    let (at, object) = (first..=last).find_map(object_at)?;
-    let is_conditional = is(tokens, at + 1, "IF");
-    let name = name_at(
-        tokens,
-        at + match (is_conditional, verb) {
-            (false, _) => 1,
-            (true, "CREATE") => 4,
-            (true, _) => 3,
-        },
-    );
+    let Header { verb, object, name, at, replaces, is_conditional } = header(tokens)?;
     Some(match (verb, object) {
         ("DROP", "VIEW") => return None,
         (_, "VIEW") => translate::define_view(
@@ -66,6 +44,53 @@ pub(super) fn plan(
         }
         _ => Err(unsupported(object, name)),
     })
+}
+
+/// The error for a statement that is cut off at the first `;` of a stored program's body.
+pub fn refusal_of_body(shape: &str) -> Option<MysqlError> {
+    let tokens = super::parsing::tokens(shape).ok()?;
+    if is(&tokens, 0, "BEGIN") && is(&tokens, 1, "NOT") {
+        return Some(unsupported("BEGIN", "NOT ATOMIC"));
+    }
+    let header = header(&tokens).filter(|header| header.verb != "DROP" && header.object != "VIEW")?;
+    Some(unsupported(header.object, header.name))
+}
+
+struct Header<'t> {
+    verb: &'static str,
+    object: &'static str,
+    name: &'t str,
+    /// Where the word for the object stands.
+    at: usize,
+    replaces: bool,
+    is_conditional: bool,
+}
+
+fn header(tokens: &[TokenWithSpan]) -> Option<Header<'_>> {
+    let verb = ["CREATE", "ALTER", "DROP"]
+        .into_iter()
+        .find(|verb| is(tokens, 0, verb))?;
+    let replaces = is(tokens, 1, "OR") && is(tokens, 2, "REPLACE");
+    let first = if replaces { 3 } else { 1 };
+    let has_options = OPTIONS.iter().any(|option| is(tokens, first, option));
+    let last = first + if has_options { OPTION_TOKENS_MAX } else { 0 };
+    let object_at = |at| {
+        Some((
+            at,
+            OBJECTS.into_iter().find(|object| is(tokens, at, object))?,
+        ))
+    };
+    let (at, object) = (first..=last).find_map(object_at)?;
+    let is_conditional = is(tokens, at + 1, "IF");
+    let name = name_at(
+        tokens,
+        at + match (is_conditional, verb) {
+            (false, _) => 1,
+            (true, "CREATE") => 4,
+            (true, _) => 3,
+        },
+    );
+    Some(Header { verb, object, name, at, replaces, is_conditional })
 }
 
 /// Without its database.

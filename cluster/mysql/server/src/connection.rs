@@ -21,7 +21,7 @@ use super::session::{Client, Session};
 use super::write_memory;
 use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
-use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_dialect::{MysqlError, refusal_of_body};
 use tidegate_mysql_wire::bulk;
 use tidegate_mysql_wire::charsets::{sent_in_latin1, to_latin1};
 use tidegate_mysql_wire::command::Command;
@@ -322,7 +322,8 @@ impl Connection {
                 let message = format!(
                     "You have an error in your SQL syntax near '{near}' (several statements)"
                 );
-                return Err(MysqlError::new(1064, "42000", message).into());
+                let refusal = refusal_of_body(&statement.shape);
+                return Err(refusal.unwrap_or(MysqlError::new(1064, "42000", message)).into());
             }
             let answer = self
                 .answer(text[start..at].trim_ascii(), &statement, &[])
@@ -345,7 +346,8 @@ impl Connection {
         let (statement, _held) = self.scan(text, &mut at)?;
         if !is_over(text, at) {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
-            return Err(MysqlError::new(1064, "42000", message).into());
+            let refusal = refusal_of_body(&statement.shape);
+            return Err(refusal.unwrap_or(MysqlError::new(1064, "42000", message)).into());
         }
         let first = bulk::first_piece(&statement);
         let mut columns = self

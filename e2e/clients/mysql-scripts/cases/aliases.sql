@@ -52,12 +52,18 @@ SELECT -n AS n FROM t ORDER BY (SELECT n)
 => '-3'
 => '-4'
 => '-9'
+-- As in MySQL 8, a window sorts by the column.
 SELECT -n AS n, ROW_NUMBER() OVER (ORDER BY n) FROM t ORDER BY ROW_NUMBER() OVER (ORDER BY n)
 => '-9' | '1'
 => '-4' | '2'
 => '-3' | '3'
 => '-2' | '4'
 => '-1' | '5'
+=! '-1' | '1'
+=! '-2' | '2'
+=! '-3' | '3'
+=! '-4' | '4'
+=! '-9' | '5'
 -- In HAVING it is the alias, unless the rows are grouped by the column.
 SELECT g, SUM(n) AS n FROM t GROUP BY g HAVING n > 4
 => '1' | '10'

@@ -54,6 +54,7 @@ SELECT id FROM t WHERE id * 2 < (SELECT SUM(t.g) FROM s) ORDER BY id
 => '2'
 => '3'
 => '4'
+=! error 1235
 SELECT id FROM t WHERE SUM(id) > 1
 => error 1111
 SELECT SUM(MAX(id)) FROM t

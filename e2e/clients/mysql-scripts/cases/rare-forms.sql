@@ -43,3 +43,35 @@ SELECT id FROM t WHERE
 => error 1064
 SELECT (1))
 => error 1064
+SELECT GROUP_CONCAT(id ORDER BY id SEPARATOR '-' LIMIT 1) FROM t
+=> '1'
+=! error 1235
+
+-- The semicolons of a body do not make it several statements.
+CREATE PROCEDURE p(IN a INT) BEGIN DECLARE b INT; SELECT a INTO b; END
+=> ok
+=! error 1235
+DROP PROCEDURE IF EXISTS p
+=> ok
+CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW BEGIN SET NEW.s := 'x'; SET @n := 1; END
+=> ok
+=! error 1235
+CREATE FUNCTION f() RETURNS INT READS SQL DATA BEGIN RETURN (SELECT @n := 1); END
+=> ok
+=! error 1235
+DROP FUNCTION IF EXISTS f
+=> ok
+BEGIN NOT ATOMIC DO 1; END
+=> ok
+=! error 1235
+[several] connect multi_statements
+=> ok
+[several] CREATE PROCEDURE q() BEGIN SELECT 1 INTO @a; DELETE FROM t; END
+=> ok
+=! error 1235
+DROP PROCEDURE IF EXISTS q
+=> ok
+SELECT COUNT(*) FROM t; SELECT 2
+=> error 1064
+SELECT COUNT(*) FROM t
+=> '2'

@@ -36,9 +36,13 @@ SELECT DATE_FORMAT(at, '%Y') AS y, MONTH(at), SUM(d) FROM t WHERE at IS NOT NULL
 => '2025' | '1' | '7.00'
 => '2025' | NULL | '7.00'
 => NULL | NULL | '7.30'
+-- As in MySQL 8, HAVING sees the NULL of the total.
 SELECT g + 1 AS h, SUM(id) AS total FROM t GROUP BY h WITH ROLLUP HAVING h IS NULL OR total = 3
 => '2' | '3'
 => '3' | '3'
+=! '2' | '3'
+=! '3' | '3'
+=! NULL | '15'
 SELECT g, GROUP_CONCAT(id ORDER BY id DESC) FROM t GROUP BY g WITH ROLLUP LIMIT 2, 5
 => '3' | '5,4'
 => NULL | '5,4,3,2,1'
@@ -48,11 +52,11 @@ SELECT * FROM (SELECT g, COUNT(*) AS n FROM t GROUP BY g WITH ROLLUP) x WHERE n 
 => '1' | '2'
 => '3' | '2'
 => NULL | '5'
-SELECT e, COUNT(*) FROM t GROUP BY e WITH ROLLUP UNION ALL SELECT 'end', 0
+SELECT e, COUNT(*) FROM t GROUP BY e WITH ROLLUP UNION ALL SELECT 'end', 0 ORDER BY 2
+=> 'end' | '0'
 => 'z' | '2'
 => 'a' | '3'
 => NULL | '5'
-=> 'end' | '0'
 -- MySQL 8 has these.
 SELECT g, s, GROUPING(s), GROUPING(g, s) FROM t WHERE g = 3 GROUP BY g, s WITH ROLLUP ORDER BY 4 DESC, s
 => error 1221
