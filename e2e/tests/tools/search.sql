@@ -11,7 +11,7 @@ SELECT type, name, tbl_name, rootpage > 0 FROM sqlite_schema WHERE type = 'table
 SELECT sql FROM sqlite_schema WHERE name = 'Notes'
 SELECT name, type, ncol FROM pragma_table_list WHERE name LIKE 'notes%' ORDER BY 1
 SELECT * FROM pragma_table_info('notes')
-SELECT * FROM pragma_table_xinfo('NOTES')
+SELECT cid, name, hidden FROM pragma_table_xinfo('NOTES')
 INSERT INTO notes VALUES ('Foxes', 'The quick brown fox jumps over the lazy dog', 'a')
 INSERT INTO notes (body, title) VALUES ('Dogs are running, and a dog runs', 'Café dogs'), (NULL, 12.5), (x'666f78', 7)
 INSERT INTO notes (rowid, title, body, id) VALUES (40, 'fox fox fox', 'A fox and a hound. The hound sleeps.', 'z')

@@ -165,7 +165,7 @@ pub(super) fn check(step: &Step<'_>, facts: &SchemaFacts) -> Result<()> {
 fn check_declared(step: &Step<'_>, table: &TableFacts, facts: &SchemaFacts) -> Result<()> {
     let has_other_keys = || {
         let mut indexes = facts.indexes_of(&step.table);
-        table.keys > 1 || indexes.any(|index| !index.unique_inputs.is_empty())
+        table.keys.len() > 1 || indexes.any(|index| !index.unique_inputs.is_empty())
     };
     let sets_default = |foreign: &ForeignKey| {
         let is_unique = |column: &String| table.unique_inputs.contains(&key(column));

@@ -67,17 +67,18 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
 impl TableFacts {
     /// Comes before [`Self::note_key`] for the same key.
     fn note_primary_key(&mut self, columns: Vec<String>, autoincrement: bool) {
-        self.is_key_first = self.unique_inputs.is_empty();
+        self.primary_key_at = self.keys.len();
         self.autoincrement |= autoincrement;
         self.primary_key = columns;
     }
 
     /// A primary or unique key that reads these columns.
-    fn note_key(&mut self, inputs: Vec<String>, on_conflict: Option<ResolveType>) {
+    fn note_key(&mut self, mut inputs: Vec<String>, on_conflict: Option<ResolveType>) {
         self.has_on_conflict_fail |= on_conflict == FAIL;
         self.replaces |= on_conflict == REPLACE;
-        self.keys += 1;
-        self.unique_inputs.extend(inputs);
+        self.unique_inputs.extend(inputs.iter().cloned());
+        inputs.sort();
+        self.keys.push(inputs);
     }
 }
 

@@ -84,12 +84,12 @@ pub struct TableFacts {
     /// One of its keys is declared ON CONFLICT REPLACE.
     pub(super) replaces: bool,
     pub(super) null_conflicts: Vec<super::null_conflicts::NullConflict>,
-    /// The number of its PRIMARY KEY and UNIQUE constraints.
-    pub(super) keys: usize,
+    /// The words of each of its PRIMARY KEY and UNIQUE constraints, sorted.
+    pub(super) keys: Vec<Vec<String>>,
     /// It was declared WITHOUT ROWID.
     pub(super) is_without_rowid: bool,
-    /// Its primary key stands before its UNIQUE constraints, and so has the first automatic index.
-    pub(super) is_key_first: bool,
+    /// The place of the primary key among `keys`.
+    pub(super) primary_key_at: usize,
 }
 
 /// A generated column.

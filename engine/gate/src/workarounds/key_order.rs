@@ -106,14 +106,15 @@ impl<'f> Pass<'f> {
         let [source] = self.scope.sources() else {
             return None;
         };
-        let table = self.table(source).filter(|table| table.is_key_first)?;
+        let table = self.table(source)?;
+        let number = key_number(table)?;
         let may_search = filter.is_some_and(|filter| {
             let is_indexed =
                 |word: &String| table.unique_inputs.contains(word) || table.is_row_id(word);
             self.scope.facts.indexes_of(&table.name).next().is_some()
                 || inputs(filter).iter().any(is_indexed)
         });
-        (!may_search).then(|| format!("sqlite_autoindex_{}_1", key(&table.name)))
+        (!may_search).then(|| format!("sqlite_autoindex_{}_{number}", key(&table.name)))
     }
 
     /// The SELECT of a view of one such table, in the order of the key.
@@ -123,7 +124,7 @@ impl<'f> Pass<'f> {
             return Ok(None);
         };
         // The key's index must not keep a condition from another one. A WITH table could hide what the view reads.
-        let has_others = table.keys > 1 || facts.indexes_of(&table.name).next().is_some();
+        let has_others = table.keys.len() > 1 || facts.indexes_of(&table.name).next().is_some();
         if (is_filtered && has_others) || self.scope.with_tables() > 0 {
             return Ok(None);
         }
@@ -132,6 +133,14 @@ impl<'f> Pass<'f> {
         };
         Ok(fix_select(&mut select, facts)?.then_some(select))
     }
+}
+
+/// The number of the primary key's automatic index. `None` if two keys up to it may share one.
+fn key_number(table: &TableFacts) -> Option<usize> {
+    let keys = table.keys.get(..=table.primary_key_at)?;
+    let collates = keys.iter().flatten().any(|word| word == "collate");
+    let may_share = (1..keys.len()).any(|at| collates || keys[..at].contains(&keys[at]));
+    (!may_share).then_some(keys.len())
 }
 
 /// The only table that a view reads, also through other views.
@@ -158,6 +167,15 @@ impl Visitor for Pass<'_> {
         match expr {
             Expr::Id(name) => self.check(None, name),
             Expr::Qualified(table, name) => self.check(Some(table), name),
+            // The SELECT that takes the place of a view is in no schema.
+            Expr::DoublyQualified(_, view, name) => {
+                if table_behind(view.as_str(), self.scope.facts)
+                    .is_some_and(TableFacts::is_without_rowid)
+                {
+                    *expr = Expr::Qualified(view.clone(), name.clone());
+                }
+                Ok(())
+            }
             _ => Ok(()),
         }
     }
