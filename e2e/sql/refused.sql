@@ -181,6 +181,13 @@ CREATE TRIGGER fmt_id_au AFTER UPDATE ON fmt_id BEGIN SELECT new.next; END;
 -- expect: refused generated_from_key
 UPDATE fmt_id SET id = 2;
 
+-- ## writes that leave out a generated column of a MySQL client
+CREATE TABLE fmt_my(a, b, CONSTRAINT mysql_generated_1 CHECK (1 OR 0 IN (b, a)));
+-- expect: refused mysql_column
+INSERT INTO fmt_my(a) VALUES (1);
+-- expect: refused mysql_column
+UPDATE fmt_my SET a = 2;
+
 -- ## columns behind a generated one, in DELETE ... RETURNING and as the parent key of an upsert
 CREATE TABLE fmt_child(c REFERENCES fmt_gen(c) ON UPDATE CASCADE);
 -- expect: refused generated_order

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
-use tidegate_e2e::listed::count;
+use tidegate_e2e::listed::{count, run};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::{Release, SECOND};
@@ -60,6 +60,37 @@ async fn sqlite_opens_a_schema_whose_definitions_hold_a_nul() -> Result<()> {
     ] {
         error(&client.ask(sql).await?).with_context(|| format!("{sql:?}"))?;
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn other_clients_and_restored_files_keep_to_new_defaults_and_generated_columns() -> Result<()>
+{
+    let (server, dir) = (Server::start(&[]).await?, TempDir::new()?);
+    let mut client = server.login().await?;
+    for sql in [
+        "CREATE TABLE t (id INT PRIMARY KEY, a VARCHAR(9), g VARCHAR(9) AS (UPPER(a)) UNIQUE)",
+        "INSERT INTO t (id, a) VALUES (1, 'é')",
+        "ALTER TABLE t ADD n INT DEFAULT 5",
+        "ALTER TABLE t ALTER n SET DEFAULT 6",
+    ] {
+        client.run(sql).await?;
+    }
+    for sql in ["INSERT INTO t (id) VALUES (2)", "UPDATE t SET a = 'x'"] {
+        ensure!(run(&server.node, sql).await.is_err(), "{sql}");
+    }
+    for sql in [
+        "ALTER TABLE t RENAME a TO b",
+        "INSERT INTO t (id, g) VALUES (2, NULL)",
+    ] {
+        run(&server.node, sql).await?;
+    }
+    client.run("UPDATE t SET b = 'ü' WHERE id = 2").await?;
+    let file = restored(&server, &dir).await?;
+    file.execute("INSERT INTO t (id, g) VALUES (3, 'x')", [])?;
+    let all = "SELECT group_concat(g || n) FROM (SELECT * FROM t ORDER BY id)";
+    let rows: String = file.query_row(all, [], |row| row.get(0))?;
+    ensure!(rows == "É5,Ü6,x6", "{rows}");
     Ok(())
 }
 

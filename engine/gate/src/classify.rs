@@ -9,8 +9,9 @@ use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    check, ddl, evictions, generated, instead_of, maintenance, null_conflicts, objects, pragmas,
-    reach, rewrite, search, steps, texts, unsupported, vectors, walk, without_rowid, workarounds,
+    check, ddl, evictions, generated, instead_of, maintenance, mysql_columns, null_conflicts,
+    objects, pragmas, reach, rewrite, search, steps, texts, unsupported, vectors, walk,
+    without_rowid, workarounds,
 };
 use crate::error::Result;
 use crate::names;
@@ -177,6 +178,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     let mut inspector = Inspector::new(facts, Place::Statement);
     inspector.rewritten = vectors::expand(statement, facts)?;
     inspector.rewritten |= instead_of::lower_write(statement, facts)?;
+    inspector.rewritten |= mysql_columns::add_defaults(statement, facts);
     let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
     inspector.rewritten |= null_conflicts::lower(statement, facts)?;
@@ -265,6 +267,7 @@ fn check_steps(statement: &Stmt, facts: &SchemaFacts, asks_session: bool) -> Res
         evictions::check(&step, facts)?;
         generated::check_upsert(&step, facts)?;
         generated::check_row_id(&step, facts)?;
+        mysql_columns::check(&step, facts)?;
         if asks_session {
             without_rowid::check_beside_session_values(&step, facts)?;
             search::check_beside_session_values(&step, facts)?;

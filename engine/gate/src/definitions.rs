@@ -9,7 +9,7 @@ use std::sync::Arc;
 use turso_parser::ast::*;
 
 use super::facts_of::{inputs, table_facts};
-use super::index_facts::{Indexed, leading};
+use super::index_facts::{Indexed, key_parts, leading};
 use super::new_forms::Form;
 use super::schema_facts::{IndexFacts, SchemaFacts, TableFacts, key};
 use super::search::SearchTable;
@@ -71,6 +71,9 @@ impl Definition {
                     has_expression: !columns.iter().all(is_column),
                     unique_inputs: read.flat_map(|expr| inputs(expr)).collect(),
                     vector: where_clause.as_deref().and_then(vectors::stored),
+                    default: tidegate_sql::markers::default(statement),
+                    key_parts: key_parts(idx_name.name.as_str(), columns)
+                        .filter(|_| where_clause.is_none()),
                 });
                 let order = where_clause.is_none().then(|| leading(columns));
                 (idx_name, Object::Index { facts, order })

@@ -1,5 +1,6 @@
 //! From the parsed text of an object to what the gate keeps of it.
 
+use tidegate_sql::markers;
 use turso_parser::ast::*;
 
 use super::null_conflicts::NullConflict;
@@ -53,7 +54,14 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
                 columns,
                 conflict_clause,
             } => table.note_key(key_inputs(columns), *conflict_clause),
-            TableConstraint::Check { .. } => {}
+            TableConstraint::Check { .. } => {
+                if let Some(columns) = markers::generated(constraint) {
+                    table.computed.push(Generated {
+                        name: key(&columns[0]),
+                        inputs: columns[1..].iter().map(|name| key(name)).collect(),
+                    });
+                }
+            }
         }
     }
     if let [key] = table.primary_key.as_slice() {
@@ -217,9 +225,15 @@ fn command_facts(command: &TriggerCmd) -> Option<Command> {
         TriggerCmd::Insert {
             or_conflict,
             tbl_name,
+            col_names,
             upsert,
             ..
-        } => Some(Command::insert(tbl_name, *or_conflict, upsert.as_deref())),
+        } => Some(Command::insert(
+            tbl_name,
+            col_names,
+            *or_conflict,
+            upsert.as_deref(),
+        )),
         TriggerCmd::Select(_) => None,
     }
 }
@@ -231,14 +245,17 @@ impl Command {
             Stmt::Insert {
                 or_conflict,
                 tbl_name,
+                columns,
                 body,
                 ..
             } => {
-                let upsert = match body {
-                    InsertBody::Select(_, upsert) => upsert.as_deref(),
-                    InsertBody::DefaultValues => None,
+                // No column has this name.
+                let none = [Name::exact("\0".to_owned())];
+                let (columns, upsert) = match body {
+                    InsertBody::Select(_, upsert) => (columns.as_slice(), upsert.as_deref()),
+                    InsertBody::DefaultValues => (none.as_slice(), None),
                 };
-                Some(Self::insert(&tbl_name.name, *or_conflict, upsert))
+                Some(Self::insert(&tbl_name.name, columns, *or_conflict, upsert))
             }
             Stmt::Update(Update {
                 tbl_name,
@@ -271,17 +288,24 @@ impl Command {
             ignores: or_conflict == Some(ResolveType::Ignore),
             has_target: false,
             replaces: or_conflict == REPLACE,
+            inserts: Vec::new(),
             sets: columns.map(|name| key(name.as_str())).collect(),
         }
     }
 
-    fn insert(table: &Name, or_conflict: Option<ResolveType>, upsert: Option<&Upsert>) -> Self {
+    fn insert(
+        table: &Name,
+        columns: &[Name],
+        or_conflict: Option<ResolveType>,
+        upsert: Option<&Upsert>,
+    ) -> Self {
         let action = Action::Insert {
             replace: or_conflict == REPLACE,
             upsert: has_do_update(upsert),
         };
         Self {
             has_target: upsert.is_some_and(|clause| clause.index.is_some()),
+            inserts: columns.iter().map(|name| key(name.as_str())).collect(),
             ..Self::new(table, action, or_conflict, upsert_sets(upsert))
         }
     }

@@ -1,5 +1,6 @@
 //! Which columns are indexed and which are NOT NULL, for the rewrites that depend on that.
 
+use tidegate_sql::{forms, names};
 use turso_parser::ast::*;
 
 use super::schema_facts::{SchemaFacts, key};
@@ -10,6 +11,44 @@ pub(super) struct Indexed {
     not_null: Vec<String>,
     /// The leading plain columns of each index that holds all rows.
     indexes: Vec<Vec<String>>,
+}
+
+/// A column of the hidden index of the keys of MySQL's columns.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Part {
+    pub column: String,
+    /// The mark of its key, in quotes. Without one the index has the column itself.
+    pub mark: Option<String>,
+}
+
+/// The column and the mark, if this is a key as an index has it.
+pub(super) fn keyed_column(expr: &Expr) -> Option<(&Expr, &Expr)> {
+    match expr {
+        Expr::FunctionCall { name, args, .. } if name.as_str() == forms::KEY_FUNCTION => {
+            match args.as_slice() {
+                [column, mark] => Some((column, mark)),
+                _ => None,
+            }
+        }
+        _ => None,
+    }
+}
+
+/// The parts of an index, if it is such a one.
+pub(super) fn key_parts(index: &str, columns: &[SortedColumn]) -> Option<Vec<Part>> {
+    names::is_auxiliary(index).then(|| columns.iter().map(part).collect())?
+}
+
+fn part(sorted: &SortedColumn) -> Option<Part> {
+    let keyed = keyed_column(&sorted.expr);
+    let (Expr::Id(name) | Expr::Name(name)) = keyed.map_or(&*sorted.expr, |(column, _)| column)
+    else {
+        return None;
+    };
+    Some(Part {
+        column: key(name.as_str()),
+        mark: keyed.map(|(_, mark)| mark.to_string()),
+    })
 }
 
 impl Indexed {
@@ -72,6 +111,13 @@ impl SchemaFacts {
         wanted.is_empty()
             || indexes
                 .any(|index| index.starts_with(&wanted) && (keyed.is_none() || *index == wanted))
+    }
+
+    /// The indexes that a table has of the keys of MySQL's columns.
+    pub(super) fn key_indexes(&self, table: &str) -> Vec<(&String, &Vec<Part>)> {
+        let own = (self.indexes.iter()).filter(|(_, index)| names::same(&index.table, table));
+        own.filter_map(|(name, index)| Some((name, index.key_parts.as_ref()?)))
+            .collect()
     }
 
     /// True when the column cannot hold NULL.

@@ -50,6 +50,7 @@ mod instead_of;
 mod light;
 mod limits;
 mod maintenance;
+mod mysql_columns;
 mod new_forms;
 mod not_null_keys;
 mod null_conflicts;

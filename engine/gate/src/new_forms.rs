@@ -3,7 +3,7 @@
 //! The primary refuses them while a replica may run that version, and a source refuses such a replica once its schema
 //! has one.
 
-use tidegate_sql::forms;
+use tidegate_sql::{forms, markers};
 use turso_parser::ast::{AlterTableBody, ColumnDefinition, CreateTableBody, Stmt};
 
 use super::facts_of::{table_facts, trigger_facts};
@@ -75,9 +75,11 @@ fn declared_columns(statement: &Stmt) -> &[ColumnDefinition] {
 fn of_tables(statement: &Stmt) -> Option<&'static str> {
     match statement {
         _ if generated_column(statement).is_some() => Some("generated columns"),
+        _ if markers::default(statement).is_some() => Some(forms::FEATURE),
         Stmt::CreateTable { tbl_name, body, .. } => {
             let table = table_facts(tbl_name.name.as_str(), body);
             let features = [
+                (!table.computed.is_empty(), forms::FEATURE),
                 (table.is_without_rowid, "WITHOUT ROWID"),
                 (table.replaces, "ON CONFLICT REPLACE"),
                 (names::is_temporary(&table.name), "TEMP tables"),

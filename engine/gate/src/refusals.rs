@@ -140,6 +140,13 @@ pub(crate) const GENERATED_FROM_KEY: Refusal = Refusal {
     instead: "delete the row and insert it with the new key",
 };
 
+pub(crate) const MYSQL_COLUMN: Refusal = Refusal {
+    reason: "mysql_column",
+    what: "a write that leaves out a generated column of a MySQL client, or a trigger's INSERT that leaves out a column whose default such a client has changed",
+    why: "the engine does not know the value that the column must get",
+    instead: "give the column its value, or write through the MySQL listener",
+};
+
 pub(crate) const OLDER_MEMBER: Refusal = Refusal {
     reason: "older_member",
     what: "the first schema object of a kind that version 0.1.0 lacks, while a replica may run that version",
@@ -458,6 +465,7 @@ static ALL: &[Refusal] = &[
     GENERATED_COLUMN,
     GENERATED_ORDER,
     GENERATED_FROM_KEY,
+    MYSQL_COLUMN,
     OLDER_MEMBER,
     VIRTUAL_TABLE,
     SHADOW_TABLE,

@@ -207,7 +207,13 @@ impl SchemaFacts {
         };
         for index in self.indexes.values_mut() {
             if names::same(&index.table, table) {
-                rename_input(&mut Arc::make_mut(index).unique_inputs);
+                let index = Arc::make_mut(index);
+                rename_input(&mut index.unique_inputs);
+                if let Some((column, _)) =
+                    index.default.as_mut().filter(|it| names::same(&it.0, old))
+                {
+                    *column = new.to_owned();
+                }
             }
         }
         for known in self.tables.values_mut() {
@@ -222,7 +228,7 @@ impl SchemaFacts {
                 if let Some(declared) = known.sized_types.remove(&key(old)) {
                     known.sized_types.insert(key(new), declared);
                 }
-                for generated in &mut known.generated {
+                for generated in known.generated.iter_mut().chain(&mut known.computed) {
                     rename_input(&mut generated.inputs);
                     if generated.name == key(old) {
                         generated.name = key(new);

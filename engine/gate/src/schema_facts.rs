@@ -81,6 +81,8 @@ pub struct TableFacts {
     /// Name and size of each type such as `F32_BLOB(3)`, by the folded name of its column.
     pub(super) sized_types: BTreeMap<String, (String, usize)>,
     pub(super) generated: Vec<Generated>,
+    /// The ordinary columns that the MySQL listener computes.
+    pub(super) computed: Vec<Generated>,
     /// One of its keys is declared ON CONFLICT REPLACE.
     pub(super) replaces: bool,
     pub(super) null_conflicts: Vec<super::null_conflicts::NullConflict>,
@@ -110,6 +112,10 @@ pub(super) struct IndexFacts {
     /// Of a unique one: the folded names in its columns and its condition.
     pub unique_inputs: Vec<String>,
     pub vector: Option<VectorIndex>,
+    /// The column and the value, if it marks a default that a MySQL client has changed.
+    pub default: Option<(String, Expr)>,
+    /// Its parts, if it is the hidden index of the keys of MySQL's columns.
+    pub key_parts: Option<Vec<super::index_facts::Part>>,
 }
 
 /// The parts of a vector index, as SQL.
@@ -176,6 +182,8 @@ pub(super) struct Command {
     pub(super) replaces: bool,
     /// The folded names of the columns that it sets, as an UPDATE or an upsert.
     pub(super) sets: Vec<String>,
+    /// Those that it names as an INSERT; none where it gives all a value.
+    pub(super) inserts: Vec<String>,
 }
 
 /// What a statement does to its table.

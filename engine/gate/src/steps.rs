@@ -22,6 +22,8 @@ pub(super) struct Step<'c> {
     pub has_target: bool,
     /// The columns that an update sets; none where they are not known.
     pub sets: &'c [String],
+    /// Those that an insert names; none where it gives all a value.
+    pub inserts: &'c [String],
 }
 
 /// What makes a change.
@@ -49,6 +51,7 @@ pub(super) fn of<'c>(facts: &'c SchemaFacts, commands: &'c [Command]) -> BTreeSe
             replaces: step.replaces,
             has_target: false,
             sets: &[],
+            inserts: &[],
         };
         if step.evicts(facts) {
             open.push(caused(step.table.clone(), Event::Delete, Cause::Eviction));
@@ -71,6 +74,7 @@ fn own(command: &Command, inherits_replace: bool) -> Vec<Step<'_>> {
         replaces: inherits_replace || command.replaces,
         has_target: command.has_target,
         sets: &command.sets,
+        inserts: &command.inserts,
     };
     match command.action {
         Action::Insert { upsert: true, .. } => vec![

@@ -126,6 +126,35 @@ impl Collation {
         Some(Self { weights, pads })
     }
 
+    /// False for the rules of a language, in which two letters may sort as one.
+    pub fn has_prefixes(self) -> bool {
+        self.weights.folds_ascii()
+    }
+
+    /// Bytes with which the key of each text begins that LIKE finds for this prefix.
+    pub(crate) fn prefix_key(self, prefix: &str) -> Vec<u8> {
+        if !matches!(self.weights, Weights::Uca { .. }) {
+            return self.key(prefix);
+        }
+        // In other scripts a character can change the weight of its neighbour. So can a middle dot, and a breve
+        // behind a Cyrillic I.
+        let stands_alone = |c: &char| {
+            matches!(c, ' '..='\u{2FF}' | '\u{391}'..='\u{52F}' | '\u{4E00}'..='\u{9FFF}')
+                && *c != '·'
+        };
+        let prefix = String::from_iter(prefix.chars().take_while(stands_alone));
+        let primary = |text: &str| {
+            let mut key = self.weights.of(text);
+            key.truncate(key.iter().position(|byte| *byte <= 1).unwrap_or(key.len()));
+            key
+        };
+        let cyrillic_i = primary("и");
+        primary(prefix.trim_end_matches(|c: char| {
+            let own = primary(c.encode_utf8(&mut [0; 4]));
+            own.is_empty() || own == cyrillic_i || (self.pads && own == primary(" "))
+        }))
+    }
+
     /// Bytes that are equal and ordered as the text is.
     pub fn key(self, text: &str) -> Vec<u8> {
         self.weights.of(match self.pads {

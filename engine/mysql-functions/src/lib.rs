@@ -30,6 +30,7 @@ pub mod latin1;
 mod numbers;
 mod parts;
 pub mod patterns;
+pub mod prefixes;
 pub mod read_date;
 mod search;
 mod soundex;

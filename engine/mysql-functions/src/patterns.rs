@@ -16,6 +16,8 @@ use crate::value::Value;
 const PATTERN_BYTES_MAX: usize = 1 << 20;
 /// Of a LIKE pattern, each of which takes memory. The engine's own LIKE takes as many bytes.
 const WILDCARDS_MAX: usize = 50_000;
+/// So much of a LIKE pattern bounds a search in an index.
+const PREFIX_BYTES_MAX: usize = 1_024;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_regexp(text, pattern, counts_case)
@@ -195,6 +197,23 @@ enum Piece {
     Any,
     One,
     Exactly(String),
+}
+
+/// What a LIKE pattern has before its first wildcard.
+pub(crate) fn prefix(pattern: &str, escape: Option<char>) -> String {
+    let first = compile(
+        &pattern[..pattern.floor_char_boundary(PREFIX_BYTES_MAX)],
+        escape,
+    );
+    match first.into_iter().next() {
+        // The cut may have parted an escape from its character.
+        Some(Piece::Exactly(mut text)) if pattern.len() > PREFIX_BYTES_MAX => {
+            text.pop();
+            text
+        }
+        Some(Piece::Exactly(text)) => text,
+        _ => String::new(),
+    }
 }
 
 fn compile(pattern: &str, escape: Option<char>) -> Vec<Piece> {

@@ -2,7 +2,8 @@
 //! their own.
 
 use turso_parser::ast::{
-    ColumnConstraint, CreateTableBody, Expr, Literal, Stmt, Type, TypeSize, UnaryOperator,
+    ColumnConstraint, CreateTableBody, Expr, Literal, SortedColumn, Stmt, Type, TypeSize,
+    UnaryOperator,
 };
 
 use crate::error::Result;
@@ -54,6 +55,48 @@ pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredCol
         found
     });
     Ok(Some((shape, columns.collect())))
+}
+
+/// An index as CREATE INDEX declares it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeclaredIndex {
+    /// UNIQUE
+    pub is_unique: bool,
+    /// Its columns.
+    pub columns: Vec<String>,
+    /// What stands behind WHERE.
+    pub condition: Option<String>,
+    /// The constant of a [marker of a default](crate::markers::default), as [`DeclaredColumn::default`] has it.
+    pub default: Option<Option<String>>,
+}
+
+/// The index of a CREATE INDEX, if it has only columns, in ascending order and with their own collations.
+pub fn declared_index(sql: &str) -> Option<DeclaredIndex> {
+    let statement = parse_one(sql).ok()?;
+    let default = crate::markers::default(&statement).map(|(_, value)| constant(&value));
+    let Stmt::CreateIndex {
+        unique,
+        columns,
+        where_clause,
+        ..
+    } = statement
+    else {
+        return None;
+    };
+    let name = |part: &SortedColumn| column_name(&part.expr).filter(|_| part.order.is_none());
+    Some(DeclaredIndex {
+        is_unique: unique,
+        columns: columns.iter().map(name).collect::<Option<_>>()?,
+        condition: where_clause.map(|condition| condition.to_string()),
+        default,
+    })
+}
+
+pub(super) fn column_name(expr: &Expr) -> Option<String> {
+    match expr {
+        Expr::Id(name) | Expr::Name(name) => Some(name.as_str().to_owned()),
+        _ => None,
+    }
 }
 
 fn type_text(kind: &Type) -> String {

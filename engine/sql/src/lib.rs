@@ -6,7 +6,7 @@
 //! |---|---|
 //! | [`value`], [`error`] | what statements take and return |
 //! | [`names`], [`builtins`] | quoting, and the names that Tidegate reserves |
-//! | [`shape`], [`columns`], [`rules`], [`defaults`], [`forms`] | a table as its CREATE TABLE describes it |
+//! | [`shape`], [`columns`], [`rules`], [`defaults`], [`forms`], [`markers`] | a table as its CREATE TABLE describes it |
 //! | [`ddl`], [`stored_text`] | what a schema statement does to names and to stored texts |
 
 pub mod builtins;
@@ -15,6 +15,7 @@ pub mod ddl;
 pub mod defaults;
 pub mod error;
 pub mod forms;
+pub mod markers;
 pub mod names;
 pub mod rules;
 pub mod shape;

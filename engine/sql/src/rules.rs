@@ -16,6 +16,8 @@ use crate::shape::parse_one;
 pub struct Rules {
     /// Its foreign keys.
     pub references: Vec<Reference>,
+    /// Each [column that the MySQL listener computes](crate::markers::generated), followed by those that it reads.
+    pub generated: Vec<Vec<String>>,
     /// A word for something that is neither among them nor told of its columns.
     pub other: Option<&'static str>,
 }
@@ -81,6 +83,10 @@ impl Rules {
             }
         }
         for named in &constraints {
+            if let Some(columns) = crate::markers::generated(named) {
+                rules.generated.push(columns);
+                continue;
+            }
             let is_check = matches!(named.constraint, TableConstraint::Check { .. });
             if !(is_check
                 && named

@@ -11,7 +11,6 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
-mod ddl;
 mod stored_programs;
 mod translate;
 mod upkeep;
@@ -31,8 +30,8 @@ pub use tidegate_mysql_schema::types::{
     Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
     Parameter, Place, Plan, Step, Temporary, flags, wire,
 };
+use tidegate_mysql_schema::{ddl, limits, parsing, titles};
 pub use tidegate_mysql_schema::{introducer, quoting};
-use tidegate_mysql_schema::{limits, parsing, titles};
 pub use translate::{Variant, create_steps, drop_steps};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;

@@ -25,7 +25,7 @@ use super::spelling::{last_name, names};
 use super::types::MysqlError;
 pub use collation::{Charset, counts_case};
 pub use column::{
-    ColumnDefinition, DefaultValue, Unconverted, default_value, hex_bytes, hex_literal,
+    ColumnDefinition, DefaultValue, Generated, Unconverted, default_value, hex_bytes, hex_literal,
 };
 
 pub use form::Form;
@@ -160,11 +160,11 @@ impl Table {
         for (kind, reference) in keys {
             match reference {
                 Some(reference) => self.foreign_keys.push(reference),
-                None => self.keys.push(Key {
-                    name: String::new(),
+                None => self.keys.push(Key::new(
+                    String::new(),
                     kind,
-                    parts: vec![(column.name.clone(), None)],
-                }),
+                    vec![(column.name.clone(), None)],
+                )),
             }
         }
         if self
@@ -222,7 +222,7 @@ impl Table {
             _ => return Err(MysqlError::unsupported("this constraint")),
         };
         let parts = columns.iter().map(key_part).collect::<Result<_, _>>()?;
-        self.keys.push(Key { name, kind, parts });
+        self.keys.push(Key::new(name, kind, parts));
         Ok(())
     }
 
@@ -333,11 +333,11 @@ impl Table {
                     .columns
                     .iter()
                     .map(|column| (column.clone(), None));
-                self.keys.push(Key {
-                    name: reference.name.clone(),
-                    kind: KeyKind::Plain,
-                    parts: parts.collect(),
-                });
+                self.keys.push(Key::new(
+                    reference.name.clone(),
+                    KeyKind::Plain,
+                    parts.collect(),
+                ));
             }
         }
     }
@@ -361,8 +361,11 @@ impl Table {
             .unwrap_or_default()
     }
 
-    /// Gives a column another name, also in keys and foreign keys.
+    /// Gives a column another name, also in keys, foreign keys and generated columns.
     pub fn rename_column(&mut self, from: &str, to: &str) {
+        for generated in self.columns.iter_mut().flat_map(|it| &mut it.generated) {
+            generated.rename(&[from.to_owned()], &[to.to_owned()]);
+        }
         let columns = self.columns.iter_mut().map(|column| &mut column.name);
         let parts = self.keys.iter_mut().flat_map(|key| &mut key.parts);
         let own = self
@@ -440,12 +443,17 @@ impl Table {
         if let Some(collation) = &column.collation {
             let _ = write!(text, " COLLATE {collation}");
         }
+        if let Some(generated) = &column.generated {
+            let (expression, kind) = (&generated.expression, generated.kind());
+            let _ = write!(text, " GENERATED ALWAYS AS ({expression}) {kind}");
+        }
         if !column.nullable {
             text.push_str(" NOT NULL");
-        } else if column.kind.word == "timestamp" {
+        } else if column.kind.word == "timestamp" && column.generated.is_none() {
             text.push_str(" NULL");
         }
-        let has_default = !matches!(column.kind.word, "text" | "blob" | "json")
+        let has_default = column.generated.is_none()
+            && !matches!(column.kind.word, "text" | "blob" | "json")
             && !column.kind.word.ends_with("text")
             && !column.kind.word.ends_with("blob");
         match &column.default {

@@ -7,19 +7,19 @@
 //! A view and the database's default collation are only such rows. What release 0.1.0 cannot read of a definition stands
 //! in a comment on its last line, so that it still reads the rest.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
-use tidegate_sql::columns::{DeclaredColumn, declared_columns};
+use tidegate_sql::columns::{declared_columns, declared_index};
 use tidegate_sql::rules::{Reference, Rules};
 use tidegate_sql::value::Value;
 use tidegate_sql::{forms, names};
 
 use super::column_type::{ColumnType, quote_name, quote_text};
 use super::definition::{Charset, ColumnDefinition, DefaultValue, Form, Table};
-use super::following::{Stored, last_part, without_affinity, written_type};
+use super::following::{Stored, is_named_after, last_part, without_affinity, written_type};
 use super::grammar::GRAMMAR;
 use super::keys::{ForeignKey, Key, KeyKind};
 use super::mark::{called, is_temporary};
@@ -42,6 +42,10 @@ pub struct Definitions {
     triggers: Vec<(String, String)>,
     /// Indexes that other clients made.
     indexes: Arc<Vec<Index>>,
+    /// The names of all indexes, in lower case.
+    index_names: Arc<BTreeSet<String>>,
+    /// The indexes that mark a changed default, by the names of the table and the column in lower case.
+    default_markers: Arc<BTreeMap<[String; 2], String>>,
     /// By table, a rule of its text that no definition can say.
     unsaid: Arc<BTreeMap<String, &'static str>>,
     /// By their names in lower case.
@@ -181,14 +185,26 @@ impl Definitions {
             }
         }
         for row in schema.iter().filter(|row| text(row.first()) == "index") {
-            let of = text(row.get(2)).to_lowercase();
-            if let Some(stored) = undefined.get_mut(&of) {
-                stored.indexes.push(text(row.get(1)));
+            let [name, of, sql] = [1, 2, 3].map(|at| text(row.get(at)));
+            let of = of.to_lowercase();
+            Arc::make_mut(&mut found.index_names).insert(name.to_lowercase());
+            let (Some(table), Some(stored)) = (tables.get_mut(&of), undefined.get_mut(&of)) else {
+                continue;
+            };
+            let declared = declared_index(&sql);
+            if let Some(index) = &declared
+                && let Some(default) = &index.default
+            {
+                let mut columns = table.columns.iter_mut();
+                if let Some(column) = columns.find(|it| names::same(&it.name, &index.columns[0])) {
+                    column.default = default.as_deref().map(default_of);
+                    let place = [of, column.name.to_lowercase()];
+                    Arc::make_mut(&mut found.default_markers).insert(place, name);
+                }
+                continue;
             }
-            let table = tables.get_mut(&of);
-            if let Some((table, key)) = table.zip(index_key(&text(row.get(1)), &text(row.get(3)))) {
-                table.keys.push(key);
-            }
+            table.keys.extend(index_key(&name, &of, &sql));
+            stored.indexes.push((name, declared));
         }
         let mut orphans = Vec::new();
         for row in definitions {
@@ -227,16 +243,62 @@ impl Definitions {
             if kind == "table" {
                 let rules = found.rules_beside_checks(&name, &sql);
                 found.take_rules(&name, rules);
-            } else if kind == "index"
-                && !sql.is_empty()
-                && !name
-                    .to_lowercase()
-                    .starts_with(&(table.to_lowercase() + "."))
-            {
+            } else if kind == "index" && !sql.is_empty() && !found.is_own_index(&table, &name) {
                 Arc::make_mut(&mut found.indexes).push(Index { table, name, sql });
             }
         }
         found
+    }
+
+    /// True for the index of a key or a default that a MySQL client declared.
+    fn is_own_index(&self, table: &str, index: &str) -> bool {
+        let mut keys = self.stored(table).into_iter().flat_map(|table| &table.keys);
+        is_named_after(index, table)
+            || keys.any(|key| key.index.as_deref() == Some(index))
+            || self.default_markers(table).any(|(_, name)| name == index)
+    }
+
+    /// The columns of a table whose default was changed in place, each with the index that marks it.
+    pub fn default_markers<'d>(
+        &'d self,
+        table: &str,
+    ) -> impl Iterator<Item = (&'d str, &'d str)> + use<'d> {
+        let table = table.to_lowercase();
+        let from = self.default_markers.range([table.clone(), String::new()]..);
+        let own = from.take_while(move |([of, _], _)| *of == table);
+        own.map(|([_, column], index)| (column.as_str(), index.as_str()))
+    }
+
+    /// A name for a new index of `table`, which ends with `part`. Index names are the database's here, and the table's
+    /// in MySQL. The index of a key that the table has lost is dropped by then.
+    pub fn free_index_name(&self, table: &Table, part: &str) -> String {
+        let has = |table: &Table, name: &str| {
+            let mut indexes = table.keys.iter().filter_map(|key| key.index.as_deref());
+            indexes.any(|index| names::same(index, name))
+        };
+        let is_free = |name: &String| {
+            !has(table, name)
+                && (!self.index_names.contains(&name.to_lowercase())
+                    || self.stored(&table.name).is_some_and(|old| has(old, name)))
+        };
+        let numbered = (2..).map(|n: usize| format!("{}#{n}.{part}", table.name));
+        let mut all = std::iter::once(format!("{}.{part}", table.name)).chain(numbered);
+        all.find(is_free).unwrap_or_default()
+    }
+
+    /// Names the indexes of a table that is about to be made.
+    pub fn name_indexes(&self, table: &mut Table) {
+        table.keys.iter_mut().for_each(|key| key.index = None);
+        for at in 0..table.keys.len() {
+            table.keys[at].index = Some(self.free_index_name(table, &table.keys[at].name));
+        }
+    }
+
+    /// True when no member can run release 0.1.0, which takes the name of an index from its table and its key: a table
+    /// has a stored form that such a member could not have joined with.
+    pub fn keeps_index_names(&self) -> bool {
+        let mut columns = self.tables().flat_map(|table| &table.columns);
+        columns.any(|column| column.form != Form::Plain)
     }
 
     /// The rules of a table's text, without the checks that its definition has too. It keeps only those.
@@ -273,6 +335,9 @@ impl Definitions {
         let name = name.to_lowercase();
         if let Some(table) = Arc::make_mut(&mut self.tables).get_mut(&name) {
             table.foreign_keys = keys;
+            if !table.follow_generated(&rules.generated) {
+                unsaid = Some("a generated column");
+            }
         }
         Arc::make_mut(&mut self.unsaid).extend(unsaid.map(|rule| (name, rule)));
     }
@@ -427,7 +492,8 @@ impl Definitions {
     #[doc(hidden)]
     pub fn of(statements: &[&str]) -> Self {
         let tables = statements.iter().map(|sql| {
-            let table = parse(sql).expect("a CREATE TABLE");
+            let mut table = parse(sql).expect("a CREATE TABLE");
+            Self::default().name_indexes(&mut table);
             (table.name.to_lowercase(), table)
         });
         Self {
@@ -473,7 +539,7 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
             name: column.name.clone(),
             kind: kind_of(&column.declared),
             nullable: !column.not_null && !shape.primary_key.contains(&column.name),
-            default: default_of(column),
+            default: column.default.as_deref().map(default_of),
             auto_increment: (shape.integer_primary_key)
                 .is_some_and(|at| shape.columns[at] == column.name),
             on_update_now: false,
@@ -485,6 +551,8 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
             stored_binary: None,
             unconverted: None,
             form: Form::of_declared(&column.declared),
+            generated: None,
+            is_of_other_client: true,
         })
         .map(|column| ColumnDefinition {
             unconverted: column.unconverted_default(),
@@ -496,11 +564,7 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
         .iter()
         .map(|column| (column.clone(), None))
         .collect();
-    let primary = Key {
-        name: "PRIMARY".into(),
-        kind: KeyKind::Primary,
-        parts,
-    };
+    let primary = Key::new("PRIMARY".into(), KeyKind::Primary, parts);
     let table = Table {
         name: name.to_owned(),
         columns,
@@ -517,12 +581,11 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
     Some((table, types))
 }
 
-fn default_of(column: &DeclaredColumn) -> Option<DefaultValue> {
-    let text = column.default.as_ref()?;
-    Some(match text.as_str() {
+fn default_of(text: &str) -> DefaultValue {
+    match text {
         "CURRENT_TIMESTAMP" => DefaultValue::Now,
         text => DefaultValue::Text(text.to_owned()),
-    })
+    }
 }
 
 /// A declared type without the mark of its stored form.
@@ -559,7 +622,7 @@ fn kind_of(declared: &str) -> ColumnType {
 }
 
 /// `CREATE INDEX "table.key" ON …`, as a key.
-fn index_key(name: &str, sql: &str) -> Option<Key> {
+fn index_key(name: &str, table: &str, sql: &str) -> Option<Key> {
     let (head, columns) = sql.split_once('(')?;
     let parts = columns
         .trim_end()
@@ -585,5 +648,6 @@ fn index_key(name: &str, sql: &str) -> Option<Key> {
             KeyKind::Plain
         },
         parts: parts.collect(),
+        index: is_named_after(name, table).then(|| name.to_owned()),
     })
 }

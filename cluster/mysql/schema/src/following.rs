@@ -4,6 +4,8 @@
 //! column that it still describes.
 
 use sqlparser::parser::Parser;
+use tidegate_sql::builtins::FULLTEXT_CONDITION;
+use tidegate_sql::columns::DeclaredIndex;
 use tidegate_sql::names;
 
 use super::column_type::ColumnType;
@@ -16,8 +18,8 @@ use super::keys::{Key, KeyKind};
 pub(crate) struct Stored {
     /// The declared type of each column.
     pub types: Vec<String>,
-    /// The names of its indexes.
-    pub indexes: Vec<String>,
+    /// The names of its indexes, and what those hold that could be a key's.
+    pub indexes: Vec<(String, Option<DeclaredIndex>)>,
 }
 
 /// The type that a column was declared with. Ours say it behind a word for the engine.
@@ -49,8 +51,9 @@ impl Stored {
             };
             if describes(&column, now, declared) {
                 column.nullable = now.nullable;
-                // Only a copy changes a default, and that writes the type in our way.
-                if !is_ours(&column, now, declared) {
+                column.is_of_other_client = !is_ours(&column, now, declared);
+                // Only a copy changes the default of such a column, and that writes the type in our way.
+                if column.is_of_other_client {
                     column.default.clone_from(&now.default);
                 }
                 kept.push(column.name.clone());
@@ -120,6 +123,16 @@ impl Stored {
             |key: &Key| (key.parts.iter()).all(|part| described.find(&part.0).is_some());
         let is_primary = |key: &Key| key.kind == KeyKind::Primary;
         let numbered = table.auto_increment().map(|column| column.name.clone());
+        self.find_indexes(described, table);
+        let taken = Vec::from_iter(table.keys.iter().filter_map(|key| key.index.clone()));
+        let has_index = |key: &Key| {
+            let mut others = self
+                .indexes
+                .iter()
+                .filter(|(name, _)| !taken.contains(name));
+            key.index.is_some()
+                || others.any(|(name, _)| names::same(last_part(name), last_part(&key.name)))
+        };
         let references = &table.foreign_keys;
         table.keys.retain(|key| {
             let leads_with = |column: &String| names::same(column, &key.parts[0].0);
@@ -129,23 +142,63 @@ impl Stored {
                     && (references.iter()).any(|to| to.columns.first().is_some_and(leads_with)));
             let is_table_key = is_primary(key)
                 && (described.keys.iter()).any(|now| is_primary(now) && has_same_parts(now, key));
-            has_columns(key) && (needs_no_index || is_table_key || self.has_index(&key.name))
+            has_columns(key) && (needs_no_index || is_table_key || has_index(key))
         });
         for key in described.keys.iter().filter(|key| has_columns(key)) {
             let is_known = |known: &Key| names::same(last_part(&known.name), &key.name);
             // The engine's primary key is the numbered column, whatever key MySQL has on it.
             let is_number = is_primary(key)
                 && (table.keys.iter()).any(|known| names::same(&known.parts[0].0, &key.parts[0].0));
-            if !is_number && !table.keys.iter().any(is_known) {
+            let is_taken =
+                !is_primary(key) && (taken.iter()).any(|index| last_part(index) == key.name);
+            if !is_number && !is_taken && !table.keys.iter().any(is_known) {
                 table.keys.push(key.clone());
             }
         }
         table.keys.sort_by_key(|key| !is_primary(key));
     }
 
-    fn has_index(&self, key: &str) -> bool {
-        (self.indexes.iter()).any(|index| names::same(last_part(index), last_part(key)))
+    /// Gives each key the index with its columns that a MySQL client made. After a rename the two have different names.
+    fn find_indexes(&self, described: &Table, table: &mut Table) {
+        let mut free = Vec::from_iter(self.indexes.iter().filter(|(name, _)| name.contains('.')));
+        let tests: [&dyn Fn(&Key, &str, Option<&DeclaredIndex>) -> bool; 3] = [
+            &|key, name, index| {
+                holds(index, key) && names::same(last_part(name), last_part(&key.name))
+            },
+            &|key, _, index| holds(index, key) && key.kind != KeyKind::Primary,
+            &|key, name, _| names::same(name, &format!("{}.{}", described.name, key.name)),
+        ];
+        for is_its in tests {
+            for key in table.keys.iter_mut().filter(|key| key.index.is_none()) {
+                let found = free
+                    .iter()
+                    .position(|(name, index)| is_its(key, name, index.as_ref()));
+                key.index = found.map(|at| free.remove(at).0.clone());
+            }
+        }
     }
+}
+
+/// True for an index that a MySQL client could have made for this key.
+fn holds(index: Option<&DeclaredIndex>, key: &Key) -> bool {
+    let wanted = match key.kind {
+        KeyKind::Primary | KeyKind::Unique => (true, None),
+        KeyKind::Plain => (false, None),
+        KeyKind::Fulltext => (false, Some(FULLTEXT_CONDITION)),
+        KeyKind::Spatial => return false,
+    };
+    index.is_some_and(|index| {
+        (index.is_unique, index.condition.as_deref()) == wanted
+            && index.columns.len() == key.parts.len()
+            && (index.columns.iter().zip(&key.parts)).all(|(a, b)| names::same(a, &b.0))
+    })
+}
+
+/// True for `table.key`.
+pub(crate) fn is_named_after(index: &str, table: &str) -> bool {
+    index
+        .to_lowercase()
+        .starts_with(&(table.to_lowercase() + "."))
 }
 
 /// The name of the key that an index stands for.

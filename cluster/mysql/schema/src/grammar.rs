@@ -16,7 +16,7 @@ use sqlparser::tokenizer::Token;
 
 use super::limits;
 use super::types::MysqlError;
-use crate::definition::BINARY_ATTRIBUTE;
+use crate::definition::{BINARY_ATTRIBUTE, Generated};
 use crate::introducer::Introducer;
 
 /// MySQL as it is by default.
@@ -166,6 +166,8 @@ impl Dialect for Grammar {
             ColumnOption::Collation(vec![Ident::new(BINARY_ATTRIBUTE)].into())
         } else if parser.parse_keyword(Keyword::CHARSET) {
             ColumnOption::CharacterSet(parser.parse_object_name(false)?)
+        } else if let Some(option) = Generated::parse_option(parser, self.pipes_as_concat)? {
+            option
         } else {
             return Ok(None);
         };

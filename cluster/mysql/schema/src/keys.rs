@@ -42,6 +42,8 @@ pub struct Key {
     pub kind: KeyKind,
     /// Columns, each with the length of its prefix.
     pub parts: Vec<(String, Option<u64>)>,
+    /// The name of its index in the engine, which keeps that when the key or the table is renamed.
+    pub index: Option<String>,
 }
 
 /// A foreign key.
@@ -146,6 +148,16 @@ impl Check {
 }
 
 impl Key {
+    /// One that has no index yet.
+    pub fn new(name: String, kind: KeyKind, parts: Vec<(String, Option<u64>)>) -> Self {
+        Self {
+            name,
+            kind,
+            parts,
+            index: None,
+        }
+    }
+
     /// As `SHOW CREATE TABLE` writes it.
     pub fn show(&self) -> String {
         let part = |(name, prefix): &(String, Option<u64>)| match prefix {

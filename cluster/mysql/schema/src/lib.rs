@@ -7,6 +7,9 @@
 //! | [`column_type`], [`column_limits`] | column types, and the values that each accepts |
 //! | [`value_type`], [`titles`] | the type of an expression, and its name in a result |
 //! | [`sql`], [`places`] | the engine's SQL as a tree; the numbering of its parameters |
+//! | [`ddl`] | the parser of statements that define tables |
+//! | [`table_change`], [`upgrade`] | what ALTER TABLE does to a definition; which stored forms it gets |
+//! | [`engine_text`] | columns and indexes in the engine's SQL |
 //! | [`catalogue`] | SHOW, DESCRIBE and `information_schema` |
 //! | [`grammar`], [`parsing`], [`introducer`], [`limits`] | the parser's dialect, and limits on nesting |
 //! | [`quoting`], [`spelling`], [`mark`] | literals and names as text; the names of temporary tables |
@@ -18,9 +21,12 @@
 pub mod catalogue;
 pub mod column_limits;
 pub mod column_type;
+pub mod ddl;
 pub mod definition;
 pub mod definitions;
+pub mod engine_text;
 mod following;
+mod generated;
 pub mod grammar;
 pub mod introducer;
 pub mod keys;
@@ -32,8 +38,10 @@ pub mod quoting;
 mod rare_forms;
 pub mod spelling;
 pub mod sql;
+pub mod table_change;
 #[doc(hidden)]
 pub mod testing;
 pub mod titles;
 pub mod types;
+pub mod upgrade;
 pub mod value_type;

@@ -43,7 +43,9 @@ pub fn parser(tokens: Vec<TokenWithSpan>, modes: Modes) -> Parser<'static> {
 
 /// An expression that takes all of these tokens.
 pub fn expression(tokens: Vec<Token>, modes: Modes) -> Result<Expr, MysqlError> {
-    let mut parser = parser(tokens.into_iter().map(TokenWithSpan::wrap).collect(), modes);
+    let mut tokens = Vec::from_iter(tokens.into_iter().map(TokenWithSpan::wrap));
+    casts_without_charset(&mut tokens)?;
+    let mut parser = parser(tokens, modes);
     let expression = parser.parse_expr()?;
     parser.expect_token(&Token::EOF)?;
     Ok(expression)

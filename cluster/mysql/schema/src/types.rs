@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tidegate_mysql_functions::convert::{from_bytes, leading_number};
+use tidegate_mysql_functions::convert::{self, from_bytes, leading_number};
 use tidegate_mysql_functions::dates::Moment as Instant;
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_functions::read_date;
@@ -91,6 +91,17 @@ pub enum Parameter {
     Span(usize),
     /// The same, made fit for the column that it goes into.
     Fitted(usize, Arc<Fit>),
+    /// One end of the range of an index that holds the matches of a LIKE.
+    Bound {
+        /// The parameter that is the pattern.
+        pattern: usize,
+        /// The one behind ESCAPE.
+        escape: Option<usize>,
+        /// What the index holds.
+        order: tidegate_mysql_functions::prefixes::Order,
+        /// The upper end.
+        is_end: bool,
+    },
     /// A value of the translation's own.
     Value(Value),
     /// The time of the statement in the session's zone: text with this many digits behind the second.
@@ -133,6 +144,8 @@ pub enum Content {
     Bytes,
     /// Bytes of a session in latin1: its text, or data for a binary column.
     Latin1,
+    /// Plain text that begins with a wildcard, in a statement with LIKE.
+    Unanchored,
 }
 
 impl Content {
@@ -433,6 +446,19 @@ impl Parameter {
             Self::Fitted(n, fit) => fit
                 .apply_to_double(of(n))
                 .map_err(|misfit| column_limits::refusal(&misfit))?,
+            Self::Bound {
+                pattern,
+                escape,
+                order,
+                is_end,
+            } => {
+                let text = |n: &usize| convert::text(&of(n)).map(|text| text.into_owned());
+                let escape = escape.map_or(Some('\\'), |n| text(&n)?.chars().next());
+                text(pattern).map_or(Value::Null, |pattern| {
+                    let [start, end] = order.range(&pattern, escape);
+                    if *is_end { end } else { start }
+                })
+            }
             Self::Value(value) => value.clone(),
             // Cut, not rounded: the time of a statement is never ahead of the clock.
             Self::Now(digits) => Value::Text(now(moment.zone_s).whole(usize::from(*digits))),

@@ -139,6 +139,17 @@ impl Server {
             .unwrap_or_else(|error| panic!("{sql}: {error}"))
     }
 
+    /// The engine's plan for a query.
+    async fn explained(&mut self, sql: &str) -> String {
+        let Plan::Run(steps) = plan(&shape_of(sql).0, &context(&self.definitions)) else {
+            panic!("{sql}");
+        };
+        let explain = format!("EXPLAIN QUERY PLAN {}", steps[0].sql);
+        let nulls = Params::positional(vec![Value::Null; steps[0].parameters.len()]);
+        let explained = self.session.execute(&explain, nulls, true).await;
+        format!("{:?}", explained.unwrap().rows)
+    }
+
     async fn rows(&mut self, sql: &str) -> String {
         self.ok(sql).await.rows.join("; ")
     }
@@ -405,40 +416,61 @@ async fn a_table_is_altered_and_keeps_its_rows() {
 async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index() {
     let mut server = Server::start();
     let table = "CREATE TABLE t (id int PRIMARY KEY, b varbinary(9), m datetime(3), k varchar(9), \
-                 KEY (b), KEY (m), KEY (k))";
+                 s time, e enum('b','a'), KEY (b), KEY (m), KEY (k), KEY (s), KEY (e))";
     server.ok(table).await;
     for sql in [
         "SELECT id FROM t WHERE m IN (SELECT m FROM t AS o WHERE id = 1)",
         "SELECT id FROM t WHERE k IN (SELECT k FROM t AS o WHERE id = 1)",
+        "SELECT k FROM t WHERE k > 'x'",
+        "SELECT k FROM t WHERE k LIKE 'x%'",
+        "SELECT id FROM t WHERE b LIKE 'x%'",
+        "SELECT id FROM t WHERE s BETWEEN '10:00' AND '11:00'",
+        "SELECT id FROM t ORDER BY e LIMIT 5",
     ] {
-        let Plan::Run(steps) = plan(sql, &context(&server.definitions)) else {
-            panic!("{sql}");
-        };
-        let explain = format!("EXPLAIN QUERY PLAN {}", steps[0].sql);
-        let explained = server.session.execute(&explain, Params::default(), true);
-        let explained = format!("{:?}", explained.await.unwrap().rows);
+        let explained = server.explained(sql).await;
         let is_sought = explained.contains("SEARCH t ") && !explained.contains("SCAN t");
         assert!(is_sought, "{sql}: {explained}");
     }
     for sql in [
         "SELECT id FROM t ORDER BY b LIMIT 5",
         "SELECT id FROM t ORDER BY b DESC LIMIT 5, 5",
-        // With `k` alone in the list, the engine sorts the index of the column instead (docs/mysql.md).
+        "SELECT k, COUNT(*) FROM t GROUP BY k",
+        "SELECT k FROM t ORDER BY k LIMIT 5",
+        "SELECT DISTINCT k FROM t",
         "SELECT COUNT(*) FROM t GROUP BY k",
         "SELECT k, SUM(id) FROM t GROUP BY k",
         "SELECT m, COUNT(*) FROM t GROUP BY m",
         "SELECT id FROM t ORDER BY k LIMIT 5",
         "SELECT MAX(k) FROM t",
     ] {
-        let Plan::Run(steps) = plan(sql, &context(&server.definitions)) else {
-            panic!("{sql}");
-        };
-        let explain = format!("EXPLAIN QUERY PLAN {}", steps[0].sql);
-        let explained = server.session.execute(&explain, Params::default(), true);
-        let explained = format!("{:?}", explained.await.unwrap().rows);
+        let explained = server.explained(sql).await;
         let is_in_order = explained.contains("INDEX") && !explained.contains("SORTER");
         assert!(is_in_order, "{sql}: {explained}");
     }
+}
+
+#[tokio::test]
+async fn an_alter_of_names_defaults_and_limits_copies_no_table_and_no_index() {
+    let mut server = Server::start();
+    let table = "CREATE TABLE t (id int PRIMARY KEY, s varchar(5), e enum('a'), n int NOT NULL DEFAULT 1, \
+                 g int AS (n + 1), UNIQUE KEY k (s), KEY (e, n))";
+    server.ok(table).await;
+    let trees =
+        "SELECT rowid, rootpage FROM sqlite_schema WHERE name NOT LIKE '%.default' ORDER BY 1";
+    let before = server.session.execute(trees, Params::default(), true).await;
+    let before = before.unwrap().rows;
+    for sql in [
+        "ALTER TABLE t ALTER n SET DEFAULT 2",
+        "ALTER TABLE t MODIFY s varchar(50) DEFAULT 'x' COMMENT 'y', COMMENT 'z'",
+        "ALTER TABLE t MODIFY e enum('a','b') FIRST, ALTER n DROP DEFAULT",
+        "ALTER TABLE t CHANGE n m bigint NOT NULL DEFAULT 3, RENAME INDEX k TO j",
+        "RENAME TABLE t TO u",
+    ] {
+        server.ok(sql).await;
+        let after = server.session.execute(trees, Params::default(), true).await;
+        assert_eq!(after.unwrap().rows, before, "{sql}");
+    }
+    assert_eq!(outline(&server, "u")[1], "PRIMARY id,e e,j s");
 }
 
 #[tokio::test]

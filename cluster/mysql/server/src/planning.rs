@@ -249,7 +249,13 @@ impl Session {
         given: &[Value],
     ) -> Arc<Plan> {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
+        let has_like = std::sync::LazyLock::new(|| shape.to_ascii_lowercase().contains("like"));
         let content = |value: &Value| match value {
+            Value::Text(text)
+                if text.starts_with(['%', '_']) && *has_like && !text.contains('\0') =>
+            {
+                Content::Unanchored
+            }
             Value::Blob(_) if self.variables.rules().latin1 => Content::Latin1,
             other => Content::of(other),
         };

@@ -5,10 +5,14 @@
 
 use std::path::Path;
 
+use tidegate_sql::markers;
+use turso_parser::ast::Expr;
+
 use super::super::close_checked;
 use super::Restoring;
 use crate::adapter::Connection;
 use crate::batch::finals;
+use crate::ddl::parse_one;
 use crate::disk;
 use crate::error::{Error, Result};
 use crate::known_names::Names;
@@ -34,12 +38,18 @@ impl Restoring {
             ..
         } = self;
         let mut connection = store.internal()?;
+        let defaults = take_defaults(&mut connection)?;
         triggers::wake(&mut connection)?;
         let (names, texts) = (Names::read(&mut connection)?, Texts::read(&mut connection)?);
         let on_views = triggers_on_views(&mut connection, &names, &texts)?;
         make_plain(&mut connection, &names)?;
         close_checked(store, connection, &staging, &progress)?;
-        spell(&staging.database_path(), &names, &texts, on_views)?;
+        spell(
+            &staging.database_path(),
+            &names,
+            (&texts, &defaults),
+            on_views,
+        )?;
         let taken = |error| Error::Io(format!("{}: {error}", path.display()));
         std::fs::hard_link(staging.database_path(), path).map_err(taken)?;
         match path.parent() {
@@ -76,6 +86,40 @@ fn triggers_on_views(
     Ok(records)
 }
 
+/// A default that a MySQL client has changed in place.
+struct NewDefault {
+    table: String,
+    column: String,
+    value: Expr,
+}
+
+/// Drops their markers, and writes the rows out: those that are older than the column lack its value, and would take
+/// the new default for it. Triggers must be dormant.
+fn take_defaults(connection: &mut Connection) -> Result<Vec<NewDefault>> {
+    let mut defaults: Vec<NewDefault> = Vec::new();
+    for index in texts::objects(connection, None)?
+        .into_iter()
+        .filter(|it| it.kind == "index")
+    {
+        let Some((column, value)) = markers::default(&parse_one(&index.sql)?) else {
+            continue;
+        };
+        connection.execute(&format!("DROP INDEX {}", names::quote(&index.name)), &[])?;
+        if defaults.iter().all(|known| known.table != index.table) {
+            let (table, column) = (names::quote(&index.table), names::quote(&column));
+            let fill = format!("UPDATE {table} SET {column} = {column}");
+            connection.without_foreign_keys(|connection| connection.execute(&fill, &[]))?;
+        }
+        let table = index.table;
+        defaults.push(NewDefault {
+            table,
+            column,
+            value,
+        });
+    }
+    Ok(defaults)
+}
+
 fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
     let mut sequences = finals::read_sequences(connection)?;
     for sequence in &mut sequences {
@@ -108,7 +152,12 @@ fn make_plain(connection: &mut Connection, names: &Names) -> Result<()> {
 }
 
 /// Names and texts of objects as they were declared. Nobody may have the file open.
-fn spell(path: &Path, names: &Names, declared: &Texts, more: Vec<Vec<u8>>) -> Result<()> {
+fn spell(
+    path: &Path,
+    names: &Names,
+    (declared, defaults): (&Texts, &[NewDefault]),
+    more: Vec<Vec<u8>>,
+) -> Result<()> {
     let mut pages = Pages::open(path)?;
     rewrite::drop_sequence_tables(&mut pages)?;
     let mut spelled = Vec::new();
@@ -122,6 +171,16 @@ fn spell(path: &Path, names: &Names, declared: &Texts, more: Vec<Vec<u8>>) -> Re
             "table" => layout::as_virtual(&shown(stored)),
             _ => shown(stored),
         });
+        let mut own = defaults
+            .iter()
+            .filter(|it| row.kind == "table" && names::same(&it.table, &row.name));
+        let sql = sql
+            .map(|sql| {
+                own.try_fold(sql, |sql, it| {
+                    markers::with_default(&sql, &it.column, &it.value)
+                })
+            })
+            .transpose()?;
         let name = match row.kind.as_str() {
             "index" => names.index(&row.name, &row.table),
             "trigger" => sql.as_deref().and_then(own_name).unwrap_or(row.name),

@@ -6,14 +6,14 @@
 
 use sqlparser::ast::{AlterTableOperation as Op, RenameTableNameKind, TableConstraint};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::engine_text::{default_sql, drop_index, drop_key, next_id_steps};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
+use tidegate_mysql_schema::table_change::{Change, unknown_key};
 use tidegate_mysql_schema::types::{MysqlError, Plan};
-use tidegate_sql::names;
+use tidegate_sql::{markers, names};
 
-use super::Translator;
-use super::create::{check_names, drop_key, next_id_steps};
-use super::table_change::{Change, unknown_key};
-use super::upgrade;
+use super::create::check_names;
+use super::{Translator, ddl, upgrade};
 use crate::ddl::{Alteration, Clause};
 
 impl Translator<'_> {
@@ -45,8 +45,13 @@ impl Translator<'_> {
             }
             change.upgrade(self.context.definitions);
         }
+        if alter.options.force {
+            let mut markers = self.context.definitions.default_markers(&old.name);
+            change.rebuild |= markers.next().is_some() || change.new.generated().next().is_some();
+        }
+        self.change_defaults(&old, &mut change);
         // Dumps send `DISABLE KEYS` for each table, which must not cost a change of the schema.
-        if is_idle && change.new == old {
+        if is_idle && !change.rebuild && change.new == old {
             return Ok(Plan::Nothing);
         }
         let Change {
@@ -59,6 +64,7 @@ impl Translator<'_> {
         } = change;
         new.settle()?;
         check_names(&new)?;
+        self.check_generated(&new, Some(&old))?;
         self.check_keys_stay(&new)?;
         upgrade::check_foreign_keys(&new, self.context.definitions)?;
         if rebuild {
@@ -86,6 +92,44 @@ impl Translator<'_> {
         }))
     }
 
+    /// The engine's default also stands for the value of rows that are older than their column. So it stays, and a
+    /// marker holds the new one (ADR 260).
+    fn change_defaults(&self, old: &Table, change: &mut Change) {
+        let definitions = self.context.definitions;
+        let markers = Vec::from_iter(definitions.default_markers(&old.name));
+        let (mut kept, mut made) = (Vec::new(), Vec::new());
+        for (column, from) in change.new.columns.iter().zip(&change.from) {
+            let Some(before) = from.as_ref().and_then(|name| old.find(name)) else {
+                continue;
+            };
+            let is_same =
+                before.default == column.default && default_sql(before) == default_sql(column);
+            if is_same || column.auto_increment {
+                kept.push(&before.name);
+                continue;
+            }
+            let value = default_sql(column).unwrap_or_else(|| "NULL".into());
+            // The gate cannot complete the INSERT of a trigger.
+            change.rebuild |= !change.can_keep_default(before)
+                || value.starts_with('(')
+                || definitions.has_triggers();
+            let index =
+                definitions.free_index_name(&change.new, &format!("{}.default", column.name));
+            made.push(ddl(markers::default_sql(
+                &index,
+                &old.name,
+                &column.name,
+                &value,
+            )));
+        }
+        let is_kept = |column: &str| kept.iter().any(|name| name.to_lowercase() == column);
+        let outdated = markers.iter().filter(|(column, _)| !is_kept(column));
+        let mut first = Vec::from_iter((!made.is_empty()).then(upgrade::probe_step));
+        first.extend(outdated.map(|(_, index)| drop_index(index)));
+        change.steps.splice(..0, first);
+        change.steps.extend(made);
+    }
+
     fn rename_key(&self, change: &mut Change, from: &str, to: &str) -> Result<(), MysqlError> {
         let mut keys = change.new.keys.iter();
         let key = keys.find(|key| names::same(&key.name, from)).cloned();
@@ -97,11 +141,22 @@ impl Translator<'_> {
                 "Incorrect index name 'PRIMARY'",
             ));
         }
-        change.steps.push(drop_key(&mut change.new, from)?);
+        let dropped = drop_key(&mut change.new, from)?;
         let is_index = key.kind != KeyKind::Spatial;
-        let name = to.to_owned();
-        let step = self.add_key(&mut change.new, Key { name, ..key })?;
-        change.steps.extend(is_index.then_some(step));
+        let made = self.add_key(
+            &mut change.new,
+            Key::new(to.to_owned(), key.kind, key.parts),
+        )?;
+        match change.new.keys.last_mut() {
+            Some(renamed)
+                if key.index.is_some() && self.context.definitions.keeps_index_names() =>
+            {
+                renamed.index = key.index;
+            }
+            _ => change
+                .steps
+                .extend(dropped.into_iter().chain(is_index.then_some(made))),
+        }
         Ok(())
     }
 
@@ -142,7 +197,7 @@ impl Translator<'_> {
             Op::AddConstraint { constraint, .. } => self.add_constraint(change, constraint),
             Op::DropIndex { name } => {
                 let step = drop_key(&mut change.new, &name.value)?;
-                change.steps.push(step);
+                change.steps.extend(step);
                 change.rebuild |= names::same(&name.value, "PRIMARY");
                 Ok(())
             }

@@ -76,6 +76,11 @@ impl Translator<'_> {
             ">" | ">=" => "<=",
             other => other,
         };
+        let below = match operator {
+            "<" | "<=" if is_time_bound(right) => self.range_of_times(left, None, &b),
+            ">" | ">=" if is_time_bound(left) => self.range_of_times(right, None, &a),
+            _ => None,
+        };
         let before = [
             self.time_check(left, operator, right),
             self.sought_time(left, operator, right),
@@ -83,6 +88,7 @@ impl Translator<'_> {
             self.time_check(right, operator, left),
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
+            below,
         ];
         let before: Vec<Sql> = before.into_iter().flatten().collect();
         let sql = if !before.is_empty() {
@@ -316,6 +322,14 @@ impl Translator<'_> {
             );
             compose("{not}({} AND {})", &[&not, &from.sql, &to.sql])
         };
+        let is_sought = !negated && is_time_bound(&low) && is_time_bound(&high);
+        let sql = match self
+            .range_of_times(&expr, Some(&from), &to)
+            .filter(|_| is_sought)
+        {
+            Some(range) => compose("({} AND {})", &[&range, &sql]),
+            None => sql,
+        };
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
             .over([&expr, &low, &high]))
@@ -525,6 +539,11 @@ fn with_collation_of(operand: Typed, values: &[Typed]) -> Typed {
         },
         _ => operand,
     }
+}
+
+/// True for a constant that is compared with a TIME as one.
+fn is_time_bound(value: &Typed) -> bool {
+    value.is_constant() && !value.is_day() && !matches!(value.class, Class::Json | Class::Null)
 }
 
 fn can_repeat(query: &Sql) -> bool {

@@ -1,14 +1,15 @@
 //! CREATE TABLE and DROP TABLE, and the text of tables and indexes for the engine.
 
 use sqlparser::ast::{CreateTable, CreateTableLikeKind, Ident, ObjectName};
-use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form, Table, hex_literal};
+use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
+use tidegate_mysql_schema::engine_text::{
+    column_sql, columns_of, drop_index, index_sql, index_steps, next_id_steps,
+};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, Step, Temporary};
-use tidegate_sql::names;
-use tidegate_sql::value::Value;
+use tidegate_sql::{markers, names};
 
 use super::checks::check_sql;
 use super::{Translator, ddl, upgrade};
@@ -131,6 +132,12 @@ impl Translator<'_> {
                 column.settle_default()?;
             }
         }
+        self.check_generated(&table, None)?;
+        self.context.definitions.name_indexes(&mut table);
+        if create.temporary {
+            // They are called after the name that the session will choose.
+            table.keys.iter_mut().for_each(|key| key.index = None);
+        }
         Ok(match create.temporary {
             true => Plan::Temporary(Temporary::Create(Box::new(table))),
             false => Plan::Run(create_steps(&table)?),
@@ -144,10 +151,7 @@ impl Translator<'_> {
         let old = definitions.stored(&table.name).unwrap_or(table);
         for index in definitions.indexes_of_others(&table.name) {
             if index.key_in(old).is_some() && index.key_in(table).is_none() {
-                steps.push(ddl(format!(
-                    "DROP INDEX IF EXISTS {}",
-                    names::quote(&index.name)
-                )));
+                steps.push(drop_index(&index.name));
             }
         }
         steps.push(definition_step(table));
@@ -170,11 +174,13 @@ impl Translator<'_> {
         table.keys.push(key);
         table.settle()?;
         check_names(table)?;
-        let key = table
-            .keys
-            .last()
-            .ok_or_else(|| MysqlError::unsupported("this key"))?;
-        Ok(ddl(index_sql(table, key)))
+        let at = table.keys.len() - 1;
+        let index = self
+            .context
+            .definitions
+            .free_index_name(table, &table.keys[at].name);
+        table.keys[at].index = Some(index);
+        Ok(ddl(index_sql(table, &table.keys[at])))
     }
 
     pub(super) fn drop_tables(
@@ -339,23 +345,6 @@ pub(super) fn check_names(table: &Table) -> Result<(), MysqlError> {
     }
 }
 
-/// Takes a key out of the definition, and gives the step that drops its index.
-pub(super) fn drop_key(table: &mut Table, name: &str) -> Result<Step, MysqlError> {
-    let at = table
-        .keys
-        .iter()
-        .position(|key| names::same(&key.name, name));
-    let Some(at) = at else {
-        let message = format!("Can't DROP '{name}'; check that column/key exists");
-        return Err(MysqlError::new(1091, "42000", message));
-    };
-    let key = table.keys.remove(at);
-    Ok(ddl(format!(
-        "DROP INDEX IF EXISTS {}",
-        names::quote(&index_name(&table.name, &key))
-    )))
-}
-
 /// The engine's CREATE TABLE, under a name that may be another one for a while.
 pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError> {
     if is_temporary(&table.name) && !table.foreign_keys.is_empty() {
@@ -411,6 +400,10 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
         }
         parts.push(part);
     }
+    for (number, (column, generated)) in (1..).zip(table.generated()) {
+        let columns = [vec![column.name.clone()], generated.inputs()].concat();
+        parts.push(markers::generated_sql(number, &columns));
+    }
     for check in table.checks() {
         parts.push(check_sql(table, check)?);
     }
@@ -419,113 +412,4 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
         names::quote(name),
         parts.join(", ")
     ))
-}
-
-/// A column for the engine.
-pub(super) fn column_sql(table: &Table, column: &ColumnDefinition) -> String {
-    let name = names::quote(&column.name);
-    if column.auto_increment {
-        return format!("{name} INTEGER PRIMARY KEY AUTOINCREMENT");
-    }
-    let mut sql = format!("{name} {}", column.declared());
-    if column.kind.class() == Class::Text && !table.is_binary(column) {
-        sql.push_str(" COLLATE NOCASE");
-    }
-    if !column.nullable {
-        sql.push_str(" NOT NULL");
-    }
-    let text = match &column.default {
-        Some(DefaultValue::Now) => {
-            sql.push_str(" DEFAULT CURRENT_TIMESTAMP");
-            return sql;
-        }
-        // The engine would give other clients' rows the nearest double.
-        Some(_) if column.inexact_default().is_some() => return sql,
-        Some(DefaultValue::Text(text)) => text.clone(),
-        // A blob there would count as another client's default, with which the table is not copied.
-        Some(DefaultValue::Bytes(_)) if column.form == Form::Plain => return sql,
-        Some(DefaultValue::Bytes(_)) => String::new(),
-        None if column.nullable => return sql,
-        None => match column.stored_zero() {
-            Value::Text(zero) if column.kind.class() == Class::Moment => zero,
-            _ => column.implicit_default().to_owned(),
-        },
-    };
-    match column.stored_default() {
-        Value::Blob(bytes) => return format!("{sql} DEFAULT {}", hex_literal(&bytes)),
-        Value::Text(text) if column.form == Form::Bytes => {
-            return format!("{sql} DEFAULT {}", hex_literal(text.as_bytes()));
-        }
-        _ => {}
-    }
-    let is_number = column.kind.class().is_number() && text.parse::<f64>().is_ok();
-    let value = if is_number {
-        text
-    } else if text.contains('\0') {
-        // SQLite ends the text of a schema at a NUL. A blob would not equal the same bytes in a row.
-        format!("(CAST({} AS TEXT))", hex_literal(text.as_bytes()))
-    } else {
-        names::literal(&text)
-    };
-    sql.push_str(&format!(" DEFAULT {value}"));
-    sql
-}
-
-/// The steps that make a table's indexes.
-pub(super) fn index_steps(table: &Table) -> Vec<Step> {
-    let numbered = table.auto_increment();
-    let is_table_itself = |key: &&Key| match numbered {
-        // The number is the row's own, whatever MySQL's primary key is.
-        Some(column) => key.parts.len() == 1 && names::same(&key.parts[0].0, &column.name),
-        None => key.kind == KeyKind::Primary,
-    };
-    let keys = table
-        .keys
-        .iter()
-        .filter(|key| key.kind != KeyKind::Spatial && !is_table_itself(key));
-    keys.map(|key| ddl(index_sql(table, key))).collect()
-}
-
-/// Index names are the database's here, and the table's in MySQL.
-fn index_name(table: &str, key: &Key) -> String {
-    format!("{table}.{}", key.name)
-}
-
-fn index_sql(table: &Table, key: &Key) -> String {
-    let unique = if matches!(key.kind, KeyKind::Primary | KeyKind::Unique) {
-        "UNIQUE "
-    } else {
-        ""
-    };
-    let condition = match key.kind {
-        KeyKind::Fulltext => format!(" WHERE {}", tidegate_sql::builtins::FULLTEXT_CONDITION),
-        _ => String::new(),
-    };
-    format!(
-        "CREATE {unique}INDEX {} ON {} ({}){condition}",
-        names::quote(&index_name(&table.name, key)),
-        names::quote(&table.name),
-        columns_of(key)
-    )
-}
-
-/// `"a", "b"`
-pub(super) fn columns_of(key: &Key) -> String {
-    key.parts
-        .iter()
-        .map(|(name, _)| names::quote(name))
-        .collect::<Vec<_>>()
-        .join(", ")
-}
-
-/// The number that the table gives next.
-pub(super) fn next_id_steps(table: &str, next: i64) -> [Step; 2] {
-    let name = names::literal(table);
-    [
-        ddl(format!("DELETE FROM sqlite_sequence WHERE name = {name}")),
-        ddl(format!(
-            "INSERT INTO sqlite_sequence (name, seq) VALUES ({name}, {})",
-            next - 1
-        )),
-    ]
 }

@@ -37,6 +37,8 @@ impl Translator<'_> {
             .columns
             .iter_mut()
             .try_for_each(ColumnDefinition::settle_default)?;
+        self.check_generated(&table, None)?;
+        self.context.definitions.name_indexes(&mut table);
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
         let (rows, ids) = self.selected(&table, &columns, query, false)?;
         let sql = compose(
@@ -110,6 +112,7 @@ impl Translator<'_> {
             checks: Vec::new(),
             stored_binary: None,
             unconverted: None,
+            generated: None,
             ..column.clone()
         })
     }

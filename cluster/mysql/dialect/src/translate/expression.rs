@@ -290,7 +290,8 @@ impl Translator<'_> {
         if is_number {
             return Ok(Typed::new(sql, Class::Double).shaped(Shape::Number(given)));
         }
-        let content = self.contents.get(given).copied().unwrap_or(Content::Plain);
+        let content = self.contents.get(given).copied();
+        let content = (content.filter(|it| *it != Content::Unanchored)).unwrap_or(Content::Plain);
         if content == Content::Latin1 {
             return Ok(in_latin1(sql));
         }

@@ -45,6 +45,12 @@ impl Translator<'_> {
         self.scope().takes_aggregates = true;
         self.scope().needs_groups = is_rollup;
         let mut outputs = self.projection(&select.projection)?;
+        if terms.is_empty()
+            && order_by.is_none()
+            && let Some(row) = self.row_of_extreme(select, from, conditions)
+        {
+            *conditions = vec![row];
+        }
         self.see_aliases(&outputs);
         let mut terms = self.group_by(terms, &outputs)?;
         let keys = terms

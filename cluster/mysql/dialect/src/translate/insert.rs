@@ -165,7 +165,7 @@ impl Translator<'_> {
         strict: bool,
     ) -> Result<Vec<(String, Sql)>, MysqlError> {
         let mut more = Vec::new();
-        for column in &table.columns {
+        for column in table.columns.iter().filter(|it| it.generated.is_none()) {
             let is_named = columns.iter().any(|known| known.name == column.name);
             if !is_named && (!column.has_plain_default() || (strict && column.needs_value())) {
                 more.push((names::quote(&column.name), self.default_of(column, strict)?));
@@ -187,11 +187,15 @@ impl Translator<'_> {
             forgives_null: insert.ignore || (!strict && rows.len() > 1),
         };
         let mut more = self.left_out(table, columns, strict)?;
-        if columns.is_empty() && more.is_empty() {
+        let is_given = |column: &&ColumnDefinition| column.generated.is_none();
+        if !columns.iter().any(|it| is_given(&it)) && more.is_empty() {
             // DEFAULT VALUES is one row, and takes no ON CONFLICT.
             more.push((row_id(table).into(), Sql::null()));
         }
-        let names = columns.iter().map(|column| names::quote(&column.name));
+        let names = columns
+            .iter()
+            .filter(is_given)
+            .map(|column| names::quote(&column.name));
         let names: Vec<String> = names
             .chain(more.iter().map(|(name, _)| name.clone()))
             .collect();
@@ -215,6 +219,8 @@ impl Translator<'_> {
             }
             let mut values = self.row(table, columns, row, manner)?;
             ids.push(id_at.map_or(Sql::null(), |at| values[at].clone()));
+            let mut named = columns.iter();
+            values.retain(|_| named.next().filter(is_given).is_some());
             values.extend(more.iter().map(|(_, value)| value.clone()));
             let text = compose("({})", &[&values.joined(", ")]);
             self.spend(text.len())?;
@@ -223,7 +229,8 @@ impl Translator<'_> {
         self.scopes.pop();
         self.assign_in_values()?;
         let source = compose("VALUES {}", &[&texts.joined(", ")]);
-        Ok((Rows { names, source }, Ids::Listed(ids)))
+        let rows = self.with_generated(table, Rows { names, source }, strict)?;
+        Ok((rows, Ids::Listed(ids)))
     }
 
     fn row(
@@ -235,6 +242,11 @@ impl Translator<'_> {
     ) -> Result<Vec<Sql>, MysqlError> {
         let mut values = Vec::with_capacity(table.columns.len());
         for (column, value) in columns.iter().zip(row) {
+            if column.generated.is_some() {
+                Self::check_generated_target(table, column, Some(value), manner.strict)?;
+                values.push(Sql::null());
+                continue;
+            }
             let value = match self.value_for(column, value, manner) {
                 // It may name a column, which few do.
                 Err(refusal) if refusal.number == 1054 => {
@@ -326,6 +338,10 @@ impl Translator<'_> {
         let (mut ids, mut pairs) = (Ids::Made, Vec::with_capacity(table.columns.len()));
         for ((column, (_, output)), name) in columns.iter().zip(outputs).zip(renamed) {
             let (is_null, kind) = (output.class == Class::Null, output.kind);
+            if column.generated.is_some() {
+                Self::check_generated_target(table, column, None, strict && !is_null)?;
+                continue;
+            }
             let typed = Typed {
                 sql: output.read_from(name.into(), has_digits),
                 shape: Shape::Made,
@@ -345,13 +361,19 @@ impl Translator<'_> {
             }
             pairs.push((names::quote(&column.name), value));
         }
+        if pairs.is_empty() && more.is_empty() {
+            pairs.push((row_id(table).into(), Sql::null()));
+        }
         let (names, values): (Vec<_>, Vec<_>) = pairs.into_iter().chain(more).unzip();
         // WHERE keeps SQLite from taking ON CONFLICT for a join's condition.
         let source = compose(
             "{with} SELECT {} FROM \"mysql_rows\" WHERE 1",
             &[&with, &values.joined(", ")],
         );
-        Ok((Rows { names, source }, ids))
+        Ok((
+            self.with_generated(table, Rows { names, source }, strict)?,
+            ids,
+        ))
     }
 
     /// Lets expressions see a table under its name.

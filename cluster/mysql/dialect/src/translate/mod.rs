@@ -27,6 +27,7 @@ mod expectations;
 mod explain;
 mod expression;
 mod from;
+mod generated;
 mod grouping;
 mod groups;
 mod insert;
@@ -45,6 +46,7 @@ mod patterns;
 
 mod quantified;
 mod random;
+mod ranges;
 mod rebuild;
 mod rename;
 mod rows;
@@ -57,9 +59,7 @@ mod special_calls;
 
 mod stored;
 mod strings;
-mod table_change;
 mod typed;
-mod upgrade;
 mod upsert;
 mod value_calls;
 mod variables;
@@ -81,7 +81,7 @@ use tidegate_mysql_schema::types::{
     Answers, Content, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database,
     unknown_table,
 };
-use tidegate_mysql_schema::{places, sql, value_type};
+use tidegate_mysql_schema::{places, sql, upgrade, value_type};
 use tidegate_sql::value::Value;
 
 pub use create::{create_steps, drop_steps};
@@ -96,6 +96,7 @@ pub use upgrade::check_for_upgrade;
 pub use views::define_view;
 
 use crate::ddl::Ddl;
+use tidegate_mysql_schema::engine_text::ddl;
 
 /// Writes one statement.
 pub struct Translator<'a> {
@@ -378,18 +379,5 @@ impl<'a> Translator<'a> {
         let done = run(self);
         self.clause = before;
         done
-    }
-}
-
-/// One statement that changes tables.
-fn ddl(sql: impl Into<String>) -> Step {
-    Step {
-        sql: sql.into(),
-        parameters: Vec::new(),
-        answers: Answers::Nothing,
-        ignores_errors: false,
-        is_ddl: true,
-        must_be_empty: false,
-        place: Place::Inside,
     }
 }

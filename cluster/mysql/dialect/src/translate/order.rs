@@ -80,7 +80,8 @@ impl Translator<'_> {
     }
 
     /// For an order by a binary column with an index: a query for the numbers of the rows that can be among the first
-    /// `count`. The index holds NULLs, texts and blobs apart, each in order, so it gives the first of each.
+    /// `count`. The index holds NULLs, texts and blobs apart, each in order, so it gives the first of each. So it
+    /// does for the members of an ENUM.
     pub(super) fn first_of_each_form(
         &self,
         rows: &Sql,
@@ -88,6 +89,19 @@ impl Translator<'_> {
         order: &[Sorted],
         count: &Sql,
     ) -> Option<Sql> {
+        if let ([(first, _), rest @ ..], None) = (order, condition)
+            && let Some(ranges) = self.ranges_of_members(first)
+            && rest.iter().all(|(typed, _)| typed.is_repeatable())
+        {
+            let rest = order_text(rest, |_, typed| Self::sort_key(typed));
+            let each = ranges.iter().map(|range| {
+                compose(
+                    "SELECT * FROM ({} WHERE {}{} LIMIT {})",
+                    &[rows, range, &rest, count],
+                )
+            });
+            return Some(Vec::from_iter(each).joined(" UNION ALL "));
+        }
         let is_split = |typed: &Typed| {
             typed.class == Class::Bytes && self.is_indexed(typed) && typed.sql.as_stored().is_none()
         };

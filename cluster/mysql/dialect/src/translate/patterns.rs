@@ -8,7 +8,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use super::Translator;
 use super::sql::{Sql, compose};
 use super::strings::Strings;
-use super::typed::{Bond, Typed};
+use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
 
 impl Translator<'_> {
@@ -24,14 +24,20 @@ impl Translator<'_> {
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
         let survives_folding =
             escape.is_none_or(|escape| constant_of(escape).is_some_and(has_no_case));
-        let escape = match escape {
-            None => Sql::fixed("'\\'"),
-            Some(escape) => self.expression(escape)?.sql,
-        };
+        let escape = escape.map(|escape| self.expression(escape)).transpose()?;
         let strings = Strings::of([&given, &pattern]);
         let (text, like) = (strings.argument(&given), strings.argument(&pattern));
         let not = if negated { "NOT " } else { "" };
         let collation = self.collation_between(&[&given, &pattern]);
+        let range = match escape.as_ref().map(|escape| &escape.shape) {
+            _ if negated => None,
+            None => self.range_of_pattern((&given, &pattern), None, collation),
+            Some(Shape::Given(at)) => {
+                self.range_of_pattern((&given, &pattern), Some(*at), collation)
+            }
+            Some(_) => None,
+        };
+        let escape = escape.map_or(Sql::fixed("'\\'"), |escape| escape.sql);
         let sql = if let (Collation::Unicode(weights), false) = (collation, strings.may_be_blob) {
             compose(
                 "{}mysql_like({}, {}, {}, '{}')",
@@ -52,6 +58,10 @@ impl Translator<'_> {
                 "{not}mysql_like({text}, {like}, {escape}, 1)",
                 &[&not, &text, &like, &escape],
             )
+        };
+        let sql = match range {
+            Some(range) => compose("({} AND {})", &[&range, &sql]),
+            None => sql,
         };
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)

@@ -1,12 +1,15 @@
 //! An ALTER TABLE that copies the table: make, copy, drop, rename, then indexes and triggers again.
 
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::engine_text::{index_steps, next_id_steps};
 use tidegate_mysql_schema::types::{Answers, MysqlError, Step};
 use tidegate_sql::builtins::MYSQL_REBUILD_TABLE as REBUILT;
 use tidegate_sql::names;
 
-use super::create::{index_steps, next_id_steps, table_sql};
-use super::sql::{Joined, Sql};
+use super::create::table_sql;
+use super::insert_checks::Rows;
+use super::scope::row_id;
+use super::sql::{Joined, Sql, compose};
 use super::stored::Manner;
 use super::typed::Typed;
 use super::{Translator, ddl};
@@ -54,6 +57,9 @@ impl Translator<'_> {
         let source = self.source_of(old, &old.name);
         let (mut targets, mut values) = (Vec::new(), Vec::new());
         for (column, from) in new.columns.iter().zip(from) {
+            if column.generated.is_some() {
+                continue;
+            }
             let mut known = old.columns.iter().zip(&source.fields);
             let known = from
                 .as_ref()
@@ -64,12 +70,22 @@ impl Translator<'_> {
             });
             targets.push(names::quote(&column.name));
         }
+        if targets.is_empty() {
+            targets.push(row_id(new).into());
+            values.push(Sql::null());
+        }
+        let rows = Rows {
+            names: targets,
+            source: compose(
+                "SELECT {} FROM {}",
+                &[&values.joined(", "), &names::quote(&old.name)],
+            ),
+        };
+        let Rows { names, source } = self.with_generated(new, rows, self.context.modes.strict)?;
         let sql = format!(
-            "INSERT INTO {} ({}) SELECT {} FROM {}",
+            "INSERT INTO {} ({}) {source}",
             names::quote(REBUILT),
-            targets.join(", "),
-            values.joined(", "),
-            names::quote(&old.name)
+            names.join(", ")
         );
         Ok(Step {
             is_ddl: true,
@@ -172,6 +188,7 @@ impl Translator<'_> {
                 steps.push(ddl(index.sql.as_str()));
             }
         }
+        self.context.definitions.name_indexes(&mut own);
         steps.extend(index_steps(&own));
         steps
     }

@@ -3,11 +3,12 @@
 use sqlparser::ast::ObjectName;
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::definitions::TABLE;
+use tidegate_mysql_schema::engine_text::{drop_index, index_steps};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{MysqlError, Plan, Step, unknown_table};
 use tidegate_sql::names;
 
-use super::create::{check_name, definition_step, definitions_step, drop_key, index_steps};
+use super::create::{check_name, definition_step, definitions_step};
 use super::{Translator, ddl};
 
 /// A table, and the name that it has by now.
@@ -34,14 +35,14 @@ impl Translator<'_> {
             };
             steps.push(self.rename_step(&mut moved, at, self.table_name(to)?)?);
         }
-        Ok(Plan::Run(self.around_renames(&moved, steps)?))
+        Ok(Plan::Run(self.around_renames(&moved, steps)))
     }
 
     /// The steps that give one table another name.
     pub(super) fn rename(&self, table: &Table, to: String) -> Result<Vec<Step>, MysqlError> {
         let mut moved = [(table.clone(), table.name.clone())];
         let step = self.rename_step(&mut moved, 0, to)?;
-        self.around_renames(&moved, vec![step])
+        Ok(self.around_renames(&moved, vec![step]))
     }
 
     fn rename_step(&self, moved: &mut [Moved], at: usize, to: String) -> Result<Step, MysqlError> {
@@ -61,25 +62,32 @@ impl Translator<'_> {
         Ok(ddl(format!("ALTER TABLE {old} RENAME TO {new}")))
     }
 
-    /// Indexes are called after their table, and the engine cannot rename them. Those of other clients stay.
-    fn around_renames(&self, moved: &[Moved], renames: Vec<Step>) -> Result<Vec<Step>, MysqlError> {
+    /// The engine cannot rename an index, so it keeps its name unless release 0.1.0 may have to find it.
+    fn around_renames(&self, moved: &[Moved], renames: Vec<Step>) -> Vec<Step> {
+        let definitions = self.context.definitions;
         let (mut before, mut after) = (vec![definitions_step()], Vec::new());
         for (table, name) in moved {
-            let mut own = table.clone();
-            for index in self.context.definitions.indexes_of_others(&table.name) {
-                own.keys.retain(|key| Some(key) != index.key_in(table));
-            }
-            for key in &own.keys {
-                before.push(drop_key(&mut own.clone(), &key.name)?);
-            }
             let old = names::literal(&table.name);
             before.push(ddl(format!("DELETE FROM {TABLE} WHERE name = {old}")));
+            let mut own = table.clone();
             own.name.clone_from(name);
-            after.extend(index_steps(&own));
-            own.keys.clone_from(&table.keys);
             after.push(definition_step(&own));
+            if definitions.keeps_index_names() {
+                continue;
+            }
+            for index in definitions.indexes_of_others(&table.name) {
+                own.keys.retain(|key| Some(key) != index.key_in(table));
+            }
+            before.extend(
+                own.keys
+                    .iter()
+                    .filter_map(|key| key.index.as_deref())
+                    .map(drop_index),
+            );
+            definitions.name_indexes(&mut own);
+            after.extend(index_steps(&own));
         }
-        Ok([before, renames, after].concat())
+        [before, renames, after].concat()
     }
 }
 

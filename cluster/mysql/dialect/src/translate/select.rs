@@ -274,7 +274,7 @@ impl Translator<'_> {
         Ok((sql, outputs))
     }
 
-    /// For one table that is sorted by a binary column: a narrower condition, which the column's index serves.
+    /// For one table that is sorted by a binary column or an ENUM: a narrower condition, which the column's index serves.
     fn first_rows(
         &mut self,
         from: &Sql,
@@ -285,7 +285,9 @@ impl Translator<'_> {
         let definitions = self.context.definitions;
         let ([source], true) = (
             self.scope().sources.as_slice(),
-            order.iter().any(|(typed, _)| typed.class == Class::Bytes),
+            order
+                .iter()
+                .any(|(typed, _)| typed.class == Class::Bytes || typed.members.is_some()),
         ) else {
             return Ok(None);
         };

@@ -16,6 +16,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::{forms, names};
 
 use super::Translator;
+use super::generated::Given;
 use super::insert::{is_default, target};
 use super::scope::{Field, Scope, Source, row_id};
 use super::sql::{Joined, Sql, Trait, compose};
@@ -201,7 +202,10 @@ impl Translator<'_> {
             let column = table
                 .find(&name)
                 .ok_or_else(|| self.unknown_column(&name))?;
-            let value = if is_default(&assignment.value) && column.auto_increment {
+            let value = if column.generated.is_some() {
+                Self::check_generated_target(table, column, Some(&assignment.value), strict)?;
+                None
+            } else if is_default(&assignment.value) && column.auto_increment {
                 Some(Sql::number(0))
             } else if is_default(&assignment.value) {
                 Some(self.default_of(column, manner.strict)?)
@@ -231,8 +235,11 @@ impl Translator<'_> {
         alias: &str,
         sets: &[Set],
     ) -> Result<Assignments, MysqlError> {
-        let assign = |column: &ColumnDefinition, value: &Sql| {
-            compose("{} = {value}", &[&names::quote(&column.name), &value])
+        let listed = |list: &[Given]| {
+            let each = list
+                .iter()
+                .map(|(name, value)| compose("{} = {}", &[&names::quote(name), value]));
+            Vec::from_iter(each).joined(", ")
         };
         let (mut list, mut tests) = (Vec::new(), Vec::new());
         for Set { column, value } in sets {
@@ -244,14 +251,20 @@ impl Translator<'_> {
                 "{}{collation} IS NOT {value}",
                 &[&current(alias, column), &collation, &value],
             ));
-            list.push(assign(column, value));
+            list.push((column.name.clone(), value.clone()));
         }
         if tests.is_empty() {
-            let same = sets
+            // The statement gate wants a generated column set beside its inputs.
+            let first = sets
                 .first()
-                .map(|set| assign(&set.column, &current(alias, &set.column)));
+                .map(|set| &set.column)
+                .filter(|it| it.generated.is_none());
+            let same = first
+                .into_iter()
+                .chain(table.generated().map(|(column, _)| column));
+            list.extend(same.map(|column| (column.name.clone(), current(alias, column))));
             return Ok(Assignments {
-                list: same.unwrap_or_default(),
+                list: listed(&list),
                 changed: None,
             });
         }
@@ -267,11 +280,13 @@ impl Translator<'_> {
                         &[&changed, &now, &current(alias, column)],
                     );
                 }
-                list.push(assign(column, &now));
+                list.push((column.name.clone(), now));
             }
         }
+        let strict = self.context.modes.strict && !self.is_update_ignore;
+        list.extend(self.generated_values((table, alias), list.clone(), false, strict)?);
         Ok(Assignments {
-            list: list.joined(", "),
+            list: listed(&list),
             changed: Some(changed),
         })
     }

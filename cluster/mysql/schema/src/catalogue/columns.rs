@@ -61,6 +61,9 @@ fn extra(column: &ColumnDefinition) -> String {
     if column.default == Some(DefaultValue::Now) {
         words.push("DEFAULT_GENERATED".into());
     }
+    if let Some(generated) = &column.generated {
+        words.push(format!("{} GENERATED", generated.kind()));
+    }
     if column.on_update_now {
         words.push(format!("on update {}", now(column)));
     }
@@ -144,7 +147,9 @@ fn described(database: &str, table: &Table, at: usize, column: &ColumnDefinition
         extra(column).into(),
         PRIVILEGES.into(),
         column.comment.as_str().into(),
-        "".into(),
+        (column.generated.as_ref())
+            .map_or("", |it| &it.expression)
+            .into(),
         Value::Null,
     ]
 }

@@ -39,6 +39,19 @@ pub struct ColumnDefinition {
     pub unconverted: Option<Unconverted>,
     /// How its values are stored.
     pub form: Form,
+    /// `GENERATED ALWAYS AS`
+    pub generated: Option<Generated>,
+    /// The engine has it with a type that a MySQL client did not write.
+    pub is_of_other_client: bool,
+}
+
+/// How a column is computed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Generated {
+    /// In MySQL's SQL. Columns stand in backquotes, and nothing else does.
+    pub expression: String,
+    /// It was declared STORED or PERSISTENT.
+    pub is_stored: bool,
 }
 
 /// A default that rows may hold as it was declared: earlier releases and other clients do not convert it.
@@ -82,6 +95,8 @@ impl ColumnDefinition {
             stored_binary: None,
             unconverted: None,
             form: Form::Plain,
+            generated: None,
+            is_of_other_client: false,
         }
     }
 
@@ -141,8 +156,8 @@ impl ColumnDefinition {
             {
                 (self.auto_increment, self.nullable) = (true, false);
             }
-            ColumnOption::Generated { .. } => {
-                return Err(MysqlError::unsupported("generated columns"));
+            _ if let Some(generated) = Generated::of_option(option) => {
+                self.generated = Some(generated);
             }
             ColumnOption::Check(check) if asks_for_json(&check.expr, &self.name) => {
                 self.checks_json = true;

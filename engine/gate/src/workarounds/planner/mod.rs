@@ -13,6 +13,7 @@
 //! | [`pages`] | sorts all rows unless an index gives the whole order | a bound on the first term |
 //! | [`prefixes`] | scans for `LIKE 'a%'` | a range too |
 //! | [`row_ids`] | prefers two equalities on an index to a list of row ids | `IS TRUE` behind them |
+//! | [`key_indexes`] | sorts the index of a MySQL column by its keys | INDEXED BY the index of those |
 //! | [`joins`] | joins towards an indexed range, and groups a whole table for a subquery | CROSS JOIN, and `+` |
 //!
 //! [`before`] gives statements that mean the same in SQLite, and the workarounds for wrong results run on them. [`after`]
@@ -24,6 +25,7 @@
 mod extremes;
 mod flatten;
 mod joins;
+mod key_indexes;
 mod keyset;
 mod membership;
 mod names_used;
@@ -244,6 +246,9 @@ impl<'f> InScope<'f> for Pass<'f> {
             self.changed |= pages::apply(core, order_by, limit, scope)?;
             self.changed |= joins::start_at_range(core, limit.is_some(), scope);
             self.changed |= joins::keep_correlated(core, scope);
+        }
+        if self.phase == Phase::After {
+            self.changed |= key_indexes::apply(core, order_by, &self.scope);
         }
         let OneSelect::Select {
             columns,

@@ -3,19 +3,21 @@
 use sqlparser::ast::{AlterTableOperation as Op, ObjectName, RenameTableNameKind};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
-use tidegate_mysql_schema::definition::Charset;
-use tidegate_mysql_schema::spelling::bare;
-use tidegate_mysql_schema::types::MysqlError;
 
 use super::reader::{Read, Reader};
 use super::{Ddl, Options};
+use crate::definition::Charset;
 use crate::parsing::is;
+use crate::spelling::bare;
+use crate::types::MysqlError;
 
 /// An ALTER TABLE.
 pub struct Alteration {
+    /// The table to change.
     pub table: ObjectName,
     /// A missing table is no error.
     pub if_exists: bool,
+    /// Its new options.
     pub options: Options,
     /// Each with true for IF EXISTS or IF NOT EXISTS.
     pub clauses: Vec<(Clause, bool)>,
@@ -35,7 +37,9 @@ pub enum Clause {
 
 /// An ALTER DATABASE.
 pub struct DatabaseChange {
+    /// The database, if the statement names it.
     pub name: Option<String>,
+    /// The default for new tables.
     pub charset: Charset,
 }
 

@@ -3,9 +3,9 @@
 use sqlparser::ast::{Ident, ObjectName};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
-use tidegate_mysql_schema::types::{Modes, MysqlError};
 
 use crate::parsing;
+use crate::types::{Modes, MysqlError};
 
 pub(super) type Read<T> = Result<T, MysqlError>;
 

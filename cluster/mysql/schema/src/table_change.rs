@@ -1,20 +1,18 @@
 //! What ALTER TABLE does to a definition, column by column.
 
+use crate::column_type::Class;
+use crate::definition::{ColumnDefinition, DefaultValue, Form, Table, default_value};
+use crate::keys::{Check, ForeignKey, Key, KeyKind};
+use crate::types::{Definitions, MysqlError, Step};
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
-use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{
-    ColumnDefinition, DefaultValue, Form, Table, default_value,
-};
-use tidegate_mysql_schema::keys::{Check, ForeignKey, Key, KeyKind};
-use tidegate_mysql_schema::types::{Definitions, MysqlError, Step};
 use tidegate_sql::names;
 
-use super::create::{column_sql, drop_key};
-use super::{ddl, upgrade};
 use crate::ddl::Options;
+use crate::engine_text::{column_sql, ddl, drop_key};
+use crate::upgrade;
 
 /// A table on its way to another definition.
-pub(super) struct Change {
+pub struct Change {
     /// The definition so far.
     pub new: Table,
     /// For each column of the new table, the old one that it comes from.
@@ -97,6 +95,7 @@ impl Change {
         }
     }
 
+    /// ADD COLUMN.
     pub fn add_column(
         &mut self,
         column: &ColumnDef,
@@ -116,6 +115,7 @@ impl Change {
         self.rebuild |= keys(&self.new) > before
             || !added.checks.is_empty()
             || added.auto_increment
+            || added.generated.is_some()
             || !added.has_plain_default()
             || is_cast;
         let (table, sql) = (names::quote(&self.new.name), column_sql(&self.new, added));
@@ -169,9 +169,11 @@ impl Change {
         }
     }
 
+    /// DROP COLUMN.
     pub fn drop_column(&mut self, name: &str) -> Result<(), MysqlError> {
         let at = self.position(name).map_err(|_| unknown_key(name))?;
         self.drop_checks_of(name)?;
+        self.rebuild |= self.new.is_in_generation(name);
         self.new.columns.remove(at);
         self.from.remove(at);
         let is_used = self
@@ -230,7 +232,7 @@ impl Change {
         {
             self.rebuild = true;
         } else if self.new.keys.iter().any(is_it) {
-            self.steps.push(drop_key(&mut self.new, name)?);
+            self.steps.extend(drop_key(&mut self.new, name)?);
         } else {
             return Err(unknown_key(name));
         }
@@ -265,13 +267,15 @@ impl Change {
         column.nullable &= !is_primary;
         for (kind, _) in keys {
             let parts = vec![(column.name.clone(), None)];
-            self.new.keys.push(Key {
-                name: String::new(),
-                kind,
-                parts,
-            });
+            self.new.keys.push(Key::new(String::new(), kind, parts));
             self.rebuild = true;
         }
+        if old.generated.is_none() && column.generated.as_ref().is_some_and(|it| !it.is_stored) {
+            let message = "'Changing the STORED status' is not supported for generated columns.";
+            return Err(MysqlError::new(3106, "HY000", message));
+        }
+        // Rows get the last default that the statement gives their new column.
+        self.rebuild |= self.from[at].is_none() && old.default != column.default;
         self.rebuild |= !self.is_only_words(&old, &column) || !column.checks.is_empty();
         // As in MySQL 8, they belong to the table.
         column.checks.extend(old.checks);
@@ -286,15 +290,21 @@ impl Change {
             let plain = ColumnDefinition {
                 name: "c".into(),
                 kind: old.kind.clone(),
+                default: None,
                 ..column.clone()
             };
             column_sql(&self.new, &plain)
         };
+        // A wider generated column may hold more of its value.
+        let [before, after] =
+            [old, new].map(|it| (it.generated.as_ref()).map(|how| (&how.expression, &it.kind)));
         old.kind.widens_to(&new.kind)
+            && before == after
             && sql(old) == sql(new)
             && (old.checks_json || !new.checks_json)
     }
 
+    /// RENAME COLUMN, and the new name of a CHANGE.
     pub fn rename_column(&mut self, from: &str, to: &str) -> Result<(), MysqlError> {
         let at = self.position(from)?;
         if self
@@ -339,22 +349,29 @@ impl Change {
             _ => return Err(MysqlError::unsupported("this form of ALTER TABLE")),
         };
         self.new.columns[at].settle_default()?;
-        // The engine's default serves other clients, and only a copy changes it. A copy also repairs the defaults that
-        // release 0.1.0 wrote in another form.
-        let is_plain = |column: &ColumnDefinition| {
-            column.has_plain_default() && !column.kind.class().is_time()
-        };
-        let [before, after] = [&old, &self.new.columns[at]]
-            .map(|column| is_plain(column).then(|| column_sql(&self.new, column)));
-        self.rebuild |= before != after || before.is_none_or(|sql| sql.contains("CAST("));
+        self.rebuild |= self.from[at].is_none();
+        if self.can_keep_default(&old) {
+            return Ok(());
+        }
+        // Even to the same default, a copy repairs one that release 0.1.0 wrote in another form.
+        let is_plain = old.has_plain_default() && !old.kind.class().is_time();
+        self.rebuild |= !is_plain || column_sql(&self.new, &old).contains("CAST(");
         // Another client's NOT NULL column has no default in the engine either.
         self.rebuild |= old.default.is_none() && !old.nullable;
         Ok(())
     }
+
+    /// True when the default that the engine has for this column can stay as it is.
+    pub fn can_keep_default(&self, column: &ColumnDefinition) -> bool {
+        self.has_current_forms
+            && !column.is_of_other_client
+            && column.unconverted.is_none()
+            && !matches!(&column.default, Some(DefaultValue::Text(text)) if text.contains('\0'))
+    }
 }
 
 /// 1091
-pub(super) fn unknown_key(name: &str) -> MysqlError {
+pub fn unknown_key(name: &str) -> MysqlError {
     let message = format!("Can't DROP '{name}'; check that column/key exists");
     MysqlError::new(1091, "42000", message)
 }

@@ -1,11 +1,11 @@
 //! The options of tables and of keys.
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
-use tidegate_mysql_schema::definition::Charset;
-use tidegate_mysql_schema::types::MysqlError;
 
 use super::reader::{Read, Reader};
+use crate::definition::Charset;
 use crate::parsing::is;
+use crate::types::MysqlError;
 
 /// Options with a value that say how a table is stored or changed. There is one way of each here.
 const STORAGE: [&str; 27] = [
@@ -62,8 +62,11 @@ pub struct Options {
     pub default: Charset,
     /// `CONVERT TO`
     pub convert: Charset,
+    /// `ENGINE`
     pub engine: Option<String>,
+    /// `COMMENT`
     pub comment: Option<String>,
+    /// `AUTO_INCREMENT`
     pub next_id: Option<i64>,
     /// `FORCE`
     pub force: bool,

@@ -3,15 +3,15 @@
 //! `CHECK TABLE t FOR UPGRADE` says whether a table needs it and lists the rows in its way. `ALTER TABLE t FORCE`
 //! converts it, or changes nothing.
 
+use crate::catalogue::Listing;
+use crate::column_type::quote_name;
+use crate::definition::{Form, Table};
+use crate::keys::{ForeignKey, Key, KeyKind};
+use crate::types::{Answers, Context, Definitions, MysqlError, Plan, Step};
 use tidegate_mysql_functions::error_text;
-use tidegate_mysql_schema::catalogue::Listing;
-use tidegate_mysql_schema::column_type::quote_name;
-use tidegate_mysql_schema::definition::{Form, Table};
-use tidegate_mysql_schema::keys::{ForeignKey, Key, KeyKind};
-use tidegate_mysql_schema::types::{Answers, Context, Definitions, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
-use super::ddl;
+use crate::engine_text::ddl;
 
 /// Groups of colliding rows that CHECK TABLE lists for one key.
 const LISTED_MAX: usize = 1_000;
@@ -19,7 +19,7 @@ const LISTED_MAX: usize = 1_000;
 const GROUP_CHARS_MAX: usize = 400;
 
 /// Gives the columns of a new or converted table their forms.
-pub(super) fn set_forms(table: &mut Table, definitions: &Definitions) {
+pub fn set_forms(table: &mut Table, definitions: &Definitions) {
     table.set_forms(definitions.has_current_forms());
     for name in kept_by_foreign_keys(table, definitions) {
         let columns = table.columns.iter_mut();
@@ -30,19 +30,21 @@ pub(super) fn set_forms(table: &mut Table, definitions: &Definitions) {
 }
 
 /// Fails on a primary of release 0.1.0, which would take a mark for a part of a type's name.
-pub(super) fn probe(table: &Table) -> Option<Step> {
+pub fn probe(table: &Table) -> Option<Step> {
     let has_mark = table
         .columns
         .iter()
-        .any(|column| column.form != Form::Plain);
-    has_mark.then(|| ddl("SELECT mysql_key(NULL, NULL) LIMIT 0"))
+        .any(|column| column.form != Form::Plain || column.generated.is_some());
+    has_mark.then(probe_step)
+}
+
+/// The same for any statement.
+pub fn probe_step() -> Step {
+    ddl("SELECT mysql_key(NULL, NULL) LIMIT 0")
 }
 
 /// Refuses a foreign key between columns that store one value differently.
-pub(super) fn check_foreign_keys(
-    table: &Table,
-    definitions: &Definitions,
-) -> Result<(), MysqlError> {
+pub fn check_foreign_keys(table: &Table, definitions: &Definitions) -> Result<(), MysqlError> {
     let differ = |[own, other]: &[Form; 2]| own.changes_values() != other.changes_values();
     match joined(table, definitions).find(|(_, forms)| differ(forms)) {
         Some((column, _)) => {
@@ -85,7 +87,7 @@ fn joined<'t>(
 }
 
 /// For a table that is about to be copied: steps that fail if its new collations make rows duplicates, and name some.
-pub(super) fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
+pub fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
     let check = |(key, rows): (&Key, String)| {
         let (table, name) = (quote_name(&old.name), &key.name);
         let head = names::literal(&error_text::build(1062, "23000", "Duplicate entries "));

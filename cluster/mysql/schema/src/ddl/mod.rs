@@ -10,27 +10,35 @@ mod reader;
 
 use sqlparser::ast::{CreateTable, ObjectName};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
-use tidegate_mysql_schema::types::{Modes, MysqlError};
 
+use crate::parsing::is;
+use crate::types::{Modes, MysqlError};
 pub use alter::{Alteration, Clause, DatabaseChange};
 pub use options::Options;
 use reader::{Read, Reader};
 
-use crate::parsing::is;
-
 /// A statement that was read to its end.
 pub enum Ddl {
+    /// CREATE TABLE.
     CreateTable(Box<CreateTable>),
     /// ALTER TABLE, CREATE INDEX and DROP INDEX.
     AlterTable(Box<Alteration>),
+    /// ALTER DATABASE.
     AlterDatabase(DatabaseChange),
+    /// DROP TABLE.
     DropTables {
+        /// The tables.
         names: Vec<ObjectName>,
+        /// A missing one is no error.
         if_exists: bool,
+        /// DROP TEMPORARY TABLE.
         only_temporary: bool,
     },
+    /// DROP VIEW.
     DropViews {
+        /// The views.
         names: Vec<ObjectName>,
+        /// A missing one is no error.
         if_exists: bool,
     },
     /// Old and new names, in order.

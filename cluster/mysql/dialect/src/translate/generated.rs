@@ -1,0 +1,169 @@
+//! The values of generated columns, which each INSERT, UPDATE and copy of a table computes (ADR 260).
+
+use sqlparser::ast::{Expr, Value as Literal};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Generated, Table};
+use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
+use tidegate_sql::names;
+
+use super::Translator;
+use super::insert::is_default;
+use super::insert_checks::Rows;
+use super::moments::TimeChecks;
+use super::scope::Scope;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::stored::Manner;
+
+/// The name of a column, and what a write gives it.
+pub(super) type Given = (String, Sql);
+
+impl Translator<'_> {
+    /// Refuses a definition whose generated columns are no functions of their row.
+    pub(super) fn check_generated(
+        &self,
+        table: &Table,
+        old: Option<&Table>,
+    ) -> Result<(), MysqlError> {
+        table.check_generated(old)?;
+        for (column, generated) in table.generated() {
+            if !self.context.definitions.has_current_forms() {
+                return Err(MysqlError::unsupported(
+                    "generated columns while a node runs release 0.1.0, or has not connected since its upgrade",
+                ));
+            }
+            let mut alone = Translator::new(self.context, Vec::new());
+            let value = alone.generated_value((table, "t"), (column, generated), &[], true)?;
+            let is_constant = |it: &Parameter| matches!(it, Parameter::Value(_));
+            if value.has(Trait::Random) || !alone.parameters.iter().all(is_constant) {
+                return Err(column.disallowed_function());
+            }
+        }
+        Ok(())
+    }
+
+    /// A statement may give a generated column only DEFAULT or NULL. Without strict mode any value is ignored, as in
+    /// MariaDB, whose dumps have them.
+    pub(super) fn check_generated_target(
+        table: &Table,
+        column: &ColumnDefinition,
+        value: Option<&Expr>,
+        strict: bool,
+    ) -> Result<(), MysqlError> {
+        let is_null = |value: &Expr| matches!(value, Expr::Value(it) if it.value == Literal::Null);
+        if !strict || value.is_some_and(|value| is_default(value) || is_null(value)) {
+            return Ok(());
+        }
+        let message = format!(
+            "The value specified for generated column '{}' in table '{}' is not allowed.",
+            column.name,
+            called(&table.name)
+        );
+        Err(MysqlError::new(3105, "HY000", message))
+    }
+
+    /// New rows with their generated columns, which they lack.
+    pub(super) fn with_generated(
+        &mut self,
+        table: &Table,
+        mut rows: Rows,
+        strict: bool,
+    ) -> Result<Rows, MysqlError> {
+        if table.generated().next().is_none() {
+            return Ok(rows);
+        }
+        let places = Vec::from_iter((0..rows.names.len()).map(|at| format!("\"c{at}\"")));
+        let mut values = Vec::from_iter(places.iter().map(|at| Sql::from(at.clone())));
+        let mut given = Vec::new();
+        for column in table.columns.iter().filter(|it| it.generated.is_none()) {
+            let name = names::quote(&column.name);
+            let value = match rows.names.iter().position(|known| *known == name) {
+                Some(at) => values[at].clone().marked(Trait::Column),
+                None => self.default_of(column, false)?,
+            };
+            given.push((column.name.clone(), value));
+        }
+        for (name, value) in self.generated_values((table, "t"), given, true, strict)? {
+            rows.names.push(names::quote(&name));
+            values.push(value);
+        }
+        // WHERE keeps SQLite from taking ON CONFLICT for a join's condition.
+        rows.source = compose(
+            "WITH \"mysql_given\"({}) AS ({}) SELECT {} FROM \"mysql_given\" WHERE 1",
+            &[&places.join(", "), &rows.source, &values.joined(", ")],
+        );
+        Ok(rows)
+    }
+
+    /// The generated columns that depend on those that are `given`, or all, with their values. Other columns are read
+    /// from the table that goes by the alias.
+    pub(super) fn generated_values(
+        &mut self,
+        (table, alias): (&Table, &str),
+        mut given: Vec<Given>,
+        all: bool,
+        strict: bool,
+    ) -> Result<Vec<Given>, MysqlError> {
+        let first = given.len();
+        for (column, generated) in table.generated() {
+            let inputs = generated.inputs();
+            let is_input = |(name, _): &&Given| inputs.iter().any(|it| names::same(it, name));
+            let read = Vec::from_iter(given.iter().filter(is_input).cloned());
+            if read.iter().any(|(_, value)| value.has(Trait::Random)) {
+                return Err(MysqlError::unsupported(
+                    "a subquery with a random value as the input of a generated column",
+                ));
+            }
+            if all || !read.is_empty() {
+                let value =
+                    self.generated_value((table, alias), (column, generated), &read, strict)?;
+                given.push((column.name.clone(), value));
+            }
+        }
+        Ok(given.split_off(first))
+    }
+
+    fn generated_value(
+        &mut self,
+        (table, alias): (&Table, &str),
+        (column, generated): (&ColumnDefinition, &Generated),
+        given: &[Given],
+        strict: bool,
+    ) -> Result<Sql, MysqlError> {
+        let (expression, inputs) = (generated.parsed()?, generated.inputs());
+        let mut source = self.source_of(table, alias);
+        self.spend_on_columns(&source)?;
+        // So it cannot read a column whose change would go unnoticed.
+        (source.fields).retain(|field| inputs.iter().any(|it| names::same(it, &field.name)));
+        let mut scope = Scope {
+            sources: vec![source],
+            ..Scope::default()
+        };
+        for (name, value) in given {
+            scope.replace(alias, name, value.clone());
+        }
+        let refuses_zero = strict && self.context.modes.division_errors;
+        let around = (
+            std::mem::replace(&mut self.scopes, vec![scope]),
+            std::mem::replace(&mut self.is_write, true),
+            std::mem::replace(&mut self.refuses_zero, refuses_zero),
+            std::mem::replace(&mut self.time_checks, TimeChecks::None),
+        );
+        let typed = self.in_clause("generated column function", |it| it.expression(&expression));
+        (
+            self.scopes,
+            self.is_write,
+            self.refuses_zero,
+            self.time_checks,
+        ) = around;
+        let typed = typed?;
+        if typed.aggregate || typed.sql.has(Trait::Window) {
+            return Err(column.disallowed_function());
+        }
+        self.note_nul(column, &typed, !self.given_nul.is_empty());
+        let manner = Manner {
+            strict,
+            forgives_null: !strict,
+        };
+        self.fitted(column, &typed, manner)
+    }
+}
