@@ -1,14 +1,14 @@
 //! What ALTER TABLE does to a definition, column by column.
 
-use crate::column_type::Class;
-use crate::definition::{ColumnDefinition, DefaultValue, Form, Table, default_value};
-use crate::keys::{Check, ForeignKey, Key, KeyKind};
-use crate::types::{Definitions, MysqlError, Step};
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
 use tidegate_sql::names;
 
+use crate::column_type::Class;
 use crate::ddl::Options;
+use crate::definition::{ColumnDefinition, DefaultValue, Form, Table, default_value};
 use crate::engine_text::{column_sql, ddl, drop_key};
+use crate::keys::{Check, ForeignKey, Key, KeyKind};
+use crate::types::{Definitions, MysqlError, Step};
 use crate::upgrade;
 
 /// A table on its way to another definition.
@@ -25,6 +25,8 @@ pub struct Change {
     pub rename: Option<String>,
     /// New and changed columns get the current stored forms.
     has_current_forms: bool,
+    /// Columns that have made room for others, each with its name for the time being.
+    aside: Vec<(String, String)>,
 }
 
 impl Change {
@@ -50,8 +52,31 @@ impl Change {
             steps: Vec::new(),
             rebuild: false,
             rename: None,
+            aside: Vec::new(),
             has_current_forms: definitions.has_current_forms() && old.has_current_forms(),
         })
+    }
+
+    /// Frees the names of columns that are going to be renamed.
+    pub fn set_aside(&mut self, columns: &[&str]) -> Result<(), MysqlError> {
+        for (number, name) in columns.iter().enumerate() {
+            let passing = format!("mysql_renamed_{number}");
+            self.rename_column(name, &passing)?;
+            self.aside.push(((*name).to_owned(), passing));
+        }
+        Ok(())
+    }
+
+    /// What a column that is about to be renamed is called by now.
+    pub fn take_name(&mut self, name: &str) -> String {
+        match self
+            .aside
+            .iter()
+            .position(|(old, _)| names::same(old, name))
+        {
+            Some(at) => self.aside.remove(at).1,
+            None => name.to_owned(),
+        }
     }
 
     /// Ends with `CONVERT TO`, which holds for the columns that the statement declares too.
@@ -169,8 +194,8 @@ impl Change {
         }
     }
 
-    /// DROP COLUMN.
-    pub fn drop_column(&mut self, name: &str) -> Result<(), MysqlError> {
+    /// DROP COLUMN. Its keys pass to the column that the statement adds in its place, if it `is_replaced`.
+    pub fn drop_column(&mut self, name: &str, is_replaced: bool) -> Result<(), MysqlError> {
         let at = self.position(name).map_err(|_| unknown_key(name))?;
         self.drop_checks_of(name)?;
         self.rebuild |= self.new.is_in_generation(name);
@@ -187,10 +212,11 @@ impl Change {
                 .iter()
                 .any(|key| key.columns.iter().any(|c| names::same(c, name)));
         for key in &mut self.new.keys {
-            key.parts.retain(|part| !names::same(&part.0, name));
+            key.parts
+                .retain(|part| is_replaced || !names::same(&part.0, name));
         }
         self.new.keys.retain(|key: &Key| !key.parts.is_empty());
-        self.rebuild |= is_used;
+        self.rebuild |= is_used || self.new.columns.is_empty();
         let (table, column) = (names::quote(&self.new.name), names::quote(name));
         self.steps
             .push(ddl(format!("ALTER TABLE {table} DROP COLUMN {column}")));

@@ -3,15 +3,15 @@
 //! `CHECK TABLE t FOR UPGRADE` says whether a table needs it and lists the rows in its way. `ALTER TABLE t FORCE`
 //! converts it, or changes nothing.
 
-use crate::catalogue::Listing;
-use crate::column_type::quote_name;
-use crate::definition::{Form, Table};
-use crate::keys::{ForeignKey, Key, KeyKind};
-use crate::types::{Answers, Context, Definitions, MysqlError, Plan, Step};
 use tidegate_mysql_functions::error_text;
 use tidegate_sql::names;
 
+use crate::catalogue::Listing;
+use crate::column_type::quote_name;
+use crate::definition::{Form, Table};
 use crate::engine_text::ddl;
+use crate::keys::{ForeignKey, Key, KeyKind};
+use crate::types::{Answers, Context, Definitions, MysqlError, Plan, Step};
 
 /// Groups of colliding rows that CHECK TABLE lists for one key.
 const LISTED_MAX: usize = 1_000;

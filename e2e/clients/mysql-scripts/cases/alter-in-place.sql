@@ -70,3 +70,41 @@ SELECT table_name, index_name, column_name, non_unique FROM information_schema.s
 => 'old' | 'two' | 'id' | '0'
 => 'old' | 'two' | 'u' | '0'
 => 't' | 'two' | 'm' | '1'
+
+-- The clauses of one statement apply at once.
+CREATE TABLE s (id INT PRIMARY KEY, a INT DEFAULT 1, b VARCHAR(9) DEFAULT 'b', c INT, UNIQUE KEY k (c))
+=> ok
+INSERT INTO s VALUES (1, 10, 'x', 5)
+=> 1 affected
+ALTER TABLE s RENAME COLUMN a TO b, RENAME COLUMN b TO a
+=> ok
+INSERT INTO s (id) VALUES (2)
+=> 1 affected
+SELECT id, a, b FROM s ORDER BY id
+=> '1' | 'x' | '10'
+=> '2' | 'b' | '1'
+ALTER TABLE s ADD KEY k (d), ADD b INT DEFAULT 3, CHANGE b d DOUBLE, DROP KEY k
+=> ok
+SELECT id, b, d FROM s ORDER BY id
+=> '1' | '3' | '10'
+=> '2' | '3' | '1'
+ALTER TABLE s CHANGE d c INT, DROP c, ADD UNIQUE u (c)
+=> ok
+SELECT * FROM s ORDER BY id
+=> '1' | '10' | 'x' | '3'
+=> '2' | '1' | 'b' | '3'
+ALTER TABLE s ADD c INT, DROP c
+=> ok
+UPDATE s SET c = 1
+=> error 1062
+CREATE TABLE one (a INT)
+=> ok
+INSERT INTO one VALUES (1), (2)
+=> 2 affected
+ALTER TABLE one DROP a
+=> error 1090
+ALTER TABLE one DROP a, ADD b INT DEFAULT 4
+=> ok
+SELECT * FROM one
+=> '4'
+=> '4'

@@ -22,20 +22,13 @@ impl Translator<'_> {
             Err(MysqlError { number: 1146, .. }) if alter.if_exists => return Ok(Plan::Nothing),
             table => table?.clone(),
         };
-        let mut change = Change::new(&old, &alter.options, self.context.definitions)?;
-        let mut is_idle = true;
-        for (clause, is_conditional) in &alter.clauses {
-            if *is_conditional && is_needless(clause, &change.new) {
-                continue;
-            }
-            is_idle &= matches!(clause, Clause::Order(_));
-            match clause {
-                Clause::Operation(operation) => self.alter(&mut change, operation)?,
-                Clause::RenameKey(from, to) => self.rename_key(&mut change, from, to)?,
-                Clause::DropCheck(name) => change.drop_check(name)?,
-                Clause::Order(columns) => change.check_order(columns)?,
-            }
-        }
+        let mut change = self.apply(alter, &old, true).or_else(|error| {
+            // Release 0.1.0 also took clauses that build on each other.
+            self.apply(alter, &old, false).map_err(|_| error)
+        })?;
+        let is_idle = (alter.clauses.iter()).all(|(clause, is_conditional)| {
+            matches!(clause, Clause::Order(_)) || (*is_conditional && clause.is_needless(&old))
+        });
         change.convert(&alter.options);
         if alter.options.force {
             if !self.context.definitions.has_current_forms() {
@@ -44,8 +37,6 @@ impl Translator<'_> {
                 ));
             }
             change.upgrade(self.context.definitions);
-        }
-        if alter.options.force {
             let mut markers = self.context.definitions.default_markers(&old.name);
             change.rebuild |= markers.next().is_some() || change.new.generated().next().is_some();
         }
@@ -62,6 +53,10 @@ impl Translator<'_> {
             rename,
             ..
         } = change;
+        if new.columns.is_empty() {
+            let message = "You can't delete all columns with ALTER TABLE; use DROP TABLE instead";
+            return Err(MysqlError::new(1090, "42000", message));
+        }
         new.settle()?;
         check_names(&new)?;
         self.check_generated(&new, Some(&old))?;
@@ -69,6 +64,7 @@ impl Translator<'_> {
         upgrade::check_foreign_keys(&new, self.context.definitions)?;
         if rebuild {
             steps = self.rebuild(&old, &new, &from)?;
+            self.context.definitions.name_indexes(&mut new);
         }
         if alter.options.force && alter.clauses.is_empty() {
             steps.splice(..0, upgrade::collision_checks(&old, &new));
@@ -90,6 +86,26 @@ impl Translator<'_> {
         } else {
             steps
         }))
+    }
+
+    /// The clauses `at_once`, as MySQL means them, or else one after the other.
+    fn apply(&self, alter: &Alteration, old: &Table, at_once: bool) -> Result<Change, MysqlError> {
+        let mut change = Change::new(old, &alter.options, self.context.definitions)?;
+        let mut clauses = Vec::from_iter(&alter.clauses);
+        if at_once {
+            clauses = alter.ordered(old);
+            change.set_aside(&alter.displaced(old))?;
+        }
+        for (clause, is_conditional) in clauses {
+            match clause {
+                _ if *is_conditional && clause.is_needless(&change.new) => {}
+                Clause::Operation(operation) => self.alter(&mut change, operation, alter)?,
+                Clause::RenameKey(from, to) => self.rename_key(&mut change, from, to)?,
+                Clause::DropCheck(name) => change.drop_check(name)?,
+                Clause::Order(columns) => change.check_order(columns)?,
+            }
+        }
+        Ok(change)
     }
 
     /// The engine's default also stands for the value of rows that are older than their column. So it stays, and a
@@ -160,7 +176,12 @@ impl Translator<'_> {
         Ok(())
     }
 
-    fn alter(&self, change: &mut Change, operation: &Op) -> Result<(), MysqlError> {
+    fn alter(
+        &self,
+        change: &mut Change,
+        operation: &Op,
+        all: &Alteration,
+    ) -> Result<(), MysqlError> {
         match operation {
             Op::AddColumn {
                 column_def,
@@ -169,7 +190,7 @@ impl Translator<'_> {
             } => change.add_column(column_def, column_position.as_ref()),
             Op::DropColumn { column_names, .. } => column_names
                 .iter()
-                .try_for_each(|name| change.drop_column(&name.value)),
+                .try_for_each(|name| change.drop_column(&name.value, all.adds(&name.value))),
             Op::ModifyColumn {
                 col_name,
                 data_type,
@@ -187,12 +208,16 @@ impl Translator<'_> {
                 column_position,
             } => {
                 let read = ColumnDefinition::read(new_name, data_type, options.iter())?;
-                change.replace(&old_name.value, read, column_position.as_ref())
+                let name = change.take_name(&old_name.value);
+                change.replace(&name, read, column_position.as_ref())
             }
             Op::RenameColumn {
                 old_column_name,
                 new_column_name,
-            } => change.rename_column(&old_column_name.value, &new_column_name.value),
+            } => {
+                let name = change.take_name(&old_column_name.value);
+                change.rename_column(&name, &new_column_name.value)
+            }
             Op::AlterColumn { column_name, op } => change.alter_default(column_name, op),
             Op::AddConstraint { constraint, .. } => self.add_constraint(change, constraint),
             Op::DropIndex { name } => {
@@ -289,56 +314,5 @@ impl Translator<'_> {
             }
         }
         Ok(())
-    }
-}
-
-/// True when what a clause adds exists already, or what it changes does not.
-fn is_needless(clause: &Clause, table: &Table) -> bool {
-    let has_key = |name: &str| table.keys.iter().any(|key| names::same(&key.name, name));
-    let has_check = |name: &str| table.checks().any(|check| names::same(&check.name, name));
-    let has_reference =
-        |name: &str| (table.foreign_keys.iter()).any(|key| names::same(&key.name, name));
-    let operation = match clause {
-        Clause::Operation(operation) => &**operation,
-        Clause::RenameKey(name, _) => return !has_key(name),
-        Clause::DropCheck(name) => return !has_check(name),
-        Clause::Order(_) => return false,
-    };
-    match operation {
-        Op::AddColumn { column_def, .. } => table.find(&column_def.name.value).is_some(),
-        Op::DropColumn { column_names, .. } => {
-            (column_names.iter()).all(|name| table.find(&name.value).is_none())
-        }
-        Op::ModifyColumn { col_name: name, .. }
-        | Op::ChangeColumn { old_name: name, .. }
-        | Op::AlterColumn {
-            column_name: name, ..
-        }
-        | Op::RenameColumn {
-            old_column_name: name,
-            ..
-        } => table.find(&name.value).is_none(),
-        Op::DropIndex { name } => !has_key(&name.value),
-        Op::DropForeignKey { name, .. } => !has_reference(&name.value),
-        Op::DropConstraint { name, .. } => {
-            !has_key(&name.value) && !has_check(&name.value) && !has_reference(&name.value)
-        }
-        Op::AddConstraint { constraint, .. } => {
-            let mut added = Table {
-                columns: table.columns.clone(),
-                ..Table::default()
-            };
-            added.retain_checks(|_| false);
-            // A key without a name is called after its first column.
-            let is_known = |key: &Key| match key.name.as_str() {
-                "" => has_key(&key.parts[0].0),
-                name => has_key(name),
-            };
-            added.constraint(constraint).is_ok()
-                && (added.keys.iter().any(is_known)
-                    || added.checks().any(|check| has_check(&check.name))
-                    || (added.foreign_keys.iter()).any(|key| has_reference(&key.name)))
-        }
-        _ => false,
     }
 }

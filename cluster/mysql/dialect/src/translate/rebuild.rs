@@ -22,7 +22,7 @@ impl Translator<'_> {
         new: &Table,
         from: &[Option<String>],
     ) -> Result<Vec<Step>, MysqlError> {
-        self.check_rebuild(old, new)?;
+        self.check_rebuild(old, new, from)?;
         let (own, rebuilt) = (names::quote(&old.name), names::quote(REBUILT));
         let mut steps = vec![ddl(table_sql(new, REBUILT)?)];
         if let (Some(next), Some(_)) = (new.next_id, new.auto_increment()) {
@@ -155,19 +155,27 @@ impl Translator<'_> {
     }
 
     /// An error where the new table would lack something that the client did not ask to be rid of.
-    fn check_rebuild(&self, old: &Table, new: &Table) -> Result<(), MysqlError> {
+    fn check_rebuild(
+        &self,
+        old: &Table,
+        new: &Table,
+        from: &[Option<String>],
+    ) -> Result<(), MysqlError> {
         let definitions = self.context.definitions;
         if let Some(rule) = definitions.unsaid(&old.name) {
             return Err(MysqlError::unsupported(&format!(
                 "this ALTER TABLE of a table that was given {rule} in SQLite syntax: change it with `tidegate sql`"
             )));
         }
+        // Another column may have taken its name.
+        let stays = |name: &str| {
+            (new.columns.iter().zip(from)).any(|(column, from)| {
+                names::same(&column.name, name)
+                    && from.as_ref().is_some_and(|it| names::same(it, name))
+            })
+        };
         for (child, key) in definitions.references_to(&old.name) {
-            if let Some(column) = key
-                .parent_columns
-                .iter()
-                .find(|column| new.find(column).is_none())
-            {
+            if let Some(column) = key.parent_columns.iter().find(|column| !stays(column)) {
                 let message = format!(
                     "Cannot drop column '{column}': needed in a foreign key constraint '{}' of table '{}' (RENAME COLUMN by itself gives it another name)",
                     key.name, child.name

@@ -4,6 +4,7 @@
 //! here would look at. So it is asked only for names, columns, keys and queries.
 
 mod alter;
+mod clauses;
 mod create;
 mod options;
 mod reader;
