@@ -78,6 +78,9 @@ pub(super) fn outages(status: &Value) -> Vec<String> {
             "{asked} was removed from the cluster, so its view is out of date"
         )];
     }
+    if let Some(why) = control["joining"].as_str() {
+        return vec![format!("{asked} is not in a cluster yet: {why}")];
+    }
     let mut lines = unreachable(&control, asked);
     if let Some(why) = control["no_primary"].as_str() {
         lines.push(format!("no primary: {why}"));

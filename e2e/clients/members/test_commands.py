@@ -31,6 +31,7 @@ class Scaling(Commands):
             n1, n2, n3, n4, n5 = cluster.nodes.values()
             n4.launch()
             n5.launch()
+            self.says(n4, "status", 1, "run `tidegate members add n4 PEER_URL`")
             self.says(n1, "members remove n3", 1, "only 2 voters would remain")
             self.says(n1, f"members add n5 {n4.peer_url}", 1, "is named n4, not n5")
             self.says(n1, "members add n4 localhost", 3, "must have the form")

@@ -30,10 +30,12 @@ pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Resul
                     .parts
                     .status
                     .send_modify(|status| status.detail.clone_from(&why));
+                control.joining.send_replace(Some(why.clone()));
                 told = why;
             }
             tokio::time::sleep(PERIOD).await;
         }
+        control.joining.send_replace(None);
     };
     tokio::select! {
         () = begun => stop.cancelled().await,

@@ -135,6 +135,8 @@ pub struct Control {
     led: watch::Sender<Option<(u64, Result<(), String>)>>,
     /// The last answer of each member; `None` if it gave none.
     probes: watch::Sender<BTreeMap<MemberId, Option<Looked>>>,
+    /// Why this node is in no cluster yet, while that is so.
+    joining: watch::Sender<Option<String>>,
     /// The others have removed this member.
     removed: watch::Sender<bool>,
     /// On the coordinator: why its last attempt to replace a missing primary failed.
@@ -218,6 +220,7 @@ impl Control {
             counted_in: Mutex::default(),
             led: watch::Sender::new(None),
             probes: watch::Sender::default(),
+            joining: watch::Sender::new(None),
             removed: watch::Sender::new(false),
             no_primary: watch::Sender::new(None),
             parts,

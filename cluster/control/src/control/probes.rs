@@ -123,6 +123,7 @@ impl Control {
         let mut answers = probes.values().flatten();
         control["no_primary"] = json!(answers.find_map(|looked| looked.no_primary.as_ref()));
         control["failover_paused"] = json!(membership::is_paused(&records));
+        control["joining"] = json!(*self.joining.borrow());
         control["removed"] = json!(*self.removed.borrow());
     }
 }

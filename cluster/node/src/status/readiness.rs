@@ -370,6 +370,7 @@ fn link(status: &NodeStatus, bounds: &Bounds, now: Instant) -> Outcome {
         (false, true) if link.connects > 0 => {
             Ok(format!("{peer} was lost {seconds:.1} s ago: {why}"))
         }
+        (false, _) if peer.is_empty() => Err(format!("not attached: {why}")),
         (false, _) => Err(format!("not attached to {peer}: {why}")),
     }
 }
