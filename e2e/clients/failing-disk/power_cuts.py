@@ -109,7 +109,8 @@ def compact_until(node: Node, injections: list[str], acknowledged: list[int]) ->
                 with subprocess.Popen(strace, stderr=subprocess.PIPE) as tracer:
                     assert tracer.stderr and b"attached" in tracer.stderr.readline()
                     pipeline(node, baton, {"type": "close"})
-                    for first in range(WRITERS):
+                    # Not from 0, for which MySQL generates a key.
+                    for first in range(1, WRITERS + 1):
                         pool.submit(write, node, first, acknowledged)
                     tracer.wait()
                 with suppress(subprocess.TimeoutExpired):

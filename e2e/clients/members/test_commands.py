@@ -72,7 +72,7 @@ class Scaling(Commands):
             n1, n2, n3, n4 = cluster.nodes.values()
             n4.command.append("--role=witness")
             n4.launch()
-            self.says(n1, f"members add n4 {n4.peer_url}", 0, "witness")
+            self.says(n1, f"members add n4 {n4.peer_url}", 0, "is a member without a vote")
             self.says(n1, "members promote n4", 0, "is a voter")
             self.says(n1, "members never-primary n4", 1, "n4 is a witness")
             if not n1.is_primary():

@@ -166,8 +166,10 @@ class Stores(Case):
             self.assertEqual(code == 0, is_trusted, said)
 
     def test_variables_of_aws_that_have_no_effect_are_named(self):
-        file = self.write("tidegate.toml", b'[backup]\nto = "s3://shop/db"\n')
-        _, said = self.run_command("config", "check", file, AWS_PROFILE="other", AWS_ENDPOINT_URL=f"http://{HOST}:1")
+        # Without credentials no request is sent.
+        command = "backup", "list", "s3://shop/db", f"--backup-credentials-file={self.directory}/missing"
+        _, said = self.run_command(*command, AWS_PROFILE="other", AWS_ENDPOINT_URL=f"http://{HOST}:1")
+        self.assertIn("/missing", said)
         self.assertIn("AWS_PROFILE is ignored", said)
         self.assertIn("AWS_ENDPOINT_URL is ignored", said)
 
