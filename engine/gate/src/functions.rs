@@ -158,6 +158,7 @@ const MYSQL: &str = "\
     mysql_convert_tz mysql_crc32 mysql_cut mysql_date mysql_date_format mysql_datediff mysql_day \
     mysql_dayname mysql_dayofweek mysql_dayofyear mysql_decimal mysql_decimal_number \
     mysql_decimal_sum mysql_diff mysql_divisor mysql_elt mysql_exact mysql_expect \
+    mysql_expect_ascii mysql_expect_number mysql_expect_row mysql_expect_unsigned \
     mysql_extreme mysql_field mysql_find_in_set mysql_fit mysql_fixed mysql_format \
     mysql_from_base64 mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc \
     mysql_hex mysql_hour mysql_index \
@@ -175,7 +176,7 @@ const MYSQL: &str = "\
     mysql_regexp_substr mysql_repeat mysql_replace mysql_reverse mysql_right mysql_round mysql_sec_to_time \
     mysql_second mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
     mysql_substring_index mysql_sum mysql_text mysql_time mysql_time_format mysql_time_to_sec mysql_timediff \
-    mysql_to_base64 mysql_to_days mysql_to_utc \
+    mysql_to_base64 mysql_to_days mysql_to_latin1 mysql_to_utc \
     mysql_trim mysql_truncate mysql_unhex mysql_unix mysql_unkeyed mysql_unsigned \
     mysql_upper mysql_variable mysql_variables \
     mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast mysql_wide_integer mysql_wide_text \

@@ -1,20 +1,65 @@
-//! `mysql_expect(value, least length)`: stops a plan at a value that it would compare wrongly.
-//!
-//! The value is returned unless it is a text that holds a NUL, or is shorter than the given number of bytes.
+//! Functions that return their argument, or stop the statement at a value with which it must not go on.
 
+use super::fit::Fit;
 use super::{Function, error_text, function};
 use crate::value::Value;
 
-/// The message of its error, whose number is 1235.
+/// The message of the error of `mysql_expect`, whose number is 1235.
 pub const UNEXPECTED: &str = "This version of MySQL doesn't yet support 'a NUL in case-insensitive text \
     that this statement compares (give the column a _bin collation)'";
 
-pub(super) const FUNCTIONS: &[Function] = &[function("mysql_expect", (2, 2), |args| {
-    let least = args[1].as_integer().unwrap_or(0);
-    match &args[0] {
-        Value::Text(text) if text.contains('\0') || (text.len() as i64) < least => {
-            Err(error_text::build(1235, "42000", UNEXPECTED))
+/// What a scalar subquery gives for several rows: minus infinity, which is no value of MySQL. The engine runs
+/// subqueries before it knows that they are needed, so the error is raised only where the value is used.
+pub const SEVERAL_ROWS: &str = "-9e999";
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    // mysql_expect(value, least length): stops at a text that holds a NUL or is shorter, and would be compared wrongly.
+    function("mysql_expect", (2, 2), |args| {
+        let least = args[1].as_integer().unwrap_or(0);
+        match &args[0] {
+            Value::Text(text) if text.contains('\0') || (text.len() as i64) < least => {
+                Err(error_text::build(1235, "42000", UNEXPECTED))
+            }
+            value => Ok(value.clone()),
         }
+    }),
+    function("mysql_expect_row", (1, 1), |args| match &args[0] {
+        Value::Real(f64::NEG_INFINITY) => Err(error_text::build(
+            1242,
+            "21000",
+            "Subquery returns more than 1 row",
+        )),
         value => Ok(value.clone()),
-    }
-})];
+    }),
+    // The engine goes on in doubles where a sum or a product leaves 64 bits.
+    function("mysql_expect_unsigned", (1, 1), |args| match &args[0] {
+        Value::Integer(..0) | Value::Real(_) => Err(error_text::build(
+            1690,
+            "22003",
+            "BIGINT UNSIGNED value is out of range",
+        )),
+        value => Ok(value.clone()),
+    }),
+    // A string as a number in a strict write. With a second argument it is only checked.
+    function("mysql_expect_number", (1, 2), |args| {
+        let number = Fit::operand(args[0].clone()).map_err(|misfit| misfit.to_string())?;
+        Ok(if args.len() == 1 {
+            number
+        } else {
+            args[0].clone()
+        })
+    }),
+    // mysql_expect_ascii(string): for a character set that is not converted here.
+    function(
+        "mysql_expect_ascii",
+        (1, 1),
+        |args| match super::convert::bytes(&args[0]).is_none_or(|bytes| bytes.is_ascii()) {
+            true => Ok(args[0].clone()),
+            false => Err(error_text::build(1235, "42000", FOREIGN_BYTES)),
+        },
+    ),
+];
+
+/// The message of error 1235 for such a character set.
+pub const FOREIGN_BYTES: &str = "This version of MySQL doesn't yet support 'text as the bytes of its column's \
+    character set, beyond UTF-8 and latin1 (connect and dump with utf8mb4)'";

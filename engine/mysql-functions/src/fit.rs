@@ -5,6 +5,7 @@
 
 use super::convert::{bytes, print_double, text};
 use super::dates::{Moment, SPAN_MAX, print_span};
+use super::fit_numbers::OPERAND;
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
 use super::{Function, error_text, function, read_date};
@@ -25,6 +26,9 @@ pub(super) const FUNCTIONS: &[Function] = &[function("mysql_fit", (2, 2), |args|
 
 /// The longest BINARY that a value is filled up to: the size of a whole row in MySQL, whose BINARY ends at 255.
 const FILLED_BYTES_MAX: usize = 65_535;
+
+/// Added to the length of a CHAR, which drops trailing spaces.
+pub const TRIMMED: u64 = 1 << 40;
 
 /// Flags at the start of a printed rule. One more says that the value is a DOUBLE; earlier versions pass over it.
 const FLAGS: usize = 4;
@@ -112,6 +116,7 @@ impl Fit {
         self.check_encoding(&value)?;
         match &self.room {
             limit if *limit == YEAR => self.year(&value),
+            limit if *limit == OPERAND => Self::operand(value),
             ColumnLimit::Integer(least, most) => self.integer(&value, *least, *most),
             ColumnLimit::Bits(most) => self.bits(&value, *most),
             ColumnLimit::Decimal(size, scale, signed) => {
@@ -215,6 +220,13 @@ impl Fit {
     }
 
     fn letters(&self, value: Value, most: u64) -> Result<Value, Misfit> {
+        if most >= TRIMMED {
+            let mut fitted = self.letters(value, most - TRIMMED)?;
+            if let Value::Text(text) = &mut fitted {
+                text.truncate(text.trim_end_matches(' ').len());
+            }
+            return Ok(fitted);
+        }
         let most = usize::try_from(most).unwrap_or(usize::MAX);
         let given = match value {
             Value::Text(text) => text,
@@ -368,6 +380,8 @@ impl Fit {
             }
             ColumnLimit::Double => "f".into(),
             ColumnLimit::Single => "g".into(),
+            // Earlier versions pass over the second number.
+            ColumnLimit::Letters(most @ TRIMMED..) => format!("l:{}:1", most - TRIMMED),
             ColumnLimit::Letters(most) => format!("l:{most}"),
             ColumnLimit::Text(most) => format!("t:{most}"),
             ColumnLimit::Bytes(most, fill) => format!("b:{most}:{}", u8::from(*fill)),
@@ -414,6 +428,7 @@ impl Fit {
                 "n" => ColumnLimit::Decimal(small(0)?, small(1)?, at(2)? == 1),
                 "f" => ColumnLimit::Double,
                 "g" => ColumnLimit::Single,
+                "l" if at(1) == Some(1) => ColumnLimit::Letters(size(0)? | TRIMMED),
                 "l" => ColumnLimit::Letters(size(0)?),
                 "t" => ColumnLimit::Text(size(0)?),
                 "b" => ColumnLimit::Bytes(size(0)?, at(1)? == 1),

@@ -12,6 +12,9 @@ use crate::value::Value;
 /// The limit of a YEAR. No other type has this range, and earlier versions read it as any other.
 pub const YEAR: ColumnLimit = ColumnLimit::Integer(0, 2155);
 
+/// Stands for no column, but for an operand that has to be a number. It is never printed.
+pub(super) const OPERAND: ColumnLimit = ColumnLimit::Integer(0, 0);
+
 /// As the upper limit of an integer or of bits: 2^64 - 1.
 pub const ALL_BITS: i64 = -1;
 /// Added to the size of a DECIMAL that stores all its digits.
@@ -50,6 +53,31 @@ impl Fit {
             zero_generates: false,
             for_null: None,
             column: String::new(),
+        }
+    }
+
+    /// The rule of a string that a strict write compares or computes with as a number.
+    pub fn of_operand() -> Self {
+        Self {
+            room: OPERAND,
+            strict: true,
+            ..Self::of_year()
+        }
+    }
+
+    /// All of a string has to be a number, unless it is empty.
+    pub(super) fn operand(value: Value) -> Result<Value, Misfit> {
+        let (Value::Text(_) | Value::Blob(_)) = value else {
+            return Ok(value);
+        };
+        let given = text(&value).unwrap_or_default();
+        match leading_number(&given) {
+            (number, is_whole) if is_whole || given.trim_ascii().is_empty() => Ok(number),
+            _ => Err(Misfit {
+                number: 1292,
+                state: "22007",
+                message: format!("Truncated incorrect DOUBLE value: '{given:.128}'"),
+            }),
         }
     }
 
@@ -104,6 +132,7 @@ impl Fit {
     pub fn apply_to_double(&self, value: Value) -> Result<Value, Misfit> {
         match (&self.room, value) {
             (limit, Value::Real(real)) if *limit == YEAR => self.year(&Value::Real(real.trunc())),
+            (limit, value) if *limit == OPERAND => Self::operand(value),
             (ColumnLimit::Integer(least, most), Value::Real(real)) => {
                 self.whole(real.round_ties_even() as i128, *least, *most)
             }

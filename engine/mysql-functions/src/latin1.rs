@@ -2,13 +2,20 @@
 
 use encoding_rs::WINDOWS_1252;
 
-use super::convert::bytes;
+use super::convert::{bytes, from_bytes};
 use super::{Function, function};
 use crate::value::Value;
 
-pub(super) const FUNCTIONS: &[Function] = &[function("mysql_from_latin1", (1, 1), |a| {
-    Ok(bytes(&a[0]).map_or(Value::Null, |bytes| Value::Text(decode(&bytes))))
-})];
+pub(super) const FUNCTIONS: &[Function] = &[
+    function("mysql_from_latin1", (1, 1), |a| {
+        Ok(bytes(&a[0]).map_or(Value::Null, |bytes| Value::Text(decode(&bytes))))
+    }),
+    // A text with other characters keeps its bytes: a client that logs in with latin1 has sent these.
+    function("mysql_to_latin1", (1, 1), |a| {
+        let encoded = a[0].as_text().and_then(encode_all);
+        Ok(encoded.map_or_else(|| a[0].clone(), from_bytes))
+    }),
+];
 
 /// The text of these bytes.
 pub fn decode(bytes: &[u8]) -> String {
@@ -26,4 +33,10 @@ pub fn encode(text: &str) -> Vec<u8> {
     };
     let chars = text.chars();
     Vec::from_iter(chars.map(|c| if c.is_ascii() { c as u8 } else { byte(c) }))
+}
+
+/// The bytes of a text, unless it has such a character.
+pub fn encode_all(text: &str) -> Option<Vec<u8>> {
+    let (bytes, _, is_lossy) = WINDOWS_1252.encode(text);
+    (!is_lossy).then(|| bytes.into_owned())
 }

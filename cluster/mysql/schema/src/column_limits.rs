@@ -1,6 +1,8 @@
 //! Derives from a column's definition the rule that checks and converts its values.
 
-use tidegate_mysql_functions::fit::{ALL_BITS, ALL_DIGITS, Bounds, ColumnLimit, Fit, Misfit, YEAR};
+use tidegate_mysql_functions::fit::{
+    ALL_BITS, ALL_DIGITS, Bounds, ColumnLimit, Fit, Misfit, TRIMMED, YEAR,
+};
 use tidegate_sql::Value;
 
 use super::column_type::{Class, ColumnType};
@@ -43,7 +45,8 @@ fn room(kind: &ColumnType) -> ColumnLimit {
     match kind.word {
         "enum" => return ColumnLimit::Enum(kind.members.clone()),
         "set" => return ColumnLimit::Set(kind.members.clone()),
-        "char" | "varchar" => return ColumnLimit::Letters(most),
+        "char" => return ColumnLimit::Letters(most.min(TRIMMED - 1) + TRIMMED),
+        "varchar" => return ColumnLimit::Letters(most.min(TRIMMED - 1)),
         "binary" => return ColumnLimit::Bytes(most, true),
         "year" => return YEAR,
         "float" => return ColumnLimit::Single,

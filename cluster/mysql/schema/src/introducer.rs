@@ -40,6 +40,25 @@ impl Introducer {
         }
     }
 
+    /// The number of a collation that stands for it in the type of a result.
+    pub const fn number(self) -> u16 {
+        match self {
+            Self::Binary => 63,
+            Self::Utf8 => 255,
+            Self::Latin1 => 8,
+            Self::Ascii => 11,
+            Self::Foreign => 54,
+        }
+    }
+
+    /// The one with such a number.
+    pub fn numbered(number: u16) -> Self {
+        let mut others = [Self::Binary, Self::Latin1, Self::Ascii, Self::Foreign].into_iter();
+        others
+            .find(|one| one.number() == number)
+            .unwrap_or(Self::Utf8)
+    }
+
     /// The text that these bytes are in it.
     pub fn text(self, bytes: Vec<u8>) -> Result<String, MysqlError> {
         match self {

@@ -240,7 +240,8 @@ pub struct ColumnKind {
     pub decimals: u8,
     /// Of [`flags`].
     pub flags: u16,
-    /// Number of the collation: 255 for text, 63 for bytes and numbers.
+    /// Number of the collation: 255 for text, 63 for bytes and numbers. A column in another character set has its
+    /// [number](crate::introducer::Introducer::number), though its text is UTF-8 too.
     pub charset: u16,
 }
 

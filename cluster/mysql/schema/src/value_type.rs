@@ -114,6 +114,9 @@ impl Type {
     pub fn of_column(table: &Table, column: &ColumnDefinition) -> Self {
         let mut own = Self::declared(&column.kind);
         own.collation = Collation::counting_case(table.is_binary(column));
+        if own.class == Class::Text {
+            own.kind.charset = table.encoding_of(column).number();
+        }
         match column.form {
             Form::Collated(weights) => own.collation = Collation::Unicode(weights),
             Form::Decimal => own.form = Form::Decimal,
@@ -241,6 +244,9 @@ impl Type {
                 _ => 0,
             };
             kind.decimals = digits(self).max(digits(other));
+        }
+        if class == C::Text && self.kind.charset != other.kind.charset {
+            kind.charset = kind_of(class).charset;
         }
         if class == C::Integer && self.kind.wire != other.kind.wire {
             kind.wire = wire::LONGLONG;

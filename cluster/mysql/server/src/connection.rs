@@ -23,7 +23,7 @@ use tidegate_front::body::Held;
 use tidegate_front::results::stalled;
 use tidegate_mysql_dialect::{MysqlError, refusal_of_body};
 use tidegate_mysql_wire::bulk;
-use tidegate_mysql_wire::charsets::{sent_in_latin1, to_latin1};
+use tidegate_mysql_wire::charsets::{sent_in_latin1, to_latin1, to_own_charsets};
 use tidegate_mysql_wire::command::Command;
 use tidegate_mysql_wire::literals::{Statement, is_over, next_within};
 use tidegate_mysql_wire::login::{NONCE, VERSION, read_change};
@@ -380,13 +380,16 @@ impl Connection {
         let mut memory = self.session.take_result_memory();
         let more = if has_more { status::MORE_RESULTS } else { 0 };
         let status = self.session.status() | more;
-        let (columns, rows) = match answer {
+        let (columns, mut rows) = match answer {
             Answer::Done { changes, last_id } => {
                 reply::ok(&mut self.packets, changes, last_id, status);
                 return Ok(());
             }
             Answer::Rows { columns, rows } => (columns, rows),
         };
+        if self.session.variables.usual().reads_bytes {
+            (rows.iter_mut()).try_for_each(|row| to_own_charsets(row, &columns))?;
+        }
         release_copy(&mut memory, &rows);
         manner(&self.session, &self.server).columns(&mut self.packets, &columns, status);
         for mut row in rows {

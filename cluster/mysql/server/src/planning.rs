@@ -270,6 +270,8 @@ impl Session {
             zone: self.variables.zone_name().map(str::to_owned),
             collation: self.variables.collation().map(str::to_owned),
             concat_bytes_max: self.variables.usual().concat_bytes_max,
+            sends_bytes: self.variables.usual().sends_bytes,
+            subtracts_signed: self.variables.usual().subtracts_signed,
             variant: self.variant,
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(content).collect(),

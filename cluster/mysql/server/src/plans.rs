@@ -46,6 +46,10 @@ pub struct Key {
     pub collation: Option<String>,
     /// `group_concat_max_len`.
     pub concat_bytes_max: Option<i64>,
+    /// `character_set_client` is binary.
+    pub sends_bytes: bool,
+    /// `sql_mode` has NO_UNSIGNED_SUBTRACTION.
+    pub subtracts_signed: bool,
     /// Which of its plans.
     pub variant: Variant,
     /// Which parameters are numbers.

@@ -226,7 +226,10 @@ impl Session {
             None if self.lost.is_some() => Err(lost()),
             None => {
                 let inlined = self.user_variables.inlined(statement);
-                let inlined = inlined.filter(|inlined| Verb::of(&inlined.shape) == Verb::Writes);
+                let inlined = inlined.filter(|inlined| {
+                    matches!(Verb::of(&inlined.shape), Verb::Reads | Verb::Writes)
+                        && inlined.assigned.is_empty()
+                });
                 let statement = inlined.as_ref().unwrap_or(statement);
                 let values = self.values(statement, given)?;
                 match statement.shape.split_at_checked(3) {
@@ -239,8 +242,14 @@ impl Session {
                         let limit = self.variables.usual().select_limit;
                         let limited =
                             limit.and_then(|limit| with_select_limit(&statement.shape, limit));
-                        self.planned(limited.as_ref().unwrap_or(&statement.shape), &values)
-                            .await
+                        let shape = limited.as_ref().unwrap_or(&statement.shape);
+                        let mut answer = self.planned(shape, &values).await;
+                        if let (Some(inlined), Ok(Answer::Rows { columns, .. })) =
+                            (&inlined, &mut answer)
+                        {
+                            inlined.name_as_written(columns);
+                        }
+                        answer
                     }
                 }
             }

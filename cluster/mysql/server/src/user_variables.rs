@@ -110,7 +110,7 @@ impl UserVariables {
     }
 
     /// The statement with its DECIMAL variables written out as literals, which have a scale and all their digits.
-    /// `None` where it has none. Columns would be named by the digits, so this is not for queries.
+    /// `None` where it has none.
     pub fn inlined(&self, statement: &Statement) -> Option<Statement> {
         let digits = |slot: &Slot| match slot {
             Slot::Variable(written) if is_user_variable(written) => {
@@ -125,16 +125,34 @@ impl UserVariables {
         if marks.len() != statement.slots.len() {
             return None;
         }
-        let (mut inlined, mut from) = (Statement::default(), 0);
+        let mut inlined = Statement {
+            shape: String::new(),
+            slots: Vec::new(),
+            ..statement.clone()
+        };
+        // Where each variable ended, and where its digits end.
+        let mut ends = vec![(0, 0)];
         for (mark, slot) in marks.iter().zip(&statement.slots) {
             let Some(digits) = digits(slot) else {
                 inlined.slots.push(slot.clone());
                 continue;
             };
-            inlined.shape += &format!("{} {digits} ", &shape[from..mark.at]);
-            from = mark.end();
+            let from = ends[ends.len() - 1].0;
+            inlined.shape += &format!("{}({digits})", &shape[from..mark.at]);
+            ends.push((mark.end(), inlined.shape.len()));
         }
-        inlined.shape += &shape[from..];
+        inlined.shape += &shape[ends[ends.len() - 1].0..];
+        let moved = |at: usize| {
+            let (old, new) = ends[ends.partition_point(|(old, _)| *old <= at) - 1];
+            at - old + new
+        };
+        let literals = inlined.slots.iter_mut().filter_map(|slot| match slot {
+            Slot::Literal(_, place) => Some(place),
+            _ => None,
+        });
+        for place in literals.chain(inlined.edits.iter_mut().map(|(place, _)| place)) {
+            *place = moved(place.start)..moved(place.end);
+        }
         Some(inlined)
     }
 }

@@ -1,6 +1,8 @@
-//! Character sets of clients. Text is UTF-8 in both directions, unless a session sets latin1.
+//! Character sets of clients. Text is UTF-8 in both directions, unless a session sets latin1 or binary.
 
+use tidegate_mysql_functions::expect::FOREIGN_BYTES;
 use tidegate_mysql_functions::latin1;
+use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::{Column, MysqlError, wire};
 use tidegate_sql::Value;
 
@@ -38,6 +40,21 @@ pub fn to_latin1(row: &mut [Value], columns: &[Column]) {
             *value = Value::Blob(latin1::encode(text));
         }
     }
+}
+
+/// Converts the text of a row to the character sets of its columns, as `character_set_results = binary` asks.
+pub fn to_own_charsets(row: &mut [Value], columns: &[Column]) -> Result<(), MysqlError> {
+    for (value, column) in row.iter_mut().zip(columns) {
+        let Value::Text(text) = value else { continue };
+        let encoded = match Introducer::numbered(column.kind.charset) {
+            Introducer::Utf8 | Introducer::Binary => continue,
+            Introducer::Latin1 | Introducer::Ascii if text.is_ascii() => continue,
+            Introducer::Latin1 => latin1::encode_all(text),
+            Introducer::Ascii | Introducer::Foreign => None,
+        };
+        *value = Value::Blob(encoded.ok_or_else(|| MysqlError::new(1235, "42000", FOREIGN_BYTES))?);
+    }
+    Ok(())
 }
 
 /// Character sets in which the last byte of a character can be a backslash or a backtick, by the numbers of their

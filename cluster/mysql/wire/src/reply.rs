@@ -4,6 +4,7 @@
 //! Newer clients want an OK at the end of the rows where older ones want an EOF; both are served.
 
 use tidegate_mysql_functions::latin1;
+use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::{Column, MysqlError, wire};
 use tidegate_sql::Value;
 
@@ -127,6 +128,9 @@ impl Manner<'_> {
             }
         }
         let mut kind = column.kind;
+        if kind.charset != BYTES {
+            kind.charset = Introducer::Utf8.number();
+        }
         if self.is_latin1 && kind.charset != BYTES {
             kind.charset = LATIN1;
             if kind.wire != wire::BLOB {

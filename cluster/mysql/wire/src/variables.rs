@@ -198,6 +198,12 @@ pub struct Usual {
     pub sends_latin1: bool,
     /// `character_set_results` is latin1.
     pub reads_latin1: bool,
+    /// `character_set_client` is binary.
+    pub sends_bytes: bool,
+    /// `character_set_results` is binary.
+    pub reads_bytes: bool,
+    /// `sql_mode` has NO_UNSIGNED_SUBTRACTION.
+    pub subtracts_signed: bool,
 }
 
 impl Variables {
@@ -366,6 +372,9 @@ impl Variables {
         self.usual = Usual {
             sends_latin1: text("character_set_client").eq_ignore_ascii_case("latin1"),
             reads_latin1: text("character_set_results").eq_ignore_ascii_case("latin1"),
+            sends_bytes: text("character_set_client").eq_ignore_ascii_case("binary"),
+            reads_bytes: text("character_set_results").eq_ignore_ascii_case("binary"),
+            subtracts_signed: text("sql_mode").contains("NO_UNSIGNED_SUBTRACTION"),
             is_concurrent: text("tidegate_transactions").eq_ignore_ascii_case("concurrent"),
             lock_wait: Duration::from_secs(
                 text("innodb_lock_wait_timeout").parse().unwrap_or_default(),

@@ -220,6 +220,7 @@ impl Translator<'_> {
             }
         }
         let args = self.expressions(arguments(list)?)?;
+        let args = Vec::from_iter(args.into_iter().map(Typed::with_bits_as_bytes));
         let strings = Strings::of(&args);
         let mut value = concatenated(&args).sql;
         // Neither the engine's aggregate nor JSON takes bytes, and `mysql_joined` ignores case.

@@ -11,7 +11,7 @@ use super::call_table::{CALLS, OF_DAYS};
 use super::convert::Purpose;
 use super::decimals::shortened;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::strings::{char_length, concatenated, replaced, string_arguments};
+use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_arguments};
 use super::typed::{Shape, Typed, not_as_wide};
 use super::value_calls::{counting_case, field};
 use super::value_type::{Collation, Type};
@@ -139,6 +139,8 @@ impl Translator<'_> {
         name: &str,
         args: &[Typed],
     ) -> Result<Typed, MysqlError> {
+        let converted = bits_as_bytes(name, args);
+        let args = converted.as_deref().unwrap_or(args);
         let Some((strings, args)) = string_arguments(name, args) else {
             return self.plain_call(name, args);
         };
@@ -234,7 +236,7 @@ impl Translator<'_> {
                 "md5" | "sha" | "sha1" | "sha2" | "crc32" | "hex" | "length" | "octet_length"
                 | "to_base64",
                 [a, rest @ ..],
-            ) if a.class == Text && a.sql.as_stored().is_some() => {
+            ) if a.class == Text && a.as_sent().class == Class::Bytes => {
                 self.plain_call(name, &[&[a.as_sent()], rest].concat())?
             }
             ("abs", [a]) => {

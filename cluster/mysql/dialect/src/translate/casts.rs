@@ -17,7 +17,10 @@ use super::value_type::Type;
 impl Translator<'_> {
     pub(super) fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
         use DataType as T;
-        let inner = self.expression(expr)?;
+        let mut inner = self.expression(expr)?;
+        if is_number(to) {
+            inner = self.checked_digits(inner);
+        }
         let to = match to {
             T::Binary(None) => return Ok(inner.into_binary()),
             T::Unsigned | T::UnsignedInteger => {
@@ -89,6 +92,14 @@ impl Translator<'_> {
         let rule = lax(ColumnLimit::Time(to.kind.decimals.min(6).into())).print();
         compose("mysql_fit({}, {})", &[&time, &self.bind_text(&rule)])
     }
+}
+
+fn is_number(to: &DataType) -> bool {
+    use DataType as T;
+    matches!(
+        to,
+        T::Signed | T::SignedInteger | T::Unsigned | T::UnsignedInteger
+    ) || ColumnType::read(to).is_ok_and(|to| to.class().is_number())
 }
 
 fn lax(room: ColumnLimit) -> Fit {

@@ -347,7 +347,9 @@ impl Translator<'_> {
             Ok([only]) => only,
             Err(row) => return self.row_in_list(&row, list, not),
         };
-        let all = self.expressions(list)?;
+        let all = self.expressions(list)?.into_iter();
+        let all = all.map(|value| self.read_beside(&expr, value));
+        let all = all.collect::<Result<Vec<_>, _>>()?;
         let expr = with_collation_of(expr, &all);
         let is_sought = !negated
             && !is_zoned(&expr)

@@ -66,6 +66,32 @@ impl Translator<'_> {
         }
     }
 
+    /// [`Typed::number`], which in a strict write fails for a string that is none.
+    pub(super) fn checked_number(&self, value: &Typed) -> Sql {
+        match self.needs_check(value) {
+            true => compose("mysql_expect_number({})", &[&value.sql]),
+            false => value.number(),
+        }
+    }
+
+    /// The same check of a string that stays one, with all its digits.
+    pub(super) fn checked_digits(&self, value: Typed) -> Typed {
+        if !self.needs_check(&value) {
+            return value;
+        }
+        Typed::new(
+            compose("mysql_expect_number({}, 1)", &[&value.sql]),
+            Class::Text,
+        )
+        .over([&value])
+    }
+
+    fn needs_check(&self, value: &Typed) -> bool {
+        matches!(value.family(), Family::Text | Family::Bytes)
+            && self.refuses_words
+            && self.has_all_functions()
+    }
+
     fn compared_number(&mut self, value: &Typed, other: &Typed) -> Sql {
         use Family as F;
         let is_year = other.is_year() && value.is_constant();
@@ -79,8 +105,11 @@ impl Translator<'_> {
                 self.beside_year(value, other)
             }
             F::Text | F::Bytes => match value.shape {
+                Shape::Given(given) if self.refuses_words => {
+                    self.bind(Parameter::Fitted(given, Fit::of_operand().into()))
+                }
                 Shape::Given(given) => self.bind(Parameter::Number(given)),
-                _ => value.number(),
+                _ => self.checked_number(value),
             },
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double | F::Null => {
                 value.number()

@@ -40,6 +40,7 @@ impl Translator<'_> {
         self.check_generated(&table, None)?;
         self.context.definitions.name_indexes(&mut table);
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
+        self.store_into(&table);
         let (rows, ids) = self.selected(&table, &columns, query, false)?;
         let sql = compose(
             "INSERT INTO {} ({}) {}",

@@ -7,6 +7,7 @@
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
+use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::Parameter;
 use tidegate_sql::names;
 
@@ -39,6 +40,9 @@ impl Translator<'_> {
                     .map(|(zone, _)| ["mysql_from_utc(".into(), compose(", {})", &[&zone])]),
                 _ => None,
             };
+            if field.ty.class == Class::Text && !self.has_all_functions() {
+                field.ty.kind.charset = Introducer::Utf8.number();
+            }
             // A CHECK has only SQLite's functions.
             if self.is_in_schema {
                 field.ty.form = Form::Plain;
@@ -111,11 +115,11 @@ pub(super) fn in_latin1(parameter: Sql) -> Typed {
 }
 
 impl Typed {
-    /// The same, as the bytes that the client sent if it is such a parameter.
+    /// The same, as the bytes that the client sent if it is such a parameter, or as those of a column in latin1.
     pub fn as_sent(&self) -> Self {
         match self.sql.as_stored().filter(|_| self.class == Class::Text) {
             Some(sent) => Self::new(sent.clone(), Class::Bytes).shaped(Shape::Constant),
-            None => self.clone(),
+            None => self.encoded().unwrap_or_else(|| self.clone()),
         }
     }
 }

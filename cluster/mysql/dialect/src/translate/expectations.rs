@@ -23,7 +23,13 @@ use super::value_type::Collation;
 const WITH_FRACTION_BYTES: usize = 21;
 
 /// How the names of functions begin that an earlier primary lacks, and that a plan can do without.
-const NEWER_FUNCTIONS: [&str; 4] = ["mysql_decimal", "mysql_expect", "mysql_key", "mysql_wide"];
+const NEWER_FUNCTIONS: [&str; 5] = [
+    "mysql_decimal",
+    "mysql_expect",
+    "mysql_key",
+    "mysql_to_latin1",
+    "mysql_wide",
+];
 
 /// Which of a statement's plans to make.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -113,6 +119,7 @@ impl Translator<'_> {
 
     /// Call it before the values of a write to this table are translated.
     pub(super) fn watch_keys(&mut self, table: &Table) {
+        self.store_into(table);
         let mut keys = WrittenKeys::default();
         if self.context.foreign_key_checks {
             let own = table.foreign_keys.iter().map(|key| (table, key));

@@ -144,7 +144,9 @@ impl Translator<'_> {
         let condition = self.expression(expr)?;
         if condition.is_string() || condition.class == Class::Json {
             // A text is true when the number that it begins with is.
-            return Ok(Typed::new(condition.number(), Class::Double).over([&condition]));
+            return Ok(
+                Typed::new(self.checked_number(&condition), Class::Double).over([&condition])
+            );
         }
         Ok(condition)
     }

@@ -12,6 +12,7 @@ mod call_table;
 mod calls;
 mod casts;
 mod change;
+mod charsets;
 mod checks;
 mod chosen_id;
 mod compare;
@@ -73,10 +74,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use sqlparser::ast::{ObjectName, Statement};
-use tidegate_mysql_functions::fit::Fit;
+use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED};
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
 use tidegate_mysql_schema::definitions::View;
+use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::{
     Answers, Content, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database,
     unknown_table,
@@ -139,6 +141,12 @@ pub struct Translator<'a> {
     selects_digits: bool,
     /// Of the table that is written.
     written_keys: WrittenKeys,
+    /// Its columns in another character set than UTF-8.
+    written_charsets: Vec<(String, Introducer)>,
+    /// It has version 1, in which a CHAR keeps its trailing spaces.
+    keeps_spaces: bool,
+    /// A string that is no number is an error where one is wanted: a strict write.
+    refuses_words: bool,
     /// By the column's name, strictness and whether NULL becomes zero.
     fits: HashMap<(String, bool, bool), (ColumnDefinition, Arc<Fit>)>,
     /// What the statement's parameters hold; a missing one is plain.
@@ -242,6 +250,9 @@ impl<'a> Translator<'a> {
             is_recursive_set: false,
             selects_digits: false,
             written_keys: WrittenKeys::default(),
+            written_charsets: Vec::new(),
+            keeps_spaces: false,
+            refuses_words: false,
             fits: HashMap::new(),
             contents: &[],
             lock_calls: Vec::new(),
@@ -272,6 +283,7 @@ impl<'a> Translator<'a> {
                 _ => false,
             };
         self.refuses_zero = is_strict_write && modes.division_errors;
+        self.refuses_words = is_strict_write;
         self.is_write = !matches!(statement, Statement::Query(_));
         self.time_checks = match statement {
             _ if !is_strict_write => TimeChecks::None,
@@ -316,7 +328,10 @@ impl<'a> Translator<'a> {
             return fit.clone();
         }
         let for_null = forgives.then(|| column.implicit_default());
-        let fit = column_limits::fit_for(column, &self.context.modes, strict);
+        let mut fit = column_limits::fit_for(column, &self.context.modes, strict);
+        if let (ColumnLimit::Letters(most), true) = (&mut fit.room, self.keeps_spaces) {
+            *most %= TRIMMED;
+        }
         let fit = Arc::new(Fit { for_null, ..fit });
         self.fits.insert(key, (column.clone(), fit.clone()));
         fit

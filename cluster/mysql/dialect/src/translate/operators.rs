@@ -9,7 +9,7 @@ use tidegate_sql::value::Value;
 use super::sql::{Joined, Sql, compose};
 use super::strings::concatenated;
 use super::typed::{Bond, Shape, Typed};
-use super::value_type::Collation;
+use super::value_type::{Collation, Family};
 use super::{Translator, wide};
 
 impl Translator<'_> {
@@ -68,20 +68,20 @@ impl Translator<'_> {
     pub(super) fn computed(&self, a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
         let class = class_of(a, b);
         if let Some(wide) = self.wide_integer(a, op, b) {
-            return Ok(wide);
+            return Ok(self.with_sign(wide, a, op, b));
         }
         if let Some(exact) = self.exactly(a, op, b, class) {
             return Ok(exact);
         }
-        let x = a.number();
+        let x = self.checked_number(a);
         let divides = matches!(op, Op::Divide | Op::MyIntegerDivide | Op::Modulo);
         let is_safe = b
             .constant()
             .is_some_and(|number| number != Value::Integer(0) && number != Value::Real(0.0));
         let y = match divides && self.refuses_zero && !is_safe {
             // In a strict write it is an error, not NULL.
-            true => compose("mysql_divisor({})", &[&b.number()]),
-            false => b.number(),
+            true => compose("mysql_divisor({})", &[&self.checked_number(b)]),
+            false => self.checked_number(b),
         };
         let most = scale(a).max(scale(b)).min(31);
         let (sql, class, decimals) = match op {
@@ -118,8 +118,36 @@ impl Translator<'_> {
         Ok(match class {
             Class::Decimal => made.with_decimals(decimals).exact(),
             Class::Double => self.beside_parameter(a, op, b, made.with_decimals(decimals)),
-            _ => made,
+            _ => self.with_sign(made, a, op, b),
         })
+    }
+
+    /// Arithmetic on whole numbers is unsigned if an operand is, and then a negative result is an error.
+    fn with_sign(&self, mut made: Typed, a: &Typed, op: &Op, b: &Typed) -> Typed {
+        let is_unsigned = |side: &Typed| {
+            side.is_hex
+                || side.family() == Family::Bit
+                || (side.class == Class::Integer && side.is_unsigned())
+        };
+        let is_positive = |side: &Typed| {
+            is_unsigned(side) || matches!(side.constant(), Some(Value::Integer(0..)))
+        };
+        let modes = self.variable("sql_mode").unwrap_or_default();
+        let is_safe = match op {
+            _ if made.class != Class::Integer || !self.has_all_functions() => return made,
+            _ if !is_unsigned(a) && !is_unsigned(b) => return made,
+            Op::Minus if modes.contains("NO_UNSIGNED_SUBTRACTION") => return made,
+            Op::Minus => false,
+            Op::Plus | Op::Multiply | Op::MyIntegerDivide => is_positive(a) && is_positive(b),
+            Op::Modulo if is_unsigned(a) => true,
+            _ => return made,
+        };
+        if !is_safe {
+            made.sql = compose("mysql_expect_unsigned({})", &[&made.sql]);
+            made.bond = Bond::Whole;
+        }
+        made.kind.flags |= flags::UNSIGNED;
+        made
     }
 
     /// AND and OR keep no brackets around their own kind on the left.
@@ -265,7 +293,11 @@ fn other_operator(a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
         Op::PGBitwiseShiftLeft => compose("{x} << {y}", &[&x, &y]),
         Op::PGBitwiseShiftRight => compose("{x} >> {y}", &[&x, &y]),
         Op::Xor => compose("(NOT {x}) <> (NOT {y})", &[&x, &y]),
-        Op::StringConcat => return Ok(concatenated(&[a.clone(), b.clone()])),
+        Op::StringConcat => {
+            return Ok(concatenated(
+                &[a, b].map(|part| part.clone().with_bits_as_bytes()),
+            ));
+        }
         Op::Arrow => {
             let found = compose("mysql_json_extract({}, {})", &[&a.sql, &b.sql]);
             return Ok(Typed::new(found, Class::Json));

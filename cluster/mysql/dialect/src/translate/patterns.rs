@@ -21,6 +21,8 @@ impl Translator<'_> {
         negated: bool,
     ) -> Result<Typed, MysqlError> {
         let (given, pattern) = (self.expression(expr)?, self.expression(pattern)?);
+        let pattern = self.read_beside(&given, pattern)?.with_bits_as_bytes();
+        let given = given.with_bits_as_bytes();
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
         let survives_folding =
             escape.is_none_or(|escape| constant_of(escape).is_some_and(has_no_case));

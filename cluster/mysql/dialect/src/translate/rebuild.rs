@@ -54,6 +54,7 @@ impl Translator<'_> {
         new: &Table,
         from: &[Option<String>],
     ) -> Result<Step, MysqlError> {
+        self.store_into(new);
         let source = self.source_of(old, &old.name);
         let (mut targets, mut values) = (Vec::new(), Vec::new());
         for (column, from) in new.columns.iter().zip(from) {

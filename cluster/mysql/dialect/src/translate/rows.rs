@@ -1,6 +1,7 @@
 //! Comparisons of rows: `(a, b) = (1, 2)`, `ROW(a, b) < (SELECT …)`, `(a, b) IN (…)`.
 
-use sqlparser::ast::{Expr, FunctionArguments, Query, SetExpr};
+use sqlparser::ast::{Expr, FunctionArguments, GroupByExpr, LimitClause, Query, SetExpr};
+use tidegate_mysql_functions::expect::SEVERAL_ROWS;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::MysqlError;
@@ -9,7 +10,7 @@ use super::Translator;
 use super::calls::arguments;
 use super::sets::{column_at, numbered};
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Bond, Typed, not_as_wide};
+use super::typed::{Bond, Output, Typed, not_as_wide};
 
 impl Translator<'_> {
     /// The values of an operand: several for a row or a subquery of several columns, otherwise one.
@@ -28,7 +29,7 @@ impl Translator<'_> {
         }
     }
 
-    /// The values of a subquery's first row, each as a subquery of its own.
+    /// The values of a subquery's only row, each as a subquery of its own.
     pub(super) fn first_row(&mut self, query: &Query) -> Result<Vec<Typed>, MysqlError> {
         let (sql, outputs, has_digits) = self.query_with_digits(query)?;
         let sql = as_operand(query, sql);
@@ -36,8 +37,12 @@ impl Translator<'_> {
             return Err(MysqlError::unsupported("a row with a random value"));
         }
         self.spend(sql.len() * outputs.len())?;
+        let is_checked = self.has_all_functions() && may_have_several_rows(query, &outputs);
         let values = outputs.iter().enumerate().map(|(at, (_, value))| {
-            let read = column_of(&sql, at, outputs.len());
+            let read = match is_checked {
+                true => column_of_only_row(&sql, at, outputs.len()),
+                false => column_of(&sql, at, outputs.len()),
+            };
             Typed::of(value.read_from(read, has_digits), value.computed()).with_form_of_digits()
         });
         Ok(values.collect())
@@ -54,7 +59,13 @@ impl Translator<'_> {
             return Err(not_as_wide(left.len()));
         }
         let (sql, bond) = match (left, right, operator) {
-            ([a], [b], _) => return self.compare(a, operator, b),
+            ([a], [b], _) => {
+                let both = (
+                    self.read_beside(b, a.clone())?,
+                    self.read_beside(a, b.clone())?,
+                );
+                return self.compare(&both.0, operator, &both.1);
+            }
             (_, _, "=" | "IS") => (self.all_equal(left, operator, right)?, Bond::And),
             (_, _, "<>") => {
                 let equal = self.all_equal(left, "=", right)?;
@@ -161,6 +172,41 @@ pub(super) fn column_of(query: &Sql, at: usize, count: usize) -> Sql {
             "(SELECT {} FROM ({}))",
             &[&column_at(at), &numbered(query, count)],
         ),
+    }
+}
+
+/// The same, or error 1242 if it has several rows.
+fn column_of_only_row(query: &Sql, at: usize, count: usize) -> Sql {
+    compose(
+        "mysql_expect_row((WITH \"_\"({}) AS ({}) \
+         SELECT CASE WHEN count(*) > 1 THEN {} ELSE min({}) END FROM \"_\"))",
+        &[
+            &Vec::from_iter((0..count).map(column_at)).joined(", "),
+            query,
+            &SEVERAL_ROWS,
+            &column_at(at),
+        ],
+    )
+}
+
+/// False with `LIMIT 1`, without a table, and for an aggregate of all rows.
+fn may_have_several_rows(query: &Query, outputs: &[Output]) -> bool {
+    let limit = match &query.limit_clause {
+        Some(LimitClause::LimitOffset { limit, .. }) => limit.as_ref(),
+        Some(LimitClause::OffsetCommaLimit { limit, .. }) => Some(limit),
+        None => None,
+    };
+    match query.body.as_ref() {
+        _ if limit.and_then(Translator::constant_number) == Some(1) => false,
+        SetExpr::Query(inner) => may_have_several_rows(inner, outputs),
+        SetExpr::Select(select) => {
+            let has_groups =
+                !matches!(&select.group_by, GroupByExpr::Expressions(terms, _) if terms.is_empty());
+            let aggregates =
+                (outputs.iter()).any(|(_, typed)| typed.aggregate && !typed.sql.has(Trait::Window));
+            !select.from.is_empty() && (has_groups || !aggregates)
+        }
+        _ => true,
     }
 }
 

@@ -265,7 +265,7 @@ impl Translator<'_> {
         from: Option<&Expr>,
         length: Option<&Expr>,
     ) -> Result<Typed, MysqlError> {
-        let text = self.expression(expr)?;
+        let text = self.expression(expr)?.with_bits_as_bytes();
         let from = from.map(|from| self.expression(from)).transpose()?;
         let length = length.map(|length| self.expression(length)).transpose()?;
         let strings = Strings::of([&text]);
@@ -283,7 +283,7 @@ impl Translator<'_> {
         place: Option<&TrimWhereField>,
         what: Option<&Expr>,
     ) -> Result<Typed, MysqlError> {
-        let text = self.expression(expr)?;
+        let text = self.expression(expr)?.with_bits_as_bytes();
         let sides: u8 = match place {
             None | Some(TrimWhereField::Both) => 3,
             Some(TrimWhereField::Leading) => 1,

@@ -3,7 +3,8 @@
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form};
+use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form, Table};
+use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 use tidegate_sql::value::Value;
 
@@ -23,6 +24,17 @@ pub(super) struct Manner {
 }
 
 impl Translator<'_> {
+    /// Call it before values are made fit for the columns of this table.
+    pub(super) fn store_into(&mut self, table: &Table) {
+        self.note_work(table.columns.len());
+        let others = table.columns.iter().filter_map(|column| {
+            let charset = table.encoding_of(column);
+            (charset != Introducer::Utf8).then(|| (column.name.clone(), charset))
+        });
+        self.written_charsets = others.collect();
+        self.keeps_spaces = !table.has_current_forms();
+    }
+
     /// What a column holds that was given no value. `strict` makes it an error that there is no default.
     pub(super) fn default_of(
         &mut self,
@@ -71,6 +83,12 @@ impl Translator<'_> {
     ) -> Result<Sql, MysqlError> {
         let sql = match column.kind.class() {
             Class::Bytes => self.fitted_to_type(column, &typed.as_sent(), manner)?,
+            Class::Text => {
+                let mut charsets = self.written_charsets.iter();
+                let charset = charsets.find(|(name, _)| *name == column.name);
+                let charset = charset.map_or(Introducer::Utf8, |(_, charset)| *charset);
+                self.fitted_to_type(column, &self.decoded_for(charset, typed.clone())?, manner)?
+            }
             _ => self.fitted_to_type(column, typed, manner)?,
         };
         let sql = self.encoded(column, sql, manner.strict);

@@ -14,7 +14,7 @@ use super::Translator;
 use super::moments::{may_lack_fraction, padded};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Origin, Shape, Typed};
-use super::value_type::Collation;
+use super::value_type::{Collation, Family};
 
 /// Calls that count in bytes when an argument is binary, with the places of their strings; none stands for all.
 const OF_STRINGS: [(&str, &[usize]); 5] = [
@@ -30,6 +30,10 @@ const OF_STRINGS: [(&str, &[usize]); 5] = [
         &[],
     ),
 ];
+
+/// Other calls whose arguments are strings.
+const OF_BYTES: &str = "concat replace length octet_length bit_length char_length character_length ord ascii md5 sha \
+    sha1 crc32 to_base64";
 
 /// What several strings make together.
 #[derive(Debug, Clone, Copy)]
@@ -162,6 +166,9 @@ impl Typed {
 
     /// `BINARY x`
     pub fn into_binary(self) -> Self {
+        if self.family() == Family::Bit {
+            return self.with_bits_as_bytes().into_binary();
+        }
         let made = match self.is_string() {
             true => Self::new(self.as_sent().operand(), Class::Bytes),
             false => Self::new(compose("mysql_text({})", &[&self.text()]), Class::Bytes),
@@ -223,6 +230,22 @@ impl Translator<'_> {
             Class::Bytes,
         )
     }
+}
+
+/// The arguments of a call with each BIT as bytes where the call takes a string. `None` if none is a BIT.
+pub(super) fn bits_as_bytes(name: &str, args: &[Typed]) -> Option<Vec<Typed>> {
+    args.iter().find(|arg| arg.family() == Family::Bit)?;
+    let mut rows = OF_STRINGS.into_iter().chain([(OF_BYTES, &[][..])]);
+    let (_, places) = rows.find(|(names, _)| names.split(' ').any(|known| known == name))?;
+    let converted = args.iter().cloned().enumerate().map(|(at, arg)| {
+        let is_string = places.contains(&at) || (places.is_empty() && (name, at) != ("elt", 0));
+        if is_string {
+            arg.with_bits_as_bytes()
+        } else {
+            arg
+        }
+    });
+    Some(converted.collect())
 }
 
 /// For a call of strings: what they make together, and its arguments as it takes them.

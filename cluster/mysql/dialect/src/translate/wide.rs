@@ -127,7 +127,8 @@ impl Translator<'_> {
                 (near, other.operand())
             }
             (Form::Unsigned, _) => {
-                let bound = compose("mysql_wide_bound({})", &[&other.exact_number()]);
+                let digits = self.checked_digits(other.clone()).exact_number();
+                let bound = compose("mysql_wide_bound({})", &[&digits]);
                 (wide.operand(), bound)
             }
             (_, Class::Double) if !is_bound => (wide.number(), other.operand()),

@@ -1,6 +1,7 @@
 //! Character sets and collations. Text is always UTF-8, so a name decides only how it compares.
 
 use super::super::column_type::Class;
+use super::super::introducer::Introducer;
 use super::super::spelling::default_collation;
 use super::super::types::MysqlError;
 use super::{ColumnDefinition, Table};
@@ -67,6 +68,21 @@ impl Table {
             .as_deref()
             .or(implied)
             .unwrap_or(&self.collation)
+    }
+
+    /// The character set in which MySQL would store a column's text. In a table of version 1 it is always UTF-8.
+    pub fn encoding_of(&self, column: &ColumnDefinition) -> Introducer {
+        let implied = column
+            .collation
+            .as_deref()
+            .and_then(|name| name.split('_').next());
+        let names = [column.charset.as_deref(), implied, Some(&self.charset)];
+        let mut known = names.into_iter().flatten();
+        match known.find_map(|name| Introducer::of(name.as_bytes())) {
+            None | Some(Introducer::Utf8 | Introducer::Binary) => Introducer::Utf8,
+            Some(other) if column.kind.class() == Class::Text && self.has_current_forms() => other,
+            Some(_) => Introducer::Utf8,
+        }
     }
 
     /// True when its text counts case and compares by bytes.
