@@ -231,11 +231,7 @@ impl Fit {
         let given = match value {
             Value::Text(text) => text,
             Value::Blob(_) => return self.misfit_value("string", &value, || value.clone()),
-            Value::Real(r) => match print_double(r) {
-                // Where the digits do not fit, an exponent may.
-                long if long.len() > most && format!("{r:e}").len() <= most => format!("{r:e}"),
-                text => text,
-            },
+            Value::Real(real) => print_within(real, most),
             other => text(&other).unwrap_or_default().into_owned(),
         };
         if given.len() <= most {
@@ -276,7 +272,10 @@ impl Fit {
 
     fn bytes(&self, value: &Value, most: u64, fill: bool) -> Result<Value, Misfit> {
         let most = usize::try_from(most).unwrap_or(usize::MAX);
-        let mut given = bytes(value).unwrap_or_default().into_owned();
+        let mut given = match value {
+            Value::Real(real) => print_within(*real, most).into_bytes(),
+            other => bytes(other).unwrap_or_default().into_owned(),
+        };
         if given.len() > most {
             if self.strict {
                 return Err(self.too_long());
@@ -449,6 +448,22 @@ impl Fit {
             column: column.to_owned(),
         })
     }
+}
+
+/// A double in so many characters if it can be: with an exponent, or with fewer digits behind the point.
+fn print_within(real: f64, most: usize) -> String {
+    let whole = print_double(real);
+    if whole.len() <= most {
+        return whole;
+    }
+    let point = whole.find('.').filter(|_| !whole.contains('e'));
+    let rounded = point.and_then(|point| {
+        let places = most.checked_sub(point)?.saturating_sub(1);
+        let rounded: f64 = format!("{real:.places$}").parse().ok()?;
+        (rounded != 0.0).then(|| print_double(rounded))
+    });
+    let mut shorter = [format!("{real:e}")].into_iter().chain(rounded);
+    shorter.find(|text| text.len() <= most).unwrap_or(whole)
 }
 
 /// Under a collation that counts case `a` and `A` can both be members, so the same spelling goes first.

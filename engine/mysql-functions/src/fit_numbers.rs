@@ -83,6 +83,9 @@ impl Fit {
 
     /// 1 to 69 are years after 2000, and 70 to 99 before it. So is a zero that is text, unless it has four digits.
     pub(super) fn year(&self, value: &Value) -> Result<Value, Misfit> {
+        if matches!(value, Value::Real(real) if *real < 0.0) {
+            return self.out_of_range(Value::Integer(0));
+        }
         let number = self.integer(value, -1, 9999)?.as_integer().unwrap_or(0);
         let is_2000 = |text: &str| text.len() != 4 && text.trim_start().starts_with('0');
         Ok(Value::Integer(match number {
@@ -175,6 +178,8 @@ impl Fit {
             {
                 return Err(self.inexact("it was computed beyond 2^53 in floating point"));
             }
+            // Also a DECIMAL that would be rounded to 0.
+            Value::Real(real) if least == 0 && *real < 0.0 => return self.whole(-1, least, most),
             Value::Real(real) => Exact::of_computed(*real, 0),
             other => Exact::read(&text(other).unwrap_or_default()).rounded(0),
         };

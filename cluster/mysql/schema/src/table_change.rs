@@ -5,7 +5,7 @@ use tidegate_sql::names;
 
 use crate::column_type::Class;
 use crate::ddl::Options;
-use crate::definition::{ColumnDefinition, DefaultValue, Form, Table, default_value};
+use crate::definition::{ColumnDefinition, DefaultValue, Form, Table};
 use crate::engine_text::{column_sql, ddl, drop_key};
 use crate::keys::{Check, ForeignKey, Key, KeyKind};
 use crate::types::{Definitions, MysqlError, Step};
@@ -370,7 +370,7 @@ impl Change {
         let at = self.position(&name.value)?;
         let old = self.new.columns[at].clone();
         self.new.columns[at].default = match operation {
-            AlterColumnOperation::SetDefault { value } => default_value(value)?,
+            AlterColumnOperation::SetDefault { value } => old.declared_default(value)?,
             AlterColumnOperation::DropDefault => None,
             _ => return Err(MysqlError::unsupported("this form of ALTER TABLE")),
         };

@@ -245,6 +245,8 @@ mod tests {
             zone: None,
             collation: None,
             concat_bytes_max: None,
+            sends_bytes: false,
+            subtracts_signed: false,
             variant: Variant::Usual,
             numbers: Vec::new(),
             contents: Vec::new(),

@@ -15,7 +15,11 @@ use super::value_type::Family;
 
 impl Translator<'_> {
     /// A value that is stored in a column of this character set.
-    pub(super) fn decoded_for(&self, charset: Introducer, value: Typed) -> Result<Typed, MysqlError> {
+    pub(super) fn decoded_for(
+        &self,
+        charset: Introducer,
+        value: Typed,
+    ) -> Result<Typed, MysqlError> {
         let sends_bytes = || {
             let client = self.variable("character_set_client");
             client.is_some_and(|name| name.eq_ignore_ascii_case("binary"))

@@ -6,7 +6,7 @@
 
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{MysqlError, Parameter, flags};
+use tidegate_mysql_schema::types::{MysqlError, Parameter, flags, wire};
 
 use super::decimals::shortened;
 use super::sql::{Sql, compose};
@@ -90,6 +90,24 @@ impl Translator<'_> {
         matches!(value.family(), Family::Text | Family::Bytes)
             && self.refuses_words
             && self.has_all_functions()
+    }
+
+    /// A column as ALTER TABLE hands it to its new type, where that differs from INSERT … SELECT.
+    pub(super) fn altered(&self, value: Typed, to: &Type) -> Typed {
+        use Family as F;
+        let whole = |sql: Sql| Typed::new(compose("CAST({} AS INTEGER)", &[&sql]), Class::Integer);
+        let is_checked = self.context.modes.strict && self.has_all_functions();
+        match (value.family(), to.family()) {
+            (F::Float | F::Year, F::Text | F::Bytes) => {
+                Typed::new(compose("mysql_text({})", &[&value.text()]), Class::Text)
+            }
+            (F::Text | F::Bytes, F::Bit) if is_checked => {
+                whole(compose("mysql_expect_number({}, 1)", &[&value.sql]))
+            }
+            (F::Text | F::Bytes, F::Bit) => whole(value.operand()),
+            (F::Date | F::Time | F::Moment, F::Bit) => whole(value.number()),
+            _ => value,
+        }
     }
 
     fn compared_number(&mut self, value: &Typed, other: &Typed) -> Sql {
@@ -184,6 +202,7 @@ impl Translator<'_> {
                 Typed::new(day, Class::Date)
             }
             F::Json => Typed::new(value.unquoted(), Class::Text),
+            F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes(),
             // A double cannot hold a datetime with its fraction.
             F::Decimal if value.digits().is_none() && value.may_be_digits() => {
                 Typed::new(value.argument(), Class::Decimal)
@@ -213,6 +232,7 @@ impl Translator<'_> {
         let readable = match value.family() {
             F::Date => compose("({} || ' 00:00:00')", &[&value.operand()]),
             F::Json => value.unquoted(),
+            F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes().sql,
             F::Decimal if value.is_long_constant() => value.with_all_digits(),
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.operand(),
             F::Text | F::Bytes | F::Hex | F::Members | F::Time | F::Moment => value.operand(),
@@ -272,14 +292,25 @@ fn stored_number(value: &Typed, to: &Type) -> Sql {
 fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
     use Family as F;
     let is_json = to.family() == F::Json;
+    // CHAR, VARCHAR and VARBINARY store the number of a column, and TEXT and BLOB what it prints.
+    let takes_number = to.kind.wire != wire::BLOB && !is_json && value.origin.is_some();
+    let has_members = to.family() == F::Members;
     match (value.family(), purpose) {
+        (F::Year, Purpose::Store) if takes_number => value.sql.clone(),
+        (F::Float, Purpose::Store) if takes_number && value.kind.decimals >= 31 => {
+            value.sql.clone()
+        }
+        (F::Bit, Purpose::Store) if takes_number && !has_members => value.text(),
+        (F::Bit, Purpose::Store | Purpose::Cast | Purpose::Merge) if !is_json && !has_members => {
+            to_string(&value.clone().with_bits_as_bytes(), to, purpose)
+        }
         (F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double, _) => match purpose {
             Purpose::Compare(_) => match value.shape {
                 Shape::Truth(on) => Sql::fixed(if on { "'true'" } else { "'false'" }),
                 _ => value.operand(),
             },
             // The number of a member.
-            Purpose::Store if to.family() == F::Members => value.sql.clone(),
+            Purpose::Store if has_members => value.sql.clone(),
             Purpose::Store => value.digits().cloned().unwrap_or_else(|| value.text()),
             Purpose::Cast if is_json => compose("mysql_json({})", &[&value.text()]),
             Purpose::Cast | Purpose::Merge => compose("mysql_text({})", &[&value.text()]),

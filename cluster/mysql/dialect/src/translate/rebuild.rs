@@ -12,6 +12,7 @@ use super::scope::row_id;
 use super::sql::{Joined, Sql, compose};
 use super::stored::Manner;
 use super::typed::Typed;
+use super::value_type::Type;
 use super::{Translator, ddl};
 
 impl Translator<'_> {
@@ -123,7 +124,7 @@ impl Translator<'_> {
             strict,
             forgives_null: !strict,
         };
-
+        let value = self.altered(value, &Type::declared(&new.kind));
         self.fitted(&new, &value, manner)
     }
 

@@ -89,6 +89,14 @@ impl Translator<'_> {
                 let charset = charset.map_or(Introducer::Utf8, |(_, charset)| *charset);
                 self.fitted_to_type(column, &self.decoded_for(charset, typed.clone())?, manner)?
             }
+            // In strict mode a YEAR does not drop the rest of a stored date, whose number is out of range.
+            _ if manner.strict
+                && column.kind.word == "year"
+                && typed.is_day()
+                && typed.origin.is_some() =>
+            {
+                self.fitted_to_type(column, &Typed::new(typed.number(), Class::Integer), manner)?
+            }
             _ => self.fitted_to_type(column, typed, manner)?,
         };
         let sql = self.encoded(column, sql, manner.strict);

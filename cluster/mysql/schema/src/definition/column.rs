@@ -138,7 +138,7 @@ impl ColumnDefinition {
         match option {
             ColumnOption::Null => self.nullable = true,
             ColumnOption::NotNull => self.nullable = false,
-            ColumnOption::Default(value) => self.default = default_value(value)?,
+            ColumnOption::Default(value) => self.default = self.declared_default(value)?,
             ColumnOption::OnUpdate(value)
                 if default_value(value) == Ok(Some(DefaultValue::Now)) =>
             {

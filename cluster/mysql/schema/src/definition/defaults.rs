@@ -1,5 +1,6 @@
 //! Defaults in the form that their columns store: `'2020-1-1'` of a DATETIME is `2020-01-01 00:00:00`.
 
+use sqlparser::ast::Expr;
 use tidegate_mysql_functions::fit::Misfit;
 use tidegate_mysql_functions::{convert, read_date};
 use tidegate_sql::value::Value;
@@ -7,7 +8,7 @@ use tidegate_sql::value::Value;
 use super::super::column_limits::{bounds, fit_for};
 use super::super::column_type::Class;
 use super::super::types::{Modes, MysqlError};
-use super::{ColumnDefinition, DefaultValue, Unconverted};
+use super::{ColumnDefinition, DefaultValue, Unconverted, default_value};
 
 /// Dumps and older applications declare zero dates, whatever the session's `sql_mode` is.
 const MODES: Modes = Modes {
@@ -18,6 +19,24 @@ const MODES: Modes = Modes {
 };
 
 impl ColumnDefinition {
+    /// What stands behind DEFAULT. A number with an exponent is a double, and is converted as one.
+    pub fn declared_default(&self, value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
+        let written = value.to_string();
+        let double = written.parse::<f64>().ok();
+        let Some(double) =
+            double.filter(|double| double.is_finite() && written.contains(['e', 'E']))
+        else {
+            return default_value(value);
+        };
+        let number = match self.kind.class() {
+            Class::Integer if matches!(self.kind.word, "bit" | "year") => double.trunc(),
+            Class::Integer => double.round_ties_even(),
+            Class::Double => return default_value(value),
+            _ => double,
+        };
+        Ok(Some(DefaultValue::Text(convert::print_double(number))))
+    }
+
     /// Checks the default that a statement declares, and writes it as MySQL reports it.
     pub fn settle_default(&mut self) -> Result<(), MysqlError> {
         if let Some(DefaultValue::Bytes(bytes)) = &self.default {
@@ -28,6 +47,13 @@ impl ColumnDefinition {
         };
         if self.inexact_default().is_some() {
             return Ok(());
+        }
+        let members = &self.kind.members;
+        if !members.is_empty()
+            && !members.contains(text)
+            && text.parse::<f64>().is_ok_and(|number| number != 0.0)
+        {
+            return Err(self.invalid_default("it has to name its members"));
         }
         let value = self.converted(text);
         let value = value.map_err(|misfit| self.invalid_default(&misfit.message))?;
