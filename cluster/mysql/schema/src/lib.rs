@@ -18,6 +18,7 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+pub mod call_table;
 pub mod catalogue;
 pub mod column_limits;
 pub mod column_type;

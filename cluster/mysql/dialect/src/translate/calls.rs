@@ -7,7 +7,6 @@ use sqlparser::ast::{
 
 use super::Translator;
 use super::aggregates::is_aggregate;
-use super::call_table::{CALLS, OF_DAYS};
 use super::convert::Purpose;
 use super::decimals::shortened;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -15,6 +14,7 @@ use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_
 use super::typed::{Shape, Typed, not_as_wide};
 use super::value_calls::{counting_case, field};
 use super::value_type::{Collation, Type};
+use tidegate_mysql_schema::call_table::{CALLS, OF_DAYS};
 
 use Class::{Decimal, Double, Integer, Json, Text};
 use tidegate_mysql_schema::column_type::Class;

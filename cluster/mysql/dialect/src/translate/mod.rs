@@ -8,7 +8,6 @@
 mod aggregates;
 mod alter;
 mod budget;
-mod call_table;
 mod calls;
 mod casts;
 mod change;

@@ -3,18 +3,17 @@
 //! In a template `$1` is the first argument as it is, `#1` the same as a number and `&1` as text; `*` stands
 //! for all of them as text. `@1` is the first one as a time of day, and `~1` as a number with all its digits.
 
-/// Name, fewest and most arguments, template, class of the result.
-pub(super) type Row = (&'static str, usize, usize, &'static str, Class);
+use crate::column_type::Class::{self, Date, Double, Integer, Json, Moment, Text, Time};
 
-use Class::{Date, Double, Integer, Json, Moment, Text, Time};
-use tidegate_mysql_schema::column_type::Class;
+/// Name, fewest and most arguments, template, class of the result.
+pub type Row = (&'static str, usize, usize, &'static str, Class);
 
 /// Those whose arguments are dates.
-pub(super) const OF_DAYS: &str = "date_format date year month day dayofmonth quarter dayofweek weekday dayofyear week \
+pub const OF_DAYS: &str = "date_format date year month day dayofmonth quarter dayofweek weekday dayofyear week \
     weekofyear yearweek last_day to_days monthname dayname datediff";
 
 /// All of them.
-pub(super) const CALLS: &[Row] = &[
+pub const CALLS: &[Row] = &[
     ("length", 1, 1, "octet_length(&1)", Integer),
     ("octet_length", 1, 1, "octet_length(&1)", Integer),
     ("bit_length", 1, 1, "(octet_length(&1) * 8)", Integer),
