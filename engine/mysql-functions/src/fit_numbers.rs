@@ -134,7 +134,7 @@ impl Fit {
     /// exact, and halves go to the even integer.
     pub fn apply_to_double(&self, value: Value) -> Result<Value, Misfit> {
         match (&self.room, value) {
-            (limit, Value::Real(real)) if *limit == YEAR => self.year(&Value::Real(real.trunc())),
+            (limit, Value::Real(real)) if *limit == YEAR => self.year(&Value::Real(real.floor())),
             (limit, value) if *limit == OPERAND => Self::operand(value),
             (ColumnLimit::Integer(least, most), Value::Real(real)) => {
                 self.whole(real.round_ties_even() as i128, *least, *most)

@@ -40,8 +40,13 @@ pub(super) fn compared_as(a: &Typed, b: &Typed) -> Result<Type, MysqlError> {
         Family::Null => 6,
     };
     let (low, high) = if rank(a) <= rank(b) { (a, b) } else { (b, a) };
-    if low.is_year() && high.is_day() {
-        return Err(MysqlError::unsupported("comparing a YEAR with a date"));
+    if low.is_year() && (high.is_day() || high.class == Class::Time) {
+        return Err(MysqlError::unsupported(
+            "comparing a YEAR with a date or a TIME",
+        ));
+    }
+    if low.family() == Family::Bit && high.class == Class::Time {
+        return Err(MysqlError::unsupported("comparing a BIT with a TIME"));
     }
     let is_json_truth = low.class == Class::Json && matches!(high.shape, Shape::Truth(_));
     Ok(if is_json_truth { low } else { high }.ty.clone())
@@ -98,7 +103,9 @@ impl Translator<'_> {
         let whole = |sql: Sql| Typed::new(compose("CAST({} AS INTEGER)", &[&sql]), Class::Integer);
         let is_checked = self.context.modes.strict && self.has_all_functions();
         match (value.family(), to.family()) {
-            (F::Float | F::Year, F::Text | F::Bytes) => {
+            (F::Float | F::Year, F::Text | F::Bytes)
+            | (F::Decimal, F::Members)
+            | (F::Float | F::Double, F::Date | F::Time | F::Moment) => {
                 Typed::new(compose("mysql_text({})", &[&value.text()]), Class::Text)
             }
             (F::Text | F::Bytes, F::Bit) if is_checked => {

@@ -81,6 +81,11 @@ impl ColumnDefinition {
             let number = number.ok_or_else(|| self.invalid_default("it is out of range"))?;
             return Ok(DefaultValue::Text(number.to_string()));
         }
+        if !self.kind.members.is_empty()
+            && let Ok(name) = std::str::from_utf8(bytes)
+        {
+            return Ok(DefaultValue::Text(name.into()));
+        }
         match fit_for(self, &MODES, true).apply(convert::from_bytes(bytes.to_vec())) {
             Ok(Value::Blob(bytes)) => Ok(DefaultValue::Bytes(bytes)),
             Ok(value) => Ok(DefaultValue::Text(
