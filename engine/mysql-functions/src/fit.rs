@@ -331,7 +331,8 @@ impl Fit {
     fn member(&self, value: &Value, members: &[String]) -> Result<Value, Misfit> {
         let place = |number: i64| members.get(usize::try_from(number.checked_sub(1)?).ok()?);
         let given = text(value).unwrap_or_default();
-        let by_name = || members.get(place_among(members, given.trim_end())?);
+        let named = |name: &str| members.get(place_among(members, name)?);
+        let by_name = || named(&given).or_else(|| named(given.trim_end()));
         let found = match value {
             Value::Integer(number) => place(*number),
             Value::Real(number) => place(*number as i64),

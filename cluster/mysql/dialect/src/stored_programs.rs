@@ -20,7 +20,14 @@ pub(super) fn plan(
     if is(tokens, 0, "CALL") {
         return Some(Err(unsupported("PROCEDURE", name_at(tokens, 1))));
     }
-    let Header { verb, object, name, at, replaces, is_conditional } = header(tokens)?;
+    let Header {
+        verb,
+        object,
+        name,
+        at,
+        replaces,
+        is_conditional,
+    } = header(tokens)?;
     Some(match (verb, object) {
         ("DROP", "VIEW") => return None,
         (_, "VIEW") => translate::define_view(
@@ -52,7 +59,8 @@ pub fn refusal_of_body(shape: &str) -> Option<MysqlError> {
     if is(&tokens, 0, "BEGIN") && is(&tokens, 1, "NOT") {
         return Some(unsupported("BEGIN", "NOT ATOMIC"));
     }
-    let header = header(&tokens).filter(|header| header.verb != "DROP" && header.object != "VIEW")?;
+    let header =
+        header(&tokens).filter(|header| header.verb != "DROP" && header.object != "VIEW")?;
     Some(unsupported(header.object, header.name))
 }
 
@@ -90,7 +98,14 @@ fn header(tokens: &[TokenWithSpan]) -> Option<Header<'_>> {
             (true, _) => 3,
         },
     );
-    Some(Header { verb, object, name, at, replaces, is_conditional })
+    Some(Header {
+        verb,
+        object,
+        name,
+        at,
+        replaces,
+        is_conditional,
+    })
 }
 
 /// Without its database.

@@ -114,11 +114,16 @@ fn columns_beside_check_constraints_are_named_in_upper_case() {
         ("check_constraints", ["CONSTRAINT_NAME", "n"]),
         ("table_constraints", ["constraint_name", "n"]),
     ] {
-        let steps = steps(&format!("SELECT c.constraint_name, constraint_name n FROM information_schema.{table} c"));
+        let steps = steps(&format!(
+            "SELECT c.constraint_name, constraint_name n FROM information_schema.{table} c"
+        ));
         let Answers::Rows(columns) = &steps[0].answers else {
             panic!("rows")
         };
-        assert_eq!(Vec::from_iter(columns.iter().map(|c| c.name.as_str())), names);
+        assert_eq!(
+            Vec::from_iter(columns.iter().map(|c| c.name.as_str())),
+            names
+        );
     }
 }
 

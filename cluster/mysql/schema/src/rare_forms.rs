@@ -168,7 +168,9 @@ fn unsupported(tokens: &[TokenWithSpan], at: usize) -> Option<String> {
         () if is(tokens, at, "WEIGHT_STRING") && opens(tokens, at + 1) => {
             "the function WEIGHT_STRING()"
         }
-        () if is(tokens, at, "SEPARATOR") && is(tokens, at + 2, "LIMIT") => "LIMIT in GROUP_CONCAT()",
+        () if is(tokens, at, "SEPARATOR") && is(tokens, at + 2, "LIMIT") => {
+            "LIMIT in GROUP_CONCAT()"
+        }
         () if is(tokens, at, "MATCH") && matches!(next(), Some(Token::Word(_))) => {
             "MATCH without parentheses"
         }

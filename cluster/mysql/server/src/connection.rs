@@ -323,7 +323,9 @@ impl Connection {
                     "You have an error in your SQL syntax near '{near}' (several statements)"
                 );
                 let refusal = refusal_of_body(&statement.shape);
-                return Err(refusal.unwrap_or(MysqlError::new(1064, "42000", message)).into());
+                return Err(refusal
+                    .unwrap_or(MysqlError::new(1064, "42000", message))
+                    .into());
             }
             let answer = self
                 .answer(text[start..at].trim_ascii(), &statement, &[])
@@ -347,7 +349,9 @@ impl Connection {
         if !is_over(text, at) {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
             let refusal = refusal_of_body(&statement.shape);
-            return Err(refusal.unwrap_or(MysqlError::new(1064, "42000", message)).into());
+            return Err(refusal
+                .unwrap_or(MysqlError::new(1064, "42000", message))
+                .into());
         }
         let first = bulk::first_piece(&statement);
         let mut columns = self

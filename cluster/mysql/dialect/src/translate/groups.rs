@@ -287,7 +287,9 @@ impl Translator<'_> {
         let level = read.filter(takes_it).or(Some(own).filter(takes_it));
         let level = level.ok_or_else(misplaced)?;
         if read.is_some_and(|read| read != level) {
-            return Err(MysqlError::unsupported("in WHERE, a subquery's aggregate of outer columns only"));
+            return Err(MysqlError::unsupported(
+                "in WHERE, a subquery's aggregate of outer columns only",
+            ));
         }
         if level != own && self.scopes[level].groups.is_some() {
             typed = self.in_aggregate(level, of)?;

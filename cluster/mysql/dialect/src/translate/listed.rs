@@ -47,7 +47,8 @@ impl Translator<'_> {
     /// written, so we do that only beside CHECK_CONSTRAINTS, which had no rows then.
     pub(super) fn is_named_in_upper_case(&self, expr: &Expr) -> bool {
         let is_checks = |source: &Source| {
-            source.table == "check_constraints" && source.fields.iter().all(|field| field.origin.is_none())
+            source.table == "check_constraints"
+                && source.fields.iter().all(|field| field.origin.is_none())
         };
         matches!(expr, Expr::Identifier(_) | Expr::CompoundIdentifier(_))
             && (self.scopes.last()).is_some_and(|scope| scope.sources.iter().any(is_checks))
