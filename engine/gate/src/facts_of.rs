@@ -3,9 +3,8 @@
 use tidegate_sql::markers;
 use turso_parser::ast::*;
 
-use super::null_conflicts::NullConflict;
 use super::schema_facts::{
-    Action, Command, Event, ForeignKey, Generated, TableFacts, TriggerFacts, key,
+    Action, Command, Event, ForeignKey, Generated, NullConflict, TableFacts, TriggerFacts, key,
 };
 use super::types::ColumnType;
 use super::{check, instead_of, without_rowid};
@@ -87,6 +86,34 @@ impl TableFacts {
         self.unique_inputs.extend(inputs.iter().cloned());
         inputs.sort();
         self.keys.push(inputs);
+    }
+}
+
+impl NullConflict {
+    fn of(column: &ColumnDefinition) -> Option<Self> {
+        let constraints = || column.constraints.iter().rev().map(|c| &c.constraint);
+        let resolution = constraints().find_map(|constraint| match constraint {
+            ColumnConstraint::NotNull {
+                nullable: false,
+                conflict_clause,
+            } => *conflict_clause,
+            _ => None,
+        })?;
+        let default = constraints().find_map(|constraint| match constraint {
+            ColumnConstraint::Default(value) => Some(&**value),
+            _ => None,
+        });
+        let replacement = match (resolution, default) {
+            (ResolveType::Abort, _) | (ResolveType::Replace, None) => return None,
+            // A name is a text there, but a column in a statement.
+            (_, Some(Expr::Id(_) | Expr::Name(_))) => None,
+            (ResolveType::Replace, Some(value)) => Some(value.to_string()),
+            _ => None,
+        };
+        Some(Self {
+            column: key(column.col_name.as_str()),
+            replacement,
+        })
     }
 }
 

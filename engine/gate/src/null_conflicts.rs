@@ -10,43 +10,6 @@ use super::schema_facts::{Event, SchemaFacts, key};
 use super::workarounds::parsed::expr_of;
 use crate::error::Result;
 
-/// A NOT NULL column that resolves conflicts in another way than by ABORT.
-#[derive(Debug, Clone)]
-pub(super) struct NullConflict {
-    /// Its folded name.
-    pub column: String,
-    /// What REPLACE stores for NULL, as SQL.
-    replacement: Option<String>,
-}
-
-impl NullConflict {
-    pub fn of(column: &ColumnDefinition) -> Option<Self> {
-        let constraints = || column.constraints.iter().rev().map(|c| &c.constraint);
-        let resolution = constraints().find_map(|constraint| match constraint {
-            ColumnConstraint::NotNull {
-                nullable: false,
-                conflict_clause,
-            } => *conflict_clause,
-            _ => None,
-        })?;
-        let default = constraints().find_map(|constraint| match constraint {
-            ColumnConstraint::Default(value) => Some(&**value),
-            _ => None,
-        });
-        let replacement = match (resolution, default) {
-            (ResolveType::Abort, _) | (ResolveType::Replace, None) => return None,
-            // A name is a text there, but a column in a statement.
-            (_, Some(Expr::Id(_) | Expr::Name(_))) => None,
-            (ResolveType::Replace, Some(value)) => Some(value.to_string()),
-            _ => None,
-        };
-        Some(Self {
-            column: key(column.col_name.as_str()),
-            replacement,
-        })
-    }
-}
-
 /// Makes an UPDATE replace NULL by itself. Says whether that changed it.
 pub(super) fn lower(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
     let Stmt::Update(Update {

@@ -85,13 +85,22 @@ pub struct TableFacts {
     pub(super) computed: Vec<Generated>,
     /// One of its keys is declared ON CONFLICT REPLACE.
     pub(super) replaces: bool,
-    pub(super) null_conflicts: Vec<super::null_conflicts::NullConflict>,
+    pub(super) null_conflicts: Vec<NullConflict>,
     /// The words of each of its PRIMARY KEY and UNIQUE constraints, sorted.
     pub(super) keys: Vec<Vec<String>>,
     /// It was declared WITHOUT ROWID.
     pub(super) is_without_rowid: bool,
     /// The place of the primary key among `keys`.
     pub(super) primary_key_at: usize,
+}
+
+/// A NOT NULL column that resolves conflicts in another way than by ABORT.
+#[derive(Debug, Clone)]
+pub(super) struct NullConflict {
+    /// Its folded name.
+    pub column: String,
+    /// What REPLACE stores for NULL, as SQL.
+    pub replacement: Option<String>,
 }
 
 /// A generated column.
