@@ -49,8 +49,8 @@ class SequelTest < Minitest::Test
   end
 
   def test_generated_column
-    DB.alter_table(:ships) { add_column :twice, Integer, generated_always_as: Sequel[:id] * 2 }
-    assert_equal [2, 4], DB[:ships].select_order_map(:twice)
+    DB.alter_table(:ships) { add_column :twice, Integer, generated_always_as: Sequel[:price] * 2 }
+    assert_equal [3, 4], DB[:ships].select_order_map(:twice)
   end
 
   def test_temporary_copy

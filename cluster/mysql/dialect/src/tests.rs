@@ -109,25 +109,6 @@ fn a_select_names_its_columns_and_says_their_types() {
 }
 
 #[test]
-fn columns_beside_check_constraints_are_named_in_upper_case() {
-    for (table, names) in [
-        ("check_constraints", ["CONSTRAINT_NAME", "n"]),
-        ("table_constraints", ["constraint_name", "n"]),
-    ] {
-        let steps = steps(&format!(
-            "SELECT c.constraint_name, constraint_name n FROM information_schema.{table} c"
-        ));
-        let Answers::Rows(columns) = &steps[0].answers else {
-            panic!("rows")
-        };
-        assert_eq!(
-            Vec::from_iter(columns.iter().map(|c| c.name.as_str())),
-            names
-        );
-    }
-}
-
-#[test]
 fn two_sides_of_other_types_meet_as_in_mysql() {
     let condition = |text: &str| {
         let all = sql(&format!("SELECT 1 FROM posts p JOIN codes c WHERE {text}"));

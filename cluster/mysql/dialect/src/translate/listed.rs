@@ -43,17 +43,6 @@ impl Translator<'_> {
         ))
     }
 
-    /// MySQL 8 names the catalogue's columns in upper case, however a query writes them. Clients of 0.1.0 read them as
-    /// written, so we do that only beside CHECK_CONSTRAINTS, which had no rows then.
-    pub(super) fn is_named_in_upper_case(&self, expr: &Expr) -> bool {
-        let is_checks = |source: &Source| {
-            source.table == "check_constraints"
-                && source.fields.iter().all(|field| field.origin.is_none())
-        };
-        matches!(expr, Expr::Identifier(_) | Expr::CompoundIdentifier(_))
-            && (self.scopes.last()).is_some_and(|scope| scope.sources.iter().any(is_checks))
-    }
-
     fn listed(&mut self, listing: &Listing) -> (String, Vec<Field>) {
         self.listed_as(listing, Parameter::Value(listing.json().into()))
     }

@@ -373,11 +373,8 @@ impl Translator<'_> {
         for item in items {
             match item {
                 SelectItem::UnnamedExpr(expr) => {
-                    let mut title = title_of(expr);
+                    let title = title_of(expr);
                     self.spend(STRUCTURE + title.len())?;
-                    if self.is_named_in_upper_case(expr) {
-                        title.make_ascii_uppercase();
-                    }
                     outputs.push((title, self.expression(expr)?));
                 }
                 SelectItem::ExprWithAlias { expr, alias } => {
