@@ -38,7 +38,7 @@ async fn a_vector_index_survives_import_kill_promotion_dump_and_restore() -> Res
     let too_long = "INSERT INTO points VALUES (5, vector('[1, 2]'))";
     ensure!(sql(&nodes[1], too_long).await.is_err());
     let dump = sql(&nodes[1], ".dump").await?;
-    sql(&nodes[1], "DROP TABLE points").await?;
+    sql(&nodes[1], "DROP TABLE points; DROP TABLE t").await?;
     sql(&nodes[1], &dump).await?;
     assert_eq!(sql(&nodes[1], NEAREST).await?.trim(), "4,2,3");
 
