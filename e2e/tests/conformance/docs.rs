@@ -52,7 +52,7 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
 - **WITHOUT ROWID** tables are [stored with row ids](adr/0228-without-rowid-tables-have-row-ids.md), which `_rowid_`
   shows, and `restore --file` writes them so. A SELECT of that table alone scans it in key order, also through a view.
   Joins, triggers and an UPDATE of several rows may visit the rows in the order of insertion; as in SQLite, only
-  ORDER BY guarantees an order. Automatic indexes may have other numbers.
+  ORDER BY guarantees an order.
 - **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
   the table has such a key and a second one.
 - **NOT NULL ON CONFLICT.** An UPDATE that sets such a column to NULL fails if the table has a BEFORE UPDATE trigger. It

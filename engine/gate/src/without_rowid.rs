@@ -64,6 +64,9 @@ pub(super) fn lower(statement: &mut Stmt) -> Result<bool> {
             "AUTOINCREMENT not allowed on WITHOUT ROWID tables".into(),
         ));
     }
+    if table.row_id.is_some() && table.keys.len() > 1 {
+        put_key_last(columns, constraints);
+    }
     let mark = || Some(Name::exact(MARK.to_owned()));
     let mut key = Vec::new();
     for named in constraints {
@@ -100,6 +103,38 @@ pub(super) fn lower(statement: &mut Stmt) -> Result<bool> {
     }
     options.without_rowid_text = None;
     Ok(true)
+}
+
+/// SQLite makes the index of a lone INTEGER key after all others. That gives it its number, and decides whose conflict
+/// clause applies to a row that violates two keys.
+fn put_key_last(columns: &mut [ColumnDefinition], constraints: &mut Vec<NamedTableConstraint>) {
+    constraints.sort_by_key(|c| matches!(c.constraint, TableConstraint::PrimaryKey { .. }));
+    for column in columns {
+        let name = column.col_name.clone();
+        column.constraints.retain(|named| {
+            let ColumnConstraint::PrimaryKey {
+                conflict_clause, ..
+            } = named.constraint
+            else {
+                return true;
+            };
+            let key = SortedColumn {
+                expr: Box::new(Expr::Id(name.clone())),
+                order: None,
+                nulls: None,
+            };
+            let constraint = TableConstraint::PrimaryKey {
+                columns: vec![key],
+                auto_increment: false,
+                conflict_clause,
+            };
+            constraints.push(NamedTableConstraint {
+                name: None,
+                constraint,
+            });
+            false
+        });
+    }
 }
 
 fn make_key_column(column: &mut ColumnDefinition) {
