@@ -4,8 +4,8 @@
 --   -- expect: refused REASON     the next statement is refused with this word
 -- Every reason of the gate stands here at least once (but `statement`, which is what a
 -- statement kind gets that the parser learns one day, `older_member`, which takes an older replica,
--- and `recursive_trigger`, which takes a Hrana stream). Nothing that is refused may leave a
--- trace: the databases are compared after each form too.
+-- and `recursive_trigger` and `legacy_rename`, which take a Hrana stream). Nothing that is refused
+-- may leave a trace: the databases are compared after each form too.
 
 -- # Rows that would be evicted uncaptured
 

@@ -234,3 +234,33 @@ COMMIT
 SELECT * FROM c ORDER BY v
 DROP TABLE c
 DROP TABLE p
+
+CREATE TABLE moved(id INTEGER PRIMARY KEY, a)
+CREATE VIEW of_moved AS SELECT a FROM moved
+INSERT INTO moved VALUES (1, 'kept')
+PRAGMA legacy_alter_table
+BEGIN
+CREATE TABLE moved_new(id INTEGER PRIMARY KEY, a TEXT NOT NULL)
+INSERT INTO moved_new SELECT * FROM moved
+DROP TABLE moved
+PRAGMA legacy_alter_table=ON;
+PRAGMA legacy_alter_table
+ALTER TABLE moved_new RENAME TO moved
+PRAGMA legacy_alter_table=OFF;
+COMMIT
+PRAGMA legacy_alter_table
+SELECT * FROM of_moved
+SELECT sql FROM sqlite_schema WHERE name LIKE '%moved%' ORDER BY name
+DROP VIEW of_moved
+DROP TABLE moved
+
+CREATE TEMPORARY TABLE "spelled" (id INTEGER PRIMARY KEY, p DECIMAL(10,2) DEFAULT -1, d DEFAULT (date('now')))
+CREATE TEMP TABLE "refers"(a varchar(16) REFERENCES "spelled"(id) ON DELETE CASCADE, CHECK(a<>''))
+ALTER TABLE spelled ADD COLUMN e varchar(3) DEFAULT -2
+CREATE INDEX "by_p" ON "spelled"(abs(p)) WHERE p>-1
+PRAGMA table_info(spelled)
+SELECT sql FROM sqlite_temp_master ORDER BY name
+INSERT INTO spelled (id) VALUES (1)
+INSERT INTO refers VALUES (2)
+DROP TABLE refers
+DROP TABLE spelled

@@ -22,6 +22,7 @@ mod local;
 mod locks;
 mod place;
 mod schema;
+mod switches;
 mod temporary;
 mod tracking;
 mod transactions;
@@ -82,8 +83,8 @@ pub struct Session {
     locks: Locks,
     /// The TEMP tables of a Hrana stream, while it has any.
     temporary: Option<Box<temporary::Tables>>,
-    /// `PRAGMA recursive_triggers` of a Hrana stream.
-    recursive_triggers: bool,
+    /// The PRAGMAs that a Hrana stream has switched on.
+    switches: switches::Switches,
 }
 
 /// The transaction at the primary.
@@ -108,7 +109,7 @@ impl Session {
                 .unwrap_or_default(),
             locks: Locks::default(),
             temporary: None,
-            recursive_triggers: false,
+            switches: switches::Switches::default(),
             local,
             forwarder,
             forwarded: Forwarded::None,
@@ -168,7 +169,7 @@ impl Session {
     /// The transaction is open behind this statement, too, if it succeeds.
     pub fn goes_on_behind(&self, sql: &str) -> bool {
         !transactions::is_own(sql)
-            && !self.recursive_triggers
+            && !self.switches.any()
             && !self.may_name_temporary(sql)
             && !may_end_transaction(self.local.classify(sql).as_ref().ok())
     }
@@ -191,7 +192,7 @@ impl Session {
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
         let key = self.key.take();
-        let marked = self.marked_recursive(sql);
+        let marked = self.marked(sql);
         let sql = marked.as_deref().unwrap_or(sql);
         if matches!(self.forwarded, Forwarded::Lost) {
             return self.after_loss(sql);

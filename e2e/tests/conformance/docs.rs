@@ -88,7 +88,7 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
 - An imported file keeps the statistics of its last ANALYZE. They are never updated, and can make joins much slower.
   `SELECT * FROM sqlite_stat1` shows them, and `DROP TABLE sqlite_stat1` removes them from all nodes.
 - PRAGMAs that change results, such as `case_sensitive_like`, accept only their default. A Hrana stream can switch
-  `recursive_triggers` on; writes whose result that could change are then rejected.
+  `recursive_triggers` and `legacy_alter_table` on; statements whose result that could change are then rejected.
 
 ### Foreign keys
 

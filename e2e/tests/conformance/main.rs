@@ -82,6 +82,7 @@ fn every_other_form_is_refused_for_its_reason_and_leaves_no_trace() {
             "older_member",
             "shadow_table",
             "recursive_trigger",
+            "legacy_rename",
         ]
         .contains(&reason)
         {

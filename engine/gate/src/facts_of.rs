@@ -7,7 +7,7 @@ use super::schema_facts::{
     Action, Command, Event, ForeignKey, Generated, NullConflict, TableFacts, TriggerFacts, key,
 };
 use super::types::ColumnType;
-use super::{check, instead_of, without_rowid};
+use super::{check, instead_of, legacy_renames, without_rowid};
 use crate::names;
 use crate::stored_text::{unquoted, words};
 
@@ -231,6 +231,7 @@ pub(super) fn trigger_facts(statement: &Stmt) -> Option<TriggerFacts> {
         table: tbl_name.name.as_str().to_owned(),
         event: Event::of(event),
         commands: commands.iter().filter_map(command_facts).collect(),
+        reads: legacy_renames::tables_read(statement.clone()),
         uses_session_values: check::uses_session_values(statement),
         is_before: matches!(time, None | Some(TriggerTime::Before)),
         update_of: match event {

@@ -47,6 +47,7 @@ mod generated;
 mod index_facts;
 mod inspected;
 mod instead_of;
+mod legacy_renames;
 mod light;
 mod limits;
 mod maintenance;
@@ -109,10 +110,15 @@ use crate::parsing::{parse, parse_after, parse_command};
 /// statements.
 pub const RECURSIVE_TRIGGERS: &str = "\n;PRAGMA recursive_triggers=on/*tidegate*/";
 
+/// The same for `PRAGMA legacy_alter_table`. Where both are on, this one comes first.
+pub const LEGACY_ALTER_TABLE: &str = "\n;PRAGMA legacy_alter_table=on/*tidegate*/";
+
 /// Judges exactly one statement. A trailing semicolon and comments are allowed.
 pub fn inspect(sql: &str, facts: &SchemaFacts, limits: &Limits) -> Result<Inspected> {
     let recursive = sql.strip_suffix(RECURSIVE_TRIGGERS);
     let sql = recursive.unwrap_or(sql);
+    let legacy = sql.strip_suffix(LEGACY_ALTER_TABLE);
+    let sql = legacy.unwrap_or(sql);
     check_length(sql, limits.sql_bytes_max)?;
     let mut pieces = scan::pieces(sql, limits)?.into_iter();
     let Some(piece) = pieces.next() else {
@@ -124,6 +130,9 @@ pub fn inspect(sql: &str, facts: &SchemaFacts, limits: &Limits) -> Result<Inspec
         ));
     }
     let (inspected, command) = inspect_piece(&piece, facts, limits)?;
+    if let (Some(_), Some(Cmd::Stmt(statement))) = (legacy, &command) {
+        legacy_renames::check(statement, facts)?;
+    }
     if let (Some(_), Some(Cmd::Stmt(statement))) = (recursive, command)
         && let Some(write) = schema_facts::Command::of(&statement)
     {

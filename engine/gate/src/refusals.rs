@@ -65,6 +65,14 @@ pub(crate) const RECURSIVE_TRIGGER: Refusal = Refusal {
     instead: "switch the setting off, or use INSERT ... ON CONFLICT DO UPDATE in place of REPLACE",
 };
 
+pub(crate) const LEGACY_RENAME: Refusal = Refusal {
+    reason: "legacy_rename",
+    what: "with `PRAGMA legacy_alter_table` on: renaming an FTS5 table, or a table that is named in a view, in the \
+              body of a trigger or in a foreign key",
+    why: "with legacy_alter_table on, SQLite would keep the old name in places where the engine writes the new one",
+    instead: "switch the setting off, or create a table with the new name and copy the rows",
+};
+
 pub(crate) const INTERNAL_TABLE: Refusal = Refusal {
     reason: "internal_table",
     what: "names that begin with `_tidegate_`, `turso_cdc` or `__turso_`, wherever a table, \
@@ -455,6 +463,7 @@ static ALL: &[Refusal] = &[
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
     RECURSIVE_TRIGGER,
+    LEGACY_RENAME,
     INTERNAL_TABLE,
     OTHER_SCHEMA,
     TEMP,

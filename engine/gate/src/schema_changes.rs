@@ -262,6 +262,9 @@ impl SchemaFacts {
         keys.for_each(|key| rename(&mut key.parent));
         for trigger in self.triggers.values_mut() {
             rename(&mut trigger.table);
+            if trigger.reads.remove(&key(old)) {
+                trigger.reads.insert(key(new));
+            }
             let commands = trigger.commands.iter_mut();
             commands.for_each(|command| rename(&mut command.table));
         }

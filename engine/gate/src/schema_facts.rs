@@ -163,6 +163,8 @@ pub(super) struct TriggerFacts {
     pub table: String,
     pub event: Event,
     pub commands: Vec<Command>,
+    /// The folded names of the tables that its condition and its body read.
+    pub reads: BTreeSet<String>,
     /// Calls `last_insert_rowid()`, `changes()` or `total_changes()`.
     pub uses_session_values: bool,
     pub is_before: bool,

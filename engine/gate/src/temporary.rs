@@ -4,8 +4,10 @@
 //! anywhere, the names of its TEMP objects are replaced here, so they hide ordinary objects as they do in SQLite.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use turso_parser::ast::*;
+use turso_parser::token::TokenType as T;
 
 use super::schema_facts::key;
 use super::syntax::sql_error;
@@ -61,13 +63,10 @@ impl Temporary {
     pub fn resolve(&self, sql: &str) -> Result<Option<Resolved>> {
         let limits = Limits::default();
         let pieces = scan::pieces(sql, &limits).unwrap_or_default();
-        let parsed = match pieces.as_slice() {
-            [piece] if piece.check(&limits).is_ok() => parse_command(piece.text)
-                .ok()
-                .or_else(|| parse_command(&super::not_null_keys::separated(piece.text)?).ok()),
-            _ => None,
+        let [piece] = pieces.as_slice() else {
+            return Ok(None);
         };
-        let Some(mut command) = parsed else {
+        let Some(mut command) = piece.check(&limits).ok().and_then(|()| parsed(piece.text)) else {
             return Ok(None);
         };
         let mut pass = Pass {
@@ -76,14 +75,43 @@ impl Temporary {
             changed: false,
         };
         let changes_objects = pass.statement(rewrite::statement_of(&mut command))?;
-        match pass.changed {
-            true => Ok(Some(Resolved {
-                sql: rewrite::print(&mut command)?,
-                changes_objects,
-            })),
-            false => Ok(None),
+        if !pass.changed {
+            return Ok(None);
         }
+        let printed = rewrite::print(&mut command)?;
+        let declared = changes_objects.then(|| as_declared(piece.text, &printed));
+        Ok(Some(Resolved {
+            sql: declared.flatten().unwrap_or(printed),
+            changes_objects,
+        }))
     }
+}
+
+fn parsed(sql: &str) -> Option<Cmd> {
+    let separated = || parse_command(&super::not_null_keys::separated(sql)?).ok();
+    parse_command(sql).ok().or_else(separated)
+}
+
+/// A schema statement with the names of `printed` and the definitions of `written`, which the catalog then shows.
+/// `None` where that is another statement than `printed`.
+fn as_declared(written: &str, printed: &str) -> Option<String> {
+    let start = |sql| words(sql).find(|(kind, _)| matches!(kind, T::TK_LP | T::TK_ADD));
+    let head = printed[..start(printed)?.1.start].trim_end();
+    let mut at = written[..start(written)?.1.start].trim_end().len();
+    let mut text = head.to_owned();
+    for (declared, stored) in parents(written).zip(parents(printed)) {
+        text += written.get(at..declared.start)?;
+        text += &printed[stored];
+        at = declared.end;
+    }
+    text += &written[at..];
+    (rewrite::print(&mut parsed(&text)?).ok()? == printed).then_some(text)
+}
+
+/// The places of the names that follow REFERENCES.
+fn parents(sql: &str) -> impl Iterator<Item = Range<usize>> {
+    let pairs = words(sql).zip(words(sql).skip(1));
+    pairs.filter_map(|((kind, _), (_, place))| (kind == T::TK_REFERENCES).then_some(place))
 }
 
 struct Pass<'t> {

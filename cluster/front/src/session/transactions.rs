@@ -1,27 +1,26 @@
 //! The settings of a Hrana stream, and what they make of its statements.
 //!
 //! The engine has no such settings. The node that a client is connected to chooses the text of its BEGIN by whether
-//! its transactions are serial or concurrent, and marks its writes while `recursive_triggers` is on.
+//! its transactions are serial or concurrent, and marks its writes while one of its [`switches`] is on.
 
 use tidegate_engine::locking::{Isolation, is_lock_command, may_be_concurrent};
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::temporary::creates_table;
-use tidegate_engine::statement_gate::{BeginKind, Kind, RECURSIVE_TRIGGERS};
+use tidegate_engine::statement_gate::{BeginKind, Kind};
 use tidegate_node::config::Transactions;
 
-use super::Session;
+use super::{Session, switches};
 use crate::error::WireError;
 
 /// The name of the pragma.
 const PRAGMA: &str = "tidegate_transactions";
-const RECURSIVE: &str = "recursive_triggers";
 
 impl Session {
     /// True when it has TEMP tables, or settings that a new stream would lack.
     pub(crate) fn has_own_state(&self) -> bool {
         let of_node = self.forwarder.as_ref().map(|way| way.transactions);
         self.transactions != of_node.unwrap_or_default()
-            || self.recursive_triggers
+            || self.switches.any()
             || self.temporary.is_some()
     }
 
@@ -38,28 +37,16 @@ impl Session {
         }
     }
 
-    /// The text of a write while `recursive_triggers` is on: the gate refuses it if that would change its result.
-    pub(super) fn marked_recursive(&self, sql: &str) -> Option<String> {
+    /// The text of a write while a switch is on: the gate refuses it if that would change its result.
+    pub(super) fn marked(&self, sql: &str) -> Option<String> {
         let writes = || {
             matches!(
                 self.local.classify(sql),
                 Ok(Kind::Write(_) | Kind::Ddl(_)) | Err(_)
             )
         };
-        let is_marked = self.recursive_triggers && writes() && !creates_table(sql);
-        is_marked.then(|| format!("{sql}{RECURSIVE_TRIGGERS}"))
-    }
-
-    /// The text that runs for `PRAGMA recursive_triggers`.
-    fn set_recursive(&mut self, value: &str) -> &'static str {
-        if value.is_empty() {
-            return recursive_query(self.recursive_triggers);
-        }
-        let is_word = ["on", "yes", "true"]
-            .iter()
-            .any(|word| value.eq_ignore_ascii_case(word));
-        self.recursive_triggers = is_word || value.parse::<i64>().is_ok_and(|number| number != 0);
-        ""
+        let is_marked = self.switches.any() && writes() && !creates_table(sql);
+        is_marked.then(|| self.switches.mark(sql))
     }
 
     /// The text that runs for a statement of Hrana.
@@ -68,8 +55,8 @@ impl Session {
             let message = "named locks and table locks are available to MySQL clients only";
             return Err(WireError::new("TIDEGATE_REFUSED", message));
         }
-        if let Some(value) = value_of(sql, RECURSIVE) {
-            return Ok(self.set_recursive(value));
+        if let Some((index, value)) = switch_value(sql) {
+            return Ok(self.switches.apply(index, value));
         }
         let Some(value) = pragma_value(sql) else {
             return Ok(match self.begins_concurrently(sql) {
@@ -88,10 +75,9 @@ impl Session {
 
     /// A text with the same columns, which the engine can describe.
     pub(super) fn text_to_describe<'s>(&self, sql: &'s str) -> &'s str {
-        match value_of(sql, RECURSIVE) {
-            Some("") => return recursive_query(self.recursive_triggers),
-            Some(_) => return "",
-            None => {}
+        if let Some((index, value)) = switch_value(sql) {
+            let mut unused = self.switches;
+            return unused.apply(index, value);
         }
         pragma_value(sql).map_or(sql, |_| query(self.transactions))
     }
@@ -105,8 +91,12 @@ impl Session {
                 .any(|at| at.eq_ignore_ascii_case(word.as_bytes()))
         };
         let is_serial = self.transactions == Transactions::Serial;
-        let has_state = self.recursive_triggers || self.temporary.is_some();
-        if is_serial && !has_state && ![PRAGMA, RECURSIVE, "temp"].into_iter().any(has) {
+        let has_state = self.switches.any() || self.temporary.is_some();
+        let mut words = switches::ALL
+            .iter()
+            .map(|switch| switch.name)
+            .chain([PRAGMA, "temp"]);
+        if is_serial && !has_state && !words.any(has) {
             return Ok(false);
         }
         let statements = self.local.split(sql)?;
@@ -148,14 +138,13 @@ pub(super) fn is_own(sql: &str) -> bool {
 }
 
 fn is_pragma(sql: &str) -> bool {
-    pragma_value(sql).is_some() || value_of(sql, RECURSIVE).is_some()
+    pragma_value(sql).is_some() || switch_value(sql).is_some()
 }
 
-fn recursive_query(is_on: bool) -> &'static str {
-    match is_on {
-        true => "SELECT 1 AS recursive_triggers",
-        false => "SELECT 0 AS recursive_triggers",
-    }
+/// The index of the switch that the statement reads or sets, and the value as in [`pragma_value`].
+fn switch_value(sql: &str) -> Option<(usize, &str)> {
+    let mut all = switches::ALL.iter().enumerate();
+    all.find_map(|(index, switch)| Some((index, value_of(sql, switch.name)?)))
 }
 
 fn query(transactions: Transactions) -> &'static str {

@@ -103,6 +103,42 @@ async fn recursive_triggers_refuses_the_writes_whose_result_it_would_change() ->
     Ok(())
 }
 
+#[tokio::test]
+async fn legacy_alter_table_refuses_the_renames_whose_result_it_would_change() -> Result<()> {
+    let dir = TempDir::new()?;
+    let nodes = started(dir.path(), &["n1", "n2"]).await?;
+    let setup = [
+        "CREATE TABLE log (a)",
+        "CREATE TABLE viewed (a)",
+        "CREATE VIEW v AS WITH unused AS (SELECT * FROM Viewed) SELECT 1",
+        "CREATE TABLE parent (a PRIMARY KEY)",
+        "CREATE TABLE child (a REFERENCES parent)",
+        "CREATE TABLE consulted (a)",
+        "CREATE TRIGGER t AFTER INSERT ON child WHEN new.a IN (SELECT a FROM consulted) \
+         BEGIN INSERT INTO log VALUES (1); END",
+        "CREATE VIRTUAL TABLE f USING fts5(a)",
+        "PRAGMA recursive_triggers = on",
+        "PRAGMA legacy_alter_table = on",
+        "ALTER TABLE child RENAME TO renamed",
+    ];
+    let renames = ["log", "viewed", "parent", "consulted", "f"]
+        .map(|table| format!("ALTER TABLE {table} RENAME TO other"));
+    let script = setup.into_iter().chain(renames.iter().map(String::as_str));
+    let requests: Vec<_> = script.map(|sql| (sql, &[][..])).collect();
+    let outcomes = nodes[1].client().pipeline(&requests).await;
+    for (at, ((sql, _), outcome)) in requests.iter().zip(outcomes).enumerate() {
+        let is_as_expected = match at < setup.len() {
+            true => outcome.is_acknowledged(),
+            false => {
+                matches!(&outcome, Outcome::Failed(_, why) if why.contains("legacy_alter_table on"))
+            }
+        };
+        ensure!(is_as_expected, "{sql}: {outcome:?}");
+    }
+    run(&nodes[1], &renames[0]).await?;
+    are_equal(&nodes[0]).await
+}
+
 async fn compare(node: &Node, script: &[&str]) -> Result<()> {
     let sqlite = Connection::open_in_memory()?;
     sqlite.execute_batch("PRAGMA foreign_keys = ON")?;
