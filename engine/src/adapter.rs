@@ -204,6 +204,19 @@ impl Connection {
         self.query(sql, params, |_| Ok(()))
     }
 
+    /// Writes a name into a row of the schema table. The schema in memory stays as it is.
+    pub(crate) fn rename_schema_row(&mut self, row: i64, name: &str) -> Result<()> {
+        // The engine compiles such a write only as a part of another statement.
+        self.inner.start_nested();
+        let statement = self.take_statement("UPDATE sqlite_schema SET name = ? WHERE rowid = ?");
+        self.inner.end_nested();
+        let mut statement = statement?;
+        let params = [Value::from(name), Value::from(row)];
+        let params = params.iter().map(Value::as_ref);
+        let outcome = self.drive(&mut statement, params, |_| Ok(ControlFlow::Continue(())));
+        outcome.map(drop)
+    }
+
     /// Runs a statement and hands each row to `each`. Returns the number of rows changed.
     /// An error from `each` ends the statement.
     pub fn query(

@@ -6,6 +6,7 @@ use crate::adapter::{Connection, Reads};
 use crate::error::Result;
 use crate::names;
 
+mod automatic_indexes;
 pub mod declared;
 pub(crate) mod key_indexes;
 pub(crate) mod listings;

@@ -8,7 +8,7 @@
 //! Databases that version 0.1.0 imported were used as they were, and some statements have damaged
 //! them: [`plan`] tells what is left of a dropped object from one that lives. All changes are one
 //! transaction in the write-ahead log, so a crash leaves the schema as it was or repaired, and repairing
-//! a repaired one changes nothing.
+//! a repaired one changes nothing. The same repair renames [`automatic_indexes`] after their tables.
 //!
 //! Nodes of that version still have the old spelling, and the names are a part of what two nodes
 //! compare. So the spelling of each repaired object is **kept** in `_tidegate_meta`, and the comparison
@@ -17,6 +17,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::automatic_indexes;
 use crate::adapter::{Connection, Database, Reads, table_exists};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
@@ -39,7 +40,7 @@ pub(crate) fn open(path: &Path) -> Result<Database> {
         Ok(Some(database)) => return Ok(database),
         Ok(None) => true,
         // What an earlier version damaged, the engine cannot make sense of.
-        Err(Error::Corrupt(_) | Error::Sql { .. } | Error::Panicked(_)) if is_spelled(path) => {
+        Err(Error::Corrupt(_) | Error::Sql { .. } | Error::Panicked(_)) if needs_repair(path) => {
             false
         }
         Err(error) => return Err(error),
@@ -52,12 +53,12 @@ pub(crate) fn open(path: &Path) -> Result<Database> {
     }
 }
 
-/// Opens the database as it is, and lets it go again if names are to be folded.
+/// Opens the database as it is, and lets it go again if names are to be changed.
 fn look(path: &Path) -> Result<Option<Database>> {
     let database = Database::open(path)?;
     let mut connection = database.connect()?;
     let old = spelled(&mut connection)?;
-    if old.is_empty() {
+    if old.is_empty() && automatic_indexes::misnamed(&mut connection)?.is_empty() {
         return Ok(Some(database));
     }
     match keep(&mut connection, &old) {
@@ -163,10 +164,10 @@ fn keep(connection: &mut Connection, spelled: &[(String, String)]) -> Result<()>
     })
 }
 
-fn is_spelled(path: &Path) -> bool {
+fn needs_repair(path: &Path) -> bool {
     let rows = Pages::open(path).and_then(|pages| tree::rows(&pages, SCHEMA_ROOT));
     let stored = rows.and_then(|rows| stored(&rows));
-    stored.is_ok_and(|stored| stored.iter().any(Stored::is_spelled))
+    stored.is_ok_and(|stored| stored.iter().any(Stored::needs_repair))
 }
 
 fn stored(rows: &[tree::Row]) -> Result<Vec<Stored>> {

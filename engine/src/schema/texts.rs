@@ -15,6 +15,7 @@ use std::collections::HashMap;
 use turso_parser::ast::{AlterTable, AlterTableBody, Stmt};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::automatic_indexes;
 use super::declared::{self, Names};
 use crate::adapter::{Connection, Reads};
 use crate::ddl::{fold, parse_one};
@@ -170,7 +171,10 @@ impl<'s> Change<'s> {
     fn note_altered(&self, connection: &mut Connection, statement: &AlterTable) -> Result<()> {
         let table = fold(statement.name.name.as_str());
         let new_table = match &statement.body {
-            AlterTableBody::RenameTo(new) => fold(new.as_str()),
+            AlterTableBody::RenameTo(new) => {
+                automatic_indexes::correct(connection)?;
+                fold(new.as_str())
+            }
             _ => table.clone(),
         };
         let after = reached(connection, statement)?;

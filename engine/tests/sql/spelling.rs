@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 use tidegate_engine::checks::catalogue::{ObjectKind, catalogue};
-use tidegate_engine::testing::Primary;
+use tidegate_engine::testing::{Pair, Primary};
 use tidegate_engine::{ReadView, Store, Value};
 
 /// A copy of a data directory that a kill left.
@@ -104,6 +104,51 @@ fn what_a_rebuild_under_an_earlier_version_damaged_is_repaired_and_every_row_is_
         ("view", "postview", "postview"),
     ];
     assert_eq!(objects(dir.path()), named(&expected));
+}
+
+const NEIGHBOURS: [&str; 4] = [
+    "CREATE TABLE a (x UNIQUE)",
+    "CREATE TABLE a_x (x UNIQUE)",
+    "INSERT INTO a_x VALUES (1)",
+    "CREATE TABLE b_x (x UNIQUE)",
+];
+
+#[test]
+fn a_renamed_table_leaves_the_indexes_of_tables_whose_names_begin_with_its_own() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut pair = Pair::new(dir.path()).unwrap();
+    for sql in NEIGHBOURS.into_iter().chain(["ALTER TABLE a RENAME TO b"]) {
+        pair.run(sql).unwrap();
+    }
+    pair.ship().unwrap();
+    assert_eq!(pair.differences().unwrap(), Vec::<String>::new());
+    drop(pair);
+    let copies: Vec<_> = std::fs::read_dir(dir.path()).unwrap().collect();
+    assert_eq!(copies.len(), 2);
+    for copy in copies {
+        let index = named(&[("index", "sqlite_autoindex_a_x_1", "a_x")]);
+        assert_eq!(objects(&copy.unwrap().path())[..1], index);
+    }
+}
+
+/// With the table `b_x` the engine cannot open the file; without it only SQLite cannot.
+#[test]
+fn indexes_that_a_rename_under_an_earlier_version_misnamed_are_repaired() {
+    for statements in [&NEIGHBOURS[..3], &NEIGHBOURS[..]] {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let mut engine = store.internal().unwrap();
+        for sql in statements.iter().chain(&["ALTER TABLE a RENAME TO b"]) {
+            engine.execute(sql, &[]).unwrap();
+        }
+        drop((engine, store));
+        let store = Store::open(dir.path()).unwrap();
+        let duplicate = store.internal().unwrap().execute(NEIGHBOURS[2], &[]);
+        assert!(duplicate.unwrap_err().to_string().contains("UNIQUE"));
+        drop(store);
+        let index = named(&[("index", "sqlite_autoindex_a_x_1", "a_x")]);
+        assert_eq!(objects(dir.path())[..1], index);
+    }
 }
 
 /// Two nodes compare names too, and a node of the earlier version has the old ones.

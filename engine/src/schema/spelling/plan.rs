@@ -14,9 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::ddl::{DdlEffect, fold};
 use crate::error::{Error, Result};
 use crate::names;
+use crate::schema::automatic_indexes;
 use crate::sqlite_file::{Pages, SchemaRow, tree};
-
-const AUTOMATIC: &str = "sqlite_autoindex_";
 
 /// A row of the schema table.
 pub(super) struct Stored {
@@ -59,6 +58,13 @@ impl Stored {
     /// True for a row as only a foreign file has it.
     pub fn is_spelled(&self) -> bool {
         is_spelled(&self.row.name) || is_spelled(&self.row.table)
+    }
+
+    /// True for a row that [`plan`] changes.
+    pub fn needs_repair(&self) -> bool {
+        self.is_spelled()
+            || self.row.sql.is_none()
+                && automatic_indexes::is_misnamed(&self.row.name, &self.row.table)
     }
 
     /// Triggers have names of their own; tables, indexes and views share theirs.
@@ -108,7 +114,7 @@ pub(super) fn plan(stored: &[Stored], used: &BTreeSet<u32>) -> Result<Vec<Option
         let table = table.map_or_else(|| fold(&s.row.table), |name| (*name).to_owned());
         let name = match (s.row.kind.as_str(), &s.row.sql) {
             ("table", _) => s.known_as.clone(),
-            ("index", None) => automatic(&s.row.name, &table),
+            ("index", None) => automatic_indexes::name_in(&table, &s.row.name),
             _ => fold(&s.row.name),
         };
         Some(Wanted { name, table })
@@ -116,16 +122,6 @@ pub(super) fn plan(stored: &[Stored], used: &BTreeSet<u32>) -> Result<Vec<Option
     let wanted: Vec<Option<Wanted>> = stored.iter().map(wanted).collect();
     check(stored, &wanted)?;
     Ok(wanted)
-}
-
-/// `sqlite_autoindex_<table>_<number>` follows its table.
-fn automatic(name: &str, table: &str) -> String {
-    match name.rsplit_once('_') {
-        Some((begin, number)) if begin.starts_with(AUTOMATIC) => {
-            format!("{AUTOMATIC}{table}_{number}")
-        }
-        _ => fold(name),
-    }
 }
 
 /// Every object has a name of its own, and every index and trigger a table.

@@ -1,0 +1,46 @@
+//! The names of the indexes of PRIMARY KEY and UNIQUE constraints: `sqlite_autoindex_<table>_<number>`.
+//!
+//! When the engine renames the table `a` to `b`, it renames in the schema table every index whose name begins with
+//! `sqlite_autoindex_a_`, also that of a table `a_x`. SQLite calls such a file malformed, and if there is a table
+//! `b_x`, the engine cannot open it either. The schema in memory stays right, and nodes do not compare these names. So
+//! each copy corrects its own: in the transaction of the rename, and [at its opening](super::spelling) what an earlier
+//! version left.
+
+use crate::adapter::Connection;
+use crate::ddl::fold;
+use crate::error::Result;
+
+const PREFIX: &str = "sqlite_autoindex_";
+
+/// The name that an index without a statement should have in a table of this folded name.
+pub(super) fn name_in(table: &str, name: &str) -> String {
+    match name.rsplit_once('_') {
+        Some((begin, number)) if begin.starts_with(PREFIX) => format!("{PREFIX}{table}_{number}"),
+        _ => fold(name),
+    }
+}
+
+/// True for an automatic index that is named after another table than its own.
+pub(super) fn is_misnamed(name: &str, table: &str) -> bool {
+    name_in(&fold(table), name) != fold(name)
+}
+
+/// The rows of the schema table with such an index: their row ids, and the right names.
+pub(super) fn misnamed(connection: &mut Connection) -> Result<Vec<(i64, String)>> {
+    let mut found = Vec::new();
+    let sql = "SELECT rowid, name, tbl_name FROM sqlite_schema WHERE sql IS NULL";
+    connection.query(sql, &[], |row| {
+        let (name, table) = (row.text(1)?, row.text(2)?);
+        if is_misnamed(name, table) {
+            found.push((row.integer(0)?, name_in(&fold(table), name)));
+        }
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+/// Corrects the names after a table was renamed. Runs in the transaction of that statement.
+pub(super) fn correct(connection: &mut Connection) -> Result<()> {
+    let mut wrong = misnamed(connection)?.into_iter();
+    wrong.try_for_each(|(row, name)| connection.rename_schema_row(row, &name))
+}
