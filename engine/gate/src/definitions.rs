@@ -3,43 +3,15 @@
 //! That depends on its text alone. So when the schema is read again after a change, the definitions of the last
 //! reading stand in for all texts that are the same, and only the changed objects are parsed.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use turso_parser::ast::*;
 
 use super::facts_of::{inputs, table_facts};
 use super::index_facts::{Indexed, key_parts, leading};
-use super::new_forms::Form;
-use super::schema_facts::{IndexFacts, SchemaFacts, TableFacts, key};
+use super::schema_facts::{Definition, Form, IndexFacts, Object, SchemaFacts, key};
 use super::search::SearchTable;
 use super::vectors;
-
-/// By the stored text of the object.
-pub(super) type Definitions = HashMap<String, Arc<Definition>>;
-
-/// A table or an index.
-#[derive(Debug)]
-pub(super) struct Definition {
-    /// Folded.
-    name: String,
-    form: Form,
-    object: Object,
-}
-
-#[derive(Debug)]
-enum Object {
-    Table {
-        facts: Arc<TableFacts>,
-        indexed: Arc<Indexed>,
-        search: Option<Box<SearchTable>>,
-    },
-    Index {
-        facts: Arc<IndexFacts>,
-        /// Its leading plain columns, if it holds all rows.
-        order: Option<Vec<String>>,
-    },
-}
 
 impl Definition {
     /// `None` for any other statement.

@@ -8,20 +8,12 @@ use turso_parser::ast::{AlterTableBody, ColumnDefinition, CreateTableBody, Stmt}
 
 use super::facts_of::{table_facts, trigger_facts};
 use super::generated::generated_column;
-use super::schema_facts::{Action, SchemaFacts};
+use super::schema_facts::{Action, Form, SchemaFacts};
 use super::{instead_of, reach, refusals};
 use crate::error::Error;
 use crate::names;
 
 const REPLACE_IN_TRIGGERS: &str = "updates under REPLACE in triggers";
-
-/// What a schema statement uses that version 0.1.0 lacks.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Form {
-    feature: Option<&'static str>,
-    /// It is a kind of table or trigger.
-    is_of_tables: bool,
-}
 
 impl Form {
     /// Of the statement as it is stored.

@@ -5,12 +5,10 @@ use std::sync::Arc;
 
 use turso_parser::ast::*;
 
-use super::definitions::{Definition, Definitions};
 use super::facts_of::{add_column, trigger_facts};
-use super::new_forms::Form;
 use super::parsing::parse;
 use super::place::Place;
-use super::schema_facts::{Objection, SchemaFacts, key};
+use super::schema_facts::{Definition, Definitions, Form, Objection, SchemaFacts, key};
 use super::schema_source::SchemaSource;
 use super::view_facts::{VIEW_DEPTH_MAX, ViewDefinition, ViewFacts, ViewSigns, ViewSize};
 use super::weights::weight_of;

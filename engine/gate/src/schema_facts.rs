@@ -6,7 +6,7 @@
 //! parsed DDL, which is how a new object is judged together with what is there and how a
 //! script is judged without an engine.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
 
 use turso_parser::ast::*;
@@ -41,9 +41,44 @@ pub struct SchemaFacts {
     /// By the folded name of the table. An altered one is missing until the schema is read again.
     pub(super) indexed: BTreeMap<String, Arc<super::index_facts::Indexed>>,
     /// The stored tables and indexes that raised no objection.
-    pub(super) definitions: Arc<super::definitions::Definitions>,
+    pub(super) definitions: Arc<Definitions>,
     /// Some index may be a vector index.
     pub(super) has_vector_indexes: bool,
+}
+
+/// By the stored text of the object.
+pub(super) type Definitions = HashMap<String, Arc<Definition>>;
+
+/// What a table or an index adds to the facts.
+#[derive(Debug)]
+pub(super) struct Definition {
+    /// Folded.
+    pub name: String,
+    pub form: Form,
+    pub object: Object,
+}
+
+/// The part of a [`Definition`] that depends on its kind.
+#[derive(Debug)]
+pub(super) enum Object {
+    Table {
+        facts: Arc<TableFacts>,
+        indexed: Arc<super::index_facts::Indexed>,
+        search: Option<Box<crate::search::SearchTable>>,
+    },
+    Index {
+        facts: Arc<IndexFacts>,
+        /// Its leading plain columns, if it holds all rows.
+        order: Option<Vec<String>>,
+    },
+}
+
+/// What a schema statement uses that version 0.1.0 lacks.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Form {
+    pub feature: Option<&'static str>,
+    /// It is a kind of table or trigger.
+    pub is_of_tables: bool,
 }
 
 /// Something in an existing file that would not replicate.
