@@ -40,6 +40,8 @@ pub struct Definitions {
     temporary: Vec<String>,
     /// Triggers, by table: a rebuild makes them again.
     triggers: Vec<(String, String)>,
+    /// Tables that other clients have renamed, each with the name of its row.
+    renamed: Vec<(String, String)>,
     /// Indexes that other clients made.
     indexes: Arc<Vec<Index>>,
     /// The names of all indexes, in lower case.
@@ -232,9 +234,9 @@ impl Definitions {
         // Another client has renamed their tables, or dropped them.
         for (name, stored) in undefined {
             if let Some(known) = tables.get_mut(&name)
-                && let [table] =
-                    Vec::from_iter(orphans.iter().filter(|old| stored.was(known, old)))[..]
+                && let Some(table) = stored.former(known, &orphans)
             {
+                found.renamed.push((name.clone(), table.name.clone()));
                 *known = stored.follow(known, table.clone());
             }
         }
@@ -362,6 +364,11 @@ impl Definitions {
     /// A rule of a table that would be lost if it were made again from its definition.
     pub fn unsaid(&self, table: &str) -> Option<&'static str> {
         self.unsaid.get(&table.to_lowercase()).copied()
+    }
+
+    /// The tables that other clients have renamed, each with the name that its definition is still kept under.
+    pub fn renamed(&self) -> impl Iterator<Item = (&Table, &str)> {
+        (self.renamed.iter()).filter_map(|(now, former)| Some((self.stored(now)?, former.as_str())))
     }
 
     /// The indexes of a table that other clients made.

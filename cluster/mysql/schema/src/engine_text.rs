@@ -39,6 +39,7 @@ pub fn default_sql(column: &ColumnDefinition) -> Option<String> {
         Some(DefaultValue::Bytes(_)) => String::new(),
         None if column.nullable || column.generated.is_some() => return None,
         None => match column.stored_zero() {
+            _ if column.kind.word == "enum" => column.kind.members.first()?.clone(),
             Value::Text(zero) if column.kind.class() == Class::Moment => zero,
             _ => column.implicit_default().to_owned(),
         },

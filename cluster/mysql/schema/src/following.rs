@@ -9,7 +9,8 @@ use tidegate_sql::columns::DeclaredIndex;
 use tidegate_sql::names;
 
 use super::column_type::ColumnType;
-use super::definition::{ColumnDefinition, Table};
+use super::definition::{ColumnDefinition, Form, Table};
+use super::engine_text::default_sql;
 use super::grammar::GRAMMAR;
 use super::keys::{Key, KeyKind};
 
@@ -77,12 +78,39 @@ impl Stored {
         defined
     }
 
-    /// True when `defined` is the definition of this table under its former name.
-    pub fn was(&self, described: &Table, defined: &Table) -> bool {
-        described.columns.len() == defined.columns.len()
-            && self.columns(described).all(|(now, declared)| {
+    /// Among definitions without a table, the one that this table had under its former name.
+    pub fn former<'d>(&self, described: &Table, orphans: &'d [Table]) -> Option<&'d Table> {
+        let known = orphans
+            .iter()
+            .filter_map(|old| Some((self.distance(described, old)?, old)));
+        let mut known = Vec::from_iter(known);
+        known.sort_by_key(|(distance, _)| *distance);
+        match known[..] {
+            [(first, _), (second, _), ..] if first == second => None,
+            [(_, nearest), ..] => Some(nearest),
+            [] => None,
+        }
+    }
+
+    /// How many columns have changed, if `defined` can be a definition of this table.
+    fn distance(&self, described: &Table, defined: &Table) -> Option<usize> {
+        let same_in = |defined: &Table| {
+            let same = self.columns(described).filter(|(now, declared)| {
                 (defined.find(&now.name)).is_some_and(|column| is_same(column, now, declared))
-            })
+            });
+            same.count()
+        };
+        let all = described.columns.len().max(defined.columns.len());
+        let same = same_in(defined);
+        // Only a table that a MySQL client made may have changed in more than its name.
+        let is_marked = (described.columns.iter()).any(|column| column.form != Form::Plain)
+            || (self.indexes.iter()).any(|(name, _)| is_named_after(name, &defined.name));
+        if same == all || same == 0 || !is_marked {
+            return (same == all).then_some(0);
+        }
+        let mut renamed = defined.clone();
+        self.follow_renames(described, &mut renamed);
+        (same_in(&renamed) * 2 > all).then_some(all - same)
     }
 
     fn columns<'t>(
@@ -92,7 +120,7 @@ impl Stored {
         (described.columns.iter()).zip(self.types.iter().map(String::as_str))
     }
 
-    /// A column that is gone was renamed if exactly one new column is the same but for its name.
+    /// Columns that are gone were renamed, in their order, if as many new ones are the same but for their names.
     fn follow_renames(&self, described: &Table, defined: &mut Table) {
         let is_gone = |column: &&ColumnDefinition| described.find(&column.name).is_none();
         let gone = Vec::from_iter(defined.columns.iter().filter(is_gone).cloned());
@@ -103,17 +131,19 @@ impl Stored {
         let new = Vec::from_iter(self.columns(described).filter(is_new));
         for column in &gone {
             defined.retain_checks(|check| !check.uses(&column.name));
-            let mut like = new
+            let like = new
                 .iter()
                 .filter(|(now, declared)| is_same(column, now, declared));
-            if let (Some((now, declared)), None) = (like.next(), like.next())
-                && gone
-                    .iter()
-                    .filter(|old| is_same(old, now, declared))
-                    .count()
-                    == 1
+            let like = Vec::from_iter(like);
+            let Some((first, declared)) = like.first() else {
+                continue;
+            };
+            let rivals = Vec::from_iter(gone.iter().filter(|old| is_same(old, first, declared)));
+            if rivals.len() == like.len()
+                && let Some(at) = rivals.iter().position(|old| old.name == column.name)
+                && defined.find(&like[at].0.name).is_none()
             {
-                defined.rename_column(&column.name, &now.name);
+                defined.rename_column(&column.name, &like[at].0.name);
             }
         }
     }
@@ -231,7 +261,9 @@ fn is_same(column: &ColumnDefinition, now: &ColumnDefinition, declared: &str) ->
     describes(column, now, declared)
         && is_ours(column, now, declared)
         && column.nullable == now.nullable
-        && (column.default == now.default || (column.default.is_none() && !column.nullable))
+        && (column.default == now.default || (column.default.is_none() && !column.nullable)
+            // The description has no blob.
+            || (now.default.is_none() && default_sql(column).is_none_or(|sql| sql.starts_with("x'"))))
 }
 
 fn has_same_parts(a: &Key, b: &Key) -> bool {

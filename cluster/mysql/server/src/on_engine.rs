@@ -534,6 +534,31 @@ async fn a_definition_follows_the_changes_of_other_clients_column_by_column() {
     rename.await.unwrap();
     server.read_definitions().await;
     assert_eq!(outline(&server, "q"), ["e enum('a','b')", "k e"]);
+
+    // Several changes in a row, and a new table under the former name.
+    let more =
+        "ALTER TABLE q ADD b varbinary(3) DEFAULT 'x' FIRST, ADD n int, ADD g int AS (n + 1)";
+    server.ok(more).await;
+    for sql in [
+        "ALTER TABLE q RENAME TO p",
+        "ALTER TABLE p RENAME b TO c",
+        "ALTER TABLE p ADD x REAL",
+        "INSERT INTO p (g) VALUES (NULL)",
+    ] {
+        let done = server.session.execute(sql, Params::default(), false);
+        done.await.expect(sql);
+    }
+    server.read_definitions().await;
+    server.ok("CREATE TABLE q (id int)").await;
+    for sql in ["ALTER TABLE p RENAME n TO m", "ALTER TABLE p RENAME g TO h"] {
+        let done = server.session.execute(sql, Params::default(), false);
+        done.await.expect(sql);
+    }
+    server.read_definitions().await;
+    server.ok("UPDATE p SET m = 1").await;
+    let columns = "c varbinary(3),e enum('a','b'),m int,h int,x double";
+    assert_eq!(outline(&server, "p"), [columns, "k e"]);
+    assert_eq!(server.rows("SELECT CONCAT(e, h) FROM p").await, "a2");
 }
 
 /// A table's columns and its keys.

@@ -129,6 +129,17 @@ SELECT n, live, date = DATE(at), date > '2001-01-01' FROM log ORDER BY live
 => '1' | NULL | '1' | '1'
 => '1' | '1' | '1' | '0'
 
+-- A unique key that moves with its input.
+CREATE TABLE place (id INT PRIMARY KEY, n INT, twice INT AS (n * 2) STORED UNIQUE)
+=> ok
+INSERT INTO place (id, n) VALUES (1, 1), (2, 2)
+=> 2 affected
+UPDATE place SET n = n + 1 ORDER BY n DESC
+=> 2 affected
+SELECT twice FROM place ORDER BY id
+=> '4'
+=> '6'
+
 -- A random input is drawn once.
 CREATE TABLE drawn (u CHAR(36), same CHAR(36) AS (u) STORED)
 => ok
@@ -155,7 +166,7 @@ CREATE TABLE bad (a INT, b INT AS ((SELECT 1)) STORED)
 =! error 3102
 CREATE TABLE bad (a INT, b INT AS (SUM(a)) STORED)
 => error 1901
-=! error 3102
+=! error 1111
 CREATE TABLE bad (a INT AUTO_INCREMENT PRIMARY KEY, b INT AS (a) STORED)
 => error 1901
 =! error 3109

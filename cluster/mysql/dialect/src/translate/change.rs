@@ -141,7 +141,12 @@ impl Translator<'_> {
             set.value
                 .as_ref()
                 .is_some_and(|value| value.has(Trait::Column))
-                && parts().any(|(name, _)| names::same(name, &set.column.name))
+                && parts().any(|(name, _)| {
+                    names::same(name, &set.column.name)
+                        || [name, &set.column.name]
+                            .iter()
+                            .all(|it| table.is_in_generation(it))
+                })
         });
         // These would see the INSERT, or change a row before its turn.
         let has_effects = self

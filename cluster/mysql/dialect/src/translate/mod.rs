@@ -209,7 +209,7 @@ pub fn define(
     let mut translator = Translator::new(context, Vec::new());
     (translator.shape, translator.variant) = (shape, variant);
     translator.is_write = matches!(ddl, Ddl::CreateTable(_));
-    match ddl {
+    let plan = match ddl {
         Ddl::CreateTable(create) => {
             let plan = translator.plan_create_table(create)?;
             Ok(translator.with_key_checks(plan))
@@ -223,7 +223,8 @@ pub fn define(
         } => translator.drop_tables(names, *if_exists, *only_temporary),
         Ddl::DropViews { names, if_exists } => translator.drop_views(names, *if_exists),
         Ddl::RenameTables(renames) => translator.plan_renames(renames),
-    }
+    };
+    Ok(translator.with_renamed_rows(plan?))
 }
 
 impl<'a> Translator<'a> {

@@ -5,7 +5,7 @@ use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::definitions::TABLE;
 use tidegate_mysql_schema::engine_text::{drop_index, index_steps};
 use tidegate_mysql_schema::mark::is_temporary;
-use tidegate_mysql_schema::types::{MysqlError, Plan, Step, unknown_table};
+use tidegate_mysql_schema::types::{MysqlError, Place, Plan, Step, unknown_table};
 use tidegate_sql::names;
 
 use super::create::{check_name, definition_step, definitions_step};
@@ -45,6 +45,19 @@ impl Translator<'_> {
         Ok(self.around_renames(&moved, vec![step]))
     }
 
+    /// First moves the definitions of the tables that other clients have renamed: their former names may be given again.
+    pub(super) fn with_renamed_rows(&self, mut plan: Plan) -> Plan {
+        if let Plan::Run(steps) = &mut plan
+            && let Some(at) = steps.iter().position(|step| step.place == Place::Inside)
+        {
+            let renamed = self.context.definitions.renamed();
+            let moves =
+                renamed.flat_map(|(table, former)| [forget(former), definition_step(table)]);
+            steps.splice(at..at, moves);
+        }
+        plan
+    }
+
     fn rename_step(&self, moved: &mut [Moved], at: usize, to: String) -> Result<Step, MysqlError> {
         let from = &moved[at].1;
         if is_temporary(from) {
@@ -67,8 +80,7 @@ impl Translator<'_> {
         let definitions = self.context.definitions;
         let (mut before, mut after) = (vec![definitions_step()], Vec::new());
         for (table, name) in moved {
-            let old = names::literal(&table.name);
-            before.push(ddl(format!("DELETE FROM {TABLE} WHERE name = {old}")));
+            before.push(forget(&table.name));
             let mut own = table.clone();
             own.name.clone_from(name);
             after.push(definition_step(&own));
@@ -96,4 +108,12 @@ fn has_left(moved: &[Moved], name: &str) -> bool {
     moved
         .iter()
         .any(|(table, _)| names::same(&table.name, name))
+}
+
+/// The step that deletes the definition that is kept under this name.
+fn forget(name: &str) -> Step {
+    ddl(format!(
+        "DELETE FROM {TABLE} WHERE name = {}",
+        names::literal(name)
+    ))
 }
