@@ -82,6 +82,9 @@ def forms_wait_for(node, table):
     """A new table has the forms of version 1, and none can be converted."""
     assert node.mysql(f"CREATE TABLE {table} {NEW_TABLE}") == []
     assert node.mysql(f"ALTER TABLE {table} FORCE")[0] == 1235
+    assert node.mysql(f"ALTER TABLE {table} ADD twice INT AS (big * 2)")[0] == 1235
+    assert node.mysql(f"ALTER TABLE {table} ALTER big SET DEFAULT 7") == []
+    assert node.sqlite("SELECT name FROM sqlite_schema WHERE name LIKE '%.default'") == []
     assert node.mysql(f"INSERT INTO {table} (id, name) VALUES (1, 'é'), (2, 'e')") == []
     assert node.mysql(f"INSERT INTO {table} (id, big) VALUES (3, '18446744073709551615')")[0] == 1264
 
