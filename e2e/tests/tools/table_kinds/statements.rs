@@ -136,7 +136,7 @@ async fn legacy_alter_table_refuses_the_renames_whose_result_it_would_change() -
         ensure!(is_as_expected, "{sql}: {outcome:?}");
     }
     run(&nodes[1], &renames[0]).await?;
-    are_equal(&nodes[0]).await
+    are_equal(&nodes[0], &[]).await
 }
 
 async fn compare(node: &Node, script: &[&str]) -> Result<()> {
