@@ -8,6 +8,7 @@ use crate::names;
 
 mod automatic_indexes;
 pub mod declared;
+pub(crate) mod default_markers;
 pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;

@@ -71,8 +71,8 @@ async fn other_clients_and_restored_files_keep_to_new_defaults_and_generated_col
     for sql in [
         "CREATE TABLE t (id INT PRIMARY KEY, a VARCHAR(9), g VARCHAR(9) AS (UPPER(a)) UNIQUE)",
         "INSERT INTO t (id, a) VALUES (1, 'é')",
-        "ALTER TABLE t ADD n INT DEFAULT 5",
-        "ALTER TABLE t ALTER n SET DEFAULT 6",
+        "ALTER TABLE t ADD n INT DEFAULT 5, ADD gone INT",
+        "ALTER TABLE t ALTER n SET DEFAULT 6, ALTER gone SET DEFAULT 7",
     ] {
         client.run(sql).await?;
     }
@@ -81,6 +81,7 @@ async fn other_clients_and_restored_files_keep_to_new_defaults_and_generated_col
     }
     for sql in [
         "ALTER TABLE t RENAME a TO b",
+        "ALTER TABLE t DROP gone",
         "INSERT INTO t (id, g) VALUES (2, NULL)",
     ] {
         run(&server.node, sql).await?;

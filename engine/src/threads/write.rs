@@ -16,7 +16,7 @@ use crate::functions::upserts;
 use crate::log::logged::{self, Ledger};
 use crate::names;
 use crate::result::ResultSet;
-use crate::schema::key_indexes;
+use crate::schema::{default_markers, key_indexes};
 use crate::search::{self as fts, queue};
 use crate::statement_gate::{Kind, Limits, SessionValues, generated_column, search};
 use crate::supervision::{stop_when_killed, supervise};
@@ -235,6 +235,9 @@ fn run_parsed(
         return run(connection);
     };
     keys::undone_on_error(connection, |connection| {
+        for sql in default_markers::drops(connection, parsed)? {
+            logged::run_ddl(connection, &sql)?;
+        }
         run(connection)?;
         for sql in key_indexes::changes(connection, &table)? {
             logged::run_ddl(connection, &sql)?;
