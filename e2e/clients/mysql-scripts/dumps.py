@@ -10,7 +10,9 @@ from scripts import Clients, drop_tables
 
 
 def texts(charset: str, *values: str) -> list[str]:
-    rows = ", ".join(f"({at}, '{value}', '{value}', '{value}', 'é', x'FF00C3A927')" for at, value in enumerate(values))
+    # MariaDB itself loses such a member of a latin1 ENUM when it loads a binary dump.
+    member = "x" if charset == "latin1" else "é"
+    rows = ", ".join(f"({at}, '{value}', '{value}', '{value}', '{member}', x'FF00C3A927')" for at, value in enumerate(values))
     return [
         f"""CREATE TABLE in_{charset} (id INT PRIMARY KEY, a VARCHAR(40) DEFAULT 'ü' COMMENT 'größe', b TEXT, c CHAR(40),
             e ENUM('é', 'x'), raw VARBINARY(9), KEY a (a)) CHARSET {charset}""",
@@ -131,9 +133,10 @@ def main() -> int:
     parser.add_argument("--server", type=int, required=True, help="the port of MariaDB or MySQL")
     parser.add_argument("--node", type=int, required=True, help="the MySQL port of a node")
     parser.add_argument("--program", default="mariadb-dump")
+    parser.add_argument("--skip", type=int, default=0, help="leave out so many kinds at the start")
     arguments = parser.parse_args()
     failed = 0
-    for kind in KINDS:
+    for kind in KINDS[arguments.skip :]:
         found = faults(arguments.program, kind, arguments.server, arguments.node)
         found = ["the server cannot create it"] if found is None else found
         print(f"{kind.name}: {'differs' if found else 'refused by name' if kind.refused else 'equal'}", *found[:12], sep="\n  ")

@@ -62,6 +62,16 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
     if let Some(name) = (0..tokens.len()).find_map(|at| unsupported(tokens, at)) {
         return Err(MysqlError::unsupported(&name));
     }
+    // MySQL 8 ends the CREATE DATABASE of a dump with `DEFAULT ENCRYPTION='N'`.
+    let end = tokens.len().saturating_sub(4);
+    if is(tokens, 0, "CREATE") && is(tokens, end, "DEFAULT") && is(tokens, end + 1, "ENCRYPTION") {
+        return match &tokens[end + 3].token {
+            Token::SingleQuotedString(value) if value.eq_ignore_ascii_case("N") => {
+                Ok(tokens[..end].to_vec())
+            }
+            _ => Err(MysqlError::unsupported("ENCRYPTION (encrypt the disk)")),
+        };
+    }
     let (mut all, mut outer, mut level) = (Vec::new(), Vec::new(), Level::default());
     let mark = TokenWithSpan::wrap;
     let select_all = || [keyword("SELECT"), mark(Token::Mul), keyword("FROM")];

@@ -2012,7 +2012,6 @@ INSERT INTO a (id) VALUES (1)
 => 1 affected
 SELECT v FROM a
 => '2002'
-=! '2003'
 DROP TABLE IF EXISTS a
 => ok
 
@@ -2658,13 +2657,10 @@ SET sql_mode = 'STRICT_ALL_TABLES'
 => ok
 CREATE TABLE a (id INT PRIMARY KEY, v ENUM('b','a','7') DEFAULT '2')
 => error 1067
-=! ok
 INSERT INTO a (id) VALUES (1)
 => error 1146
-=! 1 affected
 SELECT v FROM a
 => error 1146
-=! 'a'
 DROP TABLE IF EXISTS a
 => ok
 

@@ -43,8 +43,10 @@ UPDATE t SET u = 9 WHERE s
 => error 1292
 UPDATE t SET u = 9 WHERE id = '1 or 2'
 => error 1292
+-- MySQL 8 refuses this one.
 UPDATE t SET u = 9 WHERE big = '1x'
-=> 1 affected
+=> 0 affected
+=! error 1292
 UPDATE t SET u = CAST(s AS SIGNED)
 => error 1292
 INSERT INTO t (id) SELECT id + 2 FROM t WHERE s = 0
@@ -66,7 +68,7 @@ SELECT CONCAT(b), LENGTH(b), HEX(b), BIN(b), CAST(b AS CHAR), b LIKE '12', LPAD(
 => '12' | '2' | '3132' | '11000100110010' | '12' | '1' | '012' | '1' | '0' | '12594'
 => x'0002' | '2' | '2' | '10' | x'0002' | '0' | x'300002' | '0' | '1' | '2'
 SELECT GROUP_CONCAT(flag), CONCAT(b'110001') FROM t WHERE id = 1
-=> '1,0' | '1'
+=> x'01' | '1'
 
 -- A CHAR drops trailing spaces.
 INSERT INTO t (id, c) SELECT 3, CONCAT(s, '  ') FROM t WHERE id = 2

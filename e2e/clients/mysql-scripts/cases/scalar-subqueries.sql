@@ -10,7 +10,7 @@ INSERT INTO c VALUES (1, 1, 'ONE', 12345678901234567890.25, x'FF00'), (2, 2, 'a'
 SELECT (SELECT id FROM c)
 => error 1242
 SELECT (SELECT NULLIF(id, id) FROM c)
-=> NULL
+=> error 1242
 SELECT (SELECT 1 UNION SELECT 2)
 => error 1242
 SELECT (SELECT 1 UNION SELECT 1), (SELECT DISTINCT name FROM c WHERE p = 2), (SELECT id FROM c ORDER BY id DESC LIMIT 1)
@@ -59,6 +59,10 @@ UPDATE p SET n = (SELECT id FROM c WHERE c.p = p.id) WHERE name <> 'two'
 => 2 affected
 INSERT INTO p VALUES (2, '', 0) ON DUPLICATE KEY UPDATE n = (SELECT c.p FROM c WHERE c.id = p.id)
 => 2 affected
+=! error 1105
+UPDATE p SET n = 2 WHERE id = 2 AND n = 0
+=> 0 affected
+=! 1 affected
 SELECT * FROM p ORDER BY id
 => '1' | 'one' | '1'
 => '2' | 'two' | '2'

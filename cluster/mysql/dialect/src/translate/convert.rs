@@ -307,6 +307,8 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         (F::Float, Purpose::Store) if takes_number && value.kind.decimals >= 31 => {
             value.sql.clone()
         }
+        // A short column rounds it.
+        (F::Double, Purpose::Store) if !is_json && value.kind.decimals >= 31 => value.sql.clone(),
         (F::Bit, Purpose::Store) if takes_number && !has_members => value.text(),
         (F::Bit, Purpose::Store | Purpose::Cast | Purpose::Merge) if !is_json && !has_members => {
             to_string(&value.clone().with_bits_as_bytes(), to, purpose)

@@ -282,9 +282,11 @@ fn other(word: &str, words: &mut Words<'_>, context: &Context<'_>) -> Result<Sho
 
 fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
     if words.take_one(&["DATABASE", "SCHEMA"]) {
+        let mut condition = "";
         if words.take("IF") {
             words.take("NOT");
             words.take("EXISTS");
+            condition = "/*!32312 IF NOT EXISTS*/ ";
         }
         let name = words.text().unwrap_or_default();
         check_database(&name, context)?;
@@ -296,7 +298,7 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlEr
             .as_ref()
             .map(|name| format!(" COLLATE {name}"));
         let text = format!(
-            "CREATE DATABASE `{}` /*!40100 DEFAULT CHARACTER SET {}{} */",
+            "CREATE DATABASE {condition}`{}` /*!40100 DEFAULT CHARACTER SET {}{} */",
             context.database,
             default.resolved().0,
             collate.unwrap_or_default()
