@@ -40,6 +40,8 @@ class Client:
         self.tls = ssl.create_default_context(cafile=trio.ca)
         self.rng = random.Random(self.name)
         self.accounts = dict.fromkeys(range(ACCOUNTS), (100, 0))
+        # What the accounts held before a write that has not been acknowledged.
+        self.before_pending: dict[int, tuple[int, int]] = {}
         self.version = 0
         self.counts: Counter[str] = Counter()
         self.errors: Counter[str] = Counter()
@@ -73,6 +75,7 @@ class Client:
         self.version += 1
         version, amount, statements = self.version, self.rng.randint(1, 50), []
         for key, change in zip(self.rng.sample(range(ACCOUNTS), 2), (amount, -amount), strict=True):
+            self.before_pending[key] = self.accounts[key]
             self.accounts[key] = self.accounts[key][0] + change, version
             statements.append(
                 f"UPDATE {self.name}_account SET balance = balance + {change}, version = {version} "
@@ -83,6 +86,7 @@ class Client:
         if version == floor:
             statements.append(f"DELETE FROM {self.name}_queue WHERE id < {floor}")
         self.write(*statements)
+        self.before_pending.clear()
         key, entry = self.rng.randrange(ACCOUNTS), self.rng.randint(max(floor, 1), version)
         self.expect(f"SELECT balance, version FROM {self.name}_account WHERE id = {key}", [self.accounts[key]])
         self.expect(f"SELECT body FROM {self.name}_queue WHERE id = {entry}", [(body(entry),)])
@@ -91,8 +95,9 @@ class Client:
         if version % 200 == 0:
             self.expect(*self.all_accounts())
 
-    def all_accounts(self) -> tuple[str, list[tuple[int, ...]]]:
-        rows = [(key, *account) for key, account in self.accounts.items()]
+    def all_accounts(self, with_pending: bool = True) -> tuple[str, list[tuple[int, ...]]]:
+        accounts = self.accounts if with_pending else self.accounts | self.before_pending
+        rows = [(key, *account) for key, account in accounts.items()]
         return f"SELECT id, balance, version FROM {self.name}_account ORDER BY id", list(rows)
 
     def write(self, *statements: str) -> None:

@@ -110,7 +110,8 @@ class Soak:
             with closing(sqlite3.connect(self.trio.directory / "restored.db")) as restored:
                 for client in self.clients:
                     sql, rows = client.all_accounts()
-                    if restored.execute(sql).fetchall() != rows:
+                    # A write that the client gave up on may or may not have happened.
+                    if restored.execute(sql).fetchall() not in (rows, client.all_accounts(with_pending=False)[1]):
                         client.wrong.append(f"the restored backup differs: {sql}")
 
     def summarize(self, is_complete: bool) -> None:
