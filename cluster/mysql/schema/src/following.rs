@@ -263,7 +263,7 @@ fn is_same(column: &ColumnDefinition, now: &ColumnDefinition, declared: &str) ->
         && column.nullable == now.nullable
         && (column.default == now.default || (column.default.is_none() && !column.nullable)
             // The description has no blob.
-            || (now.default.is_none() && default_sql(column).is_none_or(|sql| sql.starts_with("x'"))))
+            || (now.default.is_none() && (now.form == Form::Bytes || default_sql(column).is_none())))
 }
 
 fn has_same_parts(a: &Key, b: &Key) -> bool {

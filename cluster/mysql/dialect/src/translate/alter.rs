@@ -118,8 +118,8 @@ impl Translator<'_> {
             let Some(before) = from.as_ref().and_then(|name| old.find(name)) else {
                 continue;
             };
-            let is_same =
-                before.default == column.default && default_sql(before) == default_sql(column);
+            let is_same = (before.default == column.default || column.default.is_none())
+                && default_sql(before) == default_sql(column);
             if is_same || column.auto_increment {
                 kept.push(&before.name);
                 continue;
