@@ -3,14 +3,17 @@
 //! Rows can be changed in several transactions, but an index is built, and a column dropped, by one statement. The
 //! engine would hold all of its pages in memory twice: in the statement journal, and at COMMIT.
 
-use turso_parser::ast::{AlterTableBody, Stmt};
+use std::ops::ControlFlow;
 
-use crate::adapter::{Connection, Watermark};
+use turso_parser::ast::{AlterTableBody, Expr, SortedColumn, Stmt};
+
+use crate::adapter::{Connection, Watermark, table_exists};
 use crate::change::Seq;
-use crate::ddl::parse_one;
+use crate::ddl::{fold, parse_one};
 use crate::error::Result;
 use crate::log::view::read_head;
 use crate::names;
+use crate::value::ValueRef;
 
 /// A logged row takes at least this much of a transaction's limit.
 const ROW_BYTES_MIN: u64 = 64;
@@ -25,6 +28,60 @@ pub(crate) fn is_bulk(connection: &mut Connection, sql: &str, bytes_max: u64) ->
         _ => false,
     };
     Ok(overwrites && connection.database_bytes()? > bytes_max)
+}
+
+/// The same in a client's transaction, which a failure of such a statement would end. So it must also be unlikely to fail,
+/// and its own table must be large.
+pub(crate) fn is_bulk_in_transaction(
+    connection: &mut Connection,
+    sql: &str,
+    bytes_max: u64,
+) -> Result<bool> {
+    if !is_bulk(connection, sql, bytes_max)? {
+        return Ok(false);
+    }
+    let table = match parse_one(sql)? {
+        Stmt::AlterTable(alter) => alter.name.name,
+        Stmt::CreateIndex {
+            idx_name,
+            tbl_name,
+            columns,
+            where_clause: None,
+            ..
+        } => {
+            // An expression can fail on a value, and the engine finds a table of the same name only at the end.
+            let is_column = |it: &SortedColumn| matches!(*it.expr, Expr::Id(_) | Expr::Name(_));
+            let named = "SELECT count(*) FROM sqlite_schema WHERE name = ? COLLATE NOCASE";
+            let named = connection.query_integer(named, &[idx_name.name.as_str().into()])?;
+            if named > Some(0) || !columns.iter().all(is_column) {
+                return Ok(false);
+            }
+            tbl_name
+        }
+        _ => return Ok(false),
+    };
+    is_larger(connection, table.as_str(), bytes_max)
+}
+
+/// True when there is such a table, and its values take more than `bytes_max`. Reads no more than that.
+fn is_larger(connection: &mut Connection, table: &str, bytes_max: u64) -> Result<bool> {
+    if !table_exists(connection, &fold(table))? {
+        return Ok(false);
+    }
+    let mut bytes = 0;
+    let sql = format!("SELECT * FROM {}", names::quote(table));
+    connection.run_until(&sql, std::iter::empty(), |row| {
+        let sizes = row.values().map(|value| match value {
+            ValueRef::Text(content) | ValueRef::Blob(content) => content.len() as u64,
+            ValueRef::Null | ValueRef::Integer(_) | ValueRef::Real(_) => 8,
+        });
+        bytes += sizes.sum::<u64>();
+        Ok(match bytes > bytes_max {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
+        })
+    })?;
+    Ok(bytes > bytes_max)
 }
 
 /// Readies the open transaction, which began at this watermark and position, for a COMMIT within `bytes_max`. Where

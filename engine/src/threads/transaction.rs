@@ -491,7 +491,13 @@ impl<'a> Transaction<'a> {
             Kind::Write(info) if !info.returning && !info.sets_off_more => {
                 self.write_plain(statement, limits)
             }
-            Kind::Ddl(_) if bulk::is_bulk(&mut self.connection, statement.sql(), bytes_max)? => {
+            Kind::Ddl(_)
+                if bulk::is_bulk_in_transaction(
+                    &mut self.connection,
+                    statement.sql(),
+                    bytes_max,
+                )? =>
+            {
                 self.write_bulk(statement, limits)
             }
             // A RETURNING that is cut short, or a schema statement that fails half-way, must

@@ -247,12 +247,17 @@ async fn a_schema_change_may_be_larger_than_a_transaction() {
     ok(&mut session, "CREATE INDEX i ON t(a)").await;
     assert_eq!(integer(&mut session, indexed).await, 24_000);
 
-    // Errors that are found before the first change leave the transaction open.
+    // These errors leave the transaction open.
     ok(&mut session, "BEGIN").await;
+    ok(&mut session, "CREATE TABLE small AS SELECT '{' AS v").await;
     ok(&mut session, "INSERT INTO t VALUES ('x', 0, 7)").await;
     for wrong in [
         "ALTER TABLE t DROP COLUMN a",
         "CREATE UNIQUE INDEX u ON t(b)",
+        "CREATE INDEX small ON t(b)",
+        "CREATE INDEX u ON small(json(v))",
+        "CREATE INDEX u ON t(json(a))",
+        "CREATE INDEX u ON absent(v)",
     ] {
         assert!(run(&mut session, wrong).await.is_err(), "{wrong}");
     }
