@@ -11,7 +11,7 @@
 //! Such a version leaves the spelling in the texts, from where the next start takes it. A trigger's name
 //! is always in its text.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use turso_parser::ast::{AlterTableBody, Stmt};
 
@@ -19,11 +19,17 @@ use crate::adapter::{Connection, Reads, table_exists};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::names::{self, NAMES_TABLE};
-use crate::schema::spelling;
 use crate::stored_text::{own_name, table_places};
 use crate::value::Value;
 
 pub use crate::known_names::Names;
+
+/// Keys of `_tidegate_meta` that keep a spelling: this, the kind, a colon, the folded name.
+pub(super) const KEPT: &str = "spelling:";
+
+/// How tables, indexes and views were spelled, by kind and folded name, where the schema table does
+/// not say it any more.
+pub type Kept = BTreeMap<(String, String), String>;
 
 /// What a name belongs to. Tables and views share theirs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -71,6 +77,24 @@ pub(crate) fn table_name(source: &mut impl Reads, folded: &str) -> Result<Option
         Ok(())
     });
     unless_absent(read).map(|()| found)
+}
+
+/// The spellings that were kept.
+pub fn kept(source: &mut impl Reads) -> Result<Kept> {
+    let sql = format!(
+        "SELECT key, value FROM {} WHERE key >= '{KEPT}' AND key < 'spelling;'",
+        names::META_TABLE
+    );
+    let mut kept = Kept::new();
+    source.read(&sql, &[], |row| {
+        let object = row.text(0)?[KEPT.len()..].split_once(':');
+        if let Some((kind, name)) = object {
+            let spelling = row.text(1)?.to_owned();
+            kept.insert((kind.to_owned(), name.to_owned()), spelling);
+        }
+        Ok(())
+    })?;
+    Ok(kept)
 }
 
 /// Notes what a schema statement that has just run declares. Runs in its transaction.
@@ -183,7 +207,7 @@ fn names_in_texts(
         Ok(())
     })?;
     if also_elsewhere {
-        let kept = spelling::kept(connection)?.into_iter();
+        let kept = kept(connection)?.into_iter();
         elsewhere.extend(
             kept.filter_map(|((kind, name), spelled)| (kind != "index").then_some((name, spelled))),
         );

@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::automatic_indexes;
+use super::declared::KEPT;
 use crate::adapter::{Connection, Database, Reads, table_exists};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
@@ -27,12 +28,7 @@ use plan::Stored;
 
 mod plan;
 
-/// Keys of `_tidegate_meta` that keep a spelling: this, the kind, a colon, the folded name.
-const KEPT: &str = "spelling:";
-
-/// How tables, indexes and views were spelled, by kind and folded name, where the schema table does
-/// not say it any more.
-pub type Kept = BTreeMap<(String, String), String>;
+pub use super::declared::{Kept, kept};
 
 /// Opens a database, after its names were folded. Nobody else may have it open.
 pub(crate) fn open(path: &Path) -> Result<Database> {
@@ -65,24 +61,6 @@ fn look(path: &Path) -> Result<Option<Database>> {
         Err(Error::NoSpace(_)) => Ok(Some(database)),
         kept => kept.map(|()| None),
     }
-}
-
-/// The spellings that were kept.
-pub fn kept(source: &mut impl Reads) -> Result<Kept> {
-    let sql = format!(
-        "SELECT key, value FROM {} WHERE key >= '{KEPT}' AND key < 'spelling;'",
-        names::META_TABLE
-    );
-    let mut kept = Kept::new();
-    source.read(&sql, &[], |row| {
-        let object = row.text(0)?[KEPT.len()..].split_once(':');
-        if let Some((kind, name)) = object {
-            let spelling = row.text(1)?.to_owned();
-            kept.insert((kind.to_owned(), name.to_owned()), spelling);
-        }
-        Ok(())
-    })?;
-    Ok(kept)
 }
 
 /// A table's name as two nodes compare its rows under it.

@@ -133,7 +133,7 @@ fn two_sides_of_other_types_meet_as_in_mysql() {
     );
     assert_eq!(
         condition("p.title LIKE ?"),
-        "mysql_like(lower(p.title), lower(?1), '\\')"
+        "(p.title >= ?1 AND p.title < ?2 AND mysql_like(lower(p.title), lower(?3), '\\'))"
     );
     assert_eq!(
         condition("p.id IN (1, 2) AND (p.views || p.id)"),
@@ -156,9 +156,9 @@ fn a_thousand_terms_are_no_deeper_than_one() {
 fn an_update_asks_for_rows_that_change() {
     assert_eq!(
         sql("UPDATE posts SET title = ?, views = views + 1 WHERE id = 3").replace('"', ""),
-        "UPDATE posts SET title = ?1, views = coalesce(mysql_fit(posts.views + 1, ?2), 0), seen = ?3 WHERE \
-         posts.id = 3 AND (posts.title COLLATE BINARY IS NOT ?1 OR \
-         posts.views IS NOT coalesce(mysql_fit(posts.views + 1, ?2), 0))"
+        "UPDATE posts SET title = ?1, views = coalesce(mysql_fit(mysql_unsigned(posts.views + 1), ?2), 0), \
+         seen = ?3 WHERE posts.id = 3 AND (posts.title COLLATE BINARY IS NOT ?1 OR \
+         posts.views IS NOT coalesce(mysql_fit(mysql_unsigned(posts.views + 1), ?2), 0))"
     );
 }
 
