@@ -190,8 +190,9 @@ impl Stored {
 
     /// Gives each key the index with its columns that a MySQL client made. After a rename the two have different names.
     fn find_indexes(&self, described: &Table, table: &mut Table) {
+        type Test<'t> = &'t dyn Fn(&Key, &str, Option<&DeclaredIndex>) -> bool;
         let mut free = Vec::from_iter(self.indexes.iter().filter(|(name, _)| name.contains('.')));
-        let tests: [&dyn Fn(&Key, &str, Option<&DeclaredIndex>) -> bool; 3] = [
+        let tests: [Test<'_>; 3] = [
             &|key, name, index| {
                 holds(index, key) && names::same(last_part(name), last_part(&key.name))
             },
