@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from http.client import HTTPConnection
 from pathlib import Path
+from typing import cast
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e" / "clients" / "transactions"))
 
@@ -60,7 +61,8 @@ def timed(before: Iterable[str], statements: list[str]) -> list[tuple[float, flo
     with Node("primary", "--role=primary") as node:
         sqlite = sqlite3.connect(node.directory / "sqlite.db", isolation_level=None)
         sqlite.execute("PRAGMA journal_mode = WAL")
-        bare = turso.connect(str(node.directory / "bare.db"), isolation_level=None)
+        # It has the same interface.
+        bare = cast(sqlite3.Connection, turso.connect(str(node.directory / "bare.db"), isolation_level=None))
         node.wait_ready()
         link = HTTPConnection(HOST, node.client_port)
 
