@@ -55,6 +55,8 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   ORDER BY guarantees an order.
 - **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
   the table has such a key and a second one.
+- **ON CONFLICT IGNORE.** An upsert that targets one key fails when a row violates another key that has this clause.
+  End it with `ON CONFLICT DO NOTHING`.
 - **NOT NULL ON CONFLICT.** An UPDATE that sets such a column to NULL fails if the table has a BEFORE UPDATE trigger. It
   also fails if the table has generated columns or a key that replaces, unless the clause is REPLACE and the UPDATE is
   not in a trigger. `UPDATE OR REPLACE` and `UPDATE OR IGNORE` always work.
