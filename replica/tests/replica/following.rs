@@ -275,10 +275,11 @@ async fn a_replica_applies_a_schema_change_that_is_larger_than_its_memory() {
     let rows = "INSERT INTO t SELECT hex(randomblob(350)), value FROM generate_series(1, 24000)";
     primary.run(&["CREATE TABLE t (a, b)", rows]).await;
     let replica = Replica::with_transaction_limit(4 << 20, &dir.path().join("n2"), &primary.url());
-    assert_eq!(replica.until_level(&primary).await.snapshots, 1);
+    let before = replica.until_level(&primary).await.snapshots;
     for change in ["CREATE INDEX i ON t (a)", "ALTER TABLE t DROP COLUMN b"] {
         primary.run(&[change]).await;
-        assert_eq!(replica.until_level(&primary).await.snapshots, 1, "{change}");
+        let after = replica.until_level(&primary).await.snapshots;
+        assert_eq!(after, before, "{change}");
     }
     assert_equal(&primary, &replica);
     replica.stop().await;
@@ -290,8 +291,11 @@ async fn a_batch_too_large_for_the_memory_of_a_replica_is_replaced_by_a_snapshot
     let dir = tempfile::tempdir().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;
     let rows = "INSERT INTO t SELECT zeroblob(1000000) FROM generate_series(1, 10)";
-    primary.run(&["CREATE TABLE t (v)", rows]).await;
+    // A batch with a schema statement may be larger.
+    primary.run(&["CREATE TABLE t (v)"]).await;
     let replica = Replica::with_transaction_limit(4 << 20, &dir.path().join("n2"), &primary.url());
+    assert_eq!(replica.until_level(&primary).await.snapshots, 0);
+    primary.run(&[rows]).await;
     assert_eq!(replica.until_level(&primary).await.snapshots, 1);
     primary.run(&["INSERT INTO t VALUES (1)"]).await;
     assert_eq!(replica.until_level(&primary).await.snapshots, 1);
