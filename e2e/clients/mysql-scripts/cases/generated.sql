@@ -178,3 +178,6 @@ CREATE TABLE bad (a INT, b INT AS (c) STORED)
 CREATE TABLE bad (a INT, b INT AS (a) STORED, FOREIGN KEY (a) REFERENCES item (id) ON DELETE SET NULL)
 => error 1901
 =! error 1235
+CREATE TABLE copied (a VARCHAR(9), b VARCHAR(9) DEFAULT (a))
+=> ok
+=! error 1235

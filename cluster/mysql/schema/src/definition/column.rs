@@ -220,7 +220,12 @@ pub fn default_value(value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
         Expr::Value(literal) if matches!(literal.value, Literal::Null) => Ok(None),
         Expr::Function(function) if is_now(&bare(&function.name)) => Ok(Some(DefaultValue::Now)),
         Expr::Identifier(name) if is_now(&name.value) => Ok(Some(DefaultValue::Now)),
-        Expr::Nested(inner) => default_value(inner),
+        Expr::Nested(inner) => match &**inner {
+            Expr::Identifier(name) if !is_now(&name.value) && name.quote_style != Some('"') => {
+                Err(MysqlError::unsupported("a column as DEFAULT"))
+            }
+            inner => default_value(inner),
+        },
         Expr::Value(literal) if matches!(literal.value, Literal::HexStringLiteral(_)) => {
             let bytes = hex_bytes(&literal.value).map(DefaultValue::Bytes);
             bytes
