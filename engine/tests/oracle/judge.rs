@@ -178,6 +178,12 @@ impl Judge {
             }
             (Answer::Refused(reason), Answer::Rows(_)) => Verdict::Refused(reason),
             (Answer::Failed(error), Answer::Rows(_)) => differs(&class(error)),
+            (Answer::Rows(_), Answer::Failed(error))
+                if question.sql.starts_with("UPDATE OR REPLACE ")
+                    && error.starts_with("UNIQUE constraint failed") =>
+            {
+                Verdict::Open(FALSE_CONFLICT)
+            }
             (Answer::Rows(_), _) => {
                 let writes = !is_read(&question.sql);
                 match writes {
@@ -273,6 +279,10 @@ fn sqlites_own(found: &Difference, setup: &Setup, question: &Question) -> Option
     let picks = setup.after.iter().chain([question]).any(picks);
     (same(str::to_lowercase) && folds && picks).then_some("one of several spellings that are equal")
 }
+
+/// In a table with a foreign key, SQLite 3.51 takes the updated row for a conflict with itself after it has replaced
+/// another. The two databases then differ.
+pub const FALSE_CONFLICT: &str = "SQLite fails on a key that OR REPLACE resolves";
 
 /// The difference that is no error.
 pub const OTHER_ROWS: &str = "other rows";

@@ -13,7 +13,6 @@
 mod answer;
 mod generator;
 mod judge;
-mod known;
 mod node;
 mod script;
 mod shrink;
@@ -26,7 +25,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use generator::Case;
-use judge::{Difference, Judge, Verdict};
+use judge::{Difference, FALSE_CONFLICT, Judge, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
 use tidegate_engine::statement_gate;
@@ -54,6 +53,27 @@ fn so_is_every_answer_to_a_query_that_is_rewritten_for_speed() {
 #[test]
 fn so_is_every_answer_with_the_kinds_of_tables_that_the_engine_lacks() {
     ask(Case::kinds, KINDS_SEEDS);
+}
+
+/// Why the generator gives the SELECTs of such a compound the same affinities.
+#[test]
+fn sqlite_answers_by_its_plan_where_a_compound_mixes_affinities() {
+    let sqlite = sqlite::Sqlite::new();
+    let ask = |sql: &str| sqlite.ask(&Question::plain(sql)).told();
+    ask("CREATE TABLE t (word TEXT, price REAL, amount INTEGER)");
+    ask("INSERT INTO t VALUES ('1', 2.5, 1)");
+    for (first, condition, expected) in [
+        ("word", "v >= 4", ["(1)", "(0)"]),
+        ("price", "typeof(v) = 'real'", ["(2)", "(1)"]),
+    ] {
+        let answers = ["MATERIALIZED", "NOT MATERIALIZED"].map(|plan| {
+            ask(&format!(
+                "WITH c (v) AS {plan} (SELECT {first} FROM t UNION ALL SELECT amount FROM t) \
+                 SELECT count(*) FROM c WHERE {condition}"
+            ))
+        });
+        assert_eq!(answers, expected, "{condition}");
+    }
 }
 
 fn number(name: &str) -> Option<u64> {
@@ -132,7 +152,7 @@ fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
     for question in case.writes {
         let verdict = judge.write(&question);
         let differs = matches!(verdict, Verdict::Differs(_));
-        let is_done = !matches!(verdict, Verdict::Refused(_));
+        let is_done = !matches!(verdict, Verdict::Refused(_) | Verdict::Open(FALSE_CONFLICT));
         let script = Script {
             setup: setup.clone(),
             question: question.clone(),

@@ -49,7 +49,8 @@ impl Shrinker<'_> {
         }
         let mut smaller = self.best.clone();
         change(&mut smaller);
-        let is_good = smaller != self.best && (self.shows)(&smaller);
+        let is_good =
+            smaller != self.best && !smaller.question.sql.is_empty() && (self.shows)(&smaller);
         if is_good {
             self.best = smaller;
         }

@@ -92,9 +92,18 @@ impl Sqlite {
                 .expect("it is known");
             for table in &setup.tables {
                 let (name, base) = (quote(&table.name), quote(&format!("{} base", table.name)));
+                let rows = match table.options {
+                    "" => format!("* FROM {base}"),
+                    _ => {
+                        let columns: Vec<&str> = table.columns.iter().map(|c| &*c.0).collect();
+                        let numbered =
+                            format!("SELECT *, row_number() OVER () AS rowid FROM {base}");
+                        format!("{} FROM ({numbered})", columns.join(", "))
+                    }
+                };
                 // A LIMIT keeps the order from being taken for needless.
                 let turn = format!(
-                    "ALTER TABLE {name} RENAME TO {base}; CREATE VIEW {name} AS SELECT * FROM {base} \
+                    "ALTER TABLE {name} RENAME TO {base}; CREATE VIEW {name} AS SELECT {rows} \
                      ORDER BY {order} LIMIT -1"
                 );
                 other.0.execute_batch(&turn).ok();

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::judge::{Difference, OTHER_ROWS};
-use crate::known::known;
 use crate::script::Script;
 
 /// Counts, and the smallest script of each kind of difference.
@@ -15,7 +14,6 @@ pub struct Tally {
     /// Questions with no single right answer, by cause.
     pub open: BTreeMap<&'static str, u64>,
     pub refused: BTreeMap<&'static str, u64>,
-    pub known: BTreeMap<&'static str, u64>,
     /// Errors of a kind that was found before.
     pub again: u64,
     found: Vec<Found>,
@@ -36,10 +34,6 @@ impl Tally {
 
     /// Notes a difference under its smallest script.
     pub fn differs(&mut self, seed: u64, script: Script, difference: Difference) {
-        if let Some(name) = known(&script, &difference) {
-            *self.known.entry(name).or_default() += 1;
-            return;
-        }
         let found = Found {
             seed,
             script,
@@ -57,7 +51,6 @@ impl Tally {
         for (mine, theirs) in [
             (&mut self.open, other.open),
             (&mut self.refused, other.refused),
-            (&mut self.known, other.known),
         ] {
             for (cause, count) in theirs {
                 *mine.entry(cause).or_default() += count;
@@ -66,7 +59,6 @@ impl Tally {
         self.found.extend(other.found);
     }
 
-    /// Differences that are not known.
     pub fn differences(&self) -> usize {
         self.found.len()
     }
@@ -99,7 +91,6 @@ impl fmt::Display for Tally {
         for (title, counts) in [
             ("no single right answer", &self.open),
             ("refused", &self.refused),
-            ("known to differ", &self.known),
         ] {
             for (cause, count) in counts {
                 writeln!(f, "  {count:6}  {title}: {cause}")?;

@@ -3,7 +3,7 @@
 //!
 //! A write that can collide names one row, because the order in which an UPDATE visits several is not defined.
 
-use super::{Case, Column, Generator, Kind, Relation};
+use super::{Case, Column, Generator, Kind, Relation, affinity};
 use crate::script::{Question, Table};
 
 const READS: usize = 8;
@@ -115,6 +115,7 @@ impl Generator {
             name: "code".into(),
             kind: Kind::Id,
             refers: None,
+            affinity: Some("INTEGER"),
         });
         // An upsert is refused there.
         relation.is_keyed &= !clause.contains("REPLACE");
@@ -122,9 +123,16 @@ impl Generator {
 
     fn add_generated(&mut self, at: usize, table: &mut Table, number: usize, case: &mut Case) {
         let input = self.rng.pick(&self.relations[at].columns);
-        let expression = self.rng.pick(EXPRESSIONS).replace('@', &input.name);
+        // SQLite 3.51 can pass on a whole number of a generated REAL column as an integer.
+        let read = match input.name.starts_with("made") && input.affinity == Some("REAL") {
+            true => format!("({} || '')", input.name),
+            false => input.name.clone(),
+        };
+        let expression = self.rng.pick(EXPRESSIONS).replace('@', &read);
         let declared = self.rng.pick(&["", "", "TEXT", "INT", "REAL", "NUMERIC"]);
         let stored = self.rng.pick(&["STORED", "VIRTUAL"]);
+        // After a sort, SQLite 3.51 returns a whole number in a VIRTUAL REAL column as an integer.
+        let stored = if declared == "REAL" { "STORED" } else { stored };
         let collation = self.rng.pick(&["", "", "", "COLLATE NOCASE"]);
         let name = format!("made{number}");
         let place = 1 + self.rng.below(table.columns.len());
@@ -152,6 +160,7 @@ impl Generator {
             name,
             kind,
             refers: None,
+            affinity: Some(affinity::of_declaration(declared)),
         };
         self.relations[at].columns.insert(place, column);
     }

@@ -45,6 +45,7 @@ impl Generator {
                 text: format!("\"{}\".\"{}\"", relation.name, column.name),
                 name: column.name.clone(),
                 kind: column.kind,
+                affinity: column.affinity,
             });
             fields.collect::<Vec<_>>()
         };

@@ -8,6 +8,7 @@
 //! Two things make statements look like those of programs: the shapes of `mappers`, and a style for
 //! each case (names in capitals or not, quoted or not, tables by their own names or by aliases).
 
+mod affinity;
 mod conditions;
 mod expressions;
 mod kinds;
@@ -57,6 +58,7 @@ pub struct Field {
     /// Its name alone, for USING.
     name: String,
     kind: Kind,
+    affinity: Option<&'static str>,
 }
 
 /// A table, view or WITH table that can be read.
@@ -76,6 +78,8 @@ struct Column {
     kind: Kind,
     /// The relation whose `id` it holds.
     refers: Option<usize>,
+    /// Known for the ordinary columns of tables.
+    affinity: Option<&'static str>,
 }
 
 /// How the program of this case writes SQL.

@@ -1,6 +1,7 @@
 //! Whole SELECTs. Outputs are mostly called `c1`, `c2` and so on, so that any of them can be a subquery, a view or a
 //! table expression of another. Some that are a plain column keep its name, as people write it.
 
+use super::affinity::{self, Arm};
 use super::expressions::where_of;
 use super::{Column, Field, Generator, Kind};
 
@@ -18,7 +19,7 @@ impl Generator {
             30..38 => self.crowded(),
             38..62 => self.grouped(&[], 2),
             62..74 => self.windowed(1),
-            74..82 => self.compound(1),
+            74..82 => self.compound(1, |_| ()),
             82..94 => return self.with(),
             94..97 => self.recursive(),
             _ => self.latest(),
@@ -140,36 +141,46 @@ impl Generator {
         Select { text, ..select }
     }
 
-    pub(super) fn compound(&mut self, depth: usize) -> Select {
-        let width = 1 + self.rng.below(3);
-        let first = self.arm(width, depth);
-        let mut text = first.text;
-        for _ in 0..1 + self.rng.below(2) {
-            let operator =
-                self.rng
-                    .pick(&["UNION", "UNION ALL", "UNION ALL", "INTERSECT", "EXCEPT"]);
-            let next = self.arm(width, depth).text;
-            text = format!("{text} {operator} {next}");
+    /// A compound for another SELECT to read.
+    pub(super) fn compound_table(&mut self, depth: usize) -> Select {
+        let mut select = self.compound(depth, affinity::unify);
+        // SQLite 3.51 loses the reader's WHERE when it merges a UNION ALL with such a join into it.
+        if select.text.contains(" RIGHT JOIN ") || select.text.contains(" FULL JOIN ") {
+            select.text += " LIMIT -1";
         }
-        Select {
-            text,
-            columns: first.columns,
-        }
+        select
     }
 
-    fn arm(&mut self, width: usize, depth: usize) -> Select {
+    fn compound(&mut self, depth: usize, adjust: fn(&mut [Arm])) -> Select {
+        let width = 1 + self.rng.below(3);
+        let (mut arms, mut operators) = (vec![self.arm(width, depth)], Vec::new());
+        for _ in 0..1 + self.rng.below(2) {
+            let all = ["UNION", "UNION ALL", "UNION ALL", "INTERSECT", "EXCEPT"];
+            operators.push(self.rng.pick(&all));
+            arms.push(self.arm(width, depth));
+        }
+        adjust(&mut arms);
+        let mut selects = arms.into_iter().map(|arm| {
+            let outputs = arm.outputs.into_iter().map(|f| (f.text, f.kind));
+            select("SELECT ", outputs.collect(), &arm.rest)
+        });
+        let mut whole = selects.next().expect("there are several");
+        for (operator, next) in operators.iter().zip(selects) {
+            whole.text = format!("{} {operator} {}", whole.text, next.text);
+        }
+        whole
+    }
+
+    fn arm(&mut self, width: usize, depth: usize) -> Arm {
         let mut from = self.from(1, &[], 0);
         if self.rng.chance(50) {
             from.conditions.push(self.condition(&from.fields, depth));
         }
-        let outputs: Vec<_> = (0..width)
-            .map(|_| {
-                let field = self.rng.pick(&from.fields);
-                (field.text, field.kind)
-            })
-            .collect();
-        let filter = where_of(&from.conditions);
-        select("SELECT ", outputs, &format!("{}{filter}", from.text))
+        Arm {
+            outputs: (0..width).map(|_| self.rng.pick(&from.fields)).collect(),
+            rest: format!("{}{}", from.text, where_of(&from.conditions)),
+            fields: from.fields,
+        }
     }
 
     /// One or two table expressions, and a query that reads them like tables.
@@ -179,7 +190,7 @@ impl Generator {
         for name in ["recent", "chosen"].iter().take(1 + self.rng.below(2)) {
             let select = match self.rng.below(4) {
                 0 => self.grouped(&[], 1),
-                1 => self.compound(1),
+                1 => self.compound_table(1),
                 2 => self.windowed(0),
                 _ => self.plain(&[], 1),
             };
@@ -219,6 +230,7 @@ impl Generator {
                     text: "n.c1".into(),
                     name: "c1".into(),
                     kind: Kind::Id,
+                    affinity: None,
                 }],
                 0,
             );
@@ -263,6 +275,7 @@ fn numbered(kinds: impl IntoIterator<Item = Kind>) -> Vec<Column> {
         name: format!("c{}", at + 1),
         kind,
         refers: None,
+        affinity: None,
     });
     columns.collect()
 }

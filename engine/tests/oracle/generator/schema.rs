@@ -1,7 +1,7 @@
 //! Schemas as migrations leave them: keys of several forms, references, types of many names,
 //! collations, and indexes that were added later.
 
-use super::{Column, Generator, Kind, Relation};
+use super::{Column, Generator, Kind, Relation, affinity};
 use crate::script::Table;
 
 /// Tables of one application.
@@ -90,8 +90,14 @@ impl Generator {
         let mut declared = Vec::new();
         let mut rules = Vec::new();
         let mut add = |name: String, kind, refers, declaration: String| {
+            let affinity = Some(affinity::of_declaration(&declaration));
             declared.push((name.clone(), declaration));
-            columns.push(Column { name, kind, refers });
+            columns.push(Column {
+                name,
+                kind,
+                refers,
+                affinity,
+            });
         };
         let has_pair = self.rng.chance(8) && !self.relations.is_empty();
         let mut is_keyed = false;

@@ -139,7 +139,7 @@ impl Generator {
     fn over_subquery(&mut self) -> String {
         let Select { text, columns } = match self.rng.below(10) {
             0..2 => self.grouped(&[], 0),
-            2 => self.compound(0),
+            2 => self.compound_table(0),
             _ => self.plain(&[], 0),
         };
         let relations = self.relations.len();
@@ -161,6 +161,7 @@ impl Generator {
             text: self.quoted(&column.name),
             name: column.name.clone(),
             kind: column.kind,
+            affinity: column.affinity,
         };
         let fields: Vec<Field> = columns.iter().map(field).collect();
         let (shown, depth) = (self.rng.pick(&fields).text, self.rng.below(2));

@@ -123,6 +123,7 @@ impl Generator {
             text: format!("{prefix}.{}", self.quoted(&column.name)),
             name: column.name.clone(),
             kind: column.kind,
+            affinity: column.affinity,
         });
         (text, fields.collect())
     }
@@ -131,7 +132,7 @@ impl Generator {
         let select = match self.rng.below(10) {
             0..4 => self.grouped(&[], 0),
             4..6 => self.windowed(0),
-            6 => self.compound(0),
+            6 => self.compound_table(0),
             7 => {
                 let page = self.plain(&[], 0);
                 self.ordered(page)
@@ -150,6 +151,7 @@ impl Generator {
             text: format!("{alias}.{name}"),
             name: name.to_owned(),
             kind,
+            affinity: None,
         };
         if self.rng.chance(50) {
             let list = self
@@ -182,6 +184,7 @@ impl Generator {
             text: format!("{alias}.{}", self.quoted(&column.name)),
             name: column.name.clone(),
             kind: column.kind,
+            affinity: column.affinity,
         });
         fields.collect()
     }

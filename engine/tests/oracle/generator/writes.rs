@@ -20,6 +20,7 @@ impl Generator {
             text: format!("{name}.{}", self.quoted(&column.name)),
             name: column.name.clone(),
             kind: column.kind,
+            affinity: column.affinity,
         });
         let fields: Vec<Field> = fields.collect();
         table.columns = table.stored().cloned().collect();
