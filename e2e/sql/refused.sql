@@ -29,6 +29,17 @@ CREATE TABLE ref_two(id INTEGER PRIMARY KEY, u UNIQUE ON CONFLICT REPLACE);
 -- expect: refused on_conflict_replace
 INSERT INTO ref_two VALUES (1, 1) ON CONFLICT (id) DO NOTHING;
 
+-- ## a row that meets a conflict clause which the engine does not apply
+CREATE TABLE ref_clause(id INTEGER PRIMARY KEY, a UNIQUE, b UNIQUE ON CONFLICT IGNORE, c NOT NULL ON CONFLICT REPLACE DEFAULT 0, g AS (c));
+CREATE VIEW ref_clause_view AS SELECT id, c FROM ref_clause;
+CREATE TRIGGER ref_clause_update INSTEAD OF UPDATE ON ref_clause_view BEGIN UPDATE ref_clause SET c = new.c; END;
+INSERT INTO ref_clause VALUES (1, 1, 1, 1) ON CONFLICT (id) DO NOTHING;
+-- expect: refused conflict_clause
+INSERT INTO ref_clause VALUES (2, 2, 2, 2), (3, 3, 1, 3) ON CONFLICT (id) DO NOTHING;
+-- expect: refused conflict_clause
+UPDATE ref_clause_view SET c = NULL;
+UPDATE OR REPLACE ref_clause_view SET c = NULL;
+
 -- # Names that are not the client's
 
 -- ## internal tables: reading, writing, making, dropping

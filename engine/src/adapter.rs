@@ -34,6 +34,7 @@ mod statements;
 mod supervised;
 mod text_children;
 mod translate;
+mod trigger_errors;
 mod watch;
 
 use std::num::NonZeroUsize;
@@ -84,6 +85,8 @@ pub struct Connection {
     ignores_violations: bool,
     /// See [`Self::without_journal`].
     skips_journal: bool,
+    /// The schema version of the statements in the cache that [`Self::prepare_anew`] has marked.
+    marked_under: Option<u32>,
 }
 
 /// The row under the cursor.
@@ -181,6 +184,7 @@ impl Database {
             is_half_written: false,
             ignores_violations: false,
             skips_journal: false,
+            marked_under: None,
         })
     }
 }
@@ -486,13 +490,13 @@ impl Connection {
         if first_word(sql).eq_ignore_ascii_case("ALTER") {
             self.cache.clear();
         }
-        match self.cache.take(sql) {
+        match self.take_current(sql) {
             Some(mut statement) => {
                 // What an earlier user of the connection bound is none of the next one's.
                 statement.clear_bindings();
                 Ok(statement)
             }
-            None => contain(|| self.inner.prepare(sql).map(Box::new)).map_err(|error| {
+            None => contain(|| self.prepare_anew(sql).map(Box::new)).map_err(|error| {
                 self.only_planned = matches!(error, Error::Panicked(_));
                 self.note(error)
             }),

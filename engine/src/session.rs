@@ -150,7 +150,7 @@ impl Session {
         let took = started.elapsed();
         let counters = &self.shared().counters;
         counters.answered(asked, outcome.is_ok(), took);
-        let mut result = outcome.map_err(|error| self.explain(error))?;
+        let mut result = outcome.map_err(|error| self.explain(sql, error))?;
         result.elapsed = took;
         Ok(result)
     }
@@ -367,8 +367,8 @@ impl Session {
         }
     }
 
-    fn explain(&self, error: Error) -> Error {
-        let error = self.shared().facts.get().explain(error);
+    fn explain(&self, sql: &str, error: Error) -> Error {
+        let error = self.shared().facts.get().explain(sql, error);
         match &self.activity {
             Some(activity) => activity.explain(error),
             None => error,

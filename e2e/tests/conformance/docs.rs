@@ -25,10 +25,13 @@ statement (EXPLAIN shows how) or rejects it.
 ## Differences from SQLite
 
 - A PRIMARY KEY violation has the extended code `SQLITE_CONSTRAINT_UNIQUE`.
-- `(a, b) NOT IN (SELECT …)` applies each column's affinity. SQLite stops doing so when one value is
-  NULL, and then returns true instead of NULL.
-- SQLite does not define the affinity of a UNION, EXCEPT or INTERSECT column whose SELECTs have different
-  ones. Comparisons with such a column may differ, and an integer among reals stays 1 rather than 1.0.
+- A subquery, view or WITH table that is a UNION, EXCEPT or INTERSECT can have another affinity for a column in each
+  SELECT. SQLite [leaves open](https://www.sqlite.org/datatype3.html#column_affinity_for_compound_views) which one applies,
+  and its answer depends on the plan. Comparisons with such a column may differ, and an integer among reals stays 1
+  rather than 1.0. CAST the column to one type in each SELECT.
+- Under OR IGNORE, a trigger that another trigger fires ends silently at an error such as a datatype mismatch, where
+  SQLite fails the statement. RAISE works as in SQLite.
+- A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
 - While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables.
 - The columns `json` and `root` of `json_each` and `json_tree` are NULL.
 - Some errors roll back the whole transaction, and the message says so. Examples are integer overflow in
@@ -55,11 +58,11 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   ORDER BY guarantees an order.
 - **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
   the table has such a key and a second one.
-- **ON CONFLICT IGNORE.** An upsert that targets one key fails when a row violates another key that has this clause.
-  End it with `ON CONFLICT DO NOTHING`.
-- **NOT NULL ON CONFLICT.** An UPDATE that sets such a column to NULL fails if the table has a BEFORE UPDATE trigger. It
-  also fails if the table has generated columns or a key that replaces, unless the clause is REPLACE and the UPDATE is
-  not in a trigger. `UPDATE OR REPLACE` and `UPDATE OR IGNORE` always work.
+- **ON CONFLICT IGNORE.** If an upsert is in a trigger, or can violate a further key that it does not target, it is
+  rejected when a row violates the key with this clause. End it with `ON CONFLICT DO NOTHING`.
+- **NOT NULL ON CONFLICT.** An UPDATE is rejected when it sets such a column to NULL and the table has a BEFORE UPDATE
+  trigger. So it is if the table has generated columns or a key that replaces, unless the clause is REPLACE and the
+  UPDATE is not in a trigger. `UPDATE OR REPLACE` and `UPDATE OR IGNORE` always work.
 - **INSTEAD OF triggers.** RENAME COLUMN fails if such a trigger mentions the old name, and the trigger or any view
   names the table. In a database with FTS5 tables, any rename of a name that it mentions fails. Drop the trigger first.
 - **TEMP tables** and their indexes last as long as their Hrana stream, which [expires when idle](http.md), and at most

@@ -9,9 +9,9 @@ use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    check, ddl, evictions, generated, instead_of, maintenance, mysql_columns, null_conflicts,
-    objects, pragmas, reach, rewrite, search, steps, texts, unsupported, vectors, walk,
-    without_rowid, workarounds,
+    check, conflict_clauses, ddl, evictions, generated, instead_of, maintenance, mysql_columns,
+    null_conflicts, objects, pragmas, reach, rewrite, search, steps, texts, unsupported, vectors,
+    walk, without_rowid, workarounds,
 };
 use crate::error::Result;
 use crate::names;
@@ -182,6 +182,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
     inspector.rewritten |= null_conflicts::lower(statement, facts)?;
+    inspector.rewritten |= conflict_clauses::lower_upsert(statement, facts);
     workarounds::check_returning(statement)?;
     generated::check_returning(statement, facts)?;
     reach::check_ignore(facts, &target)?;

@@ -4,41 +4,61 @@
 //! take the columns out of the message to say which field of a form is wrong, so it is written as SQLite
 //! writes it.
 
-use super::schema_facts::SchemaFacts;
+use super::schema_facts::{SchemaFacts, TableFacts};
 use crate::error::Error;
 use crate::names;
 
-/// The message in SQLite's words; `None` when it is another one, or names what is not there.
-fn message(facts: &SchemaFacts, message: &str) -> Option<String> {
-    let (constraint, place) = message.split_once(" constraint failed: ")?;
-    // A name may hold a dot.
-    let mut dots = place.match_indices('.');
-    let (table, columns) = dots.find_map(|(dot, _)| {
-        let table = facts.table(&place[..dot])?;
-        Some((table, &place[dot + 1..]))
-    })?;
-    let several = columns.strip_prefix('(').and_then(|c| c.strip_suffix(')'));
-    let columns = several.unwrap_or(columns).split(", ").map(|column| {
-        let mut declared = table.columns.iter();
-        let column = declared.find(|declared| names::same(declared, column))?;
-        Some(format!("{}.{column}", table.name))
-    });
-    let columns: Option<Vec<String>> = columns.collect();
-    Some(format!(
-        "{constraint} constraint failed: {}",
-        columns?.join(", ")
-    ))
+/// What the engine's error says of a constraint.
+pub(super) struct Violation<'a> {
+    /// `UNIQUE` or `NOT NULL`.
+    pub constraint: &'a str,
+    pub table: &'a TableFacts,
+    /// As they were declared.
+    pub columns: Vec<&'a String>,
+}
+
+impl<'a> Violation<'a> {
+    /// `None` when it is another error, or names what is not there.
+    pub fn of(facts: &'a SchemaFacts, error: &'a Error) -> Option<Self> {
+        let message = match error {
+            Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => message,
+            _ => return None,
+        };
+        let (constraint, place) = message.split_once(" constraint failed: ")?;
+        // A name may hold a dot.
+        let mut dots = place.match_indices('.');
+        let (table, columns) = dots.find_map(|(dot, _)| {
+            let table = facts.table(&place[..dot])?;
+            Some((table, &place[dot + 1..]))
+        })?;
+        let several = columns.strip_prefix('(').and_then(|c| c.strip_suffix(')'));
+        let columns = several.unwrap_or(columns).split(", ").map(|column| {
+            let mut declared = table.columns.iter();
+            declared.find(|declared| names::same(declared, column))
+        });
+        Some(Self {
+            constraint,
+            table,
+            columns: columns.collect::<Option<_>>()?,
+        })
+    }
+
+    /// The columns as SQLite lists them.
+    pub fn place(&self) -> String {
+        let qualified = |column: &&String| format!("{}.{column}", self.table.name);
+        let columns: Vec<String> = self.columns.iter().map(qualified).collect();
+        columns.join(", ")
+    }
 }
 
 impl SchemaFacts {
     /// An error as SQLite words it.
-    pub fn explain(&self, error: Error) -> Error {
-        match error {
-            Error::Sql { code, message } if code.starts_with("SQLITE_CONSTRAINT") => Error::Sql {
-                code,
-                message: self::message(self, &message).unwrap_or(message),
-            },
-            other => other,
+    pub fn explain(&self, mut error: Error) -> Error {
+        let worded = Violation::of(self, &error)
+            .map(|it| format!("{} constraint failed: {}", it.constraint, it.place()));
+        if let (Error::Sql { message, .. }, Some(worded)) = (&mut error, worded) {
+            *message = worded;
         }
+        error
     }
 }

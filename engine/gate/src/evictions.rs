@@ -10,7 +10,7 @@ use super::refusals;
 use super::schema_facts::{Command, Event, ForeignKey, SchemaFacts, TableFacts, TriggerFacts, key};
 use super::steps::{self, Cause, Step};
 use super::{Inspected, Kind, parse};
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::names;
 
 /// The tables that need attention while a statement runs, by their folded names.
@@ -24,8 +24,6 @@ pub struct Watched {
     pub replacing: Vec<String>,
     /// ON UPDATE CASCADE can collide with a row of these. SQLite then fails, and the engine evicts the row.
     pub cascading: Vec<String>,
-    /// The updated columns whose `NOT NULL ON CONFLICT` the engine may not apply, as `table.column`.
-    null_conflicts: Vec<String>,
 }
 
 impl Watched {
@@ -63,11 +61,6 @@ impl Watched {
                     tables.push(step.table.clone());
                 }
             }
-            if updates && step.cause == Cause::Statement && !step.replaces {
-                let columns = table.null_conflicts.iter();
-                let columns = columns.map(|known| format!("{}.{}", step.table, known.column));
-                watched.null_conflicts.extend(columns);
-            }
         }
         watched
     }
@@ -78,18 +71,6 @@ impl Watched {
             true => Err(refusals::ON_CONFLICT_REPLACE.refuse(&self.evicting[at])),
             false => Ok(()),
         }
-    }
-
-    /// Adds to a NOT NULL violation that the column's conflict clause was not applied.
-    pub fn explain(&self, mut error: Error) -> Error {
-        if let Error::Sql { message, .. } = &mut error
-            && let Some((_, column)) = message.split_once("NOT NULL constraint failed: ")
-            && self.null_conflicts.contains(&key(column))
-        {
-            *message += "; the column's ON CONFLICT clause is not supported in this UPDATE: write UPDATE OR REPLACE, \
-                         OR IGNORE, OR FAIL or OR ROLLBACK";
-        }
-        error
     }
 }
 

@@ -83,6 +83,9 @@ impl TableFacts {
     fn note_key(&mut self, mut inputs: Vec<String>, on_conflict: Option<ResolveType>) {
         self.has_on_conflict_fail |= on_conflict == FAIL;
         self.replaces |= on_conflict == REPLACE;
+        if on_conflict == Some(ResolveType::Ignore) {
+            self.ignoring_keys.push(self.keys.len());
+        }
         self.unique_inputs.extend(inputs.iter().cloned());
         inputs.sort();
         self.keys.push(inputs);
@@ -315,6 +318,8 @@ impl Command {
             table: table.as_str().to_owned(),
             ignores: or_conflict == Some(ResolveType::Ignore),
             has_target: false,
+            has_only_targets: false,
+            overrides: or_conflict.is_some(),
             replaces: or_conflict == REPLACE,
             inserts: Vec::new(),
             sets: columns.map(|name| key(name.as_str())).collect(),
@@ -333,6 +338,9 @@ impl Command {
         };
         Self {
             has_target: upsert.is_some_and(|clause| clause.index.is_some()),
+            has_only_targets: clauses(upsert)
+                .last()
+                .is_some_and(|last| last.index.is_some()),
             inserts: columns.iter().map(|name| key(name.as_str())).collect(),
             ..Self::new(table, action, or_conflict, upsert_sets(upsert))
         }
@@ -348,9 +356,12 @@ pub(super) fn has_do_update(upsert: Option<&Upsert>) -> bool {
     upsert_sets(upsert).next().is_some()
 }
 
+fn clauses(upsert: Option<&Upsert>) -> impl Iterator<Item = &Upsert> {
+    std::iter::successors(upsert, |clause| clause.next.as_deref())
+}
+
 fn upsert_sets(upsert: Option<&Upsert>) -> impl Iterator<Item = &Set> {
-    let clauses = std::iter::successors(upsert, |clause| clause.next.as_deref());
-    clauses.flat_map(|clause| match &clause.do_clause {
+    clauses(upsert).flat_map(|clause| match &clause.do_clause {
         UpsertDo::Set { sets, .. } => sets.as_slice(),
         _ => &[],
     })

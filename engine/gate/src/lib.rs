@@ -35,6 +35,7 @@
 mod chains;
 mod check;
 mod classify;
+mod conflict_clauses;
 mod constraints;
 mod copies;
 mod ddl;
@@ -100,6 +101,7 @@ pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};
 pub use schema_facts::{ForeignKey, Objection, SchemaFacts, TableFacts};
 pub use schema_source::{SchemaSource, StoredSchema};
+pub use steps::always_assigns;
 pub use without_rowid::is_without_rowid;
 pub use workarounds::planner::set_query_rewrites;
 

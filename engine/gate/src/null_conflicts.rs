@@ -2,7 +2,7 @@
 //!
 //! Beside a BEFORE UPDATE trigger the engine takes that clause for ABORT, and tables with generated columns or with keys
 //! that replace get such a trigger while they are updated (ADR 226, 227). So the statement itself puts the default in
-//! the place of NULL. Where that is not possible, the error says that the clause was not applied.
+//! the place of NULL. Where that is not possible, `conflict_clauses` refuses an UPDATE that meets it.
 
 use turso_parser::ast::*;
 

@@ -57,6 +57,14 @@ pub(crate) const ON_CONFLICT_REPLACE: Refusal = Refusal {
     instead: "use an UPDATE and an INSERT, or declare the key without ON CONFLICT REPLACE",
 };
 
+pub(crate) const CONFLICT_CLAUSE: Refusal = Refusal {
+    reason: "conflict_clause",
+    what: "a row that violates a key declared ON CONFLICT IGNORE, in an upsert that is in a trigger or leaves out a \
+              further key; NULL for a column declared NOT NULL ON CONFLICT, in [some updates](#kinds-of-tables-and-triggers)",
+    why: "the engine does not apply the constraint's ON CONFLICT clause in this statement",
+    instead: "end an upsert with ON CONFLICT DO NOTHING; write UPDATE OR REPLACE, OR IGNORE, OR FAIL or OR ROLLBACK",
+};
+
 pub(crate) const RECURSIVE_TRIGGER: Refusal = Refusal {
     reason: "recursive_trigger",
     what: "with `PRAGMA recursive_triggers` on: a write that reaches a trigger which can fire itself, or a REPLACE \
@@ -462,6 +470,7 @@ pub(crate) const STATEMENT: Refusal = Refusal {
 static ALL: &[Refusal] = &[
     UPDATE_OR_REPLACE,
     ON_CONFLICT_REPLACE,
+    CONFLICT_CLAUSE,
     RECURSIVE_TRIGGER,
     LEGACY_RENAME,
     INTERNAL_TABLE,

@@ -123,6 +123,8 @@ pub struct TableFacts {
     pub(super) null_conflicts: Vec<NullConflict>,
     /// The words of each of its PRIMARY KEY and UNIQUE constraints, sorted.
     pub(super) keys: Vec<Vec<String>>,
+    /// The places among `keys` of those declared ON CONFLICT IGNORE.
+    pub(super) ignoring_keys: Vec<usize>,
     /// It was declared WITHOUT ROWID.
     pub(super) is_without_rowid: bool,
     /// The place of the primary key among `keys`.
@@ -224,6 +226,10 @@ pub(super) struct Command {
     pub(super) ignores: bool,
     /// It has an ON CONFLICT clause with a target.
     pub(super) has_target: bool,
+    /// It has ON CONFLICT clauses, and each has a target.
+    pub(super) has_only_targets: bool,
+    /// It has an OR clause, which overrides the conflict clauses of tables.
+    pub(super) overrides: bool,
     /// It says OR REPLACE.
     pub(super) replaces: bool,
     /// The folded names of the columns that it sets, as an UPDATE or an upsert.

@@ -20,6 +20,10 @@ pub(super) struct Step<'c> {
     pub replaces: bool,
     /// Its statement has an ON CONFLICT clause with a target.
     pub has_target: bool,
+    /// Its statement has ON CONFLICT clauses, and each has a target.
+    pub has_only_targets: bool,
+    /// An OR clause, its own or an inherited one, overrides the conflict clauses of its table.
+    pub is_overridden: bool,
     /// The columns that an update sets; none where they are not known.
     pub sets: &'c [String],
     /// Those that an insert names; none where it gives all a value.
@@ -38,7 +42,7 @@ pub(super) enum Cause {
 
 /// All that these statements can do.
 pub(super) fn of<'c>(facts: &'c SchemaFacts, commands: &'c [Command]) -> BTreeSet<Step<'c>> {
-    let mut open: Vec<Step<'c>> = commands.iter().flat_map(|c| own(c, false)).collect();
+    let mut open: Vec<Step<'c>> = commands.iter().flat_map(|c| own(c, None)).collect();
     let mut seen = BTreeSet::new();
     while let Some(step) = open.pop() {
         if seen.contains(&step) {
@@ -50,6 +54,8 @@ pub(super) fn of<'c>(facts: &'c SchemaFacts, commands: &'c [Command]) -> BTreeSe
             cause,
             replaces: step.replaces,
             has_target: false,
+            has_only_targets: false,
+            is_overridden: false,
             sets: &[],
             inserts: &[],
         };
@@ -59,20 +65,40 @@ pub(super) fn of<'c>(facts: &'c SchemaFacts, commands: &'c [Command]) -> BTreeSe
         let children = cascades(facts, &step.table, step.event).into_iter();
         open.extend(children.map(|(table, event)| caused(table, event, Cause::ForeignKey)));
         let bodies = step.triggers(facts).flat_map(|trigger| &trigger.commands);
-        open.extend(bodies.flat_map(|command| own(command, step.replaces)));
+        open.extend(bodies.flat_map(|command| own(command, Some(&step))));
         seen.insert(step);
     }
     seen
 }
 
+/// True when an inspected statement can update a table, and each of its updates there sets one of these columns.
+pub fn always_assigns(facts: &SchemaFacts, sql: &str, table: &str, columns: &[String]) -> bool {
+    let command = super::parse(sql).ok().as_ref().and_then(Command::of);
+    let mut updates = of(facts, command.as_slice());
+    updates.retain(|step| step.event == Event::Update && step.table == key(table));
+    let assigns = |step: &Step<'_>| {
+        columns
+            .iter()
+            .any(|column| step.sets.contains(&key(column)))
+    };
+    !updates.is_empty() && updates.iter().all(assigns)
+}
+
 /// What a statement does to its own table.
-fn own(command: &Command, inherits_replace: bool) -> Vec<Step<'_>> {
+fn own<'c>(command: &'c Command, fired_by: Option<&Step<'_>>) -> Vec<Step<'c>> {
+    let inherits_replace = fired_by.is_some_and(|outer| outer.replaces);
+    // DO UPDATE and the actions of foreign keys run as with OR ABORT.
+    let inherits = fired_by.is_some_and(|outer| {
+        outer.event != Event::Delete && (outer.is_overridden || outer.cause != Cause::Statement)
+    });
     let step = |event, cause| Step {
         table: key(&command.table),
         event,
         cause,
         replaces: inherits_replace || command.replaces,
         has_target: command.has_target,
+        has_only_targets: command.has_only_targets,
+        is_overridden: inherits || command.overrides,
         sets: &command.sets,
         inserts: &command.inserts,
     };

@@ -91,6 +91,16 @@ impl Connection {
     }
 }
 
+/// True when a statement can fire a trigger or the action of a foreign key.
+pub(super) fn calls_programs(program: &tc::Program) -> bool {
+    let mut word = String::new();
+    program.insns.iter().any(|(instruction, _)| {
+        word.clear();
+        write!(FirstWord(&mut word), "{instruction:?}").ok();
+        word == "Program"
+    })
+}
+
 #[derive(Default)]
 struct Scan {
     program: Program,

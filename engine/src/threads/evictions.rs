@@ -27,7 +27,6 @@ fn run_and_log<T>(
     run: impl FnOnce(&mut Connection) -> Result<T>,
 ) -> Result<T> {
     let (outcome, colliding) = connection.watching(watched, run);
-    let outcome = outcome.map_err(|error| watched.explain(error));
     // Any other error undoes the statement.
     let may_stay = outcome
         .as_ref()

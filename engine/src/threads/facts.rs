@@ -101,9 +101,10 @@ impl Facts {
         statement_gate::mended_trigger(sql, &self.facts)
     }
 
-    /// An error as SQLite words it.
-    pub(crate) fn explain(&self, error: Error) -> Error {
-        self.facts.explain(error)
+    /// The error of a statement as SQLite words it, or the refusal that it stands for.
+    pub(crate) fn explain(&self, sql: &str, error: Error) -> Error {
+        let refusal = self.facts.unapplied_conflict_clause(sql, &error);
+        refusal.unwrap_or_else(|| self.facts.explain(error))
     }
 
     /// Inspects one statement.

@@ -230,7 +230,7 @@ fn judge<T>(
 
 /// Deferred keys wait for COMMIT, but not for a parent that is dropped: the engine's count knows nothing of that.
 fn search_for<'f>(
-    statement: &Statement,
+    statement: &'f Statement,
     facts: &'f SchemaFacts,
     check: Check,
     from: Seq,
@@ -252,7 +252,8 @@ fn search_for<'f>(
     // A schema statement is supervised as a whole.
     let is_write = !matches!(statement.inspected.kind, Kind::Ddl(_));
     let kill = is_write.then(|| statement.cancel.clone());
-    Ok(Search::new(references, dropped, from).killed_by(kill))
+    let search = Search::new(references, dropped, from).of_statement(statement.sql(), facts);
+    Ok(search.killed_by(kill))
 }
 
 /// The engine is right about a statement that sets nothing off and takes no key away from a parent.

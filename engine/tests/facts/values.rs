@@ -225,3 +225,38 @@ fn or_ignore_skips_the_update_of_an_upsert() {
     );
     assert_eq!(integers(&mut c, "SELECT n FROM t"), [1]);
 }
+
+/// Fact 77d.
+#[test]
+fn an_upsert_fails_on_another_key_that_ignores_conflicts() {
+    let bed = Bed::new();
+    let mut c = bed.capturing();
+    run(
+        &mut c,
+        "CREATE TABLE t(id INTEGER PRIMARY KEY, n UNIQUE ON CONFLICT IGNORE)",
+    );
+    let error = fails(
+        &mut c,
+        "INSERT INTO t VALUES (1, 1), (2, 1) ON CONFLICT (id) DO NOTHING",
+    );
+    assert_eq!(error.code(), "SQLITE_CONSTRAINT_UNIQUE");
+}
+
+/// Fact 77e. The adapter's remedy does not reach the trigger of a trigger.
+#[test]
+fn or_ignore_drops_the_error_of_a_trigger() {
+    let bed = Bed::new();
+    let mut c = bed.capturing();
+    run_all(
+        &mut c,
+        &[
+            "CREATE TABLE a(v)",
+            "CREATE TABLE b(v)",
+            "CREATE TABLE c(id INTEGER PRIMARY KEY)",
+            "CREATE TRIGGER ab AFTER INSERT ON a BEGIN INSERT INTO b VALUES (new.v); END",
+            "CREATE TRIGGER bc AFTER INSERT ON b BEGIN INSERT INTO c VALUES (new.v); END",
+        ],
+    );
+    fails(&mut c, "INSERT OR IGNORE INTO b VALUES ('no row id')");
+    run(&mut c, "INSERT OR IGNORE INTO a VALUES ('no row id')");
+}

@@ -213,6 +213,25 @@ async fn old_orphans_stop_nothing_and_excuse_no_new_one() {
 }
 
 #[tokio::test]
+async fn an_old_orphan_cannot_be_assigned_its_key_again() {
+    as_sqlite(
+        "CREATE TABLE p(id INTEGER PRIMARY KEY)
+         CREATE TABLE c(p REFERENCES p, n)
+         CREATE VIEW v AS SELECT * FROM c
+         CREATE TRIGGER whole INSTEAD OF UPDATE ON v BEGIN UPDATE c SET p = new.p, n = new.n; END
+         CREATE TABLE counts(n)
+         CREATE TRIGGER part AFTER INSERT ON counts BEGIN UPDATE c SET n = new.n; END
+         PRAGMA foreign_keys = OFF
+         INSERT INTO c VALUES (7, 0)
+         PRAGMA foreign_keys = ON",
+        "!UPDATE c SET p = p
+         !UPDATE v SET n = 1
+         INSERT INTO counts VALUES (2)",
+    )
+    .await;
+}
+
+#[tokio::test]
 async fn a_child_that_holds_its_key_as_text_keeps_its_parent() {
     let setup = "CREATE TABLE p(id INTEGER PRIMARY KEY, n INT UNIQUE)
         CREATE TABLE untyped(p UNIQUE REFERENCES p)

@@ -338,6 +338,74 @@ fn a_pair_with_null_is_in_no_list_and_not_outside_one() {
 }
 
 #[test]
+fn a_pair_with_null_is_converted_as_each_of_its_members_would_be() {
+    let mut both = Both::with(
+        "CREATE TABLE a (t TEXT, i INTEGER, b, n); INSERT INTO a VALUES ('1', 1, '1', NULL), ('2', 2, 1, NULL);
+         CREATE TABLE s (t TEXT, i INTEGER, b, n); INSERT INTO s VALUES ('1', 1, '1', 5);",
+    );
+    for left in ["t", "i", "b", "'1'", "1"] {
+        for right in ["t", "i", "b", "'1'", "1"] {
+            for (pair, columns) in [
+                (format!("{left}, n"), format!("{right}, n")),
+                (format!("n, {left}"), format!("n, {right}")),
+            ] {
+                let test = format!("({pair}) NOT IN (SELECT {columns} FROM s)");
+                both.same(&format!("SELECT rowid, {test} AS v FROM a"));
+                both.same(&format!("SELECT rowid FROM a WHERE {test}"));
+            }
+        }
+    }
+}
+
+/// SQLite keeps the rows before the error there.
+#[test]
+fn or_ignore_is_undone_in_a_transaction_when_its_trigger_fails() {
+    let mut both = Both::with(
+        "CREATE TABLE t (a); CREATE TABLE u (id INTEGER PRIMARY KEY);
+         CREATE TRIGGER copy AFTER INSERT ON t BEGIN INSERT INTO u VALUES (new.a); END;
+         BEGIN; INSERT OR IGNORE INTO t VALUES (1), (1);",
+    );
+    for rows in ["(2), ('three')", "('three')"] {
+        let failed = both.ask(&format!("INSERT OR IGNORE INTO t VALUES {rows}"), &[]);
+        assert!(
+            failed
+                .unwrap_err()
+                .to_string()
+                .contains("datatype mismatch")
+        );
+    }
+    both.run("COMMIT");
+    both.same("SELECT * FROM t");
+    both.same("SELECT * FROM u");
+}
+
+/// The oracle cannot judge these. The expected rows are those of SQLite 3.55.
+#[test]
+fn what_sqlite_3_51_gets_wrong_is_answered_as_by_later_versions() {
+    let mut both = Both::with(
+        "CREATE TABLE a (v INTEGER, r REAL AS (v) VIRTUAL, s AS (coalesce(r, 0)) STORED);
+         INSERT INTO a VALUES (1), (2);
+         CREATE TABLE p (id INTEGER PRIMARY KEY); INSERT INTO p VALUES (1);
+         CREATE TABLE c (p INT REFERENCES p, d TEXT, code INT UNIQUE, PRIMARY KEY (p, d));
+         INSERT INTO c VALUES (1, 'a', 1), (1, 'b', 2);",
+    );
+    let replace = "UPDATE OR REPLACE c SET p = p, d = d, code = 2 WHERE code = 1";
+    both.ask(replace, &[]).unwrap();
+    let reals = vec![Value::Real(2.0), Value::Real(1.0)];
+    for (sql, expected) in [
+        (
+            "SELECT v FROM (SELECT v FROM a UNION ALL SELECT v FROM a RIGHT JOIN p) WHERE v = 2",
+            vec![2.into(), 2.into()],
+        ),
+        ("SELECT r FROM a ORDER BY -v", reals.clone()),
+        ("SELECT s FROM a ORDER BY -v", reals),
+        ("SELECT d, code FROM c", vec!["a".into(), 2.into()]),
+    ] {
+        assert_eq!(both.ask(sql, &[]).unwrap().1.concat(), expected, "{sql}");
+    }
+}
+
+#[test]
 fn a_name_that_is_a_column_and_an_alias_means_the_column_but_in_order_by_alone() {
     let mut both = Both::with(
         "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT, at TEXT);

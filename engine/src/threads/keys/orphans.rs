@@ -15,7 +15,7 @@ use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::{COMMIT_RECORD, INSERT_RECORD};
 use crate::names;
-use crate::statement_gate::Reference;
+use crate::statement_gate::{Reference, SchemaFacts, always_assigns};
 use crate::supervision::{stop_when_killed, supervise};
 use crate::threads::cancel::Cancel;
 use crate::value::{Value, ValueRef};
@@ -44,6 +44,8 @@ pub(super) struct Search<'f> {
     kill: Option<Arc<Cancel>>,
     /// The engine's count of violations is right, but for children that hold a number as text.
     trusts_count: bool,
+    /// The text of the change, if it is one statement.
+    statement: Option<(&'f str, &'f SchemaFacts)>,
 }
 
 /// What the change did to the tables of one key.
@@ -91,7 +93,14 @@ impl<'f> Search<'f> {
             time_max: Duration::ZERO,
             kill: None,
             trusts_count: false,
+            statement: None,
         }
+    }
+
+    /// The change is this statement.
+    pub(super) fn of_statement(self, sql: &'f str, facts: &'f SchemaFacts) -> Self {
+        let statement = Some((sql, facts));
+        Self { statement, ..self }
     }
 
     /// Ends the search when this statement is killed. It must not be supervised already.
@@ -233,6 +242,13 @@ impl<'f> Search<'f> {
             orphans.insert(row, key);
             ControlFlow::Continue(())
         })?;
+        // SQLite checks a key that is assigned, also if it gets the value that it had.
+        let assigns = |(sql, facts)| {
+            always_assigns(facts, sql, &reference.child.name, &reference.key.columns)
+        };
+        if !orphans.is_empty() && self.statement.is_some_and(assigns) {
+            orphans.retain(|row, _| !effect.children.contains(row));
+        }
         Ok(Earlier {
             effect,
             bereft,

@@ -1,0 +1,50 @@
+//! Errors in the triggers and foreign key actions of a statement with OR IGNORE.
+//!
+//! The engine compiles OR IGNORE into jumps, also in the triggers that inherit it. But when such a program runs, it
+//! also drops most errors of the programs that it calls, such as a datatype mismatch, and goes on behind a trigger that
+//! has run by half. So it runs marked as ABORT, which changes nothing else. The programs of triggers cannot be reached,
+//! and still drop the errors of the triggers that they fire.
+
+use std::sync::Arc;
+
+use turso_core as tc;
+use turso_parser::ast::ResolveType;
+
+use super::Connection;
+use super::program::calls_programs;
+
+impl Connection {
+    /// Prepares a statement that fails when one of its triggers does.
+    pub(super) fn prepare_anew(&mut self, sql: &str) -> tc::Result<tc::Statement> {
+        let statement = self.inner.prepare(sql)?;
+        let program = statement.get_program();
+        if program.resolve_type != ResolveType::Ignore || !calls_programs(program) {
+            return Ok(statement);
+        }
+        self.marked_under = Some(self.inner.current_schema().schema_version);
+        let marked = tc::PreparedProgram {
+            resolve_type: ResolveType::Abort,
+            ..tc::PreparedProgram::clone(program.prepared())
+        };
+        Ok(tc::Statement::new(
+            Arc::new(marked).bind(Arc::clone(&self.inner)),
+            Arc::clone(statement.get_pager()),
+            statement.get_query_mode(),
+            0,
+        ))
+    }
+
+    /// A statement of the cache, unless the engine would compile it again, which would lose the mark.
+    pub(super) fn take_current(&mut self, sql: &str) -> Option<Box<tc::Statement>> {
+        let Some(version) = self.marked_under else {
+            return self.cache.take(sql);
+        };
+        self.inner.maybe_update_schema();
+        if self.inner.current_schema().schema_version != version {
+            self.marked_under = None;
+            self.cache.clear();
+        }
+        let statement = self.cache.take(sql);
+        statement.filter(|statement| statement.get_program().is_compatible_with(&self.inner))
+    }
+}
