@@ -100,6 +100,7 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
 - Foreign keys are enforced unless the session or the configuration disables them. As in SQLite, NO ACTION
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
   it orphans a row under a deferred key, and treats RESTRICT as NO ACTION.
+- A statement that makes an orphan fails, even if it gives as many old orphans a parent. SQLite accepts it.
 - Give a child column a numeric type if its parent is numeric. Otherwise it can hold the key as text, such as `'1'`.
   Deleting a parent then scans the child table, as in SQLite, and REPLACE and DROP TABLE fail with a foreign key
   violation where SQLite would apply the ON DELETE action to such a row.

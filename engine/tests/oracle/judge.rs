@@ -110,7 +110,19 @@ impl Judge {
     pub fn write(&mut self, question: &Question) -> Verdict {
         let mut loaded = self.loaded.take();
         self.others = None;
-        let verdict = self.compare(question);
+        let before = self.sqlite.orphans();
+        let mut verdict = self.compare(question);
+        if matches!(&verdict, Verdict::Differs(found) if found.ours == "error: FOREIGN KEY constraint failed")
+        {
+            let after = self.sqlite.orphans();
+            let count = |among: &[Vec<Value>], one| among.iter().filter(|row| *row == one).count();
+            if after
+                .iter()
+                .any(|one| count(&after, one) > count(&before, one))
+            {
+                verdict = Verdict::Open(NEW_ORPHAN);
+            }
+        }
         if let Some(setup) = &mut loaded {
             setup.after.push(question.clone());
         }
@@ -283,6 +295,9 @@ fn sqlites_own(found: &Difference, setup: &Setup, question: &Question) -> Option
 /// In a table with a foreign key, SQLite 3.51 takes the updated row for a conflict with itself after it has replaced
 /// another. The two databases then differ.
 pub const FALSE_CONFLICT: &str = "SQLite fails on a key that OR REPLACE resolves";
+
+/// SQLite counts violations, and old orphans that get a parent offset new ones. The two databases then differ.
+pub const NEW_ORPHAN: &str = "SQLite makes an orphan";
 
 /// The difference that is no error.
 pub const OTHER_ROWS: &str = "other rows";

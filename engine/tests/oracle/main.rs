@@ -25,7 +25,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use generator::Case;
-use judge::{Difference, FALSE_CONFLICT, Judge, Verdict};
+use judge::{Difference, FALSE_CONFLICT, Judge, NEW_ORPHAN, Verdict};
 use script::{Question, Script, Setup};
 use tally::Tally;
 use tidegate_engine::statement_gate;
@@ -152,7 +152,10 @@ fn run_case(seed: u64, case: Case, judge: &mut Judge, tally: &mut Tally) {
     for question in case.writes {
         let verdict = judge.write(&question);
         let differs = matches!(verdict, Verdict::Differs(_));
-        let is_done = !matches!(verdict, Verdict::Refused(_) | Verdict::Open(FALSE_CONFLICT));
+        let is_done = !matches!(
+            verdict,
+            Verdict::Refused(_) | Verdict::Open(FALSE_CONFLICT | NEW_ORPHAN)
+        );
         let script = Script {
             setup: setup.clone(),
             question: question.clone(),

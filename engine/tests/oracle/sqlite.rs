@@ -122,6 +122,16 @@ impl Sqlite {
         others
     }
 
+    /// The table and the key of each row whose parent is missing.
+    pub fn orphans(&self) -> Vec<Vec<Value>> {
+        let queries = r#"SELECT format('SELECT %Q, "%w" FROM "%w" AS child WHERE "%w" NOT NULL AND NOT EXISTS
+            (SELECT 1 FROM "%w" WHERE id = +child."%w")', name, "from", name, "from", "table", "from")
+            FROM sqlite_schema, pragma_foreign_key_list(name) WHERE type = 'table'"#;
+        let queries = self.rows(queries, &[]).unwrap_or_default().concat();
+        let orphans = |query: &Value| self.rows(query.as_text()?, &[]).ok();
+        queries.iter().filter_map(orphans).flatten().collect()
+    }
+
     pub fn ask(&self, question: &Question) -> Answer {
         let (sql, values) = question.bound();
         WATCH.call_once(|| drop(std::thread::spawn(watch)));
