@@ -21,6 +21,7 @@ mod interrupt;
 mod keys;
 mod listing;
 mod log_file;
+mod nested;
 mod pretty;
 pub(crate) mod program;
 mod reads;
@@ -48,10 +49,11 @@ use turso_core as tc;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::value::{Value, ValueRef};
-pub(crate) use cursor::{Nested, RowCursor, RowFunction};
+pub(crate) use cursor::{RowCursor, RowFunction};
 pub use interrupt::InterruptHandle;
 pub use listing::{Inside, Listing};
 use log_file::{Disk, Log};
+pub(crate) use nested::Nested;
 pub use reads::{Reads, table_exists};
 use remembered::Remembered;
 pub(crate) use spared::{at_disk, sparing};
@@ -512,7 +514,7 @@ impl Connection {
         let _keys = (self.ignores_violations).then(|| keys::OffOnceBegun::new(&self.inner));
         // The inner result is the engine's, the outer one the caller's closure's.
         let mut kept_rows = false;
-        let driven = contain(|| {
+        let run = || {
             for (index, value) in params.enumerate() {
                 let at = NonZeroUsize::new(index + 1).expect("parameters count from one");
                 statement.bind_at(at, to_core(value)?)?;
@@ -531,7 +533,8 @@ impl Connection {
                 statement.reset()?;
             }
             outcome
-        });
+        };
+        let driven = self.cache.nested.lent_to(|| contain(run));
         self.kept_rows = kept_rows;
         self.is_half_written |= matches!(driven, Err(Error::Interrupted)) && lacks_undo(statement);
         match driven {

@@ -2,22 +2,17 @@
 //!
 //! Unlike a listing it has many arguments and rows, and runs the same few queries many times inside the statement.
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
-use rustc_hash::FxHashMap;
 use turso_core as tc;
 use turso_ext::{
     ConstraintInfo, ConstraintOp, ConstraintUsage, IndexInfo, OrderByInfo, ResultCode,
 };
 
 use super::listing::to_core_error;
-use super::statements::{bind_all, step_to_end};
-use super::translate::{
-    contain, from_core, from_core_error, not_utf8, to_core, to_statement_error,
-};
-use super::{Bindings, Database, Reads, Row};
+use super::translate::{contain, from_core, not_utf8, to_core, to_statement_error};
+use super::{Database, Nested};
 use crate::error::{Error, Result};
 use crate::value::Value;
 
@@ -52,15 +47,6 @@ pub(crate) trait RowCursor: Send {
     fn value(&mut self, nested: &mut Nested, column: usize) -> Result<Value>;
 }
 
-/// Queries inside a running statement, each prepared once.
-///
-/// The engine takes a connection for nested while such a query exists, and then does not end statements or triggers.
-/// So a kept one counts only while it runs.
-pub(crate) struct Nested {
-    connection: Arc<tc::Connection>,
-    statements: FxHashMap<String, tc::Statement>,
-}
-
 struct Cursor {
     state: Mutex<(Box<dyn RowCursor>, Nested)>,
     id: i64,
@@ -71,57 +57,6 @@ impl Database {
     /// Lets statements read a function. Call it before the first connection is made.
     pub(crate) fn add_function(&self, function: RowFunction) -> Result<()> {
         contain(|| self.inner.register_internal_vtab(function).map(drop))
-    }
-}
-
-impl Nested {
-    /// True when the statement runs in a transaction that has written.
-    pub(crate) fn is_writing(&self) -> bool {
-        self.connection.is_in_write_tx()
-    }
-}
-
-impl Reads for Nested {
-    fn read(
-        &mut self,
-        sql: &str,
-        params: &[Value],
-        mut each: impl FnMut(&Row<'_>) -> Result<()>,
-    ) -> Result<()> {
-        struct Running<'c>(&'c tc::Connection);
-        impl Drop for Running<'_> {
-            fn drop(&mut self) {
-                self.0.end_nested();
-            }
-        }
-        if !self.statements.contains_key(sql) {
-            let prepared = self.connection.prepare_internal(sql);
-            let statement = prepared.map_err(from_core_error)?;
-            self.statements.insert(sql.to_owned(), statement);
-            self.connection.end_nested();
-        }
-        let statement = self.statements.get_mut(sql).expect("it was prepared");
-        self.connection.start_nested();
-        let _running = Running(&self.connection);
-        let bindings = Bindings {
-            positional: params,
-            named: &[],
-        };
-        bind_all(statement, bindings)?;
-        let mut each = |row: &Row<'_>| each(row).map(ControlFlow::Continue);
-        let outcome = step_to_end(statement, &mut each);
-        statement.reset_best_effort();
-        outcome.map_err(from_core_error)?.map(drop)
-    }
-}
-
-impl Drop for Nested {
-    fn drop(&mut self) {
-        for statement in self.statements.drain() {
-            // Dropping it ends a level.
-            self.connection.start_nested();
-            drop(statement);
-        }
     }
 }
 
@@ -141,12 +76,8 @@ impl tc::InternalVirtualTable for RowFunction {
         &self,
         connection: Arc<tc::Connection>,
     ) -> tc::Result<Arc<RwLock<dyn tc::InternalVirtualTableCursor>>> {
-        let nested = Nested {
-            connection,
-            statements: FxHashMap::default(),
-        };
         Ok(Arc::new(RwLock::new(Cursor {
-            state: Mutex::new(((self.open)(), nested)),
+            state: Mutex::new(((self.open)(), Nested::new(connection))),
             id: 0,
             columns: self.columns,
         })))

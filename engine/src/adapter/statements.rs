@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use rustc_hash::FxHashMap;
 use turso_core as tc;
 
+use super::nested::Queries;
 use super::translate::{from_core_error, sql, to_core};
 use super::{Bindings, Row};
 use crate::error::Result;
@@ -24,6 +25,8 @@ pub(super) struct StatementCache {
     /// A text keeps its place while its statement runs. So few of them need no hash that withstands an attacker.
     entries: FxHashMap<String, (u64, Option<Box<tc::Statement>>)>,
     clock: u64,
+    /// Those that its statements run inside themselves.
+    pub(super) nested: Queries,
 }
 
 impl StatementCache {
@@ -52,6 +55,7 @@ impl StatementCache {
 
     pub(super) fn clear(&mut self) {
         self.entries.clear();
+        self.nested = Queries::default();
     }
 }
 

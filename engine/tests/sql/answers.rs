@@ -379,6 +379,34 @@ fn or_ignore_is_undone_in_a_transaction_when_its_trigger_fails() {
     both.same("SELECT * FROM u");
 }
 
+/// A connection keeps the queries of its searches.
+#[test]
+fn a_search_reads_the_present_table_of_its_name() {
+    let mut both =
+        Both::with("CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('one two')");
+    let anew = |word: &str| {
+        format!(
+            "DROP TABLE f; CREATE TABLE {word} (a); CREATE VIRTUAL TABLE f USING fts5(a);
+             INSERT INTO f VALUES ('none'), ('one {word}')"
+        )
+    };
+    for step in [
+        "INSERT INTO f VALUES ('one one')",
+        &anew("three"),
+        "BEGIN",
+        &anew("four"),
+        "ROLLBACK; BEGIN; CREATE TABLE padding (a)",
+        &anew("five"),
+        "COMMIT",
+        "ALTER TABLE f RENAME TO g; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('one')",
+    ] {
+        both.run(step);
+        for _ in 0..4 {
+            both.same("SELECT rowid, a, round(rank, 9) AS r FROM f('one') ORDER BY rank");
+        }
+    }
+}
+
 /// The oracle cannot judge these. The expected rows are those of SQLite 3.55.
 #[test]
 fn what_sqlite_3_51_gets_wrong_is_answered_as_by_later_versions() {
