@@ -48,11 +48,7 @@ struct Statistics {
 impl Search {
     /// A cursor before the first row.
     pub fn new(declaration: Arc<Declaration>, query: Query, store: &mut dyn Store) -> Result<Self> {
-        let context = Context {
-            declaration,
-            structure: Structure::load(store)?,
-            terms: query.terms.max(1),
-        };
+        let context = Context::new(declaration, Structure::load(store)?, query.terms);
         let mut phrases = Vec::new();
         let root = Node::open(&context, store, &query.root, &mut phrases)?;
         Ok(Self {

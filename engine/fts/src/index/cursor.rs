@@ -20,6 +20,7 @@ pub(crate) struct Entry {
 }
 
 /// Moves forward through the keys of a segment, and through the entries of the current key.
+#[derive(Clone)]
 pub(crate) struct Cursor {
     pub(crate) segment: Segment,
     pub(crate) key: Vec<u8>,
@@ -38,7 +39,7 @@ pub(crate) struct Cursor {
     skips: Option<Box<Skips>>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Leaf {
     page: u32,
     bytes: Vec<u8>,
@@ -265,6 +266,11 @@ impl Cursor {
                 return Err(corrupt("a position list does not end at the next rowid"));
             }
         }
+    }
+
+    /// The size of the leaf that it holds.
+    pub(crate) fn leaf_bytes(&self) -> usize {
+        self.leaf.bytes.len()
     }
 
     /// The leaf that the cursor has reached.

@@ -7,6 +7,7 @@ use crate::error::Result;
 use crate::store::Store;
 
 /// Moves forward through the keys of all segments, and through the newest entry of each row.
+#[derive(Clone)]
 pub(crate) struct Scan {
     /// The segments that have keys left, from the newest to the oldest.
     cursors: Vec<Cursor>,

@@ -15,6 +15,7 @@ use crate::error::{Result, corrupt};
 use crate::store::{Store, StoreMut};
 
 /// Reads the first rowid of each leaf, in order.
+#[derive(Clone)]
 pub(crate) struct Skips {
     segment: Segment,
     next_block: Option<u32>,

@@ -1,9 +1,12 @@
 //! The rows that contain one term of a query.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::declaration::{Declaration, Detail};
 use crate::error::{Error, Result};
+use crate::index::cursor::Cursor;
 use crate::index::keys::{self, MAIN};
 use crate::index::positions::{self, Position};
 use crate::index::scan::Scan;
@@ -17,6 +20,8 @@ const ROW_POSITIONS_MAX: usize = 1 << 24;
 const WINDOW_POSITIONS_MAX: usize = 1 << 21;
 /// Rowids from 0 up to this one can be counted in a bitmap of 8 MiB.
 const BITMAP_ROWS: i64 = 1 << 26;
+/// The leaves that a search keeps so that it need not look up its terms again.
+const OPENED_BYTES_MAX: usize = 1 << 20;
 
 /// What all parts of a search share.
 pub(super) struct Context {
@@ -24,9 +29,42 @@ pub(super) struct Context {
     pub(super) structure: Structure,
     /// The number of terms in the query, at least 1.
     pub(super) terms: usize,
+    opened: RefCell<Opened>,
+}
+
+/// Scans on the first entry of their keys. Ranking and highlighting each read the rows of a term once more.
+#[derive(Default)]
+struct Opened {
+    scans: BTreeMap<Vec<u8>, Scan>,
+    bytes: usize,
 }
 
 impl Context {
+    pub(super) fn new(declaration: Arc<Declaration>, structure: Structure, terms: usize) -> Self {
+        Self {
+            declaration,
+            structure,
+            terms: terms.max(1),
+            opened: RefCell::default(),
+        }
+    }
+
+    /// A scan of one key in all segments.
+    fn scan_of(&self, store: &mut dyn Store, key: Vec<u8>) -> Result<Scan> {
+        let mut opened = self.opened.borrow_mut();
+        if let Some(scan) = opened.scans.get(&key) {
+            return Ok(scan.clone());
+        }
+        let segments = self.structure.segments();
+        let scan = Scan::open(store, segments, self.declaration.detail, &key, true)?;
+        let bytes: usize = scan.cursors().iter().map(Cursor::leaf_bytes).sum();
+        if opened.bytes + bytes <= OPENED_BYTES_MAX {
+            opened.bytes += bytes;
+            opened.scans.insert(key, scan.clone());
+        }
+        Ok(scan)
+    }
+
     /// Fails if a term occurs in a row more often than its share of memory allows.
     pub(super) fn admit(&self, occurrences: usize) -> Result<()> {
         if occurrences.saturating_mul(self.terms) <= ROW_POSITIONS_MAX {
@@ -76,11 +114,7 @@ impl TermRows {
             };
             return Ok(Self::Prefix(window));
         }
-        let segments = context.structure.segments();
-        Ok(Self::Key(
-            Scan::open(store, segments, context.declaration.detail, &key, true)?,
-            Vec::new(),
-        ))
+        Ok(Self::Key(context.scan_of(store, key)?, Vec::new()))
     }
 
     /// Moves to the first row from `rowid` on.

@@ -224,3 +224,18 @@ fn here(table: &mut Table, case: &Case) -> Result<Vec<Row>> {
 fn text(bytes: Vec<u8>) -> String {
     String::from_utf8(bytes).unwrap()
 }
+
+#[test]
+fn ranking_and_going_back_do_not_look_a_term_up_again() {
+    let mut table = Table::create(&["a"]);
+    let segment = "INSERT INTO f VALUES ('one two'), ('two'), ('two');";
+    table.db.execute_batch(&segment.repeat(3)).unwrap();
+    let mut search = table.search("one").unwrap();
+    table.blocks_read = 0;
+    for rowid in [7, 1, 4] {
+        assert_eq!(search.seek(&mut table, rowid).unwrap(), Some(rowid));
+        search.bm25(&mut table, &[]).unwrap();
+    }
+    // Only the totals: for the average length, and for the number of rows.
+    assert_eq!(table.blocks_read, 2);
+}
