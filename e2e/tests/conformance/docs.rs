@@ -31,6 +31,8 @@ statement (EXPLAIN shows how) or rejects it.
   rather than 1.0. CAST the column to one type in each SELECT.
 - Under OR IGNORE, a trigger that another trigger fires ends silently at an error such as a datatype mismatch, where
   SQLite fails the statement. RAISE works as in SQLite.
+- A statement with about five or more correlated aggregates, such as `(SELECT max(x) FROM t WHERE t.k = o.k)`, can fail
+  with *does not hold an aggregate accumulator*. Each read of a view counts. End them with `LIMIT 1 OFFSET 0`.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
 - While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables.
 - The columns `json` and `root` of `json_each` and `json_tree` are NULL.

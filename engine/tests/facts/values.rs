@@ -260,3 +260,20 @@ fn or_ignore_drops_the_error_of_a_trigger() {
     fails(&mut c, "INSERT OR IGNORE INTO b VALUES ('no row id')");
     run(&mut c, "INSERT OR IGNORE INTO a VALUES ('no row id')");
 }
+
+/// Fact 65a. The engine reuses the registers of subqueries that it has turned into joins, where it needs adjacent ones.
+#[test]
+fn many_correlated_aggregates_can_fail_unless_they_have_an_offset() {
+    let bed = Bed::new();
+    let mut c = bed.plain();
+    run(&mut c, "CREATE TABLE t(k, v)");
+    run(&mut c, "INSERT INTO t VALUES (1, 1), (1, 2), (2, 3)");
+    let query = |end: &str| {
+        let aggregates = (0..7).map(|n| format!("(SELECT max(v + {n}) FROM t WHERE k = o.k{end})"));
+        let columns = aggregates.collect::<Vec<_>>().join(", ");
+        format!("SELECT {columns}, (SELECT v FROM t WHERE k >= o.k ORDER BY v) FROM t o")
+    };
+    assert_eq!(integers(&mut c, &query(" LIMIT 1 OFFSET 0")), [2, 2, 3]);
+    let error = fails(&mut c, &query("")).to_string();
+    assert!(error.contains("aggregate accumulator"), "{error}");
+}
