@@ -75,8 +75,8 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
 ### Vector search
 
 - `CREATE INDEX i ON t (libsql_vector_idx(column))` and `vector_top_k('i', vector, k)` work as in libSQL, but the search
-  is exact: it scans the table ([why](adr/0216-vector-search-is-exact.md)). Its time grows with rows times dimensions:
-  about 0.1 s for 20,000 rows of 384 dimensions. It suits tables of up to about 100,000 rows.
+  is exact: it scans the table ([why](adr/0216-vector-search-is-exact.md)). Its time grows with rows times dimensions,
+  which [limits the size of a table](search.md#vector-search).
 - `metric=cosine` and `metric=l2` are honored. Options that tune libSQL's graph have no effect. There are no 16-bit
   vectors.
 - Writing a vector of another type or length is an error, which may roll back the whole transaction.
