@@ -63,6 +63,19 @@ pub fn is_same(ours: &[Vec<Value>], theirs: &[Vec<Value>], ordered: bool) -> boo
     ours.len() == theirs.len() && rows(ours) == rows(theirs)
 }
 
+/// The same rows, in an order that differs only between equal numbers such as 1 and 1.0, which no ORDER BY tells apart.
+pub fn differ_in_ties(ours: &[Vec<Value>], theirs: &[Vec<Value>]) -> bool {
+    let as_real = |value: &Value| match value {
+        Value::Integer(number) => Value::Real(*number as f64),
+        other => other.clone(),
+    };
+    let as_reals = |rows: &[Vec<Value>]| -> Vec<Vec<Value>> {
+        let rows = rows.iter().map(|row| row.iter().map(as_real).collect());
+        rows.collect()
+    };
+    is_same(ours, theirs, false) && is_same(&as_reals(ours), &as_reals(theirs), true)
+}
+
 /// Reals to eleven digits, because the order in which they were added up is nobody's promise; the
 /// sign of zero is lost in SQLite's files.
 fn key(value: &Value) -> String {

@@ -3,7 +3,7 @@
 use tidegate_engine::Value;
 use tidegate_engine::statement_gate::{self, Limits};
 
-use crate::answer::{Answer, is_same};
+use crate::answer::{Answer, differ_in_ties, is_same};
 use crate::node::Node;
 use crate::script::{Question, Script, Setup};
 use crate::sqlite::Sqlite;
@@ -214,6 +214,11 @@ impl Judge {
         };
         let ordered = is_ordered(&question.sql);
         if ordered && self.has_ties(question, right.first().map_or(0, Vec::len)) {
+            return true;
+        }
+        if ordered
+            && matches!(self.node.ask(question), Answer::Rows(ours) if differ_in_ties(&ours, &right))
+        {
             return true;
         }
         if !ordered && self.are_some_of_many(question, &right) {

@@ -92,6 +92,11 @@ pub fn choices(sql: &str) -> Option<String> {
     }
     let ends = ["order", "limit"].map(|word| outer(&words, word));
     words.truncate(ends.into_iter().flatten().min().unwrap_or(words.len()));
+    // A HAVING without aggregates is such a choice too, and keeps a group if one of its rows passes.
+    let having = outer(&words, "having").map(|at| at + 1);
+    let having = having.filter(|at| !words[*at..].iter().any(|word| is_aggregate(word)));
+    let passes = having.map(|at| format!("({}) IS TRUE", join(&words.split_off(at))));
+    words.extend(passes.iter().map(|passes| format!("max({passes})")));
     let (first, from) = (outer(&words, "select")? + 1, outer(&words, "from")?);
     let (mut depth, mut columns) = (0, vec![Vec::new()]);
     for word in &words[first..from] {
@@ -113,7 +118,8 @@ pub fn choices(sql: &str) -> Option<String> {
             false => format!("count(DISTINCT quote({}))", join(&column)),
         }
     });
-    let counts: Vec<String> = counts.collect();
+    let of_having = passes.map(|passes| format!("count(DISTINCT {passes})"));
+    let counts: Vec<String> = counts.chain(of_having).collect();
     words.splice(first..from, [counts.join(", ")]);
     Some(join(&words))
 }
