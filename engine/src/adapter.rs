@@ -18,6 +18,7 @@ mod dialect;
 pub(crate) mod functions;
 mod held_frames;
 mod interrupt;
+mod kept_queries;
 mod keys;
 mod listing;
 mod log_file;

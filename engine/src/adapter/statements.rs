@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use rustc_hash::FxHashMap;
 use turso_core as tc;
 
-use super::nested::Queries;
+use super::kept_queries::Queries;
 use super::translate::{from_core_error, sql, to_core};
 use super::{Bindings, Row};
 use crate::error::Result;
