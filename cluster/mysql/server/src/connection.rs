@@ -4,13 +4,16 @@
 //! it what others would wait for. While nothing runs, the connection lets go of the engine when that has to
 //! close, and of itself when the node stops. Clients find that out with their next statement, as error 2006.
 
+use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use tidegate_engine::Value;
 use tidegate_engine::activity::Scope;
 
 use tidegate_engine::memory::Reservation;
+use tokio::time::{Instant, Sleep};
 
 use super::MysqlServer;
 use super::counts::COUNTS;
@@ -40,6 +43,9 @@ const COUNTED_BYTES: usize = 64 << 10;
 const VALUE_BYTES: usize = 64;
 /// A client takes each piece of an answer within this time.
 const WRITE_MAX: Duration = Duration::from_secs(60);
+
+/// A longer `wait_timeout` could overflow the clock.
+const WAIT_MAX: Duration = Duration::from_secs(30 * 365 * 86_400);
 
 /// See the module's head.
 pub struct Connection {
@@ -75,9 +81,21 @@ impl Connection {
     /// Serves until the client goes, or the node.
     pub async fn run(mut self, database: Option<String>) {
         let mut served = self.welcome(database).await;
+        // These stay registered from one command to the next.
+        let (activity, stopping) = (
+            self.session.activity.clone(),
+            self.server.front.stopping.clone(),
+        );
+        let mut ended = pin!(async {
+            tokio::select! {
+                () = activity.terminated() => {}
+                () = stopping.cancelled() => {}
+            }
+        });
+        let mut late = pin!(tokio::time::sleep(Duration::ZERO));
         while served.is_ok() && !self.is_over() {
             self.wire.sequence = 0;
-            served = match self.is_asked().await {
+            served = match self.is_asked(ended.as_mut(), late.as_mut()).await {
                 true => self.serve().await,
                 false => Err(Broken::Gone),
             };
@@ -105,23 +123,24 @@ impl Connection {
     }
 
     /// Waits for the next command.
-    async fn is_asked(&mut self) -> bool {
-        let seconds = self.session.wait_timeout_s();
+    async fn is_asked(
+        &mut self,
+        mut ended: Pin<&mut impl Future<Output = ()>>,
+        mut late: Pin<&mut Sleep>,
+    ) -> bool {
+        let patience = Duration::from_secs(self.session.wait_timeout_s()).min(WAIT_MAX);
+        late.as_mut().reset(Instant::now() + patience);
         let mut engine = self.server.front.engine.clone();
-        let stopping = self.server.front.stopping.clone();
-        let mut late = std::pin::pin!(tokio::time::sleep(Duration::from_secs(seconds)));
-        let activity = self.session.activity.clone();
         loop {
             tokio::select! {
-                begins = self.wire.begins() => return begins && !activity.is_terminated(),
-                () = activity.terminated() => return false,
+                begins = self.wire.begins() => return begins && !self.session.activity.is_terminated(),
+                () = &mut ended => return false,
                 () = engine.closed(), if self.session.holds_engine() => {
                     self.session.release();
                     if self.session.has_lost_locks() {
                         return false;
                     }
                 }
-                () = stopping.cancelled() => return false,
                 () = &mut late => return false,
             }
         }
@@ -206,10 +225,10 @@ impl Connection {
             Command::ResetConnection => {
                 let (client, database) =
                     (self.session.client.clone(), self.session.database.take());
-                self.session.renew(client).await;
+                Box::pin(self.session.renew(client)).await;
                 self.session.database = database;
             }
-            Command::ChangeUser(body) => self.change_user(body).await?,
+            Command::ChangeUser(body) => Box::pin(self.change_user(body)).await?,
             Command::Unknown(_) => {
                 return Err(MysqlError::new(1047, "08S01", "Unknown command").into());
             }
@@ -415,8 +434,14 @@ impl Connection {
             return Ok(());
         }
         let bytes = self.packets.leave();
+        let mut writing = pin!(self.wire.write(&bytes));
+        // Most answers fit into the socket's buffer, and need no timer.
+        let first = std::future::poll_fn(|waker| Poll::Ready(writing.as_mut().poll(waker)));
+        if let Poll::Ready(written) = first.await {
+            return Ok(written?);
+        }
         let mut engine = self.server.front.engine.clone();
-        let mut writing = std::pin::pin!(tokio::time::timeout(WRITE_MAX, self.wire.write(&bytes)));
+        let mut writing = pin!(tokio::time::timeout(WRITE_MAX, writing));
         loop {
             tokio::select! {
                 biased;

@@ -218,7 +218,7 @@ impl Session {
             let rows = self.rows()?;
             rows.set_lock_timeout(limit);
             rows.set_table_lock_timeout(None);
-            let answer = rows.lock(command.clone()).await;
+            let answer = Box::pin(rows.lock(command.clone())).await;
             self.nobody_could = answer.as_ref().is_err_and(ends_with_takeover);
             if !self.may_try_again(&mut patience).await {
                 return Ok(answer);

@@ -101,7 +101,9 @@ impl Plans {
                 return Ok(current.definitions.clone());
             }
         }
-        let stored = read_stored(&mut RowSession::new(engine.session(), None)).await?;
+        let stored =
+            Box::pin(async { read_stored(&mut RowSession::new(engine.session(), None)).await });
+        let stored = stored.await?;
         let read = self.made_of(&stored);
         *self.lock() = Current {
             version: Some(version),
@@ -115,7 +117,7 @@ impl Plans {
 
     /// The tables as the transaction of this session sees them, which may be open at another node.
     pub async fn seen_by(&self, session: &mut RowSession) -> Result<Arc<Definitions>, WireError> {
-        let stored = read_stored(session).await?;
+        let stored = Box::pin(read_stored(session)).await?;
         let definitions = self.made_of(&stored);
         *self.lock_ahead() = (stored, definitions.clone());
         Ok(definitions)

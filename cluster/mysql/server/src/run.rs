@@ -189,7 +189,7 @@ impl Session {
                 | SessionCommand::Warnings
                 | SessionCommand::Processes { .. }),
             ) => {
-                return match self.order(order, &[]).await? {
+                return match Box::pin(self.order(order, &[])).await? {
                     Answer::Rows { columns, .. } => Ok(columns),
                     Answer::Done { .. } => Ok(Vec::new()),
                 };
@@ -387,6 +387,10 @@ impl Session {
         place: Place,
         outcome: &mut Outcome,
     ) -> Result<(), MysqlError> {
+        let mut steps = parts.iter().flat_map(|(steps, _)| *steps);
+        if !steps.any(|step| step.place == place) {
+            return Ok(());
+        }
         self.steps_at(self.now_us(), parts, place, outcome).await
     }
 

@@ -222,7 +222,7 @@ impl Session {
                 .set_database_charset(definitions.charset().resolved());
         }
         let answer = match SessionCommand::read(statement)? {
-            Some(order) => self.order(order, given).await,
+            Some(order) => Box::pin(self.order(order, given)).await,
             None if self.lost.is_some() => Err(lost()),
             None => {
                 let inlined = self.user_variables.inlined(statement);
@@ -444,10 +444,11 @@ impl Session {
         rows.set_lock_timeout(of_rows);
         rows.set_table_lock_timeout(of_tables);
         let read_at = self.schema_read_at;
-        let outcome = self
+        // Each caller up to the connection would hold, and copy for each statement, all of this future.
+        let running = self
             .rows()?
-            .execute_for_schema(sql, params, wants_rows, read_at)
-            .await;
+            .execute_for_schema(sql, params, wants_rows, read_at);
+        let outcome = Box::pin(running).await;
         outcome.map_err(|error| {
             note_refused(self.client.who.name.as_deref(), &error);
             self.nobody_could &= ends_with_takeover(&error);
