@@ -199,15 +199,17 @@ enum Piece {
     Exactly(String),
 }
 
-/// What a LIKE pattern has before its first wildcard.
+/// What a LIKE pattern, or the beginning of one, has before its first wildcard.
 pub(crate) fn prefix(pattern: &str, escape: Option<char>) -> String {
     let first = compile(
         &pattern[..pattern.floor_char_boundary(PREFIX_BYTES_MAX)],
         escape,
     );
+    let is_open =
+        pattern.len() > PREFIX_BYTES_MAX || escape.is_some_and(|it| pattern.ends_with(it));
     match first.into_iter().next() {
-        // The cut may have parted an escape from its character.
-        Some(Piece::Exactly(mut text)) if pattern.len() > PREFIX_BYTES_MAX => {
+        // An escape may be parted from its character.
+        Some(Piece::Exactly(mut text)) if is_open => {
             text.pop();
             text
         }

@@ -13,7 +13,6 @@
 
 mod stored_programs;
 mod translate;
-mod upkeep;
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
@@ -30,7 +29,7 @@ pub use tidegate_mysql_schema::types::{
     Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
     Parameter, Place, Plan, Step, Temporary, flags, wire,
 };
-use tidegate_mysql_schema::{ddl, limits, parsing, titles};
+use tidegate_mysql_schema::{ddl, limits, parsing, titles, upkeep};
 pub use tidegate_mysql_schema::{introducer, quoting};
 pub use translate::{Variant, create_steps, drop_steps};
 
@@ -95,6 +94,11 @@ fn plan_tokens(
     if let Some(plan) = upkeep::plan(&words, context) {
         return plan;
     }
+    let current = show::is_shown(&words).then(|| translate::with_current_views(context, &words));
+    let context = &Context {
+        definitions: current.as_ref().unwrap_or(context.definitions),
+        ..*context
+    };
     match show::read(&words, context) {
         None => {}
         Some(Ok(Shown::Plan(plan))) => return Ok(plan),

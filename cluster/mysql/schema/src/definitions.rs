@@ -405,6 +405,15 @@ impl Definitions {
         }
     }
 
+    /// The same with these views in place of those of their names.
+    pub fn with_views(&self, views: impl IntoIterator<Item = View>) -> Self {
+        let mut definitions = self.clone();
+        for view in views {
+            Arc::make_mut(&mut definitions.views).insert(view.table.name.to_lowercase(), view);
+        }
+        definitions
+    }
+
     /// True when new columns get the current stored forms.
     pub fn has_current_forms(&self) -> bool {
         !self.has_older_member

@@ -9,6 +9,7 @@
 //! | [`sql`], [`places`] | the engine's SQL as a tree; the numbering of its parameters |
 //! | [`ddl`] | the parser of statements that define tables |
 //! | [`table_change`], [`upgrade`] | what ALTER TABLE does to a definition; which stored forms it gets |
+//! | [`upkeep`] | CHECK TABLE, OPTIMIZE TABLE and their like |
 //! | [`engine_text`] | columns and indexes in the engine's SQL |
 //! | [`catalogue`] | SHOW, DESCRIBE and `information_schema` |
 //! | [`grammar`], [`parsing`], [`introducer`], [`limits`] | the parser's dialect, and limits on nesting |
@@ -45,4 +46,5 @@ pub mod testing;
 pub mod titles;
 pub mod types;
 pub mod upgrade;
+pub mod upkeep;
 pub mod value_type;

@@ -25,14 +25,12 @@ const STATEMENTS: [&str; 16] = [
     "UNINSTALL",
 ];
 /// Parts of statements.
-const PARTS: [[&str; 2]; 7] = [
+const PARTS: [[&str; 2]; 5] = [
     ["SOUNDS", "LIKE"],
     ["FROM", "FIRST"],
     ["FROM", "LAST"],
     ["PROCEDURE", "ANALYSE"],
-    ["CHAR", "BINARY"],
-    ["CHAR", "ASCII"],
-    ["CHAR", "UNICODE"],
+    ["LONG", "BYTE"],
 ];
 const QUERIES: [&str; 3] = ["SELECT", "WITH", "VALUES"];
 const SETS: [&str; 3] = ["UNION", "EXCEPT", "INTERSECT"];
@@ -145,13 +143,15 @@ fn opens(tokens: &[TokenWithSpan], at: usize) -> bool {
         .is_some_and(|token| token.token == Token::LParen)
 }
 
-/// True for a parenthesis with a comma among its first tokens.
-fn has_several_arguments(tokens: &[TokenWithSpan], at: usize) -> bool {
+/// The places of the first tokens that are directly within this parenthesis.
+fn arguments(tokens: &[TokenWithSpan], at: usize) -> impl Iterator<Item = usize> {
     let depths = tokens.iter().skip(at).take(100).scan(0, |depth, token| {
         *depth += i32::from(token.token == Token::LParen) - i32::from(token.token == Token::RParen);
-        (*depth > 0).then_some((*depth, &token.token))
+        (*depth > 0).then_some(*depth)
     });
-    depths.into_iter().any(|found| found == (1, &Token::Comma))
+    (at..)
+        .zip(depths)
+        .filter_map(|(at, depth)| (depth == 1).then_some(at))
 }
 
 fn is_query(tokens: &[TokenWithSpan], at: usize) -> bool {
@@ -178,13 +178,23 @@ fn unsupported(tokens: &[TokenWithSpan], at: usize) -> Option<String> {
         () if is(tokens, at, "WEIGHT_STRING") && opens(tokens, at + 1) => {
             "the function WEIGHT_STRING()"
         }
-        () if is(tokens, at, "SEPARATOR") && is(tokens, at + 2, "LIMIT") => {
+        () if is(tokens, at, "GROUP_CONCAT")
+            && arguments(tokens, at + 1).any(|at| is(tokens, at, "LIMIT")) =>
+        {
             "LIMIT in GROUP_CONCAT()"
+        }
+        () if is(tokens, at, "AS") && is(tokens, at + 1, "CHAR") => {
+            let end = at + if opens(tokens, at + 2) { 5 } else { 2 };
+            let attributes = ["BINARY", "ASCII", "UNICODE"];
+            let attribute = attributes.iter().find(|word| is(tokens, end, word))?;
+            return Some(format!("CHAR {attribute}"));
         }
         () if is(tokens, at, "MATCH") && matches!(next(), Some(Token::Word(_))) => {
             "MATCH without parentheses"
         }
-        () if is(tokens, at, "INTERVAL") && has_several_arguments(tokens, at + 1) => {
+        () if is(tokens, at, "INTERVAL")
+            && arguments(tokens, at + 1).any(|at| tokens[at].token == Token::Comma) =>
+        {
             "the function INTERVAL()"
         }
         () => return None,

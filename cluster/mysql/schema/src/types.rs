@@ -78,6 +78,15 @@ pub enum Place {
     After,
 }
 
+/// The escape character of a LIKE.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Escape {
+    /// That of the n-th parameter.
+    Given(usize),
+    /// This one, or none.
+    Written(Option<char>),
+}
+
 /// What is bound to one parameter of a step.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Parameter {
@@ -95,8 +104,8 @@ pub enum Parameter {
     Bound {
         /// The parameter that is the pattern.
         pattern: usize,
-        /// The one behind ESCAPE.
-        escape: Option<usize>,
+        /// Its escape character.
+        escape: Escape,
         /// What the index holds.
         order: tidegate_mysql_functions::prefixes::Order,
         /// The upper end.
@@ -453,9 +462,11 @@ impl Parameter {
                 order,
                 is_end,
             } => {
-                let text = |n: &usize| convert::text(&of(n)).map(|text| text.into_owned());
-                let escape = escape.map_or(Some('\\'), |n| text(&n)?.chars().next());
-                text(pattern).map_or(Value::Null, |pattern| {
+                let escape = match escape {
+                    Escape::Given(n) => convert::text(&of(n)).and_then(|it| it.chars().next()),
+                    Escape::Written(escape) => *escape,
+                };
+                convert::text(&of(pattern)).map_or(Value::Null, |pattern| {
                     let [start, end] = order.range(&pattern, escape);
                     if *is_end { end } else { start }
                 })

@@ -1,13 +1,12 @@
 //! Statements about storage and definitions that the parser does not know, or knows in part.
 
 use sqlparser::tokenizer::Token;
-use tidegate_mysql_schema::catalogue;
-use tidegate_mysql_schema::types::{Context, MysqlError, Plan, unknown_table};
 
-use super::translate;
+use crate::types::{Context, MysqlError, Plan, unknown_table};
+use crate::{catalogue, upgrade};
 
 /// `None` for a statement that is the parser's.
-pub(super) fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan, MysqlError>> {
+pub fn plan(words: &[Token], context: &Context<'_>) -> Option<Result<Plan, MysqlError>> {
     let [Token::Word(first), Token::Word(second), rest @ ..] = words else {
         return None;
     };
@@ -70,7 +69,7 @@ fn checked(operation: &str, names: &[Token], context: &Context<'_>) -> Plan {
     let mut pairs = names.windows(2);
     let is_for_upgrade = pairs.any(|pair| is_word(&pair[0], "FOR") && is_word(&pair[1], "UPGRADE"));
     if is_for_upgrade && !found.is_empty() && found.len() == listing.rows.len() {
-        return translate::check_for_upgrade(&found, context);
+        return upgrade::check_for_upgrade(&found, context);
     }
     Plan::Rows {
         columns: listing.wire_columns(),

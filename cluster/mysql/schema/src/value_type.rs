@@ -27,6 +27,8 @@ pub struct Type {
     pub is_in_key: bool,
     /// The result of STR_TO_DATE: a text that compares as the date or the time that it is.
     pub is_parsed_time: bool,
+    /// A text that a date function made. As a number it has the digits of all its parts.
+    pub holds_time: bool,
 }
 
 /// How text compares. Among equals in rank, the later one wins.
@@ -93,6 +95,7 @@ impl Type {
             form: Form::Plain,
             is_in_key: false,
             is_parsed_time: false,
+            holds_time: false,
         }
     }
 

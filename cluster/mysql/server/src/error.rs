@@ -195,6 +195,12 @@ fn of_statement(ours: &str, database: &str) -> MysqlError {
         };
         return MysqlError::new(number, state, text);
     }
+    if ours.starts_with("misuse of aggregate") {
+        return MysqlError::new(1111, "HY000", "Invalid use of group function");
+    }
+    if ours.contains("not supported") {
+        return MysqlError::unsupported(&format!("this statement ({ours})"));
+    }
     if ours.contains("syntax error") {
         let message = format!("You have an error in your SQL syntax ({ours})");
         return MysqlError::new(1064, "42000", message);

@@ -418,12 +418,20 @@ async fn orders_groups_and_subqueries_of_strings_and_datetimes_use_their_index()
     let table = "CREATE TABLE t (id int PRIMARY KEY, b varbinary(9), m datetime(3), k varchar(9), \
                  s time, e enum('b','a'), KEY (b), KEY (m), KEY (k), KEY (s), KEY (e))";
     server.ok(table).await;
+    let view = "CREATE VIEW prefixed AS SELECT id FROM t WHERE k LIKE 'x%'";
+    server.ok(view).await;
     for sql in [
         "SELECT id FROM t WHERE m IN (SELECT m FROM t AS o WHERE id = 1)",
         "SELECT id FROM t WHERE k IN (SELECT k FROM t AS o WHERE id = 1)",
         "SELECT k FROM t WHERE k > 'x'",
         "SELECT k FROM t WHERE k LIKE 'x%'",
         "SELECT id FROM t WHERE b LIKE 'x%'",
+        "SELECT id FROM t WHERE k LIKE 'x%' ESCAPE '!'",
+        "SELECT id FROM t WHERE k LIKE CONCAT('x', '%')",
+        "SELECT id FROM prefixed",
+        "SELECT id FROM t WHERE e = 2",
+        "SELECT id FROM t WHERE s IN ('10:00', '11:00')",
+        "SELECT id FROM t WHERE s <=> '10:00'",
         "SELECT id FROM t WHERE s BETWEEN '10:00' AND '11:00'",
         "SELECT id FROM t ORDER BY e LIMIT 5",
     ] {

@@ -49,7 +49,7 @@ impl Scanner<'_> {
         if let Some(bytes) = self.digits(word)? {
             let written = &self.text[start..self.at];
             if self.verb == Verb::Rows && bytes.len() > NUMBER_BYTES_MAX {
-                self.take_bytes(start, bytes, b"_hex ?");
+                self.take(start, Value::Blob(bytes), b"_hex ?");
                 return Ok(true);
             }
             // The parser knows bits in quotes only.
@@ -114,9 +114,7 @@ impl Scanner<'_> {
                 self.at = start;
                 return Ok(false);
             }
-            Some(bytes) if introducer == Introducer::Binary => {
-                self.take_bytes(start, bytes, b"_binary ?")
-            }
+            Some(bytes) if introducer == Introducer::Binary => self.take_bytes(start, bytes),
             Some(bytes) if is_value => self.take(start, Value::Text(introducer.text(bytes)?), b"?"),
             Some(bytes) => self.keep(start, introducer.text(bytes)?.as_bytes()),
         }
@@ -156,11 +154,11 @@ impl Scanner<'_> {
     }
 
     /// The same for bytes. In a row of an INSERT the column decides what they are, and a dump's shape stays short.
-    fn take_bytes(&mut self, start: usize, bytes: Vec<u8>, typed: &[u8]) {
+    fn take_bytes(&mut self, start: usize, bytes: Vec<u8>) {
         let instead = if self.is_cell() && !self.rules.latin1 {
             &b"?"[..]
         } else {
-            typed
+            b"_binary ?"
         };
         self.take(start, Value::Blob(bytes), instead);
     }

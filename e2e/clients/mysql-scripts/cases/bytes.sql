@@ -149,3 +149,16 @@ DELETE FROM t WHERE v > x'02'
 SELECT id FROM t ORDER BY id
 => '1'
 => '2'
+
+-- A hexadecimal literal of more than 8 bytes is out of range for a number. GROUP_CONCAT sorts a BIT as a number.
+CREATE TABLE long_hex (n BIGINT UNSIGNED, m BIGINT, b BLOB, w BIT(12))
+=> ok
+INSERT INTO long_hex (n) VALUES (0x313233343536373839)
+=> error 1264
+INSERT IGNORE INTO long_hex VALUES (0xfffffffffffffffff, 0x10000000000000000, 0xfffffffffffffffff, 300), (1, 1, '', 65)
+=> 2 affected
+SELECT n, m, b FROM long_hex ORDER BY n
+=> '1' | '1' | ''
+=> '18446744073709551615' | '9223372036854775807' | x'0FFFFFFFFFFFFFFFFF'
+SELECT GROUP_CONCAT(DISTINCT w), GROUP_CONCAT(w ORDER BY n DESC) FROM long_hex
+=> '65,300' | '300,65'

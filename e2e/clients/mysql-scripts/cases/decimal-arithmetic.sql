@@ -54,3 +54,19 @@ INSERT INTO s (n) SELECT (n | 8) & 255 FROM s
 => 1 affected
 UPDATE s SET n = n | 8
 => error 1264
+
+-- A query shows all digits that were computed.
+CREATE TABLE rates (amount DECIMAL(12, 2), rate DECIMAL(12, 8))
+=> ok
+INSERT INTO rates VALUES (1234567890.12, 1.23456789), (9999999999.99, 1234.56789012), (NULL, 1)
+=> 3 affected
+SELECT amount * rate AS converted, amount / rate, amount + rate FROM rates ORDER BY converted DESC
+=> '12345678901187.6543210988' | '8100000.072915' | '10000001234.55789012'
+=> '1524157875.1672002468' | '1000000000.097200' | '1234567891.35456789'
+=> NULL | NULL | NULL
+SELECT 0.9888889889 * 1.011111411911, 123456789.12 * 123456789.12
+=> '0.9998769417899202067879' | '15241578779820150.3744'
+SELECT amount * rate INTO @converted FROM rates WHERE rate > 2
+=> ok
+SELECT @converted
+=> '12345678901187.6543210988'

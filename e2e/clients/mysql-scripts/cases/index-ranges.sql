@@ -74,3 +74,42 @@ SELECT MIN(v) FROM t WHERE id > 9
 SELECT g FROM t WHERE g > 'ecu' ORDER BY g DESC LIMIT 2
 => 'Мир'
 => 'e_ '
+SELECT id FROM t WHERE g LIKE CONCAT('ec', '%') ORDER BY id
+=> '1'
+=> '2'
+SELECT id FROM t WHERE b LIKE CONCAT('e\\', '_%') ORDER BY id
+=> '3'
+SELECT id FROM t WHERE NOT (g LIKE CONCAT('ec', NULL)) ORDER BY id
+=> no rows
+SELECT id FROM t WHERE v LIKE CONCAT('', '%u') ORDER BY id
+=> '2'
+CREATE VIEW prefixed AS SELECT id FROM t WHERE u LIKE 'É%'
+=> ok
+SELECT id FROM prefixed ORDER BY id
+=> '1'
+=> '2'
+=> '3'
+=> '5'
+SELECT id, e = 1, e = 0, e = 4, e = 2.4, e = NULL FROM t ORDER BY id
+=> '1' | '0' | '0' | '0' | '0' | NULL
+=> '2' | '1' | '0' | '0' | '0' | NULL
+=> '3' | NULL | NULL | NULL | NULL | NULL
+=> '4' | '0' | '0' | '0' | '0' | NULL
+=> '5' | '1' | '0' | '0' | '0' | NULL
+=> '6' | '0' | '0' | '0' | '0' | NULL
+SELECT id FROM t WHERE e = 3 ORDER BY id
+=> '1'
+=> '6'
+SELECT id FROM t WHERE at IN ('9:00', '10:30:00.5', '23:00:00.04', NULL) ORDER BY id
+=> '1'
+=> '4'
+SELECT id FROM t WHERE at IN (90000, 1000000) ORDER BY id
+=> '1'
+=> '2'
+SELECT id, at <=> '09:00', at <=> NULL, at IN ('-01:00', NULL) FROM t ORDER BY id
+=> '1' | '1' | '0' | NULL
+=> '2' | '0' | '0' | NULL
+=> '3' | '0' | '0' | '1'
+=> '4' | '0' | '0' | NULL
+=> '5' | '0' | '0' | NULL
+=> '6' | '0' | '1' | NULL

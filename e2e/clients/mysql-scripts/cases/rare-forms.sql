@@ -75,3 +75,15 @@ SELECT COUNT(*) FROM t; SELECT 2
 => error 1064
 SELECT COUNT(*) FROM t
 => '2'
+
+CREATE TABLE counted (id INT PRIMARY KEY, n INT)
+=> ok
+INSERT INTO counted VALUES (1, 1) ON DUPLICATE KEY UPDATE n = (SELECT 2)
+=> 1 affected
+=! error 1235
+SELECT CAST('a' AS CHAR(2) BINARY)
+=> 'a'
+=! error 1235
+SELECT GROUP_CONCAT(n LIMIT 1, 1) FROM counted
+=> ''
+=! error 1235

@@ -120,3 +120,21 @@ DELETE FROM t WHERE m IN ('2024-06-02 12:00:00.123', '2024-06-02')
 SELECT id FROM t ORDER BY id
 => '3'
 => '4'
+
+-- What a date function makes of a string has all its digits as a number.
+SELECT 3 & 20010101 + INTERVAL 2 DAY, ('2001-01-01' + INTERVAL 2 DAY) + 0, DATE_ADD('2001-01-01', INTERVAL 1 HOUR) + 0
+=> '3' | '20010103' | '20010101010000'
+SELECT DATE_ADD('2001-01-01', INTERVAL 1 DAY) > 20010101, DATE_SUB('2001-01-02', INTERVAL 1 DAY) = 20010101
+=> '1' | '1'
+SELECT ADDTIME('01:00:00', '00:30:00') + 0, STR_TO_DATE('3.2.2001', '%d.%m.%Y') + 0, CAST('2001-01-01' + INTERVAL 1 DAY AS UNSIGNED)
+=> '13000' | '20010203' | '2001'
+CREATE TABLE day_numbers (s VARCHAR(20), n INT)
+=> ok
+INSERT INTO day_numbers VALUES ('2024-06-01', '2024-06-01' + INTERVAL 1 DAY)
+=> error 1265
+INSERT INTO day_numbers VALUES ('2024-06-01', STR_TO_DATE('3.2.2001', '%d.%m.%Y'))
+=> 1 affected
+DELETE FROM day_numbers WHERE s + INTERVAL 1 DAY < 20240101
+=> 0 affected
+SELECT * FROM day_numbers
+=> '2024-06-01' | '20010203'

@@ -219,3 +219,23 @@ SELECT * FROM running ORDER BY id
 => '1' | '4' | 'a'
 => '2' | '12' | 'b!'
 => '3' | '24' | 'c!'
+
+-- The catalogue follows the tables and views that a view reads.
+CREATE VIEW inner_one AS SELECT 1 AS s
+=> ok
+CREATE VIEW outer_one AS SELECT s FROM inner_one
+=> ok
+CREATE OR REPLACE VIEW inner_one AS SELECT CAST(s AS DATE) AS s FROM running
+=> ok
+CREATE VIEW direct AS SELECT s FROM running
+=> ok
+ALTER TABLE running MODIFY s VARCHAR(20)
+=> ok
+SELECT column_type FROM information_schema.columns WHERE table_schema = 'tidegate' AND table_name IN ('direct', 'outer_one')
+  ORDER BY 1
+=> 'date'
+=> 'varchar(20)'
+SHOW COLUMNS FROM direct
+=> 's' | 'varchar(20)' | 'YES' | '' | NULL | ''
+SHOW COLUMNS FROM outer_one
+=> 's' | 'date' | 'YES' | '' | NULL | ''

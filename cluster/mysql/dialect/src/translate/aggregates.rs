@@ -8,7 +8,7 @@ use sqlparser::ast::{
     Value as Literal,
 };
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{MysqlError, flags};
+use tidegate_mysql_schema::types::{MysqlError, flags, wire};
 use tidegate_sql::forms::DECIMAL;
 
 use super::Translator;
@@ -17,7 +17,7 @@ use super::keys;
 use super::sql::{Joined, Sql, compose};
 use super::strings::{Strings, concatenated};
 use super::typed::Typed;
-use super::value_type::{Collation, Type};
+use super::value_type::{Collation, Family, Type};
 
 const NAMES: [&str; 19] = [
     "count",
@@ -220,7 +220,14 @@ impl Translator<'_> {
             }
         }
         let args = self.expressions(arguments(list)?)?;
-        let args = Vec::from_iter(args.into_iter().map(Typed::with_bits_as_bytes));
+        // MySQL sorts the values in a table, from which it reads a BIT column as a number.
+        let is_sorted = is_distinct(list) || !order.is_empty();
+        let args = Vec::from_iter(args.into_iter().map(|mut arg| {
+            if is_sorted && arg.origin.is_some() && arg.family() == Family::Bit {
+                arg.kind.wire = wire::LONGLONG;
+            }
+            arg.with_bits_as_bytes()
+        }));
         let strings = Strings::of(&args);
         let mut value = concatenated(&args).sql;
         // Neither the engine's aggregate nor JSON takes bytes, and `mysql_joined` ignores case.

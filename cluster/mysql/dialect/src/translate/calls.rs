@@ -316,7 +316,8 @@ impl Translator<'_> {
             "addtime" | "timestamp" | "convert_tz" => fill(template, args).marked(Trait::Fraction),
             _ => fill(template, args),
         };
-        let made = Typed::new(sql, *class);
+        let mut made = Typed::new(sql, *class);
+        made.holds_time = matches!(name, "addtime" | "str_to_date");
         let keeps_case = args.first().is_some_and(|arg| match class {
             Text => arg.is_binary() && arg.class == Text,
             // Bytes that are made of a constant yield to the collation of a column.

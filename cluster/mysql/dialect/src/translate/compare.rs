@@ -83,8 +83,10 @@ impl Translator<'_> {
         };
         let before = [
             self.time_check(left, operator, right),
-            self.sought_time(left, operator, right),
-            self.sought_time(right, operator, left),
+            self.sought_time(left, operator, std::slice::from_ref(right)),
+            self.sought_time(right, operator, std::slice::from_ref(left)),
+            self.range_of_member(left, right)
+                .filter(|_| operator == "="),
             self.time_check(right, operator, left),
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
@@ -356,9 +358,7 @@ impl Translator<'_> {
             && may_lack_fraction(&expr)
             && self.unconverted(&expr).is_none()
             && all.len() <= SOUGHT_MOMENTS_MAX
-            && all
-                .iter()
-                .all(|value| matches!(value.shape, Shape::Given(_)));
+            && (all.iter()).all(|value| value.is_string() && value.sql.as_parameter().is_some());
         if let [only] = all.as_slice() {
             self.note_equality(&expr, only);
             if expr.class == Class::Double {
@@ -377,7 +377,13 @@ impl Translator<'_> {
             true => None,
             false => self.against_all(&expr, &all)?,
         };
+        let times = Some(&all).filter(|all| !negated && all.len() <= SOUGHT_MOMENTS_MAX);
+        let times = times.and_then(|all| self.sought_time(&expr, "=", all));
         let sql = match together {
+            Some((left, members)) if let Some(times) = times => compose(
+                "({} AND {} IN ({}))",
+                &[&times, &left, &members.joined(", ")],
+            ),
             // The first test is for an index.
             Some((left, members)) if is_sought => {
                 let short: Vec<Sql> = members.iter().map(whole_seconds).collect();

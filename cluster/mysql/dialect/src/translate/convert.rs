@@ -58,6 +58,14 @@ impl Translator<'_> {
         use Family as F;
         match to.family() {
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => match purpose {
+                _ if value.holds_time => {
+                    // MySQL stores the result of date arithmetic, and casts it to an integer, as the text that it is.
+                    let is_cast = matches!(purpose, Purpose::Cast) && to.class == Class::Integer;
+                    let is_text =
+                        (is_cast || matches!(purpose, Purpose::Store)) && !value.is_parsed_time;
+                    let class = if is_text { Class::Text } else { Class::Moment };
+                    self.convert(&Typed::new(value.operand(), class), to, purpose)
+                }
                 Purpose::Compare(other) => self.compared_number(value, other),
                 Purpose::Store => stored_number(value, to),
                 Purpose::Cast => self.cast_number(value, to),
@@ -93,6 +101,7 @@ impl Translator<'_> {
 
     fn needs_check(&self, value: &Typed) -> bool {
         matches!(value.family(), Family::Text | Family::Bytes)
+            && !value.holds_time
             && self.refuses_words
             && self.has_all_functions()
     }
@@ -359,6 +368,7 @@ impl Typed {
                 "CAST(mysql_conv(mysql_hex({}), 16, 10) AS INTEGER)",
                 &[value],
             ),
+            F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
             F::Text | F::Bytes | F::Json => compose("mysql_number({})", &[value]),
             F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
                 compose("mysql_number({})", &[value])

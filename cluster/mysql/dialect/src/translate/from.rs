@@ -123,11 +123,11 @@ impl Translator<'_> {
             _ => definitions.lasting(&own),
         };
         if let Some(view) = definitions.view(&own).filter(|_| table.is_none()) {
-            let (sql, fields) = self.expand(view)?;
+            let (sql, outputs) = self.expand(view)?;
             self.see(Source {
                 alias: alias.into(),
                 table: String::new(),
-                fields,
+                fields: outputs.into_iter().map(super::select::field).collect(),
             })?;
             return Ok(compose("({sql}) AS {}", &[&sql, &names::quote(alias)]));
         }

@@ -11,6 +11,7 @@ use super::Translator;
 use super::scope::{Field, Scope, Source};
 use super::sizes::may_ask_for_sizes;
 use super::value_type::Type;
+use super::views::current;
 
 impl Translator<'_> {
     /// The SELECT that stands for a table of `information_schema`, with its columns.
@@ -29,7 +30,15 @@ impl Translator<'_> {
             return Ok(None);
         }
         let table = bare(name);
-        let listing = schema::table(&table, self.context);
+        let definitions = self.context.definitions;
+        // A view may read this table itself.
+        let has_types = table.eq_ignore_ascii_case("COLUMNS") && self.views == 0;
+        let views = definitions.views().filter(|_| has_types);
+        let context = Context {
+            definitions: &definitions.with_views(views.filter_map(|it| current(it, self.context))),
+            ..*self.context
+        };
+        let listing = schema::table(&table, &context);
         let listing = listing.ok_or_else(|| unknown_table("information_schema", &table))?;
         if table.eq_ignore_ascii_case("PROCESSLIST") {
             return Ok(Some(self.listed_as(&listing, ProcessList::PARAMETER)));

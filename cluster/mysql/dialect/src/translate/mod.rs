@@ -93,8 +93,7 @@ pub use listed::filtered;
 use moments::TimeChecks;
 use scope::{Field, Scope, Variables};
 use sql::Sql;
-pub use upgrade::check_for_upgrade;
-pub use views::define_view;
+pub use views::{define_view, with_current_views};
 
 use crate::ddl::Ddl;
 use tidegate_mysql_schema::engine_text::ddl;
@@ -322,7 +321,7 @@ impl<'a> Translator<'a> {
 
     /// The rule for values of a column, made once a statement.
     fn fit_of(&mut self, column: &ColumnDefinition, strict: bool, forgives: bool) -> Arc<Fit> {
-        self.note_work(8 * column.kind.members.len());
+        self.note_work(column.kind.members.len());
         let key = (column.name.clone(), strict, forgives);
         if let Some((_, fit)) = self.fits.get(&key).filter(|(of, _)| of == column) {
             return fit.clone();

@@ -13,7 +13,7 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
-use super::sql::{Sql, compose};
+use super::sql::{Joined, Sql, compose};
 use super::typed::{Origin, Shape, Typed};
 
 /// What follows the date in the longest form, at midnight.
@@ -147,19 +147,19 @@ impl Translator<'_> {
         }
     }
 
-    /// For `column = value` of a TIME with an index: the same with the value in the column's form, so that it serves.
+    /// For a TIME with an index that is one of `values`, by `=` or `IS`: the same with the values in the column's form,
+    /// so that it serves.
     pub(super) fn sought_time(
         &mut self,
         column: &Typed,
         operator: &str,
-        value: &Typed,
+        values: &[Typed],
     ) -> Option<Sql> {
+        let is_time = |it: &Typed| it.is_repeatable() && !it.is_day() && it.class != Class::Json;
         if column.class != Class::Time
-            || operator != "="
+            || !matches!(operator, "=" | "IS")
             || !self.is_indexed(column)
-            || !value.is_repeatable()
-            || value.is_day()
-            || value.class == Class::Json
+            || !values.iter().all(is_time)
         {
             return None;
         }
@@ -173,14 +173,21 @@ impl Translator<'_> {
         if !declared.has_plain_default() {
             return None;
         }
-        let whole = self.limited_to(value.operand(), column);
-        // Earlier releases stored computed values without a fraction of zeros, or with six digits.
-        Some(match column.kind.decimals {
-            0 => compose("{} = {}", &[&column.sql, &whole]),
-            _ => compose(
-                "{} IN ({whole}, mysql_time({whole}))",
-                &[&column.sql, &whole],
+        let mut forms = Vec::new();
+        for value in values {
+            let whole = self.limited_to(value.operand(), column);
+            // Earlier releases stored computed values without a fraction of zeros, or with six digits.
+            forms.extend((column.kind.decimals > 0).then(|| compose("mysql_time({})", &[&whole])));
+            forms.push(whole);
+        }
+        let is = |form: &Sql| compose("{} {} {}", &[&column.sql, &operator, form]);
+        Some(match (operator, forms.as_slice()) {
+            (_, [only]) => is(only),
+            ("IS", _) => compose(
+                "({})",
+                &[&Vec::from_iter(forms.iter().map(is)).joined(" OR ")],
             ),
+            _ => compose("{} IN ({})", &[&column.sql, &forms.joined(", ")]),
         })
     }
 

@@ -1,11 +1,12 @@
 //! LIKE and REGEXP.
 
-use sqlparser::ast::Expr;
+use sqlparser::ast::{Expr, FunctionArguments};
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::constant_of;
-use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_schema::definition::{bare, constant_of};
+use tidegate_mysql_schema::types::{Escape, MysqlError};
 
 use super::Translator;
+use super::calls::arguments;
 use super::sql::{Sql, compose};
 use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed};
@@ -20,25 +21,30 @@ impl Translator<'_> {
         escape: Option<&Expr>,
         negated: bool,
     ) -> Result<Typed, MysqlError> {
+        let head = first_of_concat(pattern).filter(|_| !negated);
         let (given, pattern) = (self.expression(expr)?, self.expression(pattern)?);
         let pattern = self.read_beside(&given, pattern)?.with_bits_as_bytes();
+        let head = head.map(|head| self.expression(head)).transpose()?;
+        let head = head.map(|it| self.read_beside(&given, it)).transpose()?;
         let given = given.with_bits_as_bytes();
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
         let survives_folding =
             escape.is_none_or(|escape| constant_of(escape).is_some_and(has_no_case));
+        let written = escape.map_or(Some("\\".to_owned()), constant_of);
+        let written = written.map(|text| Escape::Written(text.chars().next()));
         let escape = escape.map(|escape| self.expression(escape)).transpose()?;
         let strings = Strings::of([&given, &pattern]);
         let (text, like) = (strings.argument(&given), strings.argument(&pattern));
         let not = if negated { "NOT " } else { "" };
         let collation = self.collation_between(&[&given, &pattern]);
-        let range = match escape.as_ref().map(|escape| &escape.shape) {
-            _ if negated => None,
-            None => self.range_of_pattern((&given, &pattern), None, collation),
-            Some(Shape::Given(at)) => {
-                self.range_of_pattern((&given, &pattern), Some(*at), collation)
-            }
-            Some(_) => None,
+        let known = match escape.as_ref().map(|escape| &escape.shape) {
+            Some(Shape::Given(at)) => Some(Escape::Given(*at)),
+            _ => written,
         };
+        let range = known.filter(|_| !negated).and_then(|escape| {
+            let sides = (&given, &pattern, head.as_ref().unwrap_or(&pattern));
+            self.range_of_pattern(sides, escape, collation)
+        });
         let escape = escape.map_or(Sql::fixed("'\\'"), |escape| escape.sql);
         let sql = if let (Collation::Unicode(weights), false) = (collation, strings.may_be_blob) {
             compose(
@@ -86,4 +92,17 @@ impl Translator<'_> {
             false => found,
         })
     }
+}
+
+/// The `?` of `CONCAT(?, '%')`, or the string in its place.
+fn first_of_concat(pattern: &Expr) -> Option<&Expr> {
+    let Expr::Function(call) = pattern else {
+        return None;
+    };
+    let FunctionArguments::List(list) = &call.args else {
+        return None;
+    };
+    let first = *arguments(list).ok()?.first()?;
+    (bare(&call.name).eq_ignore_ascii_case("concat") && matches!(first, Expr::Value(_)))
+        .then_some(first)
 }

@@ -4,8 +4,8 @@ use sqlparser::ast::{Expr, FunctionArguments, Select, SelectItem};
 use tidegate_mysql_functions::prefixes::Order;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
-use tidegate_mysql_schema::types::{Content, Parameter};
-use tidegate_sql::names;
+use tidegate_mysql_schema::types::{Content, Escape, Parameter};
+use tidegate_sql::{Value, names};
 
 use super::Translator;
 use super::calls::arguments;
@@ -18,24 +18,15 @@ use super::value_type::Collation;
 const MEMBERS_MAX: usize = 32;
 
 impl Translator<'_> {
-    /// For `column LIKE pattern` under this collation. `escape` is the parameter behind ESCAPE.
+    /// For `column LIKE pattern` under this collation. `head` is what the pattern begins with.
     pub(super) fn range_of_pattern(
         &mut self,
-        (column, pattern): (&Typed, &Typed),
-        escape: Option<usize>,
+        (column, pattern, head): (&Typed, &Typed, &Typed),
+        escape: Escape,
         collation: Collation,
     ) -> Option<Sql> {
-        let Shape::Given(pattern) = pattern.shape else {
-            return None;
-        };
-        let content = self
-            .contents
-            .get(pattern)
-            .copied()
-            .unwrap_or(Content::Plain);
-        let declared = self
-            .indexed_column(column)
-            .filter(|_| content == Content::Plain)?;
+        let is_plain = head.content == Some(Content::Plain) && pattern.is_constant();
+        let declared = self.indexed_column(column).filter(|_| is_plain)?;
         let (stored, order) = match (column.class, declared.form, collation) {
             (Class::Text, Form::Collated(own), Collation::Unicode(weights))
                 if own == weights && own.has_prefixes() =>
@@ -53,17 +44,53 @@ impl Translator<'_> {
             }
             _ => return None,
         };
-        let [start, end] = [false, true].map(|is_end| {
-            self.bind(Parameter::Bound {
+        let bound = self.parameters.get(head.sql.as_parameter()?)?;
+        let bounds = match (&head.shape, bound, escape) {
+            (Shape::Given(at), ..) if self.contents.get(*at) == Some(&Content::Unanchored) => {
+                return None;
+            }
+            (&Shape::Given(pattern), ..) => [false, true].map(|is_end| Parameter::Bound {
                 pattern,
                 escape,
                 order,
                 is_end,
-            })
+            }),
+            (_, Parameter::Value(Value::Text(text)), Escape::Written(escape))
+                if !text.starts_with(['%', '_']) =>
+            {
+                order.range(text, escape).map(Parameter::Value)
+            }
+            _ => return None,
+        };
+        let [start, end] = bounds.map(|bound| match (self.bind(bound), head.sql == pattern.sql) {
+            (bound, true) => bound,
+            (bound, false) => compose(
+                "(CASE WHEN {} NOTNULL THEN {} END)",
+                &[&pattern.sql, &bound],
+            ),
         });
         Some(compose(
             "{stored} >= {} AND {stored} < {}",
             &[&stored, &start, &end],
+        ))
+    }
+
+    /// For an ENUM that equals a number. One that is no member's gives the range of all texts.
+    pub(super) fn range_of_member(&self, column: &Typed, number: &Typed) -> Option<Sql> {
+        let declared = self
+            .indexed_column(column)
+            .filter(|it| it.kind.word == "enum")?;
+        let members = &declared.kind.members;
+        let is_known = number.class.is_number() && number.is_constant() && !number.may_be_digits();
+        // Their numbers are found without case.
+        if !is_known || column.is_binary() || members.iter().any(|it| it.contains('\0')) {
+            return None;
+        }
+        let all = Vec::from_iter(members.iter().map(|member| names::literal(member)));
+        let member = compose("mysql_elt({}, {})", &[&number.number(), &all.join(", ")]);
+        Some(compose(
+            "{stored} >= coalesce({member}, '') AND {stored} <= coalesce({member}, x'')",
+            &[&column.sql, &member],
         ))
     }
 

@@ -48,6 +48,7 @@ impl Translator<'_> {
             self.variant = Variant::Exact;
         }
         self.allow_chosen_id_in_query(query);
+        self.selects_digits = is_plain_select(query) && self.has_all_functions();
         let (sql, mut outputs) = self.query(query, false)?;
         steps.extend(self.chosen_id_step(&Sql::EMPTY)?);
         let sql = self.between_variables(sql, outputs.len())?;
@@ -97,8 +98,7 @@ impl Translator<'_> {
         &mut self,
         query: &Query,
     ) -> Result<(Sql, Vec<Output>, bool), MysqlError> {
-        let is_plain = matches!(&*query.body, SetExpr::Select(select) if select.distinct.is_none());
-        let selects_digits = is_plain && self.keeps_scales();
+        let selects_digits = is_plain_select(query) && self.keeps_scales();
         self.selects_digits = selects_digits;
         let (sql, outputs) = self.in_clause("field list", |this| this.query(query, true))?;
         Ok((sql, outputs, selects_digits))
@@ -333,7 +333,11 @@ impl Translator<'_> {
         let is_wrapped = !further.is_empty();
         let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
             let sql = match typed.class {
-                Class::Decimal if selects_digits => typed.digits().unwrap_or(&typed.sql).to_owned(),
+                Class::Decimal if selects_digits => match typed.digits() {
+                    Some(digits) if is_read => digits.clone(),
+                    Some(digits) => compose("mysql_wide({}, {})", &[digits, &typed.kind.decimals]),
+                    None => typed.sql.clone(),
+                },
                 _ if self.is_recursive_set
                     && (typed.needs_folding()
                         || typed.mark().is_some() && typed.may_hold_nul()) =>
@@ -443,6 +447,10 @@ pub(super) fn where_clause(conditions: &[Typed]) -> Sql {
     }
 }
 
+fn is_plain_select(query: &Query) -> bool {
+    matches!(&*query.body, SetExpr::Select(select) if select.distinct.is_none())
+}
+
 fn check_plain(select: &Select) -> Result<(), MysqlError> {
     let is_plain = select.top.is_none()
         && select.exclude.is_none()
@@ -493,6 +501,7 @@ pub(super) fn field((name, typed): Output) -> Field {
         Type {
             is_hex: false,
             is_parsed_time: false,
+            holds_time: false,
             ..typed.ty
         },
     )

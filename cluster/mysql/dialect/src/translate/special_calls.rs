@@ -212,9 +212,9 @@ impl Translator<'_> {
             0 => sql,
             digits => compose("mysql_moment({sql}, {digits})", &[&sql, &digits]),
         };
-        Typed::new(sql, class)
-            .over([day, amount])
-            .with_decimals(digits)
+        let mut moved = Typed::new(sql, class).over([day, amount]);
+        moved.holds_time = class == Class::Text;
+        moved.with_decimals(digits)
     }
 
     fn extract(&mut self, field: &DateTimeField, inner: &Typed) -> Result<Typed, MysqlError> {

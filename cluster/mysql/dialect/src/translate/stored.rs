@@ -1,5 +1,7 @@
 //! What a column stores for a value, or for none: the same in INSERT, UPDATE and ALTER TABLE.
 
+use std::cell::LazyCell;
+
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::Class;
@@ -120,10 +122,9 @@ impl Translator<'_> {
         let is_trusted = !is_made_time
             && !is_made_number
             && (!typed.may_be_digits() || typed.form == column.form);
-        let (bounds, to) = (
-            column_limits::bounds(&column.kind),
-            Type::declared(&column.kind),
-        );
+        let bounds = column_limits::bounds(&column.kind);
+        // An ENUM may have thousands of members, and most values need no type.
+        let to = LazyCell::new(|| Type::declared(&column.kind));
         let sql = match typed.shape {
             _ if bounds.is_some() => {
                 let rule = bounds.map(|bounds| fit.print_within(bounds));
@@ -135,6 +136,11 @@ impl Translator<'_> {
             }
             Shape::Given(given) | Shape::Number(given) if !is_hex_number(column, typed) => {
                 return Ok(self.bind(Parameter::Fitted(given, fit)));
+            }
+            // Only a literal of more than 8 bytes is a parameter.
+            Shape::Given(_) if manner.strict => {
+                let message = format!("Out of range value for column '{}' at row 1", column.name);
+                return Err(MysqlError::new(1264, "22003", message));
             }
             _ if typed.sql.is_null() => typed.sql.clone(),
             Shape::Constant | Shape::Truth(_) if typed.constant().is_some() => {

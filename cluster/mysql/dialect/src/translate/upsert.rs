@@ -68,6 +68,11 @@ impl Translator<'_> {
         self.excluded = false;
         self.row_alias = None;
         let Assignments { list, changed } = self.assignments(table, name, &sets?)?;
+        if list.has(Trait::Query) {
+            return Err(MysqlError::unsupported(
+                "a subquery in ON DUPLICATE KEY UPDATE (select the value in INSERT … SELECT)",
+            ));
+        }
         let note = match (changed, self.context.found_rows) {
             // 3 is a row that stays as it is, and is returned for its value only.
             (Some(changed), false) if self.id_column.is_some() => {

@@ -7,7 +7,7 @@ use sqlparser::parser::{IsOptional, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::definition::{Charset, Table};
-use tidegate_mysql_schema::definitions::View;
+use tidegate_mysql_schema::definitions::{Definitions, View};
 use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::limits;
 use tidegate_mysql_schema::spelling::names as texts;
@@ -17,8 +17,6 @@ use tidegate_sql::names;
 use super::Translator;
 use super::budget::too_complex;
 use super::create::{check_name, check_names, row_steps};
-use super::scope::Field;
-use super::select::field;
 use super::sets::{column_at, numbered};
 use super::sql::{Joined, Sql, compose};
 use super::typed::Output;
@@ -26,6 +24,8 @@ use crate::{parsing, titles};
 
 /// Views within each other. A view that names itself ends here too.
 const NESTING_MAX: usize = 16;
+/// A SHOW names its view among its first words.
+const NAMED_MAX: usize = 8;
 /// What expanding a view costs beside its text: it takes a thread for its stack.
 const EXPANSION: usize = 64 << 10;
 
@@ -122,6 +122,28 @@ pub fn define_view(
     )))
 }
 
+/// The definitions, in which the views among `words` have the types that their queries give now: the tables and views
+/// that they read may have changed.
+pub fn with_current_views(context: &Context<'_>, words: &[Token]) -> Definitions {
+    let named = words.iter().filter_map(|word| match word {
+        Token::Word(word) => context.definitions.view(&word.value),
+        _ => None,
+    });
+    let named = named.take(NAMED_MAX);
+    (context.definitions).with_views(named.filter_map(|view| current(view, context)))
+}
+
+/// `None` for a view that has become invalid.
+pub(super) fn current(view: &View, context: &Context<'_>) -> Option<View> {
+    let mut translator = Translator::new(context, Vec::new());
+    let (_, outputs) = translator.expand(view).ok()?;
+    let mut current = view.clone();
+    current.table.columns.clear();
+    let columns = translator.columns_of_result(outputs, Vec::new());
+    current.table.add_selected(columns).ok()?;
+    Some(current)
+}
+
 impl Head {
     fn read(tokens: &[TokenWithSpan]) -> Result<Self, ParserError> {
         let mut parser = parsing::parser(tokens.to_vec(), Modes::DEFAULT);
@@ -195,7 +217,7 @@ impl<'a> Translator<'a> {
     }
 
     /// The SELECT that stands for a view, with its columns.
-    pub(super) fn expand(&mut self, view: &'a View) -> Result<(Sql, Vec<Field>), MysqlError> {
+    pub(super) fn expand(&mut self, view: &'a View) -> Result<(Sql, Vec<Output>), MysqlError> {
         let name = &view.table.name;
         let invalid = || {
             let name = quote_name(name);
@@ -213,7 +235,7 @@ impl<'a> Translator<'a> {
         if !has_star && outputs.len() != view.table.columns.len() {
             return Err(invalid());
         }
-        let (mut items, mut fields) = (Vec::new(), Vec::new());
+        let (mut items, mut own) = (Vec::new(), Vec::new());
         for (at, column) in view.table.columns.iter().enumerate() {
             // `*` means the columns that there were when the view was made.
             let at = match has_star {
@@ -227,12 +249,12 @@ impl<'a> Translator<'a> {
                 "{} AS {}",
                 &[&column_at(at), &names::quote(&column.name)],
             ));
-            fields.push(field((column.name.clone(), outputs[at].1.clone())));
+            own.push((column.name.clone(), outputs[at].1.clone()));
         }
         let rows = numbered(&query, outputs.len());
         Ok((
             compose("SELECT {} FROM ({})", &[&items.joined(", "), &rows]),
-            fields,
+            own,
         ))
     }
 

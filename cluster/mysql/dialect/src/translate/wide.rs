@@ -51,7 +51,9 @@ impl Typed {
     pub fn exact_number(&self) -> Sql {
         match self.class {
             _ if self.may_be_digits() && self.digits().is_none() => self.operand(),
-            Class::Text if self.members.is_none() && !self.is_hex => self.operand(),
+            Class::Text if self.members.is_none() && !self.is_hex && !self.holds_time => {
+                self.operand()
+            }
             _ if self.is_hex => compose("mysql_conv(mysql_hex({}), 16, 10)", &[&self.sql]),
             _ => self.with_all_digits(),
         }

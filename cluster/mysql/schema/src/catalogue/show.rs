@@ -170,6 +170,11 @@ pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, Mys
     None
 }
 
+/// True for the statements that [`read`] takes.
+pub fn is_shown(tokens: &[Token]) -> bool {
+    Words { tokens, at: 0 }.take_one(&["SHOW", "DESCRIBE", "DESC", "EXPLAIN"])
+}
+
 fn describe(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
     let name = words.table(context)?;
     let mut listing = columns::shown(table(&name, context)?, false);
