@@ -33,7 +33,8 @@ fn time_format(args: &[Value]) -> Outcome {
                 micros: us.abs() % 1_000_000,
                 ..Moment::default()
             };
-            format(moment, &pattern)
+            let sign = if us < 0 { "-" } else { "" };
+            Some(format!("{sign}{}", format(moment, &pattern)?))
         });
         Ok(formatted.map_or(Value::Null, Value::Text))
     })

@@ -1,7 +1,8 @@
 //! Calls that are one expression of their arguments.
 //!
 //! In a template `$1` is the first argument as it is, `#1` the same as a number and `&1` as text; `*` stands
-//! for all of them as text. `@1` is the first one as a time of day, and `~1` as a number with all its digits.
+//! for all of them as text. `@1` is the first one as a time of day, `~1` as a number with all its digits,
+//! and `^1` as an integer.
 
 use crate::column_type::Class::{self, Date, Double, Integer, Json, Moment, Text, Time};
 
@@ -23,27 +24,27 @@ pub const CALLS: &[Row] = &[
     ("ucase", 1, 1, "mysql_upper(&1)", Text),
     ("ltrim", 1, 1, "mysql_trim(&1, ' ', 1)", Text),
     ("rtrim", 1, 1, "mysql_trim(&1, ' ', 2)", Text),
-    ("left", 2, 2, "mysql_substring(&1, 1, #2)", Text),
-    ("right", 2, 2, "mysql_right(&1, #2)", Text),
-    ("mid", 3, 3, "mysql_substring(&1, #2, #3)", Text),
+    ("left", 2, 2, "mysql_substring(&1, 1, ^2)", Text),
+    ("right", 2, 2, "mysql_right(&1, ^2)", Text),
+    ("mid", 3, 3, "mysql_substring(&1, ^2, ^3)", Text),
     (
         "substring_index",
         3,
         3,
-        "mysql_substring_index(&1, &2, #3)",
+        "mysql_substring_index(&1, &2, ^3)",
         Text,
     ),
     ("locate", 2, 3, "mysql_locate(*)", Integer),
     ("instr", 2, 2, "mysql_locate(&2, &1)", Integer),
-    ("lpad", 3, 3, "mysql_pad(&1, #2, &3, 1)", Text),
-    ("rpad", 3, 3, "mysql_pad(&1, #2, &3, 0)", Text),
-    ("lpad", 2, 2, "mysql_pad(&1, #2, ' ', 1)", Text),
-    ("rpad", 2, 2, "mysql_pad(&1, #2, ' ', 0)", Text),
+    ("lpad", 3, 3, "mysql_pad(&1, ^2, &3, 1)", Text),
+    ("rpad", 3, 3, "mysql_pad(&1, ^2, &3, 0)", Text),
+    ("lpad", 2, 2, "mysql_pad(&1, ^2, ' ', 1)", Text),
+    ("rpad", 2, 2, "mysql_pad(&1, ^2, ' ', 0)", Text),
     ("ord", 1, 1, "mysql_ascii(&1)", Integer),
-    ("repeat", 2, 2, "mysql_repeat(&1, #2)", Text),
-    ("space", 1, 1, "mysql_repeat(' ', #1)", Text),
+    ("repeat", 2, 2, "mysql_repeat(&1, ^2)", Text),
+    ("space", 1, 1, "mysql_repeat(' ', ^1)", Text),
     ("reverse", 1, 1, "mysql_reverse(&1)", Text),
-    ("insert", 4, 4, "mysql_insert(&1, #2, #3, &4)", Text),
+    ("insert", 4, 4, "mysql_insert(&1, ^2, ^3, &4)", Text),
     ("concat_ws", 2, 999, "mysql_concat_ws(*)", Text),
     ("elt", 2, 999, "mysql_elt(*)", Text),
     ("find_in_set", 2, 2, "mysql_find_in_set(&1, &2)", Integer),
@@ -124,8 +125,15 @@ pub const CALLS: &[Row] = &[
     ("dayname", 1, 1, "mysql_dayname($1)", Text),
     ("makedate", 2, 2, "mysql_makedate(#1, #2)", Date),
     ("datediff", 2, 2, "mysql_datediff($1, $2)", Integer),
-    ("timediff", 2, 2, "mysql_timediff($1, $2)", Time),
+    ("timediff", 2, 2, "mysql_timediff(@1, @2)", Time),
     ("addtime", 2, 2, "mysql_addtime($1, $2)", Text),
+    (
+        "subtime",
+        2,
+        2,
+        "mysql_addtime($1, mysql_timediff('00:00:00', $2))",
+        Text,
+    ),
     ("sec_to_time", 1, 1, "mysql_sec_to_time(#1)", Time),
     ("time_to_sec", 1, 1, "mysql_time_to_sec(@1)", Integer),
     ("convert_tz", 3, 3, "mysql_convert_tz($1, &2, &3)", Moment),

@@ -88,3 +88,17 @@ SET @price = 1.50, @debt = -0.10
 => ok
 SELECT @price, CONCAT('$', @price), 'x', @debt FROM t WHERE id < @price
 => '1.50' | '$1.50' | 'x' | '-0.10'
+
+-- Where an integer is wanted, a string ends at its point and half of a double goes to the even neighbour.
+CREATE TABLE mixed (s VARCHAR(9), f DOUBLE, d DECIMAL(5, 2), day DATE, at TIME)
+=> ok
+INSERT INTO mixed VALUES ('3.7', 2.5, 19.99, '2024-01-31', '10:30:00')
+=> 1 affected
+SELECT -s, 2 & d, LEFT('abcdef', s), SUBSTRING('abcdef', f), REPEAT('a', f), RPAD('a', s, '-') FROM mixed
+=> '-3.7' | '0' | 'abc' | 'bcdef' | 'aa' | 'a--'
+SELECT day + INTERVAL s DAY, day - INTERVAL f DAY, day + INTERVAL d DAY FROM mixed
+=> '2024-02-03' | '2024-01-29' | '2024-02-20'
+SELECT TIMEDIFF(day, day - INTERVAL 1 DAY), TIME_FORMAT(TIMEDIFF('01:30', at), '%H:%i') FROM mixed
+=> '24:00:00' | '-09:00'
+SELECT SUBTIME(at, '11:00:00'), SUBTIME('2024-01-31 08:00:00', at), SUBTIME(at, NULL) FROM mixed
+=> '-00:30:00' | '2024-01-30 21:30:00' | NULL

@@ -313,11 +313,13 @@ impl Translator<'_> {
         let args = &args;
         let sql = match name {
             "unhex" | "from_base64" => fill(template, args).marked(Trait::Decodes),
-            "addtime" | "timestamp" | "convert_tz" => fill(template, args).marked(Trait::Fraction),
+            "addtime" | "subtime" | "timestamp" | "convert_tz" => {
+                fill(template, args).marked(Trait::Fraction)
+            }
             _ => fill(template, args),
         };
         let mut made = Typed::new(sql, *class);
-        made.holds_time = matches!(name, "addtime" | "str_to_date");
+        made.holds_time = matches!(name, "addtime" | "subtime" | "str_to_date");
         let keeps_case = args.first().is_some_and(|arg| match class {
             Text => arg.is_binary() && arg.class == Text,
             // Bytes that are made of a constant yield to the collation of a column.
@@ -444,13 +446,14 @@ fn fill(template: &'static str, args: &[Typed]) -> Sql {
         );
     }
     let (mut parts, mut rest) = (Vec::new(), template);
-    while let Some(at) = rest.find(['$', '#', '&', '@', '~']) {
+    while let Some(at) = rest.find(['$', '#', '^', '&', '@', '~']) {
         let [letter, digit] = [rest.as_bytes()[at], rest.as_bytes()[at + 1]];
         let arg = &args[usize::from(digit - b'1')];
         parts.push(Sql::fixed(&rest[..at]));
         parts.push(match letter {
             b'$' => arg.argument(),
             b'@' => arg.clock(),
+            b'^' => arg.whole_number(),
             b'~' if arg.may_be_digits() => arg.argument(),
             b'#' | b'~' => arg.number(),
             _ => arg.text(),

@@ -425,8 +425,8 @@ impl Typed {
         }
     }
 
-    /// For a cast to an integer: a text ends at its point, and halves of a double go to the even neighbour.
-    fn whole_number(&self) -> Sql {
+    /// Where an integer is wanted: a text ends at its point, and halves of a double go to the even neighbour.
+    pub fn whole_number(&self) -> Sql {
         use Family as F;
         match self.family() {
             F::Text | F::Bytes => compose("CAST({} AS INTEGER)", &[&self.sql]),

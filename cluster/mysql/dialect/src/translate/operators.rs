@@ -237,7 +237,7 @@ impl Translator<'_> {
                 let made = Typed::new(negated, class)
                     .bound(Bond::Operator)
                     .over([&inner]);
-                let made = made.with_decimals(inner.kind.decimals);
+                let made = made.with_decimals(scale(&inner));
                 Ok(if constant {
                     made.shaped(Shape::Constant)
                 } else {

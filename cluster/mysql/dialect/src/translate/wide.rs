@@ -149,7 +149,7 @@ impl Translator<'_> {
         let are_whole = [a, b].map(|side| side.class_as_number()) == [Class::Integer; 2];
         let is_mask = |side: &Typed| matches!(side.constant(), Some(Value::Integer(0..)));
         let (sign, are_bits) = match op {
-            Op::BitwiseAnd if !is_wide && (is_mask(a) || is_mask(b)) => return None,
+            Op::BitwiseAnd if !is_wide && are_whole && (is_mask(a) || is_mask(b)) => return None,
             Op::BitwiseAnd => ("&", true),
             Op::BitwiseOr => ("|", true),
             Op::BitwiseXor => ("^", true),
