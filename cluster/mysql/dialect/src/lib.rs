@@ -82,7 +82,7 @@ fn plan_tokens(
 ) -> Result<Plan, MysqlError> {
     if let Some((start, as_tree)) = parsing::explained_statement(&tokens) {
         let plan = plan_tokens(shape, tokens[start..].to_vec(), context, contents, variant)?;
-        return translate::explained(plan, as_tree);
+        return query_plan::explained(plan, as_tree);
     }
     if let Some(plan) = stored_programs::plan(shape, &tokens, context) {
         return plan;

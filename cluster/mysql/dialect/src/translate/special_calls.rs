@@ -198,9 +198,17 @@ impl Translator<'_> {
             Class::Time => Class::Time,
             _ => Class::Text,
         };
+        // A number that is no date would be read as a time.
+        let start = match day.class.is_number() && day.is_repeatable() {
+            true => compose(
+                "CASE WHEN mysql_date({n}) NOTNULL THEN {n} END",
+                &[&day.sql],
+            ),
+            false => day.sql.clone(),
+        };
         let sql = compose(
             "mysql_add({}, {amount_text}, '{unit}')",
-            &[&day.sql, &amount_text, &unit],
+            &[&start, &amount_text, &unit],
         );
         let digits = match (class, amount.class) {
             (Class::Moment, _) if unit.ends_with("MICROSECOND") => 6,

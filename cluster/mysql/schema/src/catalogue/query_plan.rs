@@ -5,7 +5,24 @@ use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
 use super::{Listing, number, some};
-use crate::types::Column;
+use crate::types::{Answers, Column, EXPLAIN, MysqlError, Plan, Step};
+
+/// The plan that explains the main step of another one, and runs none.
+pub fn explained(plan: Plan, as_tree: bool) -> Result<Plan, MysqlError> {
+    let columns = columns(as_tree);
+    let Plan::Run(steps) = plan else {
+        let rows = rows(&[], &columns);
+        return Ok(Plan::Rows { columns, rows });
+    };
+    let mut steps = steps.into_iter();
+    let main = steps.find(|step| !matches!(step.answers, Answers::Keep | Answers::Nothing));
+    let main = main.ok_or_else(|| MysqlError::unsupported("EXPLAIN of this statement"))?;
+    Ok(Plan::Run(vec![Step {
+        sql: format!("{EXPLAIN}{}", main.sql),
+        answers: Answers::Rows(columns),
+        ..main
+    }]))
+}
 
 /// The columns of an EXPLAIN, or of one with `FORMAT=TREE`.
 pub fn columns(as_tree: bool) -> Vec<Column> {
