@@ -21,26 +21,32 @@ const ROW_BYTES_MIN: u64 = 64;
 /// True for a statement that may overwrite more than `bytes_max`, and that no row's values make fail. It must run
 /// [without a journal](Connection::without_journal) and outside of savepoints.
 pub(crate) fn is_bulk(connection: &mut Connection, sql: &str, bytes_max: u64) -> Result<bool> {
-    let overwrites = match parse_one(sql) {
-        Ok(Stmt::AlterTable(alter)) => matches!(alter.body, AlterTableBody::DropColumn(_)),
-        // It takes free pages first.
-        Ok(Stmt::CreateIndex { unique, .. }) => !unique,
-        _ => false,
-    };
-    Ok(overwrites && connection.database_bytes()? > bytes_max)
+    Ok(bulk_statement(connection, sql, bytes_max)?.is_some())
 }
 
-/// The same in a client's transaction, which a failure of such a statement would end. So it must also be unlikely to fail,
+fn bulk_statement(connection: &mut Connection, sql: &str, bytes_max: u64) -> Result<Option<Stmt>> {
+    let statement = parse_one(sql).ok();
+    let overwrites = match &statement {
+        Some(Stmt::AlterTable(alter)) => matches!(alter.body, AlterTableBody::DropColumn(_)),
+        // It takes free pages first.
+        Some(Stmt::CreateIndex { unique, .. }) => !unique,
+        _ => false,
+    };
+    let is_bulk = overwrites && connection.database_bytes()? > bytes_max;
+    Ok(statement.filter(|_| is_bulk))
+}
+
+/// [`is_bulk`] in a client's transaction, which a failure of such a statement would end. So it must also be unlikely to fail,
 /// and its own table must be large.
 pub(crate) fn is_bulk_in_transaction(
     connection: &mut Connection,
     sql: &str,
     bytes_max: u64,
 ) -> Result<bool> {
-    if !is_bulk(connection, sql, bytes_max)? {
+    let Some(statement) = bulk_statement(connection, sql, bytes_max)? else {
         return Ok(false);
-    }
-    let table = match parse_one(sql)? {
+    };
+    let table = match statement {
         Stmt::AlterTable(alter) => alter.name.name,
         Stmt::CreateIndex {
             idx_name,
