@@ -94,7 +94,11 @@ async fn listed(client: &Client, state: &str, text: &str) -> Result<Value> {
         let answer = get(client, "/admin/v1/activity").await?;
         let mut sessions = answer["sessions"].as_array().context("sessions")?.iter();
         let has_text = |one: &Value| one["text"].as_str().is_some_and(|t| t.starts_with(text));
-        if let Some(found) = sessions.find(|one| one["state"] == state && has_text(one)) {
+        // A write first waits for the writer thread, behind no session.
+        let is_settled = |one: &Value| state != "waiting for lock" || !one["blocked_by"].is_null();
+        if let Some(found) =
+            sessions.find(|one| one["state"] == state && has_text(one) && is_settled(one))
+        {
             return Ok(found.clone());
         }
         ensure!(since.elapsed() < READY_LIMIT, "not {state}: {answer}");
