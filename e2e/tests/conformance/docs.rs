@@ -30,7 +30,8 @@ statement (EXPLAIN shows how) or rejects it.
   and its answer depends on the plan. Comparisons with such a column may differ, and an integer among reals stays 1
   rather than 1.0. CAST the column to one type in each SELECT.
 - Under OR IGNORE, a trigger that another trigger fires ends silently at an error such as a datatype mismatch, where
-  SQLite fails the statement. RAISE works as in SQLite.
+  SQLite fails the statement. RAISE works as in SQLite. If a trigger starts a foreign key action that fails, the error is
+  that of the foreign key.
 - A statement with about five or more correlated aggregates, such as `(SELECT max(x) FROM t WHERE t.k = o.k)`, can fail
   with *does not hold an aggregate accumulator*. Each read of a view counts. End them with `LIMIT 1 OFFSET 0`.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.

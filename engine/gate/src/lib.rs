@@ -95,7 +95,7 @@ pub use instead_of::{is_lowered as uses_view_tables, view_of_table};
 pub use limits::Limits;
 pub use new_forms::unsupported_by;
 pub use pragmas::is_on;
-pub use reach::{can_reach, may_fire_triggers, replaced_by_triggers};
+pub use reach::{can_reach, has_actions_under_ignore, may_fire_triggers, replaced_by_triggers};
 pub use reference::reference;
 pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};

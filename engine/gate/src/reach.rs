@@ -98,6 +98,22 @@ pub fn replaced_by_triggers<'a>(
     inserts.map(|command| command.table.as_str()).collect()
 }
 
+/// True when a trigger of some write to `table` can start the action of a foreign key under OR IGNORE. `ignores`: that
+/// write says so itself.
+pub fn has_actions_under_ignore(facts: &SchemaFacts, table: &str, ignores: bool) -> bool {
+    let has_ignore = |trigger: &TriggerFacts| trigger.commands.iter().any(|c| c.ignores);
+    if !ignores && !facts.triggers().any(has_ignore) {
+        return false;
+    }
+    let fired = reachable(facts, any_write(table), Inherited::Nothing);
+    let acts = |command: &Command| {
+        let mut events = events(command.action, Inherited::Nothing);
+        events.any(|event| !cascades(facts, &key(&command.table), event).is_empty())
+    };
+    (ignores || fired.iter().copied().any(has_ignore))
+        && fired.iter().flat_map(|trigger| &trigger.commands).any(acts)
+}
+
 fn any_write(table: &str) -> [(String, Event); 3] {
     [Event::Insert, Event::Update, Event::Delete].map(|event| (key(table), event))
 }

@@ -3,8 +3,8 @@
 //! The engine counts a violation when a row loses its parent, and does not take that back when the row is deleted
 //! or changed later in the statement; each trigger and each action is judged by itself. So a statement that it
 //! refuses may leave no orphan. Such a statement runs again with the count ignored, and [`orphans`] decides.
-//! Statements that the engine accepts cost nothing more, but for FAIL, the REPLACE of a parent, and the parents of
-//! children that can hold their key as text.
+//! Statements that the engine accepts cost nothing more, but for FAIL, the REPLACE of a parent, actions that a trigger
+//! starts under IGNORE, and the parents of children that can hold their key as text.
 //!
 //! Its count for deferred keys errs in both directions, so [`deferred`] checks them at COMMIT.
 //! Decision 120 has the reasons.
@@ -23,7 +23,8 @@ use crate::error::{Error, Result};
 use crate::log::logged;
 use crate::names;
 use crate::statement_gate::{
-    Kind, Reference, SchemaFacts, can_reach, may_fire_triggers, replaced_by_triggers,
+    Kind, Reference, SchemaFacts, can_reach, has_actions_under_ignore, may_fire_triggers,
+    replaced_by_triggers,
 };
 use crate::stored_text;
 use crate::threads::statement::Statement;
@@ -103,7 +104,7 @@ fn run_checked<T>(
         search.map(|search| search.limited(started, time_max))
     };
     let keeps_rows = may_keep_rows(statement, facts);
-    let cancels = may_cancel_violations(statement, facts);
+    let cancels = may_cancel_violations(statement, facts) || may_skip_actions(statement, facts);
     let outcome = if cancels || check != Check::Count {
         let search = match cancels {
             true => search(connection)?,
@@ -278,6 +279,13 @@ fn may_cancel_violations(statement: &Statement, facts: &SchemaFacts) -> bool {
         || info.sets_off_more
             && (replaced_by_triggers(facts, &info.table, replaces).iter())
                 .any(|table| is_parent(table, facts))
+}
+
+/// Under OR IGNORE the engine drops the error of an action that a trigger starts, and counts no violation for its child.
+fn may_skip_actions(statement: &Statement, facts: &SchemaFacts) -> bool {
+    let ignores = || resolution(statement.sql()) == Some(TokenType::TK_IGNORE);
+    matches!(&statement.inspected.kind, Kind::Write(info)
+        if info.sets_off_more && has_actions_under_ignore(facts, &info.table, ignores()))
 }
 
 /// The engine looks for the children of a parent by the type of the child's column, where SQLite compares numbers.

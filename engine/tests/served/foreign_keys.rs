@@ -232,6 +232,26 @@ async fn an_old_orphan_cannot_be_assigned_its_key_again() {
 }
 
 #[tokio::test]
+async fn an_action_that_fails_in_a_trigger_under_or_ignore_leaves_no_orphan() {
+    let setup = "CREATE TABLE p(u UNIQUE)
+         CREATE TABLE c(u NOT NULL CHECK (u < 5) REFERENCES p(u) ON UPDATE CASCADE ON DELETE SET NULL)
+         INSERT INTO p VALUES (1)
+         INSERT INTO c VALUES (1)
+         CREATE TABLE changes(u)
+         CREATE TRIGGER change AFTER INSERT ON changes BEGIN UPDATE p SET u = new.u; END
+         CREATE TABLE outer_changes(u)
+         CREATE TRIGGER pass AFTER INSERT ON outer_changes BEGIN INSERT OR IGNORE INTO changes VALUES (new.u); END
+         CREATE TABLE removals(u)
+         CREATE TRIGGER remove AFTER INSERT ON removals BEGIN DELETE FROM p; END";
+    let script = "!INSERT OR IGNORE INTO changes VALUES (5)
+         !INSERT INTO outer_changes VALUES (5)
+         !INSERT OR IGNORE INTO removals VALUES (1)
+         INSERT OR IGNORE INTO changes VALUES (2)
+         INSERT INTO outer_changes VALUES (3)";
+    as_sqlite(setup, script).await;
+}
+
+#[tokio::test]
 async fn a_child_that_holds_its_key_as_text_keeps_its_parent() {
     let setup = "CREATE TABLE p(id INTEGER PRIMARY KEY, n INT UNIQUE)
         CREATE TABLE untyped(p UNIQUE REFERENCES p)
