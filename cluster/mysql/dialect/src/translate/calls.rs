@@ -453,7 +453,7 @@ fn fill(template: &'static str, args: &[Typed]) -> Sql {
         parts.push(match letter {
             b'$' => arg.argument(),
             b'@' => arg.clock(),
-            b'^' => arg.whole_number(),
+            b'^' => arg.count(),
             b'~' if arg.may_be_digits() => arg.argument(),
             b'#' | b'~' => arg.number(),
             _ => arg.text(),

@@ -63,8 +63,11 @@ impl Translator<'_> {
                     let is_cast = matches!(purpose, Purpose::Cast) && to.class == Class::Integer;
                     let is_text =
                         (is_cast || matches!(purpose, Purpose::Store)) && !value.is_parsed_time;
-                    let class = if is_text { Class::Text } else { Class::Moment };
-                    self.convert(&Typed::new(value.operand(), class), to, purpose)
+                    let read = match is_text {
+                        true => Typed::new(value.operand(), Class::Text),
+                        false => Typed::new(value.number(), Class::Double),
+                    };
+                    self.convert(&read, to, purpose)
                 }
                 Purpose::Compare(other) => self.compared_number(value, other),
                 Purpose::Store => stored_number(value, to),
@@ -425,8 +428,16 @@ impl Typed {
         }
     }
 
-    /// Where an integer is wanted: a text ends at its point, and halves of a double go to the even neighbour.
-    pub fn whole_number(&self) -> Sql {
+    /// As an argument that counts something. The function rounds a parameter, whose text may be a bound DECIMAL.
+    pub fn count(&self) -> Sql {
+        match self.shape {
+            Shape::Given(_) => self.number(),
+            _ => self.whole_number(),
+        }
+    }
+
+    /// For a cast to an integer: a text ends at its point, and halves of a double go to the even neighbour.
+    fn whole_number(&self) -> Sql {
         use Family as F;
         match self.family() {
             F::Text | F::Bytes => compose("CAST({} AS INTEGER)", &[&self.sql]),

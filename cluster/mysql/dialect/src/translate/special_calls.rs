@@ -182,8 +182,8 @@ impl Translator<'_> {
     pub(super) fn added(&mut self, day: &Typed, amount: &Typed, unit: &str, back: bool) -> Typed {
         let is_simple = !unit.contains('_');
         let amount_text = match (back, is_simple) {
-            (false, true) if unit != "SECOND" => amount.whole_number(),
-            (true, true) if unit != "SECOND" => compose("-{}", &[&amount.whole_number()]),
+            (false, true) if unit != "SECOND" => amount.count(),
+            (true, true) if unit != "SECOND" => compose("-{}", &[&amount.count()]),
             (false, _) => amount.operand(),
             (true, true) => compose("-{}", &[&amount.number()]),
             (true, false) => compose("'-' || {}", &[&amount.text()]),
@@ -281,7 +281,7 @@ impl Translator<'_> {
         let strings = Strings::of([&text]);
         let mut sql = compose("mysql_substring({}", &[&strings.argument(&text)]);
         for part in [&from, &length].into_iter().flatten() {
-            sql += compose(", {}", &[&part.whole_number()]);
+            sql += compose(", {}", &[&part.count()]);
         }
         sql += ")";
         Ok(strings.result(sql).over([&text]).over(&from).over(&length))
