@@ -1097,6 +1097,24 @@ fn a_column_beside_max_comes_from_a_row_that_the_filter_takes() {
 }
 
 #[test]
+fn a_column_keeps_its_type_wherever_the_max_beside_it_stands() {
+    let mut both = Both::with(
+        "CREATE TABLE visit (id, at DATETIME); INSERT INTO visit VALUES (1, '2023-12-31'), (2, 8)",
+    );
+    let rows = "FROM visit JOIN (SELECT id FROM visit) USING (id)";
+    for inner in [
+        format!("SELECT at {rows} GROUP BY id HAVING min(id)"),
+        format!("SELECT at, max(id) + 1 {rows} GROUP BY id"),
+        format!("SELECT at {rows} GROUP BY id ORDER BY max(id) LIMIT 5"),
+        format!("SELECT at, count(*) {rows} WHERE id = 1 HAVING count(*)"),
+    ] {
+        both.same(&format!(
+            "SELECT at, at > '9', at = '8' FROM ({inner}) ORDER BY 1"
+        ));
+    }
+}
+
+#[test]
 fn a_group_beside_max_is_sorted_as_it_says_and_joined_as_it_was_declared() {
     let mut both = Both::with(
         "CREATE TABLE ticket (state COLLATE RTRIM, b); INSERT INTO ticket VALUES ('Open', 1), ('new', 2);

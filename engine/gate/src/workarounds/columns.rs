@@ -8,8 +8,8 @@ use std::rc::Rc;
 
 use turso_parser::ast::*;
 
-use super::forms::{bare, is_extreme};
-use super::latest::has_row_id;
+use super::forms::bare;
+use super::latest::{has_row_id, may_pick};
 use super::scope::Scope;
 use crate::names;
 use crate::schema_facts::key;
@@ -44,20 +44,20 @@ impl Scope<'_> {
             self.enter_with_table(table);
             self.leave_with_table();
         }
-        let mut arms = vec![self.results(&select.body.select)];
+        let mut arms = vec![self.results(&select.body.select, &select.order_by)];
         if let (Some((at, names)), false) = (own, select.body.compounds.is_empty()) {
             let first = arms[0].as_deref().map(strip);
             self.open_with_table(at, renamed(first, names));
         }
         for compound in &select.body.compounds {
-            arms.push(self.results(&compound.select));
+            arms.push(self.results(&compound.select, &[]));
         }
         self.forget(mark);
         let arms: Option<Vec<_>> = arms.into_iter().collect();
         arms.map(|arms| combined(&arms))
     }
 
-    fn results(&mut self, core: &OneSelect) -> Option<Vec<ResultOf>> {
+    fn results(&mut self, core: &OneSelect, order_by: &[SortedColumn]) -> Option<Vec<ResultOf>> {
         let (columns, from) = match core {
             OneSelect::Values(rows) => return rows.first().map(|row| values(row)),
             OneSelect::Select { columns, from, .. } => (columns, from),
@@ -65,7 +65,7 @@ impl Scope<'_> {
         let sources = from.as_ref().map(|from| self.sources_of(from));
         self.push(sources.unwrap_or_default());
         // See `latest`: where the columns beside max() go through a function.
-        let are_picked = !self.sources().iter().all(has_row_id) && has_extreme(columns);
+        let are_picked = !self.sources().iter().all(has_row_id) && may_pick(core, order_by);
         let results = self.results_of(columns, are_picked);
         self.pop();
         results
@@ -106,15 +106,6 @@ impl Scope<'_> {
         }
         Some(results)
     }
-}
-
-fn has_extreme(columns: &[ResultColumn]) -> bool {
-    columns.iter().any(|column| match column {
-        ResultColumn::Expr(expr, _) => {
-            matches!(bare(expr), Expr::FunctionCall { name, args, .. } if is_extreme(name, args.len()))
-        }
-        _ => false,
-    })
 }
 
 /// A result column, and which classes of values it may give.

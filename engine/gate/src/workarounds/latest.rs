@@ -46,8 +46,7 @@ pub(super) fn fix(
 ) -> Result<bool> {
     let mut aggregates = Aggregates::default();
     outside_from(core, order_by, &mut aggregates)?;
-    let extreme = aggregates.extreme().cloned();
-    if extreme.is_none() && (aggregates.found.is_empty() || !is_one_group(core)) {
+    if !needs_row(&aggregates, core) {
         return Ok(false);
     }
     let group = group_of(core, scope);
@@ -63,7 +62,7 @@ pub(super) fn fix(
     if place != Place::Statement {
         return Err(refusals::COLUMN_BESIDE_MAX.refuse(""));
     }
-    let pick = match &extreme {
+    let pick = match aggregates.extreme() {
         Some(extreme) => Pick::new(extreme, scope)?,
         None => Pick::first(),
     };
@@ -83,6 +82,35 @@ pub(super) fn fix(
         pick_each(core, order_by, exact, &pick, scope)?;
     }
     Ok(true)
+}
+
+/// True when the aggregates of a SELECT decide which row its other columns come from.
+fn needs_row(aggregates: &Aggregates, core: &OneSelect) -> bool {
+    aggregates.extreme().is_some() || (!aggregates.found.is_empty() && is_one_group(core))
+}
+
+/// True for a SELECT that [`fix`] may rewrite.
+pub(super) fn may_pick(core: &OneSelect, order_by: &[SortedColumn]) -> bool {
+    let OneSelect::Select {
+        columns,
+        group_by,
+        window_clause,
+        ..
+    } = core
+    else {
+        return false;
+    };
+    let mut outside = OneSelect::Select {
+        distinctness: None,
+        columns: columns.clone(),
+        from: None,
+        where_clause: None,
+        group_by: group_by.clone(),
+        window_clause: window_clause.clone(),
+    };
+    let mut aggregates = Aggregates::default();
+    outside_from(&mut outside, &mut order_by.to_vec(), &mut aggregates).is_ok()
+        && needs_row(&aggregates, core)
 }
 
 /// The call that picks a value of the row that has the maximum.
