@@ -63,7 +63,7 @@ fn aborting_keys(table: &TableFacts, columns: &[Name], facts: &SchemaFacts) -> V
         !columns.is_empty() && !columns.iter().any(|c| table.is_row_id(c.as_str()));
     let is_row_id = |at: usize| table.row_id.is_some() && at == table.primary_key_at;
     let declared = (0..table.keys.len())
-        .filter(|at| !table.ignoring_keys.contains(at) && !(is_row_id(*at) && chooses_row_id))
+        .filter(|at| !(table.ignoring_keys.contains(at) || chooses_row_id && is_row_id(*at)))
         .map(|at| table.keys[at].clone());
     let indexes = facts.indexes_of(&table.name);
     let indexes = indexes.filter(|index| !index.unique_inputs.is_empty());
