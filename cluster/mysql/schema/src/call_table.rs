@@ -125,7 +125,7 @@ pub const CALLS: &[Row] = &[
     ("dayname", 1, 1, "mysql_dayname($1)", Text),
     ("makedate", 2, 2, "mysql_makedate(#1, #2)", Date),
     ("datediff", 2, 2, "mysql_datediff($1, $2)", Integer),
-    ("timediff", 2, 2, "mysql_timediff(@1, @2)", Time),
+    ("timediff", 2, 2, "mysql_timediff($1, $2)", Time),
     ("addtime", 2, 2, "mysql_addtime($1, $2)", Text),
     (
         "subtime",

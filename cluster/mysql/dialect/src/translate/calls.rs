@@ -175,6 +175,10 @@ impl Translator<'_> {
                 let value = self.convert(a, &time, Purpose::Cast);
                 Typed::of(self.limited_to(value, &time), time)
             }
+            ("timediff", [a, b]) if a.class == Class::Date && b.class == Class::Date => {
+                let sql = compose("mysql_timediff({}, {})", &[&a.clock(), &b.clock()]);
+                Typed::new(sql, Class::Time)
+            }
             ("str_to_date", [_, _]) => self.parsed_time(args)?,
             ("format", [a, places]) if a.may_be_digits() || a.is_long_constant() => {
                 let digits = if a.may_be_digits() {
