@@ -12,8 +12,8 @@ use super::schema_facts::{SchemaFacts, key};
 use super::syntax::sql_error;
 use super::walk::{self, Visitor};
 use super::weights::Weigher;
-use super::workarounds::Suspects;
 use super::workarounds::planner::Signs;
+use super::workarounds::{Suspects, many_aggregates};
 use super::{objects, pragmas, rewrite, search, vectors};
 use crate::error::Result;
 use crate::names;
@@ -34,7 +34,7 @@ pub(super) struct Inspector<'f> {
     /// It reads an FTS5 table.
     pub searches: bool,
     /// Signs that the engine would answer it wrongly.
-    pub suspects: Suspects,
+    suspects: Suspects,
     /// Signs that it would answer it slowly.
     pub slow: Signs,
 }
@@ -93,6 +93,11 @@ impl<'f> Inspector<'f> {
                 Err(sql_error("parameters are not allowed in the schema".into()))
             }
         }
+    }
+
+    /// True when the statement must pass the workarounds.
+    pub fn is_suspect(&self) -> bool {
+        self.suspects.any() || many_aggregates::are_too_many(self.weigher.weight(), self.facts)
     }
 
     /// A table that is read by name.
@@ -180,6 +185,7 @@ impl<'f> Inspector<'f> {
 impl Visitor for Inspector<'_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.suspects.expr(expr);
+        self.weigher.count(expr);
         self.slow.expr(expr);
         match expr {
             Expr::FunctionCall { name, args, .. } => self.function(name, args.len()),

@@ -236,7 +236,7 @@ fn finish(
 ) -> Result<Inspected> {
     inspector.finish()?;
     let is_ordered = workarounds::key_order::fix(rewrite::statement_of(command), facts)?;
-    let is_suspect = inspector.suspects.any() || inspector.searches;
+    let is_suspect = inspector.is_suspect() || inspector.searches;
     let faster = (inspector.slow.any() && !inspector.searches && workarounds::planner::is_on())
         .then(|| {
             workarounds::planner::rewritten(&mut command.clone(), text.len(), facts, is_suspect)

@@ -175,7 +175,7 @@ fn create_table_as(
     }
     let is_searched = inspector.searches && crate::search::rewrite_select(select, facts)?;
     workarounds::key_order::fix_select(select, facts)?;
-    if is_searched || inspector.suspects.any() {
+    if is_searched || inspector.is_suspect() {
         workarounds::fix_select(select, facts)?;
     }
     rewrite::name_columns_of(select)?;

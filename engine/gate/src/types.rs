@@ -74,6 +74,15 @@ impl Affinity {
     }
 }
 
+/// True for a number's type that is neither INTEGER nor REAL. A CAST without a type is one.
+pub(super) fn is_numeric(declared: Option<&Type>) -> bool {
+    let name = declared.map_or(String::new(), |t| t.name.to_ascii_uppercase());
+    let others = [
+        "INT", "CHAR", "CLOB", "TEXT", "BLOB", "REAL", "FLOA", "DOUB",
+    ];
+    !others.iter().any(|word| name.contains(word))
+}
+
 impl Collation {
     /// Its name in SQL.
     pub fn name(self) -> Option<&'static str> {

@@ -49,22 +49,30 @@ pub(crate) struct ViewSigns {
     /// Aliases that it names outside its results. Where a column of the reading statement has such a
     /// name, the view is written out.
     pub aliases: BTreeSet<String>,
-    /// A column of it is made by a subquery: its type is forgotten.
-    pub has_subquery: bool,
+    /// A column of it may be made by a subquery or a CAST to NUMERIC, whose types the engine mistakes.
+    pub has_odd_type: bool,
+}
+
+/// What a SELECT weighs with its views.
+#[derive(Debug, Clone, Copy, Default)]
+struct Total {
+    reads: u64,
+    deepest: usize,
+    aggregates: u64,
 }
 
 impl ViewSigns {
     /// True when statements that read the view must be looked at.
     pub fn any(&self) -> bool {
-        self.has_subquery || !self.aliases.is_empty()
+        self.has_odd_type || !self.aliases.is_empty()
     }
 
     /// Takes over those of a view that this one reads. True if there were new ones.
     pub fn add(&mut self, read: &Self) -> bool {
-        let before = (self.aliases.len(), self.has_subquery);
+        let before = (self.aliases.len(), self.has_odd_type);
         self.aliases.extend(read.aliases.iter().cloned());
-        self.has_subquery |= read.has_subquery;
-        before != (self.aliases.len(), self.has_subquery)
+        self.has_odd_type |= read.has_odd_type;
+        before != (self.aliases.len(), self.has_odd_type)
     }
 }
 
@@ -116,39 +124,60 @@ impl SchemaFacts {
     /// Refuses what reads too many tables, or in too deep a nest, when its views are
     /// written out.
     pub(super) fn check_weight(&self, weight: &Weight) -> Result<()> {
-        let (total, deepest) = self.written_out(weight, &mut BTreeMap::new(), 0);
-        if deepest > DEPTH_MAX {
+        let total = self.written_out(weight, &mut BTreeMap::new(), 0);
+        if total.deepest > DEPTH_MAX {
             return Err(refusals::NESTING.refuse(""));
         }
-        if total > TABLE_READS_MAX {
+        if total.reads > TABLE_READS_MAX {
             let subject = format!("more than {TABLE_READS_MAX} table reads");
             return Err(refusals::EXPANSION.refuse(&subject));
         }
         Ok(())
     }
 
-    /// Table reads and depth of a SELECT with its views. A view is summed up once.
+    /// The subqueries of a SELECT and its views that the engine may turn into joins.
+    pub(super) fn aggregates_in(&self, weight: &Weight) -> u64 {
+        self.written_out(weight, &mut BTreeMap::new(), 0).aggregates
+    }
+
+    /// True for a view that has such a subquery, or reads one that has.
+    pub(super) fn has_aggregates(&self, view: &str) -> bool {
+        let view = self.views.get(&key(view));
+        view.is_some_and(|view| self.aggregates_in(&view.weight) > 0)
+    }
+
+    /// A view is summed up once.
     fn written_out(
         &self,
         weight: &Weight,
-        known: &mut BTreeMap<String, (u64, usize)>,
+        known: &mut BTreeMap<String, Total>,
         views: usize,
-    ) -> (u64, usize) {
+    ) -> Total {
+        let mut total = Total {
+            reads: 0,
+            deepest: weight.deepest,
+            aggregates: weight.aggregates,
+        };
         if views > VIEW_DEPTH_MAX {
-            return (0, usize::MAX);
+            total.deepest = usize::MAX;
+            return total;
         }
-        let (mut total, mut deepest) = (0u64, weight.deepest);
         for (name, reads) in &weight.reads {
-            let (each, depth) = match (known.get(name), self.views.get(name)) {
+            let each = match (known.get(name), self.views.get(name)) {
                 (Some(seen), _) => *seen,
-                (None, Some(view)) => self.written_out(&view.weight, known, views + 1),
-                (None, None) => (1, 0),
+                (None, Some(view)) => {
+                    let each = self.written_out(&view.weight, known, views + 1);
+                    known.insert(name.clone(), each);
+                    each
+                }
+                (None, None) => Total::default(),
             };
-            known.insert(name.clone(), (each, depth));
-            total = total.saturating_add(reads.count.saturating_mul(each));
-            deepest = deepest.max(reads.depth.saturating_add(depth));
+            let add = |sum: u64, each: u64| sum.saturating_add(reads.count.saturating_mul(each));
+            // A view that reads no table is planned each time all the same.
+            total.reads = add(total.reads, each.reads.max(1));
+            total.aggregates = add(total.aggregates, each.aggregates);
+            total.deepest = total.deepest.max(reads.depth.saturating_add(each.deepest));
         }
-        // A view that reads no table is planned each time all the same.
-        (total.max(1), deepest)
+        total
     }
 }

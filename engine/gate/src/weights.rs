@@ -11,6 +11,7 @@ use tidegate_sql::ddl::fold;
 use turso_parser::ast::*;
 
 use super::walk::{self, SELECT_DEPTH, Visitor};
+use super::workarounds::many_aggregates::may_become_join;
 use crate::error::Result;
 
 /// Tables that one statement may read.
@@ -28,6 +29,8 @@ pub(super) struct Weight {
     pub reads: BTreeMap<String, Reads>,
     /// The deepest place of its own.
     pub deepest: usize,
+    /// Subqueries with an aggregate that the engine may turn into joins.
+    pub aggregates: u64,
 }
 
 /// How a table is read.
@@ -61,6 +64,12 @@ impl Weigher {
         &self.weight
     }
 
+    /// An expression stands here.
+    pub fn count(&mut self, expr: &mut Expr) {
+        let aggregates = &mut self.weight.aggregates;
+        *aggregates = aggregates.saturating_add(may_become_join(expr).into());
+    }
+
     /// A table is read here.
     pub fn add(&mut self, name: &str) {
         let name = fold(name);
@@ -76,6 +85,7 @@ impl Weigher {
                 }
                 let deepest = self.depth + table.deepest;
                 self.weight.deepest = self.weight.deepest.max(deepest);
+                self.weight.aggregates = self.weight.aggregates.saturating_add(table.aggregates);
             }
         }
     }
@@ -97,6 +107,7 @@ impl Weight {
 
 impl Visitor for Weigher {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        self.count(expr);
         if let Expr::InTable { rhs, .. } = expr {
             self.add(rhs.name.as_str());
         }
@@ -127,6 +138,7 @@ impl Visitor for Weigher {
         let known = self.with_tables.entry(fold(table.tbl_name.as_str()));
         let known = known.or_default();
         known.deepest = known.deepest.max(weight.deepest);
+        known.aggregates = known.aggregates.max(weight.aggregates);
         if weight.total() >= known.total() {
             known.reads = weight.reads;
         }

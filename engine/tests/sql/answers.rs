@@ -1377,3 +1377,76 @@ fn the_rows_that_except_leaves_are_converted_for_in() {
         ));
     }
 }
+
+#[test]
+fn a_real_that_is_cast_to_numeric_stays_a_real_in_a_join() {
+    let mut both = Both::with(
+        "CREATE TABLE e (total REAL, n INTEGER, word TEXT); INSERT INTO e VALUES (1, 1, '1'), (2.5, 2, '2.5');
+         CREATE VIEW v AS SELECT CAST(total AS DECIMAL(9, 2)) AS c, n AS m FROM e LIMIT 9;
+         CREATE VIEW w AS SELECT * FROM v",
+    );
+    for sql in [
+        "WITH p AS (SELECT CAST(total AS NUMERIC) AS c FROM e) SELECT a.c, b.c FROM p a JOIN p b ON a.c = b.c",
+        "SELECT c / 2 AS half FROM e LEFT JOIN (SELECT CAST(total AS NUMERIC) AS c FROM e) ON n = c",
+        "WITH p AS (SELECT 7 AS c UNION SELECT CAST(total AS NUMERIC) FROM e) SELECT b.c FROM p a, p b WHERE a.c = b.c",
+        "SELECT c FROM e LEFT JOIN v ON c = word",
+        "SELECT c FROM e LEFT JOIN w ON m = n AND c = '1'",
+        "SELECT c FROM e LEFT JOIN w ON (c, m) = (n, n)",
+        "SELECT c FROM e LEFT JOIN w ON c BETWEEN n AND n",
+        "SELECT (SELECT c FROM v WHERE c = e.n) AS found FROM e",
+    ] {
+        both.same(sql);
+    }
+}
+
+#[test]
+fn an_alias_is_not_mistaken_for_a_column_of_a_with_table() {
+    let mut both = Both::with(
+        "CREATE TABLE t (k); INSERT INTO t VALUES (1), (2), (2);
+         CREATE VIEW v AS SELECT k AS c, count(*) AS n FROM t GROUP BY c",
+    );
+    for inner in [
+        "SELECT n FROM v LEFT JOIN t ON t.k IN (SELECT c FROM p)",
+        "SELECT n FROM v WHERE n IN (SELECT c FROM p)",
+        "SELECT k AS c FROM t WHERE c > (SELECT min(c) FROM p)",
+        "SELECT k AS c, count(*) FROM t WHERE k >= (SELECT min(c) FROM p) GROUP BY c",
+    ] {
+        both.same(&format!(
+            "WITH p AS (SELECT 1 AS c) SELECT * FROM ({inner} LIMIT 9)"
+        ));
+    }
+}
+
+#[test]
+fn a_statement_may_have_many_correlated_aggregates() {
+    let mut both = Both::with(
+        "CREATE TABLE t (k, v); INSERT INTO t VALUES (1, 1), (1, 2), (2, 3); CREATE TABLE sums (n);
+         CREATE VIEW top AS SELECT k, (SELECT max(v) FROM t WHERE k = o.k) AS v FROM t o GROUP BY k",
+    );
+    let last = "(SELECT sum(v) FROM t WHERE k >= o.k)";
+    for count in 1..12 {
+        let aggregates = (0..count).map(|n| format!("(SELECT max(v + {n}) FROM t WHERE k = o.k)"));
+        let sum = aggregates.collect::<Vec<_>>().join(" + ");
+        let query = format!("SELECT {sum} + {last} AS n FROM t o");
+        both.same(&query);
+        both.same_after(&format!("INSERT INTO sums {query}"), "sums");
+        both.same_after(
+            &format!("UPDATE t AS o SET v = v + 0 * ({sum} + {last})"),
+            "t",
+        );
+        both.run(&format!("CREATE TRIGGER r AFTER DELETE ON sums WHEN old.rowid = 1 BEGIN UPDATE t SET v = (SELECT max(n) FROM ({query})) % 9; END"));
+        both.same_after("DELETE FROM sums", "t");
+        both.run("DROP TRIGGER r");
+        for (with, name) in [
+            ("", "top"),
+            (
+                "WITH w AS (SELECT k, (SELECT max(v) FROM t WHERE k = o.k) AS v FROM t o) ",
+                "w",
+            ),
+        ] {
+            let reads = (0..count).map(|_| format!("SELECT v FROM {name} UNION ALL "));
+            let reads: String = reads.collect();
+            both.same(&format!("{with}{reads}SELECT {last} FROM t o"));
+        }
+    }
+}

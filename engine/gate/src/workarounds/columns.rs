@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use turso_parser::ast::*;
 
-use super::forms::bare;
+use super::forms::{bare, is_numeric_cast};
 use super::latest::{has_row_id, may_pick};
 use super::scope::Scope;
 use crate::names;
@@ -25,6 +25,8 @@ pub(crate) struct Column {
     pub kind: ColumnType,
     /// It is made by a subquery, and the engine does not know its type.
     pub is_forgotten: bool,
+    /// A CAST to NUMERIC makes it, in a compound at least in one SELECT.
+    pub is_numeric_cast: bool,
 }
 
 impl Scope<'_> {
@@ -83,12 +85,17 @@ impl Scope<'_> {
                         _ if are_picked => true,
                         other => self.column(other).is_some_and(|c| c.column.is_forgotten),
                     };
+                    let is_numeric_cast = is_numeric_cast(bare(expr))
+                        || self
+                            .column(bare(expr))
+                            .is_some_and(|c| c.column.is_numeric_cast);
                     results.push(ResultOf {
                         classes: Classes::of(bare(expr), kind.affinity),
                         column: Column {
                             name: result_name(expr, alias.as_ref()),
                             kind,
                             is_forgotten,
+                            is_numeric_cast,
                         },
                     });
                 }
@@ -175,6 +182,7 @@ fn combined(arms: &[Vec<ResultOf>]) -> Rc<[Column]> {
         let mut column = result.column.clone();
         let others = arms.iter().skip(1).filter_map(|arm| arm.get(i));
         for other in others {
+            column.is_numeric_cast |= other.column.is_numeric_cast;
             let conflict = match column.kind.affinity {
                 Affinity::None => {
                     column.kind.affinity = other.column.kind.affinity;
@@ -255,7 +263,7 @@ pub(super) fn known_function(name: &str) -> Columns {
             affinity,
             ..ColumnType::default()
         },
-        is_forgotten: false,
+        ..Column::default()
     });
     Some(columns.collect())
 }

@@ -16,6 +16,8 @@
 //!   two stand. The column of a table function becomes a text there, and should not.
 //! - `CASE text WHEN number THEN … WHEN '7' THEN …` converts the text for one comparison and uses what it has
 //!   become for the others. So each becomes a comparison of its own.
+//! - The index that the engine makes for a subquery stores `CAST(1.0 AS NUMERIC)` as 1, and the query then returns
+//!   that. Inside one of those functions, the column is not indexed.
 
 use turso_parser::ast::*;
 
@@ -141,7 +143,7 @@ fn case(expr: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool> {
 }
 
 fn sides(left: &mut Expr, right: &mut Expr, scope: &mut Scope<'_>, place: Place) -> Result<bool> {
-    if is_forgotten(left, scope) || is_forgotten(right, scope) {
+    if is_mistaken([left, right], scope, place) {
         return typed(left, right, scope, place);
     }
     if unconverted(left, right, scope) || unconverted(right, left, scope) {
@@ -158,8 +160,20 @@ fn members_of_pair(
     scope: &mut Scope<'_>,
     place: Place,
 ) -> Result<bool> {
-    let is_typed = is_forgotten(left, scope) || is_forgotten(right, scope);
-    Ok(is_typed && typed(left, right, scope, place)?)
+    Ok(is_mistaken([left, right], scope, place) && typed(left, right, scope, place)?)
+}
+
+/// True when the engine would forget the type of a side, or change its value.
+fn is_mistaken(sides: [&Expr; 2], scope: &Scope<'_>, place: Place) -> bool {
+    let mut sides = sides.into_iter();
+    sides.any(|side| is_forgotten(side, scope) || is_cast(side, scope, place))
+}
+
+/// True for a column that a CAST to NUMERIC makes. A trigger cannot call our functions, and keeps its text.
+fn is_cast(side: &Expr, scope: &Scope<'_>, place: Place) -> bool {
+    let column = scope.column(bare(side)).map(|found| found.column);
+    place == Place::Statement
+        && column.is_some_and(|c| c.is_numeric_cast && c.kind.affinity == Affinity::Number)
 }
 
 /// Says how the right side compares where the engine may forget it: with a subquery on the left.
@@ -266,7 +280,8 @@ fn typed(left: &mut Expr, right: &mut Expr, scope: &mut Scope<'_>, place: Place)
     };
     let converted = conversion(l, r);
     let by_engine = conversion(known(left, l, scope), known(right, r, scope));
-    if converted == by_engine {
+    let casts = [&*left, right].map(|side| is_cast(side, scope, place));
+    if converted == by_engine && casts == [false; 2] {
         return Ok(false);
     }
     let function = match converted {
@@ -280,8 +295,8 @@ fn typed(left: &mut Expr, right: &mut Expr, scope: &mut Scope<'_>, place: Place)
     };
     let collation = collation_of(left, right, scope);
     let mut changed = false;
-    for (side, affinity) in [(&mut *left, l), (right, r)] {
-        if affinity != converted && class_of(bare(side)) != Some(converted) {
+    for (side, affinity, is_cast) in [(&mut *left, l, casts[0]), (right, r, casts[1])] {
+        if (affinity != converted || is_cast) && class_of(bare(side)) != Some(converted) {
             if place != Place::Statement {
                 return Err(refusals::RECURSIVE_TYPE.refuse(""));
             }

@@ -3,6 +3,7 @@
 use turso_parser::ast::*;
 
 use crate::names;
+use crate::types::is_numeric;
 
 /// True for `max(x)` and `min(x)`, which pick a row; with more arguments they do not.
 pub(super) fn is_extreme(name: &Name, arguments: usize) -> bool {
@@ -24,6 +25,11 @@ pub(super) fn bare(expr: &Expr) -> &Expr {
         Expr::Collate(inner, _) => bare(inner),
         other => other,
     }
+}
+
+/// True for a CAST to NUMERIC, which leaves 1.0 a real where a column of that type would store 1.
+pub(super) fn is_numeric_cast(expr: &Expr) -> bool {
+    matches!(expr, Expr::Cast { type_name, .. } if is_numeric(type_name.as_ref()))
 }
 
 /// True for RIGHT and FULL joins: rows of the right table stay without a partner.

@@ -22,6 +22,7 @@
 //! | [`indexed_expressions`] | a join by an expression that has an index finds nothing | a subquery that is true |
 //! | [`uncounted_columns`] | a panic at such an expression, if a name in it stands in the select list | a condition that is true |
 //! | [`no_hash_join`] | tables joined by hash beside subqueries lose rows | a subquery that is true |
+//! | [`many_aggregates`] | more than three correlated aggregates can fail | an OFFSET, which keeps them subqueries |
 //! | [`left_joins`] | the ON of a LEFT JOIN takes rows away from the tables before it | `IS TRUE` behind the condition |
 //! | [`read_twice`] | two readers of a WITH table take each other's rows | MATERIALIZED, or a table for each |
 //! | [`arrows`] | `a -> a` reads past its value | a `+` before the path |
@@ -56,6 +57,7 @@ pub(super) mod key_order;
 mod latest;
 mod left_joins;
 mod lent_tables;
+pub(super) mod many_aggregates;
 mod no_hash_join;
 mod pairs;
 pub(super) mod parsed;
@@ -79,6 +81,7 @@ use super::place::Place;
 use super::schema_facts::SchemaFacts;
 use super::types::ColumnType;
 use super::walk::{self, Visitor};
+use super::weights::{Weigher, weight_of};
 use crate::error::Result;
 use parsed::{expr_of, select_of};
 use scope::{InScope, Scope};
@@ -88,14 +91,19 @@ pub(super) use suspects::{Suspects, of_select};
 
 /// Rewrites what would be answered wrongly, or refuses it. Says whether it changed anything.
 pub(super) fn fix(statement: &mut Stmt, facts: &SchemaFacts, place: Place) -> Result<bool> {
+    let mut weigher = Weigher::default();
+    walk::statement(statement, &mut weigher)?;
     let mut pass = Pass::new(facts, place);
+    pass.has_many_aggregates = many_aggregates::are_too_many(weigher.weight(), facts);
     pass.statement(statement)?;
     Ok(pass.changed)
 }
 
 /// The same for a SELECT that runs now as part of something else.
 pub(super) fn fix_select(select: &mut Select, facts: &SchemaFacts) -> Result<()> {
-    walk::select(select, &mut Pass::new(facts, Place::Statement))
+    let mut pass = Pass::new(facts, Place::Statement);
+    pass.has_many_aggregates = many_aggregates::are_too_many(&weight_of(select), facts);
+    walk::select(select, &mut pass)
 }
 
 /// The same for what is to be stored in the schema. A view stays as it is, but must be one that
@@ -138,6 +146,7 @@ struct Pass<'f> {
     scope: Scope<'f>,
     place: Place,
     changed: bool,
+    has_many_aggregates: bool,
     pairs: pairs::Pairs,
 }
 
@@ -147,6 +156,7 @@ impl<'f> Pass<'f> {
             scope: Scope::new(facts),
             place,
             changed: false,
+            has_many_aggregates: false,
             pairs: pairs::Pairs::default(),
         }
     }
@@ -223,7 +233,7 @@ impl<'f> Pass<'f> {
 impl Visitor for Pass<'_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.pairs.note_done(expr);
-        self.changed |= views::write_out_in(expr, &self.scope)?;
+        self.changed |= views::write_out_in(expr, &self.scope, self.has_many_aggregates)?;
         Ok(())
     }
 
@@ -234,11 +244,14 @@ impl Visitor for Pass<'_> {
         self.changed |= except_beside_in::fix(expr, &mut self.scope)?;
         self.changed |= self.pairs.fix(expr)? | arrows::fix(expr);
         self.changed |= table_functions::fix_compared(expr, &self.scope);
+        if self.has_many_aggregates {
+            self.changed |= many_aggregates::fix(expr, &mut self.scope)?;
+        }
         Ok(())
     }
 
     fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
-        self.changed |= views::write_out(clause, &self.scope)?;
+        self.changed |= views::write_out(clause, &self.scope, self.has_many_aggregates)?;
         self.changed |= table_functions::fix(clause)?;
         Ok(())
     }

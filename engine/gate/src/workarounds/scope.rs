@@ -184,11 +184,15 @@ impl<'f> Scope<'f> {
     }
 
     /// True when a name alone can mean a column of one of the outermost FROM clauses. The engine writes a
-    /// WITH table out where it is read, so there any name can.
+    /// WITH table out where it is read, so there any name can. It also shows the columns of a WITH table to the
+    /// whole of a subquery that reads it somewhere.
     pub fn is_column_within(&self, frames: usize, name: &str) -> bool {
-        let is_done = |table: &WithTable| table.state == State::Done;
+        let may_have = |table: &WithTable| {
+            let has = |columns: &[Column]| columns.iter().any(|c| names::same(&c.name, name));
+            table.state != State::Done || table.columns.as_deref().is_none_or(has)
+        };
         let mut frames = self.frames[..frames].iter();
-        !self.with_tables.iter().all(is_done)
+        self.with_tables.iter().any(may_have)
             || frames.any(|sources| !matches!(find(0, sources, None, name), Search::Nothing))
     }
 
@@ -321,7 +325,7 @@ impl<'f> Scope<'f> {
             let columns = columns.map(|(name, kind)| Column {
                 name: name.clone(),
                 kind: *kind,
-                is_forgotten: false,
+                ..Column::default()
             });
             let columns: Rc<[Column]> = columns.collect();
             let mut source = plain(name, alias, (!columns.is_empty()).then_some(columns));
@@ -487,6 +491,6 @@ fn rowid(name: &str) -> Column {
             affinity: Affinity::Number,
             collation: Collation::Binary,
         },
-        is_forgotten: false,
+        ..Column::default()
     }
 }

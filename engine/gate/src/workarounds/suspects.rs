@@ -6,7 +6,7 @@
 
 use turso_parser::ast::*;
 
-use super::forms::{bare, converts_base, has_type, is_extreme, keeps_right, pair};
+use super::forms::{bare, converts_base, has_type, is_extreme, is_numeric_cast, keeps_right, pair};
 use super::latest::is_window;
 use super::{
     arrows, except_beside_in, grouped_order, hidden_aliases, left_joins, no_hash_join, read_twice,
@@ -72,6 +72,7 @@ impl Suspects {
                     || subqueries_beside_in::is_suspect(lhs, rhs)
                     || except_beside_in::is_suspect(rhs)
             }
+            Expr::Cast { .. } => is_numeric_cast(expr),
             Expr::Case {
                 base: Some(_),
                 when_then_pairs,

@@ -7,6 +7,7 @@
 
 use turso_parser::ast::*;
 
+use super::forms::is_numeric_cast;
 use super::hidden_aliases::named_elsewhere;
 use super::scope::Scope;
 use super::select_of;
@@ -27,9 +28,14 @@ impl ViewSigns {
 }
 
 impl Visitor for ViewSigns {
+    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        self.has_odd_type |= is_numeric_cast(expr);
+        Ok(())
+    }
+
     fn select(&mut self, select: &mut Select) -> Result<()> {
         for core in walk::cores(&mut select.body) {
-            self.has_subquery |= gives_any_subquery(core);
+            self.has_odd_type |= gives_any_subquery(core);
             let named = named_elsewhere(core)?;
             let named = named.iter().map(|name| name.as_str().to_owned());
             self.aliases.extend(named);
@@ -38,15 +44,20 @@ impl Visitor for ViewSigns {
     }
 }
 
-/// Puts SELECTs in the place of such views.
-pub(crate) fn write_out(clause: &mut FromClause, scope: &Scope<'_>) -> Result<bool> {
+/// Puts SELECTs in the place of such views. `with_aggregates`: also of those that add to
+/// [too many](super::many_aggregates).
+pub(crate) fn write_out(
+    clause: &mut FromClause,
+    scope: &Scope<'_>,
+    with_aggregates: bool,
+) -> Result<bool> {
     let mut changed = false;
     let outside = scope.depth() - 1;
     for source in walk::sources(clause) {
         let SelectTable::Table(name, alias, _) = &*source else {
             continue;
         };
-        if let Some(select) = select_behind(name, scope, outside)? {
+        if let Some(select) = select_behind(name, scope, outside, with_aggregates)? {
             let alias = alias.as_ref().map_or(&name.name, As::name).clone();
             *source = SelectTable::Select {
                 select,
@@ -60,7 +71,11 @@ pub(crate) fn write_out(clause: &mut FromClause, scope: &Scope<'_>) -> Result<bo
 }
 
 /// The same for `x IN view`.
-pub(super) fn write_out_in(expr: &mut Expr, scope: &Scope<'_>) -> Result<bool> {
+pub(super) fn write_out_in(
+    expr: &mut Expr,
+    scope: &Scope<'_>,
+    with_aggregates: bool,
+) -> Result<bool> {
     let Expr::InTable {
         lhs,
         not,
@@ -73,7 +88,7 @@ pub(super) fn write_out_in(expr: &mut Expr, scope: &Scope<'_>) -> Result<bool> {
     if !args.is_empty() {
         return Ok(false);
     }
-    let Some(select) = select_behind(rhs, scope, scope.depth())? else {
+    let Some(select) = select_behind(rhs, scope, scope.depth(), with_aggregates)? else {
         return Ok(false);
     };
     *expr = Expr::in_select(*std::mem::take(lhs), *not, select);
@@ -85,6 +100,7 @@ fn select_behind(
     name: &QualifiedName,
     scope: &Scope<'_>,
     outside: usize,
+    with_aggregates: bool,
 ) -> Result<Option<Select>> {
     let text = name.name.as_str();
     let is_hidden = |alias: &String| scope.is_column_within(outside, alias);
@@ -94,9 +110,8 @@ fn select_behind(
         .into_iter()
         .flat_map(|signs| &signs.aliases);
     let has_to_be = scope.facts.is_written_out(text);
-    if !has_to_be && !aliases.any(is_hidden)
-        || name.namespace.is_none() && scope.is_with_table(text)
-    {
+    let is_wanted = aliases.any(is_hidden) || with_aggregates && scope.facts.has_aggregates(text);
+    if !has_to_be && !is_wanted || name.namespace.is_none() && scope.is_with_table(text) {
         return Ok(None);
     }
     definition(text, scope, has_to_be)
