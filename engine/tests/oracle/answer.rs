@@ -65,15 +65,39 @@ pub fn is_same(ours: &[Vec<Value>], theirs: &[Vec<Value>], ordered: bool) -> boo
 
 /// The same rows, in an order that differs only between equal numbers such as 1 and 1.0, which no ORDER BY tells apart.
 pub fn differ_in_ties(ours: &[Vec<Value>], theirs: &[Vec<Value>]) -> bool {
-    let as_real = |value: &Value| match value {
-        Value::Integer(number) => Value::Real(*number as f64),
-        other => other.clone(),
-    };
-    let as_reals = |rows: &[Vec<Value>]| -> Vec<Vec<Value>> {
-        let rows = rows.iter().map(|row| row.iter().map(as_real).collect());
+    is_same(ours, theirs, false) && is_same_as(as_real, ours, theirs, true)
+}
+
+/// The same after a change to each value.
+pub fn is_same_as(
+    change: fn(&Value) -> Value,
+    ours: &[Vec<Value>],
+    theirs: &[Vec<Value>],
+    ordered: bool,
+) -> bool {
+    let changed = |rows: &[Vec<Value>]| -> Vec<Vec<Value>> {
+        let rows = rows.iter().map(|row| row.iter().map(change).collect());
         rows.collect()
     };
-    is_same(ours, theirs, false) && is_same(&as_reals(ours), &as_reals(theirs), true)
+    is_same(&changed(ours), &changed(theirs), ordered)
+}
+
+fn as_real(value: &Value) -> Value {
+    match value {
+        Value::Integer(number) => Value::Real(*number as f64),
+        other => other.clone(),
+    }
+}
+
+/// A real for each number, also for one in a text.
+pub fn as_number(value: &Value) -> Value {
+    let number = value.as_text().and_then(|text| text.parse().ok());
+    number.map_or_else(|| as_real(value), Value::Real)
+}
+
+pub fn in_lower_case(value: &Value) -> Value {
+    let text = value.as_text().map(str::to_lowercase);
+    text.map_or_else(|| value.clone(), Value::Text)
 }
 
 /// Reals to eleven digits, because the order in which they were added up is nobody's promise; the

@@ -3,7 +3,7 @@
 use tidegate_engine::Value;
 use tidegate_engine::statement_gate::{self, Limits};
 
-use crate::answer::{Answer, differ_in_ties, is_same};
+use crate::answer::{Answer, as_number, differ_in_ties, in_lower_case, is_same, is_same_as};
 use crate::node::Node;
 use crate::script::{Question, Script, Setup};
 use crate::sqlite::Sqlite;
@@ -94,7 +94,7 @@ impl Judge {
         let verdict = self.compare(question);
         match (&verdict, self.loaded.clone()) {
             (Verdict::Differs(found), Some(setup)) if found.what == OTHER_ROWS => {
-                match sqlites_own(found, &setup, question) {
+                match self.sqlites_own(&setup, question) {
                     Some(why) => Verdict::Open(why),
                     None if self.is_open(&setup, question) => {
                         Verdict::Open("hangs on the plan in SQLite too")
@@ -207,6 +207,27 @@ impl Judge {
         }
     }
 
+    /// What SQLite chose or changed without having to.
+    fn sqlites_own(&mut self, setup: &Setup, question: &Question) -> Option<&'static str> {
+        let (Answer::Rows(ours), Answer::Rows(theirs)) =
+            (self.node.ask(question), self.sqlite.ask(question))
+        else {
+            return None;
+        };
+        let ordered = is_ordered(&question.sql);
+        let same = |change| is_same_as(change, &ours, &theirs, ordered);
+        if question.sql.contains(" IN (") && same(as_number) {
+            return Some("SQLite changes the type of a value that IN compares");
+        }
+        let schema = setup.statements();
+        let folds = schema
+            .iter()
+            .any(|statement| statement.sql.contains(" COLLATE NOCASE"));
+        let picks = |asked: &Question| PICKS.iter().any(|word| asked.sql.contains(word));
+        let picks = setup.after.iter().chain([question]).any(picks);
+        (folds && picks && same(in_lower_case)).then_some("one of several spellings that are equal")
+    }
+
     /// True if SQLite itself gives several answers.
     fn is_open(&mut self, setup: &Setup, question: &Question) -> bool {
         let Answer::Rows(right) = self.sqlite.ask(question) else {
@@ -279,23 +300,6 @@ const PICKS: [&str; 7] = [
     " EXCEPT ",
     " INTERSECT ",
 ];
-
-/// What SQLite chose or changed without having to.
-fn sqlites_own(found: &Difference, setup: &Setup, question: &Question) -> Option<&'static str> {
-    let same = |told: fn(&str) -> String| told(&found.ours) == told(&found.theirs);
-    if same(|rows| rows.replace(['\'', ','], "").replace(".0", ""))
-        && question.sql.contains(" IN (")
-    {
-        return Some("SQLite changes the type of a value that IN compares");
-    }
-    let schema = setup.statements();
-    let folds = schema
-        .iter()
-        .any(|statement| statement.sql.contains(" COLLATE NOCASE"));
-    let picks = |asked: &Question| PICKS.iter().any(|word| asked.sql.contains(word));
-    let picks = setup.after.iter().chain([question]).any(picks);
-    (same(str::to_lowercase) && folds && picks).then_some("one of several spellings that are equal")
-}
 
 /// In a table with a foreign key, SQLite 3.51 takes the updated row for a conflict with itself after it has replaced
 /// another. The two databases then differ.

@@ -144,9 +144,9 @@ impl Generator {
     /// A compound for another SELECT to read.
     pub(super) fn compound_table(&mut self, depth: usize) -> Select {
         let mut select = self.compound(depth, affinity::unify);
-        // SQLite 3.51 loses the reader's WHERE when it merges a UNION ALL with such a join into it.
+        // SQLite 3.51 loses a WHERE when it merges a UNION ALL with such a join into its reader. An OFFSET prevents the merge.
         if select.text.contains(" RIGHT JOIN ") || select.text.contains(" FULL JOIN ") {
-            select.text += " LIMIT -1";
+            select.text += " LIMIT -1 OFFSET 0";
         }
         select
     }
