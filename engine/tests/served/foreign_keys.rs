@@ -232,6 +232,39 @@ async fn an_old_orphan_cannot_be_assigned_its_key_again() {
 }
 
 #[tokio::test]
+async fn an_old_orphan_under_a_deferred_key_may_move_but_not_be_assigned_its_key() {
+    let mut twins = Twins::new();
+    twins
+        .script(
+            "CREATE TABLE p(id INTEGER PRIMARY KEY, k UNIQUE, n)
+             CREATE TABLE c(id INTEGER PRIMARY KEY, k REFERENCES p(k) DEFERRABLE INITIALLY DEFERRED, n)
+             PRAGMA foreign_keys = OFF
+             INSERT INTO p VALUES (1, 1, 0)
+             INSERT INTO c VALUES (1, 7, 0), (2, 8, 0), (3, 1, 0)
+             PRAGMA foreign_keys = ON
+             UPDATE c SET n = 1
+             !UPDATE c SET k = k
+             BEGIN
+             UPDATE c SET id = id - 1
+             UPDATE p SET n = 1
+             COMMIT
+             BEGIN
+             DELETE FROM c WHERE k = 7
+             INSERT INTO c VALUES (9, 7, 0)
+             UPDATE p SET n = 2
+             !COMMIT
+             ROLLBACK
+             BEGIN
+             UPDATE c SET id = id + 10
+             DELETE FROM p
+             !COMMIT
+             ROLLBACK",
+        )
+        .await;
+    twins.replica_is_equal();
+}
+
+#[tokio::test]
 async fn an_action_that_fails_in_a_trigger_under_or_ignore_leaves_no_orphan() {
     let setup = "CREATE TABLE p(u UNIQUE)
          CREATE TABLE c(u NOT NULL CHECK (u < 5) REFERENCES p(u) ON UPDATE CASCADE ON DELETE SET NULL)

@@ -7,13 +7,13 @@
 //! the transaction created, altered or dropped. The keys of such tables are checked in full, and only an orphan
 //! whose values were those of an orphan before is excused.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use turso_parser::ast::Stmt;
 
-use super::orphans::{Effect, Search};
+use super::orphans::{Effect, Excuse, Places, Search};
 use super::violation;
 use crate::adapter::Connection;
 use crate::change::Seq;
@@ -38,7 +38,7 @@ pub(crate) fn commit(
         return commit::commit(connection, ledger, shared);
     }
     let from = ledger.before();
-    let refuses = |connection: &mut Connection, is_suspect| {
+    let refuses = |connection: &mut Connection, is_refused| {
         let check = Check {
             from,
             shared,
@@ -46,7 +46,7 @@ pub(crate) fn commit(
         };
         // Without deferred keys only a statement that ran with deferred ones can have left a count.
         match facts.has_deferred_keys() {
-            true => check.finds_orphan(connection, facts, is_suspect),
+            true => check.finds_orphan(connection, facts, is_refused),
             false => Ok(false),
         }
         .map_err(CommitFailure::NotTried)
@@ -80,13 +80,13 @@ struct Check<'a> {
 struct Altered(BTreeSet<String>);
 
 impl Check<'_> {
-    /// True when the transaction leaves a new orphan. Unless it `is_suspect` already, it is searched only if a
+    /// True when the transaction leaves a new orphan. Unless the engine has refused it, it is searched only if a
     /// parent may have lost its key.
     fn finds_orphan(
         &self,
         connection: &mut Connection,
         facts: &SchemaFacts,
-        mut is_suspect: bool,
+        is_refused: bool,
     ) -> Result<bool> {
         let started = Instant::now();
         let altered = Altered::since(connection, self.from)?;
@@ -96,7 +96,7 @@ impl Check<'_> {
             changed = self
                 .search(Vec::new(), started)
                 .changed_tables(connection)?;
-            if changed.is_empty() && !is_suspect {
+            if changed.is_empty() && !is_refused {
                 return Ok(false);
             }
             // A schema statement outside a transaction brings the facts from before it.
@@ -111,12 +111,18 @@ impl Check<'_> {
             names::same(table, &key.key.parent)
                 || altered.has(table) && altered.has(&key.key.parent)
         };
-        is_suspect |= (changed.iter()).any(|t| unstable.iter().any(|key| may_be_parent(t, key)));
+        let is_unsure = (changed.iter()).any(|t| unstable.iter().any(|key| may_be_parent(t, key)));
         let search = self.search(stable, started);
         let effects = search.effects(connection)?;
-        if !is_suspect && !effects.iter().any(Effect::has_parents) {
-            return Ok(false);
-        }
+        // The log does not tell whether an old orphan was assigned its key, or only moved. The engine's count does,
+        // unless a parent has upset it.
+        let has_parents = is_unsure || effects.iter().any(Effect::has_parents);
+        let search = search.excusing(match (is_refused, has_parents) {
+            (false, false) => return Ok(false),
+            (false, true) => Excuse::SameKey,
+            (true, true) => Excuse::SameRow,
+            (true, false) => Excuse::Never,
+        });
         let mut committed = self.shared.store.reader()?;
         for effect in &effects {
             let earlier = [search.earlier(&mut committed, effect.clone())?];
@@ -129,12 +135,9 @@ impl Check<'_> {
             return Ok(false);
         }
         let mut excused = self.old_orphans(&mut committed, &altered, started)?;
-        search.all_orphans(connection, |key| match excused.get_mut(&key) {
-            Some(left @ 1..) => {
-                *left -= 1;
-                ControlFlow::Continue(())
-            }
-            _ => ControlFlow::Break(()),
+        search.all_orphans(connection, |key| match excused.take(key) {
+            true => ControlFlow::Continue(()),
+            false => ControlFlow::Break(()),
         })
     }
 
@@ -144,13 +147,13 @@ impl Check<'_> {
         committed: &mut Connection,
         altered: &Altered,
         started: Instant,
-    ) -> Result<HashMap<String, u64>> {
+    ) -> Result<Places> {
         let facts = SchemaFacts::read(committed)?;
         let keys = deferred(&facts).filter(|key| altered.concerns(key));
-        let mut found = HashMap::new();
+        let mut found = Places::default();
         self.search(keys.collect(), started)
             .all_orphans(committed, |key| {
-                *found.entry(key).or_default() += 1;
+                found.add(key);
                 ControlFlow::Continue(())
             })?;
         Ok(found)

@@ -5,7 +5,7 @@
 //! of such parents and for rows that were orphans already. The work grows with the change, not with the tables,
 //! but for one scan of a child table that has no index for its key.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -46,6 +46,17 @@ pub(super) struct Search<'f> {
     trusts_count: bool,
     /// The text of the change, if it is one statement.
     statement: Option<(&'f str, &'f SchemaFacts)>,
+    excuse: Excuse,
+}
+
+/// When a written child without a parent counts as an orphan from before the change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Excuse {
+    Never,
+    /// Its row was an orphan with this key.
+    SameRow,
+    /// It takes the place of an orphan with this key. The log shows a new row id as a delete and an insert.
+    SameKey,
 }
 
 /// What the change did to the tables of one key.
@@ -55,6 +66,7 @@ pub(super) struct Effect {
     at: usize,
     /// Child rows that were inserted or updated.
     children: BTreeSet<i64>,
+    deleted_children: BTreeSet<i64>,
     /// Parent rows that were deleted or may have another key, with the key that they have now, if any. `None`
     /// where the table was dropped.
     parents: Option<Keys>,
@@ -76,6 +88,24 @@ struct Touched {
     deleted: BTreeSet<i64>,
 }
 
+/// How many old orphans have each key.
+#[derive(Default)]
+pub(super) struct Places(HashMap<String, u64>);
+
+impl Places {
+    pub(super) fn add(&mut self, key: &[Value]) {
+        *self.0.entry(format!("{key:?}")).or_default() += 1;
+    }
+
+    /// False when none is left.
+    pub(super) fn take(&mut self, key: &[Value]) -> bool {
+        let left = self.0.get_mut(&format!("{key:?}"));
+        left.filter(|left| **left > 0)
+            .map(|left| *left -= 1)
+            .is_some()
+    }
+}
+
 impl Effect {
     /// True when a parent row may have lost its key.
     pub(super) fn has_parents(&self) -> bool {
@@ -94,6 +124,7 @@ impl<'f> Search<'f> {
             kill: None,
             trusts_count: false,
             statement: None,
+            excuse: Excuse::SameRow,
         }
     }
 
@@ -101,6 +132,10 @@ impl<'f> Search<'f> {
     pub(super) fn of_statement(self, sql: &'f str, facts: &'f SchemaFacts) -> Self {
         let statement = Some((sql, facts));
         Self { statement, ..self }
+    }
+
+    pub(super) fn excusing(self, excuse: Excuse) -> Self {
+        Self { excuse, ..self }
     }
 
     /// Ends the search when this statement is killed. It must not be supervised already.
@@ -150,7 +185,8 @@ impl<'f> Search<'f> {
         };
         let mut effects = Vec::new();
         for (at, reference) in self.references.iter().enumerate() {
-            let children = of(&reference.child.name).map(|rows| &rows.inserted | &rows.updated);
+            let child = of(&reference.child.name);
+            let children = child.map(|rows| &rows.inserted | &rows.updated);
             let parents = match of(&reference.key.parent) {
                 _ if self.is_dropped(&reference.key.parent) => None,
                 None => Some(Keys::new()),
@@ -163,6 +199,7 @@ impl<'f> Search<'f> {
             let effect = Effect {
                 at,
                 children: children.unwrap_or_default(),
+                deleted_children: child.map(|rows| rows.deleted.clone()).unwrap_or_default(),
                 parents,
             };
             let is_affected = effect.has_parents() || !effect.children.is_empty();
@@ -208,16 +245,14 @@ impl<'f> Search<'f> {
         Ok(tables.into_iter().map(|(name, _)| name).collect())
     }
 
-    /// Reads each child table whole, and gives the key of each orphan as text. True when `each` broke off.
+    /// Reads each child table whole, and gives the key of each orphan. True when `each` broke off.
     pub(super) fn all_orphans(
         &self,
         connection: &mut Connection,
-        mut each: impl FnMut(String) -> ControlFlow<()>,
+        mut each: impl FnMut(&[Value]) -> ControlFlow<()>,
     ) -> Result<bool> {
         for reference in &self.references {
-            if self.each_orphan(connection, *reference, None, |_, key| {
-                each(format!("{key:?}"))
-            })? {
+            if self.each_orphan(connection, *reference, None, |_, key| each(&key))? {
                 return Ok(true);
             }
         }
@@ -237,7 +272,12 @@ impl<'f> Search<'f> {
             bereft = self.children_of(before, reference, &changed)?;
         }
         let mut orphans = Keys::new();
-        let rows = effect.parents.as_ref().map(|_| &effect.children);
+        let written = match self.excuse {
+            Excuse::Never => BTreeSet::new(),
+            Excuse::SameRow => effect.children.clone(),
+            Excuse::SameKey => &effect.children | &effect.deleted_children,
+        };
+        let rows = effect.parents.as_ref().map(|_| &written);
         self.each_orphan(before, *reference, rows, |row, key| {
             orphans.insert(row, key);
             ControlFlow::Continue(())
@@ -418,8 +458,16 @@ impl<'f> Search<'f> {
             Some(_) => self.references[effect.at],
             None => self.references[effect.at].without_parent(),
         };
+        let mut places = Places::default();
+        if self.excuse == Excuse::SameKey {
+            old.values().for_each(|key| places.add(key));
+        }
         self.each_orphan(connection, reference, rows, |row, key| {
-            match old.get(&row) == Some(&key) {
+            let is_old = match self.excuse {
+                Excuse::SameKey => places.take(&key),
+                Excuse::Never | Excuse::SameRow => old.get(&row) == Some(&key),
+            };
+            match is_old {
                 true => ControlFlow::Continue(()),
                 false => ControlFlow::Break(()),
             }
