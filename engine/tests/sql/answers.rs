@@ -1060,6 +1060,38 @@ fn each_reader_of_a_with_table_that_joins_has_all_its_rows() {
 }
 
 #[test]
+fn a_with_table_that_joins_indirectly_has_its_rows_and_is_computed_once() {
+    let mut both = Both::with(
+        "CREATE TABLE a (k, v); INSERT INTO a VALUES (1, 1), (2, 2), (3, 3); CREATE TABLE empty (k);
+         CREATE TABLE b (k); INSERT INTO b VALUES (1), (2);
+         CREATE VIEW joined AS SELECT v FROM a LEFT JOIN b ON a.k = b.k; CREATE VIEW outer_view AS SELECT * FROM joined",
+    );
+    for with in [
+        "s AS (SELECT v FROM joined)",
+        "s AS (SELECT v FROM outer_view)",
+        "s AS (SELECT (SELECT max(k) FROM b WHERE k < v) AS v FROM outer_view)",
+        "q AS (SELECT v FROM joined), s AS (SELECT v FROM q WHERE v NOT IN (SELECT v + k FROM b))",
+        "q AS (SELECT v FROM a JOIN b ON a.k = b.k), s AS (SELECT v FROM q)",
+        "s AS (SELECT v FROM a WHERE NOT EXISTS (SELECT 1 FROM b WHERE b.k = a.k))",
+        "s AS (SELECT v FROM a WHERE v >= (SELECT sum(k) FROM b WHERE b.k = a.k))",
+    ] {
+        let query = format!("WITH {with} SELECT (SELECT v FROM empty LEFT JOIN s) AS v FROM s");
+        both.same(&query);
+        both.run(&format!("CREATE VIEW twice AS {query}"));
+        both.same("SELECT * FROM twice");
+        both.run("DROP VIEW twice");
+    }
+    both.same(
+        "WITH s AS MATERIALIZED (SELECT random() AS r FROM a JOIN b ON a.k = b.k)
+         SELECT count(*) FROM s x JOIN s y ON x.r = y.r",
+    );
+    both.same(
+        "WITH RECURSIVE n (i) AS NOT MATERIALIZED (SELECT 1 UNION ALL SELECT i + 1 FROM n)
+         SELECT (SELECT i FROM n WHERE i > 3) AS a, (SELECT i FROM n WHERE i > 5) AS b",
+    );
+}
+
+#[test]
 fn a_column_beside_a_window_function_keeps_its_name() {
     let mut both = Both::with(
         "CREATE TABLE person (id INTEGER PRIMARY KEY, name); INSERT INTO person VALUES (1, 'a'), (2, 'b');

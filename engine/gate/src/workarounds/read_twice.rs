@@ -9,17 +9,17 @@
 //! - `…, share AS (SELECT s.id, x.total FROM s JOIN (SELECT count(*) AS total FROM s) x) SELECT * FROM share`, where
 //!   `s` joins tables: what it joins is prepared by the reader that runs last.
 //!
-//! A table that is MATERIALIZED is made once for all, which ends the first two. That is what SQLite does anyway with
-//! one that is read twice. Against the last, each reader gets a table of its own with the same SELECT.
-
-use std::collections::BTreeSet;
+//! A table that is MATERIALIZED is made once for all. That is what SQLite does anyway with one that is read twice. But the
+//! engine ignores it for a table with a correlated subquery, and one reader then fills the hash table of a join for all.
+//! So such a table is [not joined by hash](super::no_hash_join).
 
 use turso_parser::ast::*;
 
+use super::no_hash_join;
 use super::renaming::Renaming;
-use super::right_joins::joins;
+use super::right_joins::has_subquery;
+use super::scope::{self, InScope, Scope};
 use crate::error::Result;
-use crate::names;
 use crate::schema_facts::key;
 use crate::walk::{self, Visitor};
 use crate::weights::weight_of;
@@ -60,82 +60,139 @@ impl Reader<'_> {
     }
 }
 
-/// Rewrites a WITH clause.
-pub(super) fn fix(mut reader: Reader<'_>) -> Result<bool> {
+/// Materializes the tables of a WITH clause. Gives the folded names of those that are read more than once, also through
+/// another of them, and whether it changed anything.
+pub(super) fn materialize(reader: &mut Reader<'_>) -> Result<(Vec<String>, bool)> {
     if reader.clause().is_none_or(|with| with.is_none()) {
-        return Ok(false);
+        return Ok((Vec::new(), false));
     }
     let mut signs = Signs::default();
     reader.walk(&mut signs)?;
-    let Some(mut with) = reader.clause().and_then(Option::take) else {
-        return Ok(false);
-    };
-    let changed =
-        materialize(&mut with, signs.has_constant) | part(&mut with, &mut reader, &signs.tables)?;
-    if let Some(clause) = reader.clause() {
-        *clause = Some(with);
-    }
-    Ok(changed)
-}
-
-fn materialize(with: &mut With, has_constant: bool) -> bool {
-    let mut changed = false;
+    let mut with = reader.clause().and_then(Option::take);
+    let (mut reads, mut read_by_shared) = (Vec::new(), Vec::new());
+    reader.walk(&mut noting(&mut reads))?;
+    let (mut shared, mut changed) = (Vec::new(), false);
     // From the last: a table's readers come after it.
-    let mut read_twice = BTreeSet::new();
-    for table in with.ctes.iter_mut().rev() {
+    for table in with.iter_mut().flat_map(|with| &mut with.ctes).rev() {
         let name = key(table.tbl_name.as_str());
-        if table.materialized != Materialized::Yes && (has_constant || read_twice.contains(&name)) {
+        let is_read_twice = reads.iter().filter(|read| **read == name).count() > 1;
+        // A recursive one may have no end.
+        let stays = table.materialized == Materialized::Yes
+            || table.materialized == Materialized::No && reads_itself(table);
+        if !stays && (signs.has_constant || is_read_twice) {
             table.materialized = Materialized::Yes;
             changed = true;
         }
-        let reads = weight_of(&table.select).reads.into_iter();
-        read_twice.extend(reads.filter_map(|(name, reads)| (reads.count > 1).then_some(name)));
+        walk::select(&mut table.select, &mut noting(&mut reads))?;
+        if is_read_twice || read_by_shared.contains(&name) {
+            walk::select(&mut table.select, &mut noting(&mut read_by_shared))?;
+            shared.push(name);
+        }
     }
-    changed
+    if let Some(clause) = reader.clause() {
+        *clause = with;
+    }
+    Ok((shared, changed))
 }
 
-/// Gives each reader but the first a table of its own, where the engine would prepare it for one alone.
-fn part(with: &mut With, reader: &mut Reader<'_>, tables: &[String]) -> Result<bool> {
-    let mut changed = false;
-    let mut at = 0;
-    while let Some(table) = with.ctes.get_mut(at) {
-        let name = table.tbl_name.clone();
-        at += 1;
-        let is_name = |table: &&String| names::same(table, name.as_str());
-        let is_hidden = tables.iter().filter(is_name).count() > 1;
-        if is_hidden || !joins(&mut table.select)? || reads(&table.select, &name) {
-            continue;
-        }
-        let (mut is_first, mut copies) = (true, Vec::new());
-        let mut naming = Renaming(|read: &Name| {
-            if !names::same(read.as_str(), name.as_str()) || std::mem::take(&mut is_first) {
-                return None;
+fn reads_itself(table: &CommonTableExpr) -> bool {
+    let reads = weight_of(&table.select).reads;
+    reads.contains_key(&key(table.tbl_name.as_str()))
+}
+
+/// Rewrites the shared tables of a WITH clause whose parts are rewritten, and whose views are written out. It takes all
+/// or none, because a table that reads a rewritten one has a correlated subquery.
+pub(super) fn prevent_hash_joins(
+    reader: &mut Reader<'_>,
+    shared: &[String],
+    scope: &mut Scope<'_>,
+) -> Result<bool> {
+    let Some(Some(with)) = reader.clause().filter(|_| !shared.is_empty()) else {
+        return Ok(false);
+    };
+    let mut tables = SharedTables {
+        scope,
+        is_repeated: false,
+        guards: false,
+        changed: false,
+    };
+    tables.walk(with, shared)?;
+    if tables.is_repeated {
+        tables.guards = true;
+        tables.walk(with, shared)?;
+    }
+    Ok(tables.changed)
+}
+
+struct SharedTables<'a, 'f> {
+    scope: &'a mut Scope<'f>,
+    /// The engine makes one of them again for each reader.
+    is_repeated: bool,
+    /// This is the second walk.
+    guards: bool,
+    changed: bool,
+}
+
+impl SharedTables<'_, '_> {
+    fn walk(&mut self, with: &mut With, shared: &[String]) -> Result<()> {
+        let mark = self.scope.with_tables();
+        for table in &mut with.ctes {
+            self.scope.enter_with_table(table);
+            if shared.contains(&key(table.tbl_name.as_str())) {
+                self.is_repeated |= table.materialized == Materialized::No;
+                walk::select(&mut table.select, self)?;
             }
-            // Its place makes it a name that nothing else has.
-            let copy = format!("~{}~{at}.{}", name.as_str(), copies.len());
-            copies.push(Name::exact(copy));
-            copies.last().cloned()
-        });
-        for later in &mut with.ctes[at..] {
-            walk::select(&mut later.select, &mut naming)?;
+            self.scope.leave_with_table();
         }
-        reader.walk(&mut naming)?;
-        let table = with.ctes[at - 1].clone();
-        let copies = copies.into_iter().map(|tbl_name| CommonTableExpr {
-            tbl_name,
-            ..table.clone()
-        });
-        let before = with.ctes.len();
-        with.ctes.splice(at..at, copies);
-        let added = with.ctes.len() - before;
-        at += added;
-        changed |= added > 0;
+        self.scope.forget(mark);
+        Ok(())
     }
-    Ok(changed)
 }
 
-fn reads(select: &Select, name: &Name) -> bool {
-    weight_of(select).reads.contains_key(&key(name.as_str()))
+impl Visitor for SharedTables<'_, '_> {
+    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        self.is_repeated |= self.scope.column(expr).is_some() && !self.scope.is_column_here(expr);
+        Ok(())
+    }
+
+    fn select(&mut self, select: &mut Select) -> Result<()> {
+        scope::select(select, self)
+    }
+
+    fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
+        self.scope.enter_with_table(table);
+        Ok(())
+    }
+
+    fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {
+        self.scope.leave_with_table();
+        Ok(())
+    }
+}
+
+impl<'f> InScope<'f> for SharedTables<'_, 'f> {
+    fn scope(&mut self) -> &mut Scope<'f> {
+        self.scope
+    }
+
+    fn finish(&mut self, core: &mut OneSelect, _: &mut [SortedColumn]) -> Result<()> {
+        if let (true, OneSelect::Select { where_clause, .. }) = (self.guards, core) {
+            // The engine turns some subqueries into joins.
+            let asks = where_clause.as_deref_mut().is_some_and(has_subquery);
+            let joins = asks || self.scope.sources().len() > 1;
+            if let (true, Some(guard)) = (joins, no_hash_join::guard_of(self.scope, |_| true)) {
+                self.changed |= no_hash_join::add(where_clause, &guard)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn noting(reads: &mut Vec<String>) -> impl Visitor {
+    Renaming(|name: &Name| {
+        reads.push(key(name.as_str()));
+        None
+    })
 }
 
 /// What is seen of a statement on the way.
@@ -143,19 +200,12 @@ fn reads(select: &Select, name: &Name) -> bool {
 struct Signs {
     /// A condition reads nothing.
     has_constant: bool,
-    /// The names of all WITH tables.
-    tables: Vec<String>,
 }
 
 impl Visitor for Signs {
     fn from(&mut self, _: &mut FromClause, filter: Option<&mut Option<Box<Expr>>>) -> Result<()> {
         self.has_constant |=
             filter.is_some_and(|filter| filter.as_deref().is_some_and(is_constant));
-        Ok(())
-    }
-
-    fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
-        self.tables.push(table.tbl_name.as_str().to_owned());
         Ok(())
     }
 }

@@ -97,11 +97,8 @@ fn joins_in_subquery(expr: &mut Expr) -> bool {
     Search::of(expr).join
 }
 
-/// True when a SELECT joins tables, wherever in it.
-pub(super) fn joins(select: &mut Select) -> Result<bool> {
-    let mut search = Search::default();
-    walk::select(select, &mut search)?;
-    Ok(search.join)
+pub(super) fn has_subquery(expr: &mut Expr) -> bool {
+    Search::of(expr).subquery
 }
 
 #[derive(Default)]

@@ -9,7 +9,7 @@ use turso_parser::ast::*;
 use super::forms::{bare, converts_base, has_type, is_extreme, is_numeric_cast, keeps_right, pair};
 use super::latest::is_window;
 use super::{
-    arrows, except_beside_in, grouped_order, hidden_aliases, left_joins, no_hash_join, read_twice,
+    arrows, except_beside_in, grouped_order, hidden_aliases, left_joins, no_hash_join,
     subqueries_beside_in, table_functions,
 };
 use crate::error::Result;
@@ -32,12 +32,8 @@ pub(crate) struct Suspects {
     has_expression_index: bool,
     /// A condition or a group names an alias.
     names_alias: bool,
-    /// There is a WITH clause.
-    has_with: bool,
     /// There is a window function.
     has_window: bool,
-    /// A condition reads nothing.
-    has_constant: bool,
     /// A join by hash may lose rows.
     may_lose_rows: bool,
 }
@@ -45,12 +41,10 @@ pub(crate) struct Suspects {
 impl Suspects {
     /// True when the statement must pass [`fix`](super::fix).
     pub fn any(self) -> bool {
-        let beside_joins =
-            self.has_expression_index || self.has_with || self.has_window || self.may_lose_rows;
+        let beside_joins = self.has_expression_index || self.has_window || self.may_lose_rows;
         self.seen
             || self.joins && beside_joins
             || self.has_expression_index && self.names_alias
-            || self.has_with && self.has_constant
             || self.has_groups && self.has_inner_select
     }
 
@@ -82,27 +76,16 @@ impl Suspects {
         };
     }
 
-    /// A SELECT: where names can be mistaken for aliases, and where a table can read itself.
+    /// A SELECT: where names can be mistaken for aliases.
     pub fn select(&mut self, select: &mut Select) -> Result<()> {
-        let with_tables = select.with.iter().flat_map(|with| &with.ctes);
-        let recursive = with_tables
-            .into_iter()
-            .any(|table| !table.select.body.compounds.is_empty());
         let ordered = select.order_by.iter().any(|term| !is_plain(&term.expr));
-        let lends = select.with.is_some() && has_joins(&select.body);
-        self.seen |= recursive || ordered || lends || has_having(&select.body);
+        self.seen |= ordered || has_having(&select.body);
         let first = &mut select.body.select;
         self.seen = self.seen || grouped_order::is_suspect(first, &mut select.order_by)?;
         let is_inner = std::mem::replace(&mut self.has_select, true);
         self.has_inner_select |= is_inner;
         self.has_groups |= has_groups(&select.body);
-        self.seen |= select.with.as_ref().is_some_and(|with| with.ctes.len() > 1);
         for core in walk::cores(&mut select.body) {
-            let condition = match core {
-                OneSelect::Select { where_clause, .. } => where_clause.as_deref(),
-                OneSelect::Values(_) => None,
-            };
-            self.has_constant |= condition.is_some_and(read_twice::is_constant);
             let names_alias = !self.seen && !hidden_aliases::named_elsewhere(core)?.is_empty();
             self.names_alias |= names_alias;
             self.seen = self.seen
@@ -115,7 +98,7 @@ impl Suspects {
 
     /// A table of a WITH clause.
     pub fn with_table(&mut self) {
-        self.has_with = true;
+        self.seen = true;
     }
 
     /// A FROM clause.
@@ -170,13 +153,6 @@ fn has_groups(body: &SelectBody) -> bool {
             }
         )
     })
-}
-
-fn has_joins(body: &SelectBody) -> bool {
-    any_core(
-        body,
-        |core| matches!(core, OneSelect::Select { from: Some(from), .. } if !from.joins.is_empty()),
-    )
 }
 
 fn any_core(body: &SelectBody, is_it: impl Fn(&OneSelect) -> bool) -> bool {

@@ -44,12 +44,11 @@ impl Visitor for ViewSigns {
     }
 }
 
-/// Puts SELECTs in the place of such views. `with_aggregates`: also of those that add to
-/// [too many](super::many_aggregates).
+/// Puts SELECTs in the place of such views. `is_needed` names further ones.
 pub(crate) fn write_out(
     clause: &mut FromClause,
     scope: &Scope<'_>,
-    with_aggregates: bool,
+    is_needed: impl Fn(&str) -> bool,
 ) -> Result<bool> {
     let mut changed = false;
     let outside = scope.depth() - 1;
@@ -57,7 +56,7 @@ pub(crate) fn write_out(
         let SelectTable::Table(name, alias, _) = &*source else {
             continue;
         };
-        if let Some(select) = select_behind(name, scope, outside, with_aggregates)? {
+        if let Some(select) = select_behind(name, scope, outside, &is_needed)? {
             let alias = alias.as_ref().map_or(&name.name, As::name).clone();
             *source = SelectTable::Select {
                 select,
@@ -74,7 +73,7 @@ pub(crate) fn write_out(
 pub(super) fn write_out_in(
     expr: &mut Expr,
     scope: &Scope<'_>,
-    with_aggregates: bool,
+    is_needed: impl Fn(&str) -> bool,
 ) -> Result<bool> {
     let Expr::InTable {
         lhs,
@@ -88,7 +87,7 @@ pub(super) fn write_out_in(
     if !args.is_empty() {
         return Ok(false);
     }
-    let Some(select) = select_behind(rhs, scope, scope.depth(), with_aggregates)? else {
+    let Some(select) = select_behind(rhs, scope, scope.depth(), is_needed)? else {
         return Ok(false);
     };
     *expr = Expr::in_select(*std::mem::take(lhs), *not, select);
@@ -100,7 +99,7 @@ fn select_behind(
     name: &QualifiedName,
     scope: &Scope<'_>,
     outside: usize,
-    with_aggregates: bool,
+    is_needed: impl Fn(&str) -> bool,
 ) -> Result<Option<Select>> {
     let text = name.name.as_str();
     let is_hidden = |alias: &String| scope.is_column_within(outside, alias);
@@ -110,7 +109,7 @@ fn select_behind(
         .into_iter()
         .flat_map(|signs| &signs.aliases);
     let has_to_be = scope.facts.is_written_out(text);
-    let is_wanted = aliases.any(is_hidden) || with_aggregates && scope.facts.has_aggregates(text);
+    let is_wanted = aliases.any(is_hidden) || is_needed(text);
     if !has_to_be && !is_wanted || name.namespace.is_none() && scope.is_with_table(text) {
         return Ok(None);
     }
