@@ -235,7 +235,9 @@ fn finish(
     touches_session_triggers: bool,
 ) -> Result<Inspected> {
     inspector.finish()?;
-    let is_ordered = workarounds::key_order::fix(rewrite::statement_of(command), facts)?;
+    let statement = rewrite::statement_of(command);
+    let is_fixed = workarounds::key_order::fix(statement, facts)?
+        | workarounds::own_writes::fix(statement, facts)?;
     let is_suspect = inspector.is_suspect() || inspector.searches;
     let faster = (inspector.slow.any() && !inspector.searches && workarounds::planner::is_on())
         .then(|| {
@@ -246,7 +248,7 @@ fn finish(
     } else if is_suspect
         && workarounds::fix(rewrite::statement_of(command), facts, Place::Statement)?
         || inspector.rewritten
-        || is_ordered
+        || is_fixed
     {
         rewrite::print(command)?
     } else {

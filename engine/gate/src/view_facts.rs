@@ -51,6 +51,9 @@ pub(crate) struct ViewSigns {
     pub aliases: BTreeSet<String>,
     /// A column of it may be made by a subquery or a CAST to NUMERIC, whose types the engine mistakes.
     pub has_odd_type: bool,
+    /// One of its expressions has a subquery.
+    pub has_subquery: bool,
+    pub joins: bool,
 }
 
 /// What a SELECT weighs with its views.
@@ -69,10 +72,12 @@ impl ViewSigns {
 
     /// Takes over those of a view that this one reads. True if there were new ones.
     pub fn add(&mut self, read: &Self) -> bool {
-        let before = (self.aliases.len(), self.has_odd_type);
+        let before = self.clone();
         self.aliases.extend(read.aliases.iter().cloned());
         self.has_odd_type |= read.has_odd_type;
-        before != (self.aliases.len(), self.has_odd_type)
+        self.has_subquery |= read.has_subquery;
+        self.joins |= read.joins;
+        before != *self
     }
 }
 

@@ -46,6 +46,9 @@ pub(super) trait Visitor: Sized {
         Ok(())
     }
 
+    /// A WITH clause, before its tables.
+    fn enter_with(&mut self, _with: &With) {}
+
     /// A table of a WITH clause, before its SELECT.
     fn enter_with_table(&mut self, _table: &CommonTableExpr) -> Result<()> {
         Ok(())
@@ -149,7 +152,11 @@ pub(super) fn join_conditions(clause: &mut FromClause) -> impl Iterator<Item = &
 
 /// Walks a WITH clause.
 pub(super) fn with(with: &mut Option<With>, v: &mut impl Visitor) -> Result<()> {
-    for table in with.iter_mut().flat_map(|with| &mut with.ctes) {
+    let Some(with) = with else {
+        return Ok(());
+    };
+    v.enter_with(with);
+    for table in &mut with.ctes {
         v.enter_with_table(table)?;
         select(&mut table.select, v)?;
         v.leave_with_table(table)?;

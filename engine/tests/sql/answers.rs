@@ -1092,6 +1092,76 @@ fn a_with_table_that_joins_indirectly_has_its_rows_and_is_computed_once() {
 }
 
 #[test]
+fn a_with_table_that_is_read_twice_keeps_its_meaning() {
+    let mut both = Both::with(
+        "CREATE TABLE u (id INTEGER PRIMARY KEY, g INT); INSERT INTO u VALUES (1, 1), (2, 1), (3, 2), (4, NULL);
+         CREATE TABLE o (id INTEGER PRIMARY KEY, u INT); INSERT INTO o VALUES (1, 1), (2, 1), (3, 2), (4, 3);
+         CREATE VIEW joined AS SELECT u.id FROM u JOIN o ON o.u = u.g; CREATE TABLE kept (id, n); CREATE TABLE signal (n);
+         CREATE VIEW latest AS SELECT max(g), id FROM u",
+    );
+    let share = |of: &str| {
+        format!(
+            "WITH s AS (SELECT j.id, (SELECT u FROM o WHERE o.id = j.id) FROM {of} j),
+             t AS (SELECT s.id, x.n FROM s JOIN (SELECT count(*) AS n FROM s) x) SELECT * FROM t"
+        )
+    };
+    let endless = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)";
+    for sql in [
+        "WITH u AS (SELECT * FROM joined) SELECT id, (SELECT count(*) FROM u) AS n FROM u".into(),
+        format!(
+            "WITH p AS (SELECT u.id FROM u JOIN o ON o.u = u.g) SELECT * FROM ({})",
+            share("p")
+        ),
+        format!("{endless}, unused AS (SELECT * FROM n) SELECT i FROM n LIMIT 2"),
+        format!("{endless} SELECT i FROM n WHERE 1 = 1 LIMIT 2"),
+    ] {
+        both.same(&sql);
+    }
+    let shadowed =
+        "WITH s AS (SELECT * FROM latest), u AS (SELECT 7 AS id, 7 AS g) SELECT * FROM s, s t";
+    assert_eq!(both.refusal(shadowed), "view_beside_with");
+    both.run(&format!(
+        "CREATE TRIGGER keep AFTER INSERT ON signal BEGIN INSERT INTO kept {}; END",
+        share("joined")
+    ));
+    both.run("INSERT INTO signal VALUES (1)");
+    both.same("SELECT * FROM kept");
+    both.same_after(
+        "WITH s AS MATERIALIZED (SELECT u.id, g FROM u JOIN o ON o.id = u.id),
+           t AS (SELECT id, (SELECT u FROM o WHERE o.id = u.id) AS m FROM u)
+         UPDATE u SET g = (SELECT sum(g) FROM s WHERE s.id <= u.id)
+         WHERE id IN (SELECT id FROM s) AND id IN (SELECT id FROM t) AND id IN (SELECT id FROM t WHERE m > 0)",
+        "u",
+    );
+}
+
+#[test]
+fn an_update_reads_a_summary_of_its_table_before_it_changes_it() {
+    let ranked = "SELECT id, row_number() OVER (ORDER BY place, id) AS n FROM t";
+    let value = |of: &str| format!("(SELECT n * 10 FROM {of} s WHERE s.id = t.id)");
+    let mut both = Both::with(&format!(
+        "CREATE TABLE t (id INTEGER PRIMARY KEY, place); CREATE VIEW ranks AS {ranked}; CREATE TABLE signal (n);
+         CREATE VIEW outer_view AS SELECT * FROM ranks;
+         CREATE TRIGGER renumber AFTER INSERT ON signal BEGIN UPDATE t SET place = {} + new.n; END",
+        value("ranks")
+    ));
+    for sql in [
+        format!("UPDATE t SET place = {}", value(&format!("({ranked})"))),
+        format!("UPDATE t SET place = {} + rowid WHERE rowid > 1", value("outer_view")),
+        format!("WITH r AS ({ranked}) UPDATE t SET place = {}", value("r")),
+        format!("UPDATE t SET place = (WITH r AS ({ranked}) SELECT n * 10 FROM r WHERE r.id = t.id)"),
+        "UPDATE t AS x SET (place) = (SELECT n FROM (SELECT id % 2 AS g, sum(place) AS n FROM t GROUP BY 1) WHERE g = x.id % 2)".into(),
+        "INSERT INTO signal VALUES (1)".into(),
+        // These see the rows that they have changed, as in SQLite.
+        "UPDATE t SET place = (SELECT sum(place) FROM t s WHERE s.id % 2 = t.id % 2)".into(),
+        "UPDATE t SET place = (SELECT sum(place) FROM (SELECT * FROM t) s WHERE s.id % 2 = t.id % 2)".into(),
+    ] {
+        both.run("DELETE FROM t; INSERT INTO t VALUES (1, 1), (2, 3), (3, 4), (4, 5), (5, 2)");
+        both.same_after(&sql, "t");
+    }
+}
+
+#[test]
 fn a_column_beside_a_window_function_keeps_its_name() {
     let mut both = Both::with(
         "CREATE TABLE person (id INTEGER PRIMARY KEY, name); INSERT INTO person VALUES (1, 'a'), (2, 'b');

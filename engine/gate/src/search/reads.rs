@@ -526,7 +526,7 @@ impl Visitor for Pass<'_> {
                 if facts.search_views.contains(&key(name.name.as_str())))
         };
         if walk::sources(from).any(is_view) {
-            self.changed |= views::write_out(from, &self.scope, |_| false)?;
+            self.changed |= views::write_out(from, &self.scope, false)?;
         }
         Ok(())
     }
@@ -547,6 +547,10 @@ impl Visitor for Pass<'_> {
         }
         self.scope.forget(mark);
         Ok(())
+    }
+
+    fn enter_with(&mut self, with: &With) {
+        self.scope.declare(with);
     }
 
     fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {

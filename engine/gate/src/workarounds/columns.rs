@@ -4,16 +4,19 @@
 //! the first SELECT, unless another one gives values of another class. The same is worked out here
 //! for subqueries, views and WITH tables.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use turso_parser::ast::*;
 
 use super::forms::{bare, is_numeric_cast};
 use super::latest::{has_row_id, may_pick};
-use super::scope::Scope;
+use super::scope::{Scope, Source};
+use crate::error::Result;
 use crate::names;
 use crate::schema_facts::key;
 use crate::types::{Affinity, ColumnType};
+use crate::walk::{self, Visitor};
 
 /// The columns of a table or SELECT, where they are known.
 pub(crate) type Columns = Option<Rc<[Column]>>;
@@ -112,6 +115,56 @@ impl Scope<'_> {
             }
         }
         Some(results)
+    }
+}
+
+/// Clears [`Column::is_numeric_cast`] where a SELECT only compares the column, so that 1 is as good as 1.0.
+pub(super) fn forget_compared_casts(
+    sources: &mut [Source],
+    core: &mut OneSelect,
+    order_by: &mut [SortedColumn],
+) -> Result<()> {
+    let has_cast = |columns: &Rc<[Column]>| columns.iter().any(|column| column.is_numeric_cast);
+    let tables = sources.iter_mut().filter_map(|s| s.columns.as_mut());
+    for columns in tables.filter(|columns| has_cast(columns)) {
+        let mut values = Values::default();
+        walk::core(core, &mut values)?;
+        walk::sorted(order_by, &mut values)?;
+        for column in Rc::make_mut(columns) {
+            column.is_numeric_cast &= values.has_star || values.names.contains(&key(&column.name));
+        }
+    }
+    Ok(())
+}
+
+/// The columns that are read other than as a side of a comparison.
+#[derive(Default)]
+struct Values {
+    names: BTreeSet<String>,
+    has_star: bool,
+}
+
+impl Visitor for Values {
+    fn parts(&mut self, expr: &mut Expr) -> Result<()> {
+        match expr {
+            Expr::Binary(left, operator, right) if operator.is_comparison() => {
+                let mut sides = [left, right].into_iter();
+                sides.try_for_each(|side| match **side {
+                    Expr::Id(_) | Expr::Qualified(..) => Ok(()),
+                    _ => walk::expr(side, self),
+                })
+            }
+            Expr::Id(name) | Expr::Qualified(_, name) | Expr::DoublyQualified(_, _, name) => {
+                self.names.insert(key(name.as_str()));
+                Ok(())
+            }
+            _ => walk::parts(expr, self),
+        }
+    }
+
+    fn columns(&mut self, columns: &mut [ResultColumn]) -> Result<()> {
+        self.has_star |= !columns.iter().all(|c| matches!(c, ResultColumn::Expr(..)));
+        Ok(())
     }
 }
 

@@ -32,6 +32,17 @@ pub(super) fn is_numeric_cast(expr: &Expr) -> bool {
     matches!(expr, Expr::Cast { type_name, .. } if is_numeric(type_name.as_ref()))
 }
 
+/// True for a condition that reads nothing: it holds always, or never.
+pub(super) fn is_constant(condition: &Expr) -> bool {
+    match condition {
+        Expr::Literal(_) => true,
+        Expr::Binary(left, _, right) => is_constant(left) && is_constant(right),
+        Expr::Unary(_, inner) => is_constant(inner),
+        Expr::Parenthesized(values) => values.iter().all(|value| is_constant(value)),
+        _ => false,
+    }
+}
+
 /// True for RIGHT and FULL joins: rows of the right table stay without a partner.
 pub(super) fn keeps_right(operator: JoinOperator) -> bool {
     matches!(operator, JoinOperator::TypedJoin(Some(kind)) if kind.contains(JoinType::RIGHT))

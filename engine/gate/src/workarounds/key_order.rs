@@ -184,6 +184,10 @@ impl Visitor for Pass<'_> {
         scope::select(select, self)
     }
 
+    fn enter_with(&mut self, with: &With) {
+        self.scope.declare(with);
+    }
+
     fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
         self.scope.enter_with_table(table);
         Ok(())

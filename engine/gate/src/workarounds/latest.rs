@@ -24,8 +24,7 @@
 use turso_parser::ast::*;
 
 use super::aggregates::{Aggregates, Beside, calls_aggregate};
-use super::forms::bare;
-use super::read_twice::is_constant;
+use super::forms::{bare, is_constant};
 use super::right_joins::write_out_stars;
 use super::scope::{Scope, Source};
 use super::{expr_of, select_of};

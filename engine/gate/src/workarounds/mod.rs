@@ -24,12 +24,13 @@
 //! | [`no_hash_join`] | tables joined by hash beside subqueries lose rows | a subquery that is true |
 //! | [`many_aggregates`] | more than three correlated aggregates can fail | an OFFSET, which keeps them subqueries |
 //! | [`left_joins`] | the ON of a LEFT JOIN takes rows away from the tables before it | `IS TRUE` behind the condition |
-//! | [`read_twice`] | two readers of a WITH table take each other's rows | MATERIALIZED, and no join by hash |
+//! | [`read_twice`] | two readers of a WITH table take each other's rows | MATERIALIZED, or a table for each |
 //! | [`arrows`] | `a -> a` reads past its value | a `+` before the path |
 //! | [`right_joins`] | a subquery in ON reads the missing row of a RIGHT JOIN | the join turned round |
 //! | [`lent_tables`] | a WITH table is not found in a subquery of ON | the subquery gets the WITH clause |
 //! | [`window_names`] | a column beside a window function loses its name | an alias |
 //! | [`returned_subqueries`] | an upsert skips the subqueries of RETURNING for a row that it updates | nothing: it is refused |
+//! | [`own_writes`] | an UPDATE reads a summary of its table after it has changed rows | a FROM clause, so that it reads first |
 //! | [`key_order`] | a WITHOUT ROWID table is read in the order of insertion | INDEXED BY its key |
 //! | [`views`] | a view of one of these kinds | its SELECT, rewritten, in the place of its name |
 //!
@@ -59,6 +60,7 @@ mod left_joins;
 mod lent_tables;
 pub(super) mod many_aggregates;
 mod no_hash_join;
+pub(super) mod own_writes;
 mod pairs;
 pub(super) mod parsed;
 pub(super) mod planner;
@@ -75,12 +77,10 @@ mod uncounted_columns;
 pub(super) mod views;
 mod window_names;
 
-use std::collections::BTreeSet;
-
 use turso_parser::ast::*;
 
 use super::place::Place;
-use super::schema_facts::{SchemaFacts, key};
+use super::schema_facts::SchemaFacts;
 use super::types::ColumnType;
 use super::walk::{self, Visitor};
 use super::weights::{Weigher, weight_of};
@@ -117,7 +117,9 @@ pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bo
             fix_select(&mut select.clone(), facts)?;
             Ok(false)
         }
-        Stmt::CreateTrigger { .. } => fix(statement, facts, Place::Schema),
+        Stmt::CreateTrigger { .. } => {
+            Ok(own_writes::fix(statement, facts)? | fix(statement, facts, Place::Schema)?)
+        }
         _ => Ok(false),
     }
 }
@@ -150,10 +152,6 @@ struct Pass<'f> {
     place: Place,
     changed: bool,
     has_many_aggregates: bool,
-    /// The WITH tables that are read more than once, by folded name.
-    shared: BTreeSet<String>,
-    /// For each WITH table that encloses this place, whether it is one of them.
-    enclosing: Vec<bool>,
     pairs: pairs::Pairs,
 }
 
@@ -164,36 +162,20 @@ impl<'f> Pass<'f> {
             place,
             changed: false,
             has_many_aggregates: false,
-            shared: BTreeSet::new(),
-            enclosing: Vec::new(),
             pairs: pairs::Pairs::default(),
         }
     }
 
-    /// Before the parts of what a WITH clause may stand before. Gives its shared tables.
-    fn begin_with(&mut self, mut reader: Reader<'_>) -> Result<Vec<String>> {
-        let (shared, changed) = read_twice::materialize(&mut reader)?;
-        self.changed |= changed;
-        self.shared.extend(shared.iter().cloned());
-        Ok(shared)
-    }
-
-    fn finish_with(&mut self, mut reader: Reader<'_>, shared: &[String]) -> Result<()> {
-        self.changed |= read_twice::prevent_hash_joins(&mut reader, shared, &mut self.scope)?;
-        Ok(())
-    }
-
-    /// True for a view that must be rewritten here, although it need not be everywhere. A trigger would keep its
-    /// SELECT when the view is replaced.
-    fn needs_view(&self, view: &str) -> bool {
-        let has_aggregates = self.has_many_aggregates && self.scope.facts.has_aggregates(view);
-        self.place == Place::Statement && (has_aggregates || self.enclosing.contains(&true))
+    /// Whether views with aggregates are written out. A trigger would keep the SELECT of one that is replaced.
+    fn needs_aggregates(&self) -> bool {
+        self.has_many_aggregates && self.place == Place::Statement
     }
 
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
-        let shared = self.begin_with(Reader::Change(statement))?;
+        self.changed |= read_twice::materialize(Reader::Change(statement));
         self.parts_of(statement)?;
-        self.finish_with(Reader::Change(statement), &shared)
+        self.changed |= read_twice::separate_joins(Reader::Change(statement), &mut self.scope)?;
+        Ok(())
     }
 
     fn parts_of(&mut self, statement: &mut Stmt) -> Result<()> {
@@ -267,7 +249,7 @@ impl<'f> Pass<'f> {
 impl Visitor for Pass<'_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.pairs.note_done(expr);
-        self.changed |= views::write_out_in(expr, &self.scope, |view| self.needs_view(view))?;
+        self.changed |= views::write_out_in(expr, &self.scope, self.needs_aggregates())?;
         Ok(())
     }
 
@@ -285,28 +267,30 @@ impl Visitor for Pass<'_> {
     }
 
     fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
-        self.changed |= views::write_out(clause, &self.scope, |view| self.needs_view(view))?;
+        self.changed |= views::write_out(clause, &self.scope, self.needs_aggregates())?;
         self.changed |= table_functions::fix(clause)?;
         Ok(())
     }
 
     fn select(&mut self, select: &mut Select) -> Result<()> {
         self.changed |= lent_tables::fix(select)? | table_functions::fix_hidden(select)?;
-        let shared = self.begin_with(Reader::Select(select))?;
+        self.changed |= read_twice::materialize(Reader::Select(select));
         scope::select(select, self)?;
-        self.finish_with(Reader::Select(select), &shared)
+        self.changed |= read_twice::separate_joins(Reader::Select(select), &mut self.scope)?;
+        Ok(())
+    }
+
+    fn enter_with(&mut self, with: &With) {
+        self.scope.declare(with);
     }
 
     fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
         self.scope.enter_with_table(table);
-        self.enclosing
-            .push(self.shared.contains(&key(table.tbl_name.as_str())));
         Ok(())
     }
 
     fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {
         self.scope.leave_with_table();
-        self.enclosing.pop();
         Ok(())
     }
 }

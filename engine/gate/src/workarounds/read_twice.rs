@@ -4,36 +4,24 @@
 //!
 //! - `WITH s AS (…), ranked AS (SELECT (SELECT count(*) FROM s WHERE total > x.total) FROM (SELECT * FROM s) x)
 //!   SELECT * FROM ranked` ends after the first row, because the inner reader takes the rows of the outer one;
-//! - `… SELECT c FROM s WHERE 1 = 0 UNION ALL SELECT c FROM s`, as object mappers write an empty set: what `s` joins
-//!   is prepared for the first SELECT, which never runs, and the second finds nothing;
 //! - `…, share AS (SELECT s.id, x.total FROM s JOIN (SELECT count(*) AS total FROM s) x) SELECT * FROM share`, where
-//!   `s` joins tables: what it joins is prepared by the reader that runs last.
+//!   `s` joins tables, also through a view or another WITH table: one reader fills the hash table of the join for all, and
+//!   may run last, or never.
 //!
-//! A table that is MATERIALIZED is made once for all. That is what SQLite does anyway with one that is read twice. But the
-//! engine ignores it for a table with a correlated subquery, and one reader then fills the hash table of a join for all.
-//! So such a table is [not joined by hash](super::no_hash_join).
+//! A table that is MATERIALIZED is made once for all, which ends both. But the engine ignores that for a table with a
+//! correlated subquery, so there each reader gets a table of its own with the same SELECT.
+
+use std::collections::BTreeSet;
 
 use turso_parser::ast::*;
 
-use super::no_hash_join;
 use super::renaming::Renaming;
-use super::right_joins::has_subquery;
 use super::scope::{self, InScope, Scope};
 use crate::error::Result;
+use crate::names;
 use crate::schema_facts::key;
 use crate::walk::{self, Visitor};
 use crate::weights::weight_of;
-
-/// True for a condition that reads nothing: it holds always, or never.
-pub(super) fn is_constant(condition: &Expr) -> bool {
-    match condition {
-        Expr::Literal(_) => true,
-        Expr::Binary(left, _, right) => is_constant(left) && is_constant(right),
-        Expr::Unary(_, inner) => is_constant(inner),
-        Expr::Parenthesized(values) => values.iter().all(|value| is_constant(value)),
-        _ => false,
-    }
-}
 
 /// What a WITH clause stands before.
 pub(super) enum Reader<'a> {
@@ -60,98 +48,161 @@ impl Reader<'_> {
     }
 }
 
-/// Materializes the tables of a WITH clause. Gives the folded names of those that are read more than once, also through
-/// another of them, and whether it changed anything.
-pub(super) fn materialize(reader: &mut Reader<'_>) -> Result<(Vec<String>, bool)> {
-    if reader.clause().is_none_or(|with| with.is_none()) {
-        return Ok((Vec::new(), false));
-    }
-    let mut signs = Signs::default();
-    reader.walk(&mut signs)?;
-    let mut with = reader.clause().and_then(Option::take);
-    let (mut reads, mut read_by_shared) = (Vec::new(), Vec::new());
-    reader.walk(&mut noting(&mut reads))?;
-    let (mut shared, mut changed) = (Vec::new(), false);
+/// Rewrites a WITH clause before its parts: materializes the tables that another of them reads twice.
+pub(super) fn materialize(mut reader: Reader<'_>) -> bool {
+    let Some(Some(with)) = reader.clause() else {
+        return false;
+    };
+    let mut changed = false;
     // From the last: a table's readers come after it.
-    for table in with.iter_mut().flat_map(|with| &mut with.ctes).rev() {
+    let mut read_twice = BTreeSet::new();
+    for table in with.ctes.iter_mut().rev() {
         let name = key(table.tbl_name.as_str());
-        let is_read_twice = reads.iter().filter(|read| **read == name).count() > 1;
-        // A recursive one may have no end.
-        let stays = table.materialized == Materialized::Yes
-            || table.materialized == Materialized::No && reads_itself(table);
-        if !stays && (signs.has_constant || is_read_twice) {
+        if table.materialized != Materialized::Yes && read_twice.contains(&name) {
             table.materialized = Materialized::Yes;
             changed = true;
         }
-        walk::select(&mut table.select, &mut noting(&mut reads))?;
-        if is_read_twice || read_by_shared.contains(&name) {
-            walk::select(&mut table.select, &mut noting(&mut read_by_shared))?;
-            shared.push(name);
+        let reads = weight_of(&table.select).reads.into_iter();
+        read_twice.extend(reads.filter_map(|(name, reads)| (reads.count > 1).then_some(name)));
+    }
+    changed
+}
+
+/// Rewrites a WITH clause whose parts are rewritten: no two readers may share a join that is run for each.
+pub(super) fn separate_joins(mut reader: Reader<'_>, scope: &mut Scope<'_>) -> Result<bool> {
+    let Some(mut with) = reader.clause().and_then(Option::take) else {
+        return Ok(false);
+    };
+    let traits = traits_of(&mut with, scope)?;
+    let mut uses = Uses::default();
+    reader.walk(&mut uses)?;
+    let mut changed = false;
+    for (at, traits) in traits.into_iter().enumerate().rev() {
+        let name = key(with.ctes[at].tbl_name.as_str());
+        let reads = uses.reads.iter().filter(|read| **read == name).count();
+        let mut tables = 1;
+        let is_recursive = || weight_of(&with.ctes[at].select).reads.contains_key(&name);
+        if reads > 1 && traits.joins && !uses.declared.contains(&name) && !is_recursive() {
+            if traits.is_repeated {
+                tables += copy(&mut with, at, &mut reader)?;
+            } else {
+                changed |= with.ctes[at].materialized != Materialized::Yes;
+                with.ctes[at].materialized = Materialized::Yes;
+            }
+        }
+        changed |= tables > 1;
+        // A table that nothing reads is not planned, and must not multiply those before it.
+        for table in with.ctes[at..at + tables].iter_mut().filter(|_| reads > 0) {
+            walk::select(&mut table.select, &mut uses)?;
         }
     }
     if let Some(clause) = reader.clause() {
-        *clause = with;
+        *clause = Some(with);
     }
-    Ok((shared, changed))
+    Ok(changed)
 }
 
-fn reads_itself(table: &CommonTableExpr) -> bool {
-    let reads = weight_of(&table.select).reads;
-    reads.contains_key(&key(table.tbl_name.as_str()))
-}
-
-/// Rewrites the shared tables of a WITH clause whose parts are rewritten, and whose views are written out. It takes all
-/// or none, because a table that reads a rewritten one has a correlated subquery.
-pub(super) fn prevent_hash_joins(
-    reader: &mut Reader<'_>,
-    shared: &[String],
-    scope: &mut Scope<'_>,
-) -> Result<bool> {
-    let Some(Some(with)) = reader.clause().filter(|_| !shared.is_empty()) else {
-        return Ok(false);
-    };
-    let mut tables = SharedTables {
-        scope,
-        is_repeated: false,
-        guards: false,
-        changed: false,
-    };
-    tables.walk(with, shared)?;
-    if tables.is_repeated {
-        tables.guards = true;
-        tables.walk(with, shared)?;
-    }
-    Ok(tables.changed)
-}
-
-struct SharedTables<'a, 'f> {
-    scope: &'a mut Scope<'f>,
-    /// The engine makes one of them again for each reader.
-    is_repeated: bool,
-    /// This is the second walk.
-    guards: bool,
-    changed: bool,
-}
-
-impl SharedTables<'_, '_> {
-    fn walk(&mut self, with: &mut With, shared: &[String]) -> Result<()> {
-        let mark = self.scope.with_tables();
-        for table in &mut with.ctes {
-            self.scope.enter_with_table(table);
-            if shared.contains(&key(table.tbl_name.as_str())) {
-                self.is_repeated |= table.materialized == Materialized::No;
-                walk::select(&mut table.select, self)?;
-            }
-            self.scope.leave_with_table();
+/// Gives each reader but the first a copy of the table at this place. Says how many it added behind it.
+fn copy(with: &mut With, at: usize, reader: &mut Reader<'_>) -> Result<usize> {
+    let table = with.ctes[at].clone();
+    let name = table.tbl_name.as_str();
+    let (mut is_first, mut names) = (true, Vec::new());
+    let mut naming = Renaming(|read: &Name| {
+        if !names::same(read.as_str(), name) || std::mem::take(&mut is_first) {
+            return None;
         }
-        self.scope.forget(mark);
+        // Its place makes it a name that nothing else has.
+        names.push(Name::exact(format!("~{name}~{at}.{}", names.len())));
+        names.last().cloned()
+    });
+    for later in &mut with.ctes[at + 1..] {
+        walk::select(&mut later.select, &mut naming)?;
+    }
+    reader.walk(&mut naming)?;
+    let copy = |tbl_name| CommonTableExpr {
+        tbl_name,
+        ..table.clone()
+    };
+    let copies: Vec<_> = names.into_iter().map(copy).collect();
+    let added = copies.len();
+    with.ctes.splice(at + 1..at + 1, copies);
+    Ok(added)
+}
+
+/// What a WITH table does, with the views and WITH tables that it reads.
+#[derive(Debug, Clone, Copy, Default)]
+struct Traits {
+    /// It joins tables, or has a correlated subquery, which the engine may turn into a join.
+    joins: bool,
+    /// It cannot be made once for all: it has a correlated subquery, may have no end, or is NOT MATERIALIZED.
+    is_repeated: bool,
+}
+
+fn traits_of(with: &mut With, scope: &mut Scope<'_>) -> Result<Vec<Traits>> {
+    let mark = scope.with_tables();
+    let mut search = Search {
+        scope,
+        earlier: Vec::new(),
+        found: Traits::default(),
+    };
+    for table in &mut with.ctes {
+        search.scope.enter_with_table(table);
+        search.found.is_repeated = table.materialized == Materialized::No;
+        walk::select(&mut table.select, &mut search)?;
+        search.scope.leave_with_table();
+        let found = std::mem::take(&mut search.found);
+        search.earlier.push((key(table.tbl_name.as_str()), found));
+    }
+    search.scope.forget(mark);
+    Ok(search.earlier.into_iter().map(|(_, found)| found).collect())
+}
+
+struct Search<'a, 'f> {
+    scope: &'a mut Scope<'f>,
+    earlier: Vec<(String, Traits)>,
+    found: Traits,
+}
+
+impl Search<'_, '_> {
+    fn read(&mut self, name: &str) {
+        let earlier = self
+            .earlier
+            .iter()
+            .find(|(known, _)| names::same(known, name));
+        let view = self.scope.facts.signs_of_view(name);
+        let read = match earlier {
+            Some((_, traits)) => *traits,
+            // Itself, or one of another clause.
+            None if self.scope.is_with_table(name) => Traits {
+                joins: true,
+                is_repeated: true,
+            },
+            None => view.map_or_else(Traits::default, |view| Traits {
+                joins: view.joins || view.has_subquery,
+                is_repeated: view.has_subquery,
+            }),
+        };
+        self.found.joins |= read.joins;
+        self.found.is_repeated |= read.is_repeated;
+    }
+}
+
+impl Visitor for Search<'_, '_> {
+    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        if self.scope.column(expr).is_some() && !self.scope.is_column_here(expr) {
+            self.found.joins = true;
+            self.found.is_repeated = true;
+        }
         Ok(())
     }
-}
 
-impl Visitor for SharedTables<'_, '_> {
-    fn expr(&mut self, expr: &mut Expr) -> Result<()> {
-        self.is_repeated |= self.scope.column(expr).is_some() && !self.scope.is_column_here(expr);
+    fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
+        self.found.joins |= !clause.joins.is_empty();
+        for source in walk::sources(clause) {
+            if let SelectTable::Table(name, ..) = source {
+                self.read(name.name.as_str());
+            }
+        }
         Ok(())
     }
 
@@ -170,42 +221,34 @@ impl Visitor for SharedTables<'_, '_> {
     }
 }
 
-impl<'f> InScope<'f> for SharedTables<'_, 'f> {
+impl<'f> InScope<'f> for Search<'_, 'f> {
     fn scope(&mut self) -> &mut Scope<'f> {
         self.scope
     }
+}
 
-    fn finish(&mut self, core: &mut OneSelect, _: &mut [SortedColumn]) -> Result<()> {
-        if let (true, OneSelect::Select { where_clause, .. }) = (self.guards, core) {
-            // The engine turns some subqueries into joins.
-            let asks = where_clause.as_deref_mut().is_some_and(has_subquery);
-            let joins = asks || self.scope.sources().len() > 1;
-            if let (true, Some(guard)) = (joins, no_hash_join::guard_of(self.scope, |_| true)) {
-                self.changed |= no_hash_join::add(where_clause, &guard)?;
+/// Tables by their folded names.
+#[derive(Default)]
+struct Uses {
+    reads: Vec<String>,
+    /// By inner WITH clauses. A read of such a name may mean that table.
+    declared: Vec<String>,
+}
+
+impl Visitor for Uses {
+    fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
+        for source in walk::sources(clause) {
+            if let SelectTable::Table(name, ..) = source
+                && name.namespace.is_none()
+            {
+                self.reads.push(key(name.name.as_str()));
             }
         }
         Ok(())
     }
-}
 
-fn noting(reads: &mut Vec<String>) -> impl Visitor {
-    Renaming(|name: &Name| {
-        reads.push(key(name.as_str()));
-        None
-    })
-}
-
-/// What is seen of a statement on the way.
-#[derive(Default)]
-struct Signs {
-    /// A condition reads nothing.
-    has_constant: bool,
-}
-
-impl Visitor for Signs {
-    fn from(&mut self, _: &mut FromClause, filter: Option<&mut Option<Box<Expr>>>) -> Result<()> {
-        self.has_constant |=
-            filter.is_some_and(|filter| filter.as_deref().is_some_and(is_constant));
+    fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
+        self.declared.push(key(table.tbl_name.as_str()));
         Ok(())
     }
 }

@@ -97,10 +97,6 @@ fn joins_in_subquery(expr: &mut Expr) -> bool {
     Search::of(expr).join
 }
 
-pub(super) fn has_subquery(expr: &mut Expr) -> bool {
-    Search::of(expr).subquery
-}
-
 #[derive(Default)]
 struct Search {
     subquery: bool,

@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use turso_parser::ast::*;
 
-use super::columns::{Column, Columns, known_function, renamed};
+use super::columns::{Column, Columns, forget_compared_casts, known_function, renamed};
 use crate::error::Result;
 use crate::names;
 use crate::schema_facts::{SchemaFacts, key};
@@ -56,6 +56,8 @@ struct WithTable {
 /// How far the definition of a WITH table has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
+    /// Only its name is known, from the start of its clause.
+    Declared,
     /// It cannot be read yet: its name still means what it meant before.
     Begun,
     /// Its later SELECTs read it.
@@ -120,6 +122,22 @@ impl<'f> Scope<'f> {
     /// The WITH tables that were added since are gone.
     pub fn forget(&mut self, mark: usize) {
         self.with_tables.truncate(mark);
+    }
+
+    /// A WITH clause begins.
+    pub fn declare(&mut self, with: &With) {
+        self.with_tables
+            .extend(with.ctes.iter().map(|table| WithTable {
+                name: key(table.tbl_name.as_str()),
+                columns: None,
+                state: State::Declared,
+            }));
+    }
+
+    /// True when a WITH clause around this place has such a table, also a later one or the one being defined.
+    pub fn is_declared(&self, name: &str) -> bool {
+        let mut tables = self.with_tables.iter();
+        tables.any(|table| names::same(&table.name, name))
     }
 
     /// A WITH table begins. The later SELECTs of a compound may read it.
@@ -189,7 +207,11 @@ impl<'f> Scope<'f> {
     pub fn is_column_within(&self, frames: usize, name: &str) -> bool {
         let may_have = |table: &WithTable| {
             let has = |columns: &[Column]| columns.iter().any(|c| names::same(&c.name, name));
-            table.state != State::Done || table.columns.as_deref().is_none_or(has)
+            match table.state {
+                State::Declared => false,
+                State::Begun | State::Recursive => true,
+                State::Done => table.columns.as_deref().is_none_or(has),
+            }
         };
         let mut frames = self.frames[..frames].iter();
         self.with_tables.iter().any(may_have)
@@ -286,7 +308,8 @@ impl<'f> Scope<'f> {
 
     fn with_table(&self, name: &str) -> Option<&WithTable> {
         let mut tables = self.with_tables.iter().rev();
-        tables.find(|table| table.state != State::Begun && names::same(&table.name, name))
+        let is_open = |table: &WithTable| matches!(table.state, State::Recursive | State::Done);
+        tables.find(|table| is_open(table) && names::same(&table.name, name))
     }
 
     fn source(&mut self, table: &SelectTable) -> Vec<Source> {
@@ -406,12 +429,13 @@ fn core<'f>(
     v: &mut impl InScope<'f>,
 ) -> Result<()> {
     v.begin(core, order_by)?;
-    let sources = match core {
+    let mut sources = match core {
         OneSelect::Select {
             from: Some(from), ..
         } => v.scope().sources_of(from),
         _ => Vec::new(),
     };
+    forget_compared_casts(&mut sources, core, order_by)?;
     v.scope().push(sources);
     walk::core(core, v)?;
     walk::sorted(order_by, v)?;

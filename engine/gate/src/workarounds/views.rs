@@ -30,6 +30,15 @@ impl ViewSigns {
 impl Visitor for ViewSigns {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
         self.has_odd_type |= is_numeric_cast(expr);
+        self.has_subquery |= matches!(
+            expr,
+            Expr::Subquery(_) | Expr::Exists(_) | Expr::InSelect { .. }
+        );
+        Ok(())
+    }
+
+    fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
+        self.joins |= !clause.joins.is_empty();
         Ok(())
     }
 
@@ -44,11 +53,12 @@ impl Visitor for ViewSigns {
     }
 }
 
-/// Puts SELECTs in the place of such views. `is_needed` names further ones.
+/// Puts SELECTs in the place of such views. `with_aggregates`: also of those that add to
+/// [too many](super::many_aggregates).
 pub(crate) fn write_out(
     clause: &mut FromClause,
     scope: &Scope<'_>,
-    is_needed: impl Fn(&str) -> bool,
+    with_aggregates: bool,
 ) -> Result<bool> {
     let mut changed = false;
     let outside = scope.depth() - 1;
@@ -56,7 +66,7 @@ pub(crate) fn write_out(
         let SelectTable::Table(name, alias, _) = &*source else {
             continue;
         };
-        if let Some(select) = select_behind(name, scope, outside, &is_needed)? {
+        if let Some(select) = select_behind(name, scope, outside, with_aggregates)? {
             let alias = alias.as_ref().map_or(&name.name, As::name).clone();
             *source = SelectTable::Select {
                 select,
@@ -73,7 +83,7 @@ pub(crate) fn write_out(
 pub(super) fn write_out_in(
     expr: &mut Expr,
     scope: &Scope<'_>,
-    is_needed: impl Fn(&str) -> bool,
+    with_aggregates: bool,
 ) -> Result<bool> {
     let Expr::InTable {
         lhs,
@@ -87,7 +97,7 @@ pub(super) fn write_out_in(
     if !args.is_empty() {
         return Ok(false);
     }
-    let Some(select) = select_behind(rhs, scope, scope.depth(), is_needed)? else {
+    let Some(select) = select_behind(rhs, scope, scope.depth(), with_aggregates)? else {
         return Ok(false);
     };
     *expr = Expr::in_select(*std::mem::take(lhs), *not, select);
@@ -99,7 +109,7 @@ fn select_behind(
     name: &QualifiedName,
     scope: &Scope<'_>,
     outside: usize,
-    is_needed: impl Fn(&str) -> bool,
+    with_aggregates: bool,
 ) -> Result<Option<Select>> {
     let text = name.name.as_str();
     let is_hidden = |alias: &String| scope.is_column_within(outside, alias);
@@ -109,7 +119,7 @@ fn select_behind(
         .into_iter()
         .flat_map(|signs| &signs.aliases);
     let has_to_be = scope.facts.is_written_out(text);
-    let is_wanted = aliases.any(is_hidden) || is_needed(text);
+    let is_wanted = aliases.any(is_hidden) || with_aggregates && scope.facts.has_aggregates(text);
     if !has_to_be && !is_wanted || name.namespace.is_none() && scope.is_with_table(text) {
         return Ok(None);
     }
@@ -124,7 +134,7 @@ pub(super) fn definition(text: &str, scope: &Scope<'_>, has_to_be: bool) -> Resu
     if let Some(taken) = scope
         .facts
         .read_by_view(text)
-        .find(|read| scope.is_with_table(read))
+        .find(|read| scope.is_declared(read))
     {
         return match has_to_be {
             true => Err(refusals::VIEW_BESIDE_WITH.refuse(taken)),
