@@ -1117,9 +1117,9 @@ fn a_with_table_that_is_read_twice_keeps_its_meaning() {
     ] {
         both.same(&sql);
     }
-    let shadowed =
+    let hidden =
         "WITH s AS (SELECT * FROM latest), u AS (SELECT 7 AS id, 7 AS g) SELECT * FROM s, s t";
-    assert_eq!(both.refusal(shadowed), "view_beside_with");
+    assert_eq!(both.refusal(hidden), "view_beside_with");
     both.run(&format!(
         "CREATE TRIGGER keep AFTER INSERT ON signal BEGIN INSERT INTO kept {}; END",
         share("joined")
@@ -1155,6 +1155,8 @@ fn an_update_reads_a_summary_of_its_table_before_it_changes_it() {
         // These see the rows that they have changed, as in SQLite.
         "UPDATE t SET place = (SELECT sum(place) FROM t s WHERE s.id % 2 = t.id % 2)".into(),
         "UPDATE t SET place = (SELECT sum(place) FROM (SELECT * FROM t) s WHERE s.id % 2 = t.id % 2)".into(),
+        "UPDATE t SET place = (SELECT sum(place) FROM (SELECT * FROM t UNION ALL SELECT n, n FROM signal) s WHERE s.id % 2 = t.id % 2)".into(),
+        "UPDATE t SET place = (SELECT sum(place) FROM (SELECT *, (SELECT count(*) FROM signal) FROM t) s WHERE s.id % 2 = t.id % 2)".into(),
     ] {
         both.run("DELETE FROM t; INSERT INTO t VALUES (1, 1), (2, 3), (3, 4), (4, 5), (5, 2)");
         both.same_after(&sql, "t");

@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 
 use turso_parser::ast::*;
 
-use super::aggregates::calls_aggregate;
-use super::latest::is_window;
+use super::planner::{summarizes, values};
 use super::select_of;
 use crate::error::Result;
 use crate::names;
@@ -101,6 +100,11 @@ impl Visitor for RowIdsOf<'_> {
     }
 }
 
+fn is_summary(core: &OneSelect) -> bool {
+    matches!(core, OneSelect::Select { distinctness, columns, group_by, .. }
+        if group_by.is_some() || *distinctness == Some(Distinctness::Distinct) || values(columns).any(summarizes))
+}
+
 /// Looks into the views, WITH tables and subqueries in FROM that the new values read.
 struct Search<'a> {
     target: &'a Name,
@@ -119,10 +123,10 @@ struct Search<'a> {
 
 impl Search<'_> {
     fn enter(&mut self, select: &mut Select) -> Result<()> {
-        self.summarizes |= select.limit.is_some() || !select.body.compounds.is_empty();
-        self.summarizes |= matches!(&select.body.select,
-            OneSelect::Select { distinctness, group_by, .. }
-                if group_by.is_some() || *distinctness == Some(Distinctness::Distinct));
+        let mut operators = select.body.compounds.iter().map(|arm| arm.operator);
+        self.summarizes |= select.limit.is_some()
+            || operators.any(|operator| operator != CompoundOperator::UnionAll)
+            || walk::cores(&mut select.body).any(|core| is_summary(core));
         self.depth += 1;
         walk::select(select, self)?;
         self.depth -= 1;
@@ -169,7 +173,6 @@ impl Search<'_> {
 
 impl Visitor for Search<'_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
-        self.summarizes |= self.depth > 0 && (calls_aggregate(expr) || is_window(expr));
         self.equates |=
             self.depth == 0 && matches!(expr, Expr::Binary(_, Operator::Equals | Operator::Is, _));
         Ok(())

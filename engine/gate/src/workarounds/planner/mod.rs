@@ -51,6 +51,7 @@ use crate::walk::{self, Visitor};
 use crate::{copies, rewrite, scan};
 
 pub(crate) use signs::Signs;
+pub(super) use terms::{summarizes, values};
 
 /// Views and subqueries that one statement may have restructured. Each costs a copy of its SELECT.
 const RESTRUCTURED_MAX: usize = 64;

@@ -140,7 +140,7 @@ pub(super) fn is_constant(expr: &Expr) -> bool {
 }
 
 /// True when it has an aggregate or a window function outside its subqueries.
-pub(super) fn summarizes(expr: &Expr) -> bool {
+pub(crate) fn summarizes(expr: &Expr) -> bool {
     let mut aggregates = Aggregates::default();
     walk::expr(&mut expr.clone(), &mut aggregates).is_err()
         || !aggregates.found.is_empty()
@@ -148,7 +148,7 @@ pub(super) fn summarizes(expr: &Expr) -> bool {
 }
 
 /// The expressions of the results, without stars.
-pub(super) fn values(results: &[ResultColumn]) -> impl Iterator<Item = &Expr> {
+pub(crate) fn values(results: &[ResultColumn]) -> impl Iterator<Item = &Expr> {
     results.iter().filter_map(|result| match result {
         ResultColumn::Expr(value, _) => Some(value.as_ref()),
         _ => None,
