@@ -32,8 +32,9 @@ statement (EXPLAIN shows how) or rejects it.
 - Under OR IGNORE, a trigger that another trigger fires ends silently at an error such as a datatype mismatch, where
   SQLite fails the statement. RAISE works as in SQLite. If a trigger starts a foreign key action that fails, the error is
   that of the foreign key.
-- A statement with about five or more correlated aggregates, such as `(SELECT max(x) FROM t WHERE t.k = o.k)`, can fail
-  with *does not hold an aggregate accumulator*. Each read of a view counts. End them with `LIMIT 1 OFFSET 0`.
+- A WITH table that has a correlated subquery is computed for each of its readers, even if it is MATERIALIZED. With
+  `random()` in it, they see different rows.
+- Give an alias to each expression in a view. Otherwise its name can have added spaces, such as `count (*)`.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
 - While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables.
 - The columns `json` and `root` of `json_each` and `json_tree` are NULL.
@@ -103,7 +104,7 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
 - Foreign keys are enforced unless the session or the configuration disables them. As in SQLite, NO ACTION
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
   it orphans a row under a deferred key, and treats RESTRICT as NO ACTION.
-- A statement that makes an orphan fails, even if it gives as many old orphans a parent. SQLite accepts it.
+- A statement or COMMIT that makes an orphan can fail even if it removes as many old orphans. SQLite accepts it.
 - Give a child column a numeric type if its parent is numeric. Otherwise it can hold the key as text, such as `'1'`.
   Deleting a parent then scans the child table, as in SQLite, and REPLACE and DROP TABLE fail with a foreign key
   violation where SQLite would apply the ON DELETE action to such a row.
