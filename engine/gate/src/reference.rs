@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::walk::SELECT_DEPTH;
-use super::weights::{DEPTH_MAX, TABLE_READS_MAX};
+use super::weights::{COPIED_BYTES_MAX, DEPTH_MAX, TABLE_READS_MAX};
 use super::{Limits, functions, pragmas, refusals, unsupported};
 
 const CATALOGUE: &str = "\
@@ -85,7 +85,9 @@ fn write_limits(out: &mut String, limits: &Limits) -> std::fmt::Result {
         writeln!(out, "| {limit} | {value} |")?;
     }
     let reads = "table reads, with views and WITH tables written out";
-    writeln!(out, "| {reads} | {TABLE_READS_MAX} |")
+    writeln!(out, "| {reads} | {TABLE_READS_MAX} |")?;
+    let copies = "bytes of WITH tables that are computed for each of their readers";
+    writeln!(out, "| {copies} | {COPIED_BYTES_MAX} |")
 }
 
 fn write_list<'n>(

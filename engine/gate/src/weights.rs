@@ -16,6 +16,8 @@ use crate::error::Result;
 
 /// Tables that one statement may read.
 pub(super) const TABLE_READS_MAX: u64 = 1_000;
+/// SQL text that copies of WITH tables may add to one statement. Each can need further ones of the tables that it reads.
+pub(super) const COPIED_BYTES_MAX: usize = 4 << 20;
 /// How deep its tree may be: a hundred subqueries in each other, or some less and
 /// expressions as deep as the parser allows. A thread with a stack of 2 MiB bears it.
 pub(super) const DEPTH_MAX: usize = 120 * SELECT_DEPTH;

@@ -1136,6 +1136,23 @@ fn a_with_table_that_is_read_twice_keeps_its_meaning() {
 }
 
 #[test]
+fn with_tables_that_would_be_copied_without_end_are_refused() {
+    let mut both = Both::with("CREATE TABLE t (k)");
+    // The limit on table reads does not count those of a table that nothing reads.
+    let doubling = (0..40).map(|n| {
+        format!(
+            ", t{} AS (WITH unused AS (SELECT 1 FROM t{n}) SELECT k FROM t{n})",
+            n + 1
+        )
+    });
+    let sql = format!(
+        "WITH t0 AS (SELECT (SELECT k FROM t u WHERE u.k = t.k) AS k FROM t){} SELECT * FROM t40",
+        doubling.collect::<String>()
+    );
+    assert_eq!(both.refusal(&sql), "expansion");
+}
+
+#[test]
 fn an_update_reads_a_summary_of_its_table_before_it_changes_it() {
     let ranked = "SELECT id, row_number() OVER (ORDER BY place, id) AS n FROM t";
     let value = |of: &str| format!("(SELECT n * 10 FROM {of} s WHERE s.id = t.id)");

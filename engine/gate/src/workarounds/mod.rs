@@ -152,6 +152,8 @@ struct Pass<'f> {
     place: Place,
     changed: bool,
     has_many_aggregates: bool,
+    /// Bytes of the WITH tables that were copied.
+    copied: usize,
     pairs: pairs::Pairs,
 }
 
@@ -162,6 +164,7 @@ impl<'f> Pass<'f> {
             place,
             changed: false,
             has_many_aggregates: false,
+            copied: 0,
             pairs: pairs::Pairs::default(),
         }
     }
@@ -174,7 +177,11 @@ impl<'f> Pass<'f> {
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
         self.changed |= read_twice::materialize(Reader::Change(statement));
         self.parts_of(statement)?;
-        self.changed |= read_twice::separate_joins(Reader::Change(statement), &mut self.scope)?;
+        self.changed |= read_twice::separate_joins(
+            Reader::Change(statement),
+            &mut self.scope,
+            &mut self.copied,
+        )?;
         Ok(())
     }
 
@@ -276,7 +283,8 @@ impl Visitor for Pass<'_> {
         self.changed |= lent_tables::fix(select)? | table_functions::fix_hidden(select)?;
         self.changed |= read_twice::materialize(Reader::Select(select));
         scope::select(select, self)?;
-        self.changed |= read_twice::separate_joins(Reader::Select(select), &mut self.scope)?;
+        self.changed |=
+            read_twice::separate_joins(Reader::Select(select), &mut self.scope, &mut self.copied)?;
         Ok(())
     }
 

@@ -19,9 +19,10 @@ use super::renaming::Renaming;
 use super::scope::{self, InScope, Scope};
 use crate::error::Result;
 use crate::names;
+use crate::refusals;
 use crate::schema_facts::key;
 use crate::walk::{self, Visitor};
-use crate::weights::weight_of;
+use crate::weights::{COPIED_BYTES_MAX, weight_of};
 
 /// What a WITH clause stands before.
 pub(super) enum Reader<'a> {
@@ -68,8 +69,13 @@ pub(super) fn materialize(mut reader: Reader<'_>) -> bool {
     changed
 }
 
-/// Rewrites a WITH clause whose parts are rewritten: no two readers may share a join that is run for each.
-pub(super) fn separate_joins(mut reader: Reader<'_>, scope: &mut Scope<'_>) -> Result<bool> {
+/// Rewrites a WITH clause whose parts are rewritten: no two readers may share a join that is run for each. `copied` counts
+/// bytes for the whole statement.
+pub(super) fn separate_joins(
+    mut reader: Reader<'_>,
+    scope: &mut Scope<'_>,
+    copied: &mut usize,
+) -> Result<bool> {
     let Some(mut with) = reader.clause().and_then(Option::take) else {
         return Ok(false);
     };
@@ -84,7 +90,7 @@ pub(super) fn separate_joins(mut reader: Reader<'_>, scope: &mut Scope<'_>) -> R
         let is_recursive = || weight_of(&with.ctes[at].select).reads.contains_key(&name);
         if reads > 1 && traits.joins && !uses.declared.contains(&name) && !is_recursive() {
             if traits.is_repeated {
-                tables += copy(&mut with, at, &mut reader)?;
+                tables += copy(&mut with, at, &mut reader, copied)?;
             } else {
                 changed |= with.ctes[at].materialized != Materialized::Yes;
                 with.ctes[at].materialized = Materialized::Yes;
@@ -103,7 +109,7 @@ pub(super) fn separate_joins(mut reader: Reader<'_>, scope: &mut Scope<'_>) -> R
 }
 
 /// Gives each reader but the first a copy of the table at this place. Says how many it added behind it.
-fn copy(with: &mut With, at: usize, reader: &mut Reader<'_>) -> Result<usize> {
+fn copy(with: &mut With, at: usize, reader: &mut Reader<'_>, copied: &mut usize) -> Result<usize> {
     let table = with.ctes[at].clone();
     let name = table.tbl_name.as_str();
     let (mut is_first, mut names) = (true, Vec::new());
@@ -119,6 +125,11 @@ fn copy(with: &mut With, at: usize, reader: &mut Reader<'_>) -> Result<usize> {
         walk::select(&mut later.select, &mut naming)?;
     }
     reader.walk(&mut naming)?;
+    *copied += names.len() * table.select.to_string().len();
+    if *copied > COPIED_BYTES_MAX {
+        let subject = format!("more than {} MiB of WITH tables", COPIED_BYTES_MAX >> 20);
+        return Err(refusals::EXPANSION.refuse(&subject));
+    }
     let copy = |tbl_name| CommonTableExpr {
         tbl_name,
         ..table.clone()
