@@ -46,8 +46,10 @@ pub(super) trait Visitor: Sized {
         Ok(())
     }
 
-    /// A WITH clause, before its tables.
-    fn enter_with(&mut self, _with: &With) {}
+    /// What the walk is to tell which WITH tables are visible.
+    fn with_tables(&mut self) -> Option<&mut dyn WithTables> {
+        None
+    }
 
     /// A table of a WITH clause, before its SELECT.
     fn enter_with_table(&mut self, _table: &CommonTableExpr) -> Result<()> {
@@ -69,6 +71,14 @@ pub(super) trait Visitor: Sized {
     fn columns(&mut self, _columns: &mut [ResultColumn]) -> Result<()> {
         Ok(())
     }
+}
+
+/// Knows which WITH tables are visible during a walk.
+pub(super) trait WithTables {
+    /// A clause begins.
+    fn declare(&mut self, with: &With);
+    fn enter(&mut self, table: &CommonTableExpr);
+    fn leave(&mut self);
 }
 
 /// What a subquery counts in depth, where an expression counts one.
@@ -155,11 +165,19 @@ pub(super) fn with(with: &mut Option<With>, v: &mut impl Visitor) -> Result<()> 
     let Some(with) = with else {
         return Ok(());
     };
-    v.enter_with(with);
+    if let Some(tables) = v.with_tables() {
+        tables.declare(with);
+    }
     for table in &mut with.ctes {
+        if let Some(tables) = v.with_tables() {
+            tables.enter(table);
+        }
         v.enter_with_table(table)?;
         select(&mut table.select, v)?;
         v.leave_with_table(table)?;
+        if let Some(tables) = v.with_tables() {
+            tables.leave();
+        }
     }
     Ok(())
 }

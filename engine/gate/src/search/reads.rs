@@ -549,20 +549,18 @@ impl Visitor for Pass<'_> {
         Ok(())
     }
 
-    fn enter_with(&mut self, with: &With) {
-        self.scope.declare(with);
+    fn with_tables(&mut self) -> Option<&mut dyn walk::WithTables> {
+        Some(&mut self.scope)
     }
 
     fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
         self.with_depth += 1;
-        self.scope.enter_with_table(table);
         self.with_tables.push(key(table.tbl_name.as_str()));
         self.check_contents()
     }
 
     fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {
         self.with_depth -= 1;
-        self.scope.leave_with_table();
         Ok(())
     }
 }

@@ -141,14 +141,8 @@ impl Visitor for Beside<'_, '_> {
         scope::select(select, self)
     }
 
-    fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
-        self.scope.enter_with_table(table);
-        Ok(())
-    }
-
-    fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {
-        self.scope.leave_with_table();
-        Ok(())
+    fn with_tables(&mut self) -> Option<&mut dyn walk::WithTables> {
+        Some(self.scope)
     }
 }
 

@@ -126,13 +126,15 @@ pub(super) fn forget_compared_casts(
 ) -> Result<()> {
     let has_cast = |columns: &Rc<[Column]>| columns.iter().any(|column| column.is_numeric_cast);
     let tables = sources.iter_mut().filter_map(|s| s.columns.as_mut());
-    for columns in tables.filter(|columns| has_cast(columns)) {
-        let mut values = Values::default();
-        walk::core(core, &mut values)?;
-        walk::sorted(order_by, &mut values)?;
-        for column in Rc::make_mut(columns) {
-            column.is_numeric_cast &= values.has_star || values.names.contains(&key(&column.name));
-        }
+    let mut tables = tables.filter(|columns| has_cast(columns)).peekable();
+    if tables.peek().is_none() {
+        return Ok(());
+    }
+    let mut values = Values::default();
+    walk::core(core, &mut values)?;
+    walk::sorted(order_by, &mut values)?;
+    for column in tables.flat_map(Rc::make_mut) {
+        column.is_numeric_cast &= values.has_star || values.names.contains(&key(&column.name));
     }
     Ok(())
 }

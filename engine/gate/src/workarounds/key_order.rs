@@ -184,18 +184,8 @@ impl Visitor for Pass<'_> {
         scope::select(select, self)
     }
 
-    fn enter_with(&mut self, with: &With) {
-        self.scope.declare(with);
-    }
-
-    fn enter_with_table(&mut self, table: &CommonTableExpr) -> Result<()> {
-        self.scope.enter_with_table(table);
-        Ok(())
-    }
-
-    fn leave_with_table(&mut self, _: &CommonTableExpr) -> Result<()> {
-        self.scope.leave_with_table();
-        Ok(())
+    fn with_tables(&mut self) -> Option<&mut dyn walk::WithTables> {
+        Some(&mut self.scope)
     }
 
     fn columns(&mut self, columns: &mut [ResultColumn]) -> Result<()> {

@@ -124,16 +124,6 @@ impl<'f> Scope<'f> {
         self.with_tables.truncate(mark);
     }
 
-    /// A WITH clause begins.
-    pub fn declare(&mut self, with: &With) {
-        self.with_tables
-            .extend(with.ctes.iter().map(|table| WithTable {
-                name: key(table.tbl_name.as_str()),
-                columns: None,
-                state: State::Declared,
-            }));
-    }
-
     /// True when a WITH clause around this place has such a table, also a later one or the one being defined.
     pub fn is_declared(&self, name: &str) -> bool {
         let mut tables = self.with_tables.iter();
@@ -379,6 +369,25 @@ impl<'f> Scope<'f> {
         self.frames = frames;
         self.views.insert(name, columns.clone());
         columns
+    }
+}
+
+impl walk::WithTables for Scope<'_> {
+    fn declare(&mut self, with: &With) {
+        self.with_tables
+            .extend(with.ctes.iter().map(|table| WithTable {
+                name: key(table.tbl_name.as_str()),
+                columns: None,
+                state: State::Declared,
+            }));
+    }
+
+    fn enter(&mut self, table: &CommonTableExpr) {
+        self.enter_with_table(table);
+    }
+
+    fn leave(&mut self) {
+        self.leave_with_table();
     }
 }
 
