@@ -1,4 +1,8 @@
 //! HTTP with one node: over TCP, TLS, or a socket on this machine.
+//!
+//! This uses hyper and rustls, not reqwest. reqwest's TLS panics without a process-wide crypto provider, and Cargo would
+//! enable it in every program that combines these crates with reqwest. Its other option adds `ring` beside aws-lc-rs,
+//! and two providers also panic. Redirects are not followed; nodes send none.
 
 use std::error::Error;
 use std::io;

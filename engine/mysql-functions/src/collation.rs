@@ -1,7 +1,7 @@
 //! The weights of case-insensitive collations.
 //!
 //! Indexes store these weights, so **they must never change**, here or through an update of ICU. The tests pin them.
-//! Other weights need another mark (ADR 206).
+//! Other weights need another mark (ADR 205).
 
 use std::collections::HashMap;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! Numbers that neither a 64-bit integer nor a double holds (ADR 207).
+//! Numbers that neither a 64-bit integer nor a double holds (ADR 205).
 //!
 //! Such a number is a blob of its digits, which no affinity converts. Every number has one stored value, so equal
 //! numbers are equal values. A positive whole one has at least 20 digits: blobs sort after all numbers, and so an

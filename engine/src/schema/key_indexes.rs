@@ -1,4 +1,4 @@
-//! Indexes of keys, for columns that MySQL clients compare by a key (ADR 206).
+//! Indexes of keys, for columns that MySQL clients compare by a key (ADR 205).
 //!
 //! Every index of such a column has a companion with the column's key in its place. It is an auxiliary object: it
 //! replicates and enforces UNIQUE for all clients, who see only the index of the columns. So a dump or a restored file

@@ -1,4 +1,7 @@
 //! TLS for clients: the certificate presented to them, and the handshake.
+//!
+//! rustls is used unmodified, although it costs a saturated node more than 5 % of its writes (`bench/LIMITS.md`). That
+//! does not justify a custom record layer, and not every kernel has kernel TLS.
 
 use std::io;
 use std::path::PathBuf;
@@ -196,6 +199,10 @@ impl ClientTls {
     }
 
     /// The handshake with a client who begins it now.
+    ///
+    /// Only the limits on connections cap concurrent handshakes. Stalled ones would fill the slots of a separate cap:
+    /// with 64 slots, a thousand silent connections would block other clients for 78 s. CPU use needs no cap, because
+    /// handshakes run on the HTTP threads and yield at each network wait.
     pub async fn shake<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         socket: S,

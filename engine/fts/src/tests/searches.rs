@@ -47,7 +47,7 @@ fn searches_give_sqlites_rows_scores_and_snippets() {
                 ..
             } = &*table.declaration;
             let query = random.query(*detail, depth);
-            // Where two of these meet, SQLite can count phrases that are no part of the match (ADR 215).
+            // Where two of these meet, SQLite can count phrases that are no part of the match (ADR 220).
             let operators = ["NEAR", " OR ", " NOT "].map(|word| usize::from(query.contains(word)));
             // It can also lose a phrase of an OR within an AND within an OR.
             let is_nested =

@@ -1,4 +1,4 @@
-//! Values that are compared, sorted and grouped by a key: text with a collation, wide decimals, and bytes (ADR 206).
+//! Values that are compared, sorted and grouped by a key: text with a collation, wide decimals, and bytes (ADR 205).
 
 use sqlparser::ast::{BinaryOperator as Op, Expr};
 use tidegate_mysql_functions::collation::Collation as Weights;

@@ -1,4 +1,4 @@
-//! Numbers that may be a blob of their digits: BIGINT UNSIGNED, and DECIMAL with more than 15 digits (ADR 207).
+//! Numbers that may be a blob of their digits: BIGINT UNSIGNED, and DECIMAL with more than 15 digits (ADR 205).
 //!
 //! The type says so by its form. Such a value passes through the engine as it is stored. It is computed with by our
 //! functions, and where a double will do, [`Typed::number`] gives the nearest.

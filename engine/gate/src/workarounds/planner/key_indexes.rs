@@ -1,4 +1,4 @@
-//! A query that sorts, groups or bounds the key of a MySQL column (ADR 206): the index of that key is named.
+//! A query that sorts, groups or bounds the key of a MySQL column (ADR 205): the index of that key is named.
 //!
 //! Where the index of the column itself holds all that the query reads, the engine would scan that one and sort it.
 
