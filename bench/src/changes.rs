@@ -256,7 +256,7 @@ impl Subscriber {
 }
 
 /// The section of `RESULTS.md`.
-pub(crate) fn section(out: &mut String, changes: &Changes) -> Result<()> {
+pub(crate) fn section(out: &mut String, changes: &Changes, build: &str) -> Result<()> {
     let verdict = |is_met| if is_met { "met" } else { "**missed**" };
     let Changes {
         latency, million, ..
@@ -264,8 +264,8 @@ pub(crate) fn section(out: &mut String, changes: &Changes) -> Result<()> {
     let ([p50, p99], [sent_p50, sent_p99]) = (latency.from_acknowledged, latency.from_sent);
     writeln!(
         out,
-        "\n## The change feed\n\nOne node and {WRITERS} clients that INSERT. Node, writers and subscribers share the \
-         machine's cores (`bench/run.sh --only changes`).\n\n\
+        "\n## The change feed\n\nBuild: {build}. One node and {WRITERS} clients that INSERT. Node, writers and subscribers share the \
+         machine's cores.\n\n\
          **Commit to event.** One subscriber gets all {:.0} rows a second, and {} further writes are timed. From the \
          acknowledgement to the event: p50 {p50:.2} ms, p99 {p99:.2} ms (target p50 < 5 ms: {}). From sending the \
          write, which includes its commit: p50 {sent_p50:.2} ms, p99 {sent_p99:.2} ms.\n\n\

@@ -178,15 +178,16 @@ async fn open_streams(lane: &Lane, streams: u64) -> Result<()> {
 }
 
 /// Puts them into a table.
-pub fn table(out: &mut String, points: &[Point]) -> Result<()> {
+pub(crate) fn table(out: &mut String, points: &[Point], build: &str) -> Result<()> {
     if points.is_empty() {
         return Ok(());
     }
-    out.push_str(
-        "\n## How cost grows\n\nA primary with a replica; 16 clients, unless their number grows. A new replica is timed \
+    write!(
+        out,
+        "\n## How cost grows\n\nBuild: {build}. A primary with a replica; 16 clients, unless their number grows. A new replica is timed \
          until it is ready, including its consistency check.\n\n| | INSERTs/s | SELECTs/s | shown on the replica after, ms | memory of the \
          primary, MB | a new replica, s | a consistency check, s |\n|---|--:|--:|--:|--:|--:|--:|\n",
-    );
+    )?;
     for point in points {
         let name = match point.what {
             What::Rows => "rows of 30 bytes",
@@ -198,7 +199,7 @@ pub fn table(out: &mut String, points: &[Point]) -> Result<()> {
         let seconds = |time: Option<f64>| time.map_or("".to_owned(), |time| format!("{time:.1}"));
         writeln!(
             out,
-            "| {} {name} | {:.0} | {:.0} | {} | {:.0} | {} | {} |",
+            "| {name}: {} | {:.0} | {:.0} | {} | {:.0} | {} | {} |",
             point.count,
             point.writes,
             point.reads,

@@ -55,8 +55,14 @@ pub struct Large {
     pub replayed: Vec<(u64, f64)>,
 }
 
-/// Measures all of it with so many rows.
-pub async fn run(data_dir: &Path, rows: u64) -> Result<Large> {
+/// Measures a tenth of the rows, and then all.
+pub(crate) async fn both(data_dir: &Path, rows: u64, with_changes: bool) -> Result<Vec<Large>> {
+    let smaller = run(data_dir, rows / 10, with_changes).await?;
+    Ok(vec![smaller, run(data_dir, rows, with_changes).await?])
+}
+
+/// Measures with so many rows. The changes and their restores take most of the time.
+async fn run(data_dir: &Path, rows: u64, with_changes: bool) -> Result<Large> {
     let dir = tempfile::tempdir_in(data_dir)?;
     let (dir, file) = (dir.path(), dir.path().join("large.db"));
     make(&file, rows)?;
@@ -67,9 +73,9 @@ pub async fn run(data_dir: &Path, rows: u64) -> Result<Large> {
         imported: into("import", &file, &dir.join("pair")).await?,
         ..Large::default()
     };
-    replicate(&mut large, dir).await?;
+    replicate(&mut large, dir, with_changes).await?;
     into("import", &file, &dir.join("archived")).await?;
-    restore(&mut large, dir).await?;
+    restore(&mut large, dir, with_changes).await?;
     eprintln!("  {large:?}");
     Ok(large)
 }
@@ -99,7 +105,7 @@ async fn into(command: &str, from: &Path, data_dir: &Path) -> Result<f64> {
     tidegate(&[command, &from, "--data-dir", &to], codes).await
 }
 
-async fn replicate(large: &mut Large, dir: &Path) -> Result<()> {
+async fn replicate(large: &mut Large, dir: &Path, with_changes: bool) -> Result<()> {
     let placement = Placement {
         primary_data: Some(dir.join("pair")),
         ..Placement::default()
@@ -114,6 +120,9 @@ async fn replicate(large: &mut Large, dir: &Path) -> Result<()> {
     let started = Instant::now();
     converge(lane.door.port).await?;
     large.passed = started.elapsed().as_secs_f64();
+    if !with_changes {
+        return Ok(());
+    }
     let mut connection = Connection::open(lane.door).await?;
     connection
         .scalar("CREATE TABLE bulk (id INTEGER PRIMARY KEY, a INTEGER, b TEXT)")
@@ -143,7 +152,7 @@ fn updates(rows: u64) -> [String; 3] {
     UPDATES.map(|(_, how)| format!("UPDATE large {}", how.replace('N', &count)))
 }
 
-async fn restore(large: &mut Large, dir: &Path) -> Result<()> {
+async fn restore(large: &mut Large, dir: &Path, with_changes: bool) -> Result<()> {
     let archive = dir.join("archive");
     std::fs::create_dir(&archive)?;
     let placement = Placement {
@@ -165,6 +174,9 @@ async fn restore(large: &mut Large, dir: &Path) -> Result<()> {
         median(took.into_iter()).context("no restore")
     };
     large.restored = restored("base").await?;
+    if !with_changes {
+        return Ok(());
+    }
     let seconds = large.rows as f64 / 500_000.0;
     let load = load::run_well(Plan::closed(lane.door, Shape::Insert, 64, seconds)).await?;
     let inserted = restored("inserted").await?;
@@ -187,41 +199,68 @@ async fn restore(large: &mut Large, dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Puts the sizes beside each other.
-pub fn table(out: &mut String, sizes: &[Large]) -> Result<()> {
+/// Writes a row with a cell for each size.
+fn row(
+    out: &mut String,
+    sizes: &[Large],
+    name: &str,
+    cell: impl Fn(&Large) -> String,
+) -> Result<()> {
+    let cells: Vec<_> = sizes.iter().map(cell).collect();
+    Ok(writeln!(out, "| {name} | {} |", cells.join(" | "))?)
+}
+
+fn header(out: &mut String, sizes: &[Large]) -> Result<()> {
+    row(out, sizes, "Seconds", |of| {
+        format!("{} rows, {:.0} MB", of.rows, of.megabytes)
+    })?;
+    row(out, sizes, "---", |_| "--:".to_owned())
+}
+
+/// Import, a new replica and restore, with the sizes beside each other.
+pub(crate) fn table(out: &mut String, sizes: &[Large], build: &str) -> Result<()> {
     if sizes.is_empty() {
         return Ok(());
     }
-    out.push_str("\n## A large table with an index\n\nOne run each, and the median of five restores. The time that changes add is the difference between two restores, so a small or negative figure is noise. No rate is derived for the INSERTs, whose share is too small to measure.\n\n");
-    let mut row = |name: &str, cell: &dyn Fn(&Large) -> String| {
-        let cells: Vec<_> = sizes.iter().map(cell).collect();
-        writeln!(out, "| {name} | {} |", cells.join(" | "))
+    writeln!(
+        out,
+        "\n## A large table with an index\n\nBuild: {build}. One run each, and the median of five restores.\n"
+    )?;
+    header(out, sizes)?;
+    let mut seconds = |name: &str, pick: fn(&Large) -> f64| {
+        row(out, sizes, name, |of| format!("{:.2}", pick(of)))
     };
-    row("", &|of| {
-        format!("{} rows, {:.0} MB", of.rows, of.megabytes)
-    })?;
-    row("---", &|_| "--:".to_owned())?;
-    row("copied and synced", &|of| format!("{:.2} s", of.copied))?;
-    row("`import`", &|of| format!("{:.2} s", of.imported))?;
-    row("a new replica, until it is ready", &|of| {
-        format!("{:.2} s", of.joined)
-    })?;
-    row("a consistency check, included in that", &|of| {
-        format!("{:.2} s", of.passed)
-    })?;
+    seconds("A file copy with its sync", |of| of.copied)?;
+    seconds("`import`", |of| of.imported)?;
+    seconds("A new replica, until it is ready", |of| of.joined)?;
+    seconds("A consistency check, included in that", |of| of.passed)?;
+    seconds("`restore` of the base backup", |of| of.restored)
+}
+
+/// The UPDATEs, and what changes add to a restore.
+pub(crate) fn updates_table(out: &mut String, sizes: &[Large], build: &str) -> Result<()> {
+    if sizes.is_empty() {
+        return Ok(());
+    }
+    writeln!(
+        out,
+        "\n## Large UPDATEs\n\nBuild: {build}. Each changes a hundredth of that table, and is timed until it is \
+         acknowledged and until the replica has it. What changes add to a restore is the difference of two medians.\n"
+    )?;
+    header(out, sizes)?;
     for (at, (name, _)) in UPDATES.iter().enumerate() {
-        let name = format!("UPDATE of a hundredth, {name}: acknowledged, on the replica");
-        row(&name, &|of| {
-            format!("{:.2} s, {:.2} s", of.updates[at][0], of.updates[at][1])
+        row(out, sizes, &format!("UPDATE, {name}"), |of| {
+            format!("{:.2}, {:.2}", of.updates[at][0], of.updates[at][1])
         })?;
     }
-    row("`restore` of the base backup", &|of| {
-        format!("{:.2} s", of.restored)
-    })?;
     for (at, name) in ["single INSERTs", "those UPDATEs"].iter().enumerate() {
-        let name = format!("what {name} add to it");
-        row(&name, &|of| {
-            format!("{} rows, {:.2} s", of.replayed[at].0, of.replayed[at].1)
+        row(out, sizes, &format!("Added to a restore by {name}"), |of| {
+            let (rows, took) = of.replayed[at];
+            if took > 0.0 {
+                format!("{took:.2} for {rows} rows")
+            } else {
+                format!("within the noise for {rows} rows")
+            }
         })?;
     }
     Ok(())

@@ -9,7 +9,7 @@ use crate::charts::charts;
 use crate::lag::{Lag, Percentiles};
 use crate::lane::LaneKind;
 use crate::shape::Shape;
-use crate::suite::{CLIENTS, Results, Sample, WARMUP_SECONDS};
+use crate::suite::{CLIENTS, Part, Results, SHAPES, Sample};
 use crate::targets::{floor, median, select, targets};
 use crate::{changes, growth, large};
 
@@ -20,7 +20,7 @@ pub(crate) const LANES: [LaneKind; 4] = [
     LaneKind::Pair,
 ];
 
-/// Begins the last section of `RESULTS.md`, which comes from `bench/transactions.py` and is kept.
+/// From this heading on, `RESULTS.md` is not generated, and is kept.
 const TRANSACTIONS: &str = "\n## Interactive transactions\n";
 
 /// Writes `RESULTS.md`, `results.json` and the charts into a directory.
@@ -48,37 +48,27 @@ pub fn read(directory: &Path) -> Result<Results> {
 
 fn markdown(results: &Results) -> Result<String> {
     let mut out = String::new();
-    out.push_str(
-        "# Results\n\nWritten by `bench/run.sh` from measured data only. Configurations ran interleaved; \
-         each figure is the median of the rounds. Every acknowledged INSERT was counted in the \
-         table afterwards. Where a figure has a ±, two configurations alternated every 100 ms, and that is two \
-         standard errors over those pairs. [LIMITS.md](LIMITS.md) says why a target is missed.\n\n",
-    );
-    for (name, value) in &results.machine {
-        writeln!(out, "- {name}: {value}")?;
-    }
+    let machine = results.machine.iter();
+    let machine: Vec<_> = machine
+        .map(|(name, value)| format!("{name} {value}"))
+        .collect();
     writeln!(
         out,
-        "- 12 KiB appended and fsynced, as by a small commit: {} µs; after a pause of 5 ms {} µs\n",
-        floor(&results.fsync_us).unwrap_or(0.0),
-        floor(&results.fsync_rested_us).unwrap_or(0.0),
+        "# Results\n\n<!-- `bench/run.sh` writes this page, up to \"Interactive transactions\". -->\n\n\
+         Nodes and clients share one disk and one machine: {}. See [Method and builds](#method-and-builds).",
+        machine.join(", ")
     )?;
-    targets(&mut out, results)?;
-    for shape in [
-        Shape::Insert,
-        Shape::Read,
-        Shape::Read10,
-        Shape::Mixed,
-        Shape::Empty,
-    ] {
+    for shape in SHAPES {
         shape_table(&mut out, results, shape)?;
     }
     lag_table(&mut out, results)?;
-    large::table(&mut out, &results.large)?;
-    growth::table(&mut out, &results.growth)?;
+    large::table(&mut out, &results.large, results.build(Part::Large))?;
+    large::updates_table(&mut out, &results.updates, results.build(Part::Updates))?;
+    growth::table(&mut out, &results.growth, results.build(Part::Growth))?;
     if let Some(measured) = &results.changes {
-        changes::section(&mut out, measured)?;
+        changes::section(&mut out, measured, results.build(Part::Changes))?;
     }
+    targets(&mut out, results)?;
     if !results.failures.is_empty() {
         out.push_str("\n## Parts that failed\n\n");
         for failure in &results.failures {
@@ -96,53 +86,57 @@ fn shape_table(out: &mut String, results: &Results, shape: Shape) -> Result<()> 
         Shape::Mixed => "One INSERT per four SELECTs",
         Shape::Empty => "An empty reply",
     };
+    let samples = results.throughput.iter().filter(|s| s.load.shape == shape);
+    let errors: u64 = samples.map(|s| s.load.errors).sum();
     writeln!(
         out,
-        "\n## {title}\n\n| configuration | clients | requests/s | p50 ms | p99 ms | slowest ms | \
-         completed | errors | CPU % | memory MB |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|"
+        "\n## {title}\n\nBuild: {}. Requests per second (p50 and p99 in ms). Errors: {errors}.\n\n\
+         | clients | {} |\n|--:|--:|--:|--:|--:|",
+        results.build(Part::of(shape)),
+        LANES.map(LaneKind::name).join(" | "),
     )?;
     for clients in CLIENTS {
-        for lane in LANES {
-            let own: Vec<_> = select(&results.throughput, lane, shape, clients).collect();
-            if own.is_empty() {
-                continue;
-            }
-            let of = |pick: fn(&Sample) -> f64| median(own.iter().map(|s| pick(s))).unwrap_or(0.0);
-            let cpu: fn(&Sample) -> f64 = |s| {
-                100.0 * s.usage.first().map_or(0.0, |u| u.cpu_seconds)
-                    / (s.load.seconds + WARMUP_SECONDS)
+        let cells = LANES.map(|lane| {
+            let of = |pick: fn(&Sample) -> f64| {
+                median(select(&results.throughput, lane, shape, clients).map(pick)).unwrap_or(0.0)
             };
-            writeln!(
-                out,
-                "| {} | {clients} | {:.0} | {:.2} | {:.2} | {:.1} | {} | {} | {:.0} | {:.0} |",
-                lane.name(),
+            format!(
+                "{:.0} ({:.2}, {:.2})",
                 of(|s| s.load.rate),
                 of(|s| s.load.p50_us as f64 / 1e3),
                 of(|s| s.load.p99_us as f64 / 1e3),
-                of(|s| s.load.slowest_us as f64 / 1e3),
-                own.iter().map(|s| s.load.completed).sum::<u64>(),
-                own.iter().map(|s| s.load.errors).sum::<u64>(),
-                of(cpu),
-                of(|s| s.usage.first().map_or(0.0, |u| u.memory_mib)),
-            )?;
-        }
+            )
+        });
+        writeln!(out, "| {clients} | {} |", cells.join(" | "))?;
     }
+    out.push_str(match shape {
+        Shape::Insert => {
+            "\n![INSERTs per second](plots/insert_rate.svg)\n\n![Latency of INSERTs](plots/insert_p99.svg)\n"
+        }
+        Shape::Read => "\n![SELECTs per second](plots/read_rate.svg)\n",
+        _ => "",
+    });
     Ok(())
 }
 
-type Part = fn(&Lag) -> Percentiles;
+type Span = fn(&Lag) -> Percentiles;
 
 fn lag_table(out: &mut String, results: &Results) -> Result<()> {
-    out.push_str(
-        "\n## Commit on the primary to applied on the replica\n\n| load | probes | from | p50 ms | \
-         p99 ms | slowest ms |\n|---|--:|---|--:|--:|--:|\n",
-    );
+    writeln!(
+        out,
+        "\n## Commit on the primary to applied on the replica\n\nBuild: {}. Appending and syncing 12 KiB, as a small \
+         commit does, takes {} µs, or {} µs after a pause of 5 ms.\n\n\
+         | load | probes | from | p50 ms | p99 ms | slowest ms |\n|---|--:|---|--:|--:|--:|",
+        results.build(Part::Lag),
+        floor(&results.fsync_us).unwrap_or(0.0),
+        floor(&results.fsync_rested_us).unwrap_or(0.0),
+    )?;
     for (load, lags) in [
         ("none", &results.lag_lone),
         ("16 clients", &results.lag_loaded),
         ("16 clients, replica's files in memory", &results.lag_apart),
     ] {
-        let parts: [(&str, Part); 3] = [
+        let parts: [(&str, Span); 3] = [
             ("sent to acknowledged", |l| l.sent_to_acknowledged),
             ("acknowledged to applied", |l| l.acknowledged_to_applied),
             ("sent to applied", |l| l.sent_to_applied),

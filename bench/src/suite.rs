@@ -1,6 +1,8 @@
 //! All lanes, interleaved, several rounds: the figures of `RESULTS.md`.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
@@ -24,6 +26,14 @@ pub use crate::load::fresh_run;
 
 /// Numbers of clients that throughput is measured at.
 pub const CLIENTS: [u64; 4] = [1, 16, 64, 256];
+/// Shapes that throughput is measured for.
+pub(crate) const SHAPES: [Shape; 5] = [
+    Shape::Insert,
+    Shape::Read,
+    Shape::Read10,
+    Shape::Mixed,
+    Shape::Empty,
+];
 /// Writes are measured so often without passes and beside them, by turns.
 const PASS_ROUNDS: usize = 5;
 /// Between two probes of a lone writer.
@@ -66,8 +76,10 @@ pub struct Options {
 /// What can be measured by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Part {
-    /// Every lane, shape and number of clients.
+    /// One INSERT, one SELECT or nothing per request, for every lane and number of clients.
     Throughput,
+    /// The same for ten SELECTs per request, and for INSERTs among SELECTs.
+    Mixed,
     /// Statement by statement on a WebSocket.
     Socket,
     /// Commit to applied.
@@ -84,12 +96,25 @@ pub enum Part {
     Idle,
     /// The convergence pass.
     Pass,
-    /// Import, snapshot, large transactions, restore.
+    /// Import, snapshot and restore of a large table.
     Large,
+    /// Large transactions on that table, and their restore.
+    Updates,
     /// Clusters of other sizes.
     Growth,
     /// The change feed.
     Changes,
+}
+
+impl Part {
+    /// The part that measures the throughput of a shape. Shapes that a target compares are in one part, so that they
+    /// have one build.
+    pub(crate) fn of(shape: Shape) -> Self {
+        match shape {
+            Shape::Insert | Shape::Read | Shape::Empty => Self::Throughput,
+            Shape::Read10 | Shape::Mixed => Self::Mixed,
+        }
+    }
 }
 
 /// Everything measured.
@@ -97,6 +122,9 @@ pub enum Part {
 pub struct Results {
     /// Facts of the machine.
     pub machine: Vec<(String, String)>,
+    /// The build that was measured, by part.
+    #[serde(default)]
+    pub builds: BTreeMap<String, String>,
     /// Requests per second over lanes, shapes and clients.
     pub throughput: Vec<Sample>,
     /// What TLS, a replica and an archive cost those who write.
@@ -107,6 +135,9 @@ pub struct Results {
     /// Databases of two sizes, the smaller first.
     #[serde(default)]
     pub large: Vec<Large>,
+    /// The same, with large transactions.
+    #[serde(default)]
+    pub updates: Vec<Large>,
     /// Commit to applied, a lone writer: one entry a round.
     pub lag_lone: Vec<Lag>,
     /// Commit to applied beside 16 writers.
@@ -133,6 +164,14 @@ pub struct Results {
     pub changes: Option<Changes>,
     /// Parts that failed, and why.
     pub failures: Vec<String>,
+}
+
+impl Results {
+    /// The build that a part's figures are from.
+    pub(crate) fn build(&self, part: Part) -> &str {
+        let build = self.builds.get(&format!("{part:?}"));
+        build.map_or("not recorded", String::as_str)
+    }
 }
 
 /// One measurement of one lane.
@@ -193,13 +232,15 @@ pub async fn run_part(part: Part, options: &Options, results: &mut Results) -> R
     if results.machine.is_empty() {
         results.machine = machine();
     }
+    results.builds.insert(format!("{part:?}"), build());
     let (dir, costs) = (&options.data_dir, &mut results.costs);
     let cost = async |cost| turns::run(cost, dir, options.meetings).await.map(Some);
     match part {
-        Part::Throughput => {
-            results.throughput.clear();
+        Part::Throughput | Part::Mixed => {
+            let samples = &mut results.throughput;
+            samples.retain(|sample| Part::of(sample.load.shape) != part);
             for round in 0..options.rounds {
-                throughput(options, round, results).await?;
+                throughput(part, options, round, results).await?;
             }
         }
         Part::Socket => {
@@ -222,10 +263,8 @@ pub async fn run_part(part: Part, options: &Options, results: &mut Results) -> R
         Part::Changes => results.changes = Some(changes::run(dir).await?),
         Part::Idle => results.idle = Some(idle(options).await?),
         Part::Pass => results.pass = Some(pass(options).await?),
-        Part::Large => {
-            let smaller = large::run(dir, options.grown_rows / 10).await?;
-            results.large = vec![smaller, large::run(dir, options.grown_rows).await?];
-        }
+        Part::Large => results.large = large::both(dir, options.grown_rows, false).await?,
+        Part::Updates => results.updates = large::both(dir, options.grown_rows, true).await?,
         Part::Growth => {
             results.growth = growth::run(dir, options.seconds, options.grown_rows).await?
         }
@@ -253,18 +292,17 @@ async fn all_lags(options: &Options, results: &mut Results) -> Result<()> {
 }
 
 /// Requests per second of each lane, the lanes taking turns at each point.
-async fn throughput(options: &Options, round: usize, results: &mut Results) -> Result<()> {
+async fn throughput(
+    part: Part,
+    options: &Options,
+    round: usize,
+    results: &mut Results,
+) -> Result<()> {
     let mut lanes = Vec::new();
     for kind in LaneKind::value_variants() {
         lanes.push(Lane::prepared(*kind, &options.data_dir, &Placement::default()).await?);
     }
-    for shape in [
-        Shape::Insert,
-        Shape::Read,
-        Shape::Read10,
-        Shape::Mixed,
-        Shape::Empty,
-    ] {
+    for shape in SHAPES.into_iter().filter(|shape| Part::of(*shape) == part) {
         for clients in CLIENTS {
             for lane in &lanes {
                 let sample = measure(lane, shape, clients, round, options).await?;
@@ -430,6 +468,24 @@ fn used_since(before: &[Usage], after: &[Usage]) -> Vec<Usage> {
     .collect()
 }
 
+/// The checkout's commit, and the profile of this program, beside which the daemon lies. `bench/run.sh` has just built
+/// both from that checkout.
+fn build() -> String {
+    let git = |arguments: &[&str]| {
+        let output = Command::new("git").args(arguments).output().ok()?;
+        let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
+        (!text.is_empty()).then_some(text)
+    };
+    let commit = git(&["rev-parse", "--short=7", "HEAD"]);
+    let commit = commit.as_deref().unwrap_or("unknown commit");
+    let changes = git(&["status", "--porcelain", "--", ":/*.rs", ":/*Cargo.*"]);
+    let changes = changes.map_or("", |_| " with changes");
+    let program = std::env::current_exe().unwrap_or_default();
+    let profile = program.parent().and_then(Path::file_name);
+    let profile = profile.unwrap_or_default().to_string_lossy();
+    format!("{commit}{changes}, {profile} profile")
+}
+
 fn machine() -> Vec<(String, String)> {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
     let model = read("/proc/cpuinfo").lines().find_map(|line| {
@@ -454,6 +510,5 @@ fn machine() -> Vec<(String, String)> {
         fact("cores", cores.to_string()),
         fact("memory", memory.unwrap_or_default()),
         fact("kernel", kernel.trim().to_owned()),
-        fact("load before", read("/proc/loadavg").trim().to_owned()),
     ]
 }

@@ -10,64 +10,74 @@ use crate::lane::LaneKind;
 use crate::large::Large;
 use crate::shape::Shape;
 use crate::socket::Socket;
-use crate::suite::{CLIENTS, Idle, Pass, Results, Sample};
+use crate::suite::{CLIENTS, Idle, Part, Pass, Results, Sample};
 use crate::turns::Meetings;
 
 /// The targets that this suite can judge.
 pub(crate) fn targets(out: &mut String, results: &Results) -> Result<()> {
-    out.push_str("## Targets\n\n| benchmark | target | measured | |\n|---|---|---|---|\n");
+    out.push_str(
+        "\n## Targets\n\n[LIMITS.md](LIMITS.md) says why a target is missed.\n\n\
+         | benchmark | target | measured | | build |\n|---|---|---|---|---|\n",
+    );
     let costs = &results.costs;
-    let verdicts = [
-        cost(
-            "P1 writes with a replica, 16 clients, pinned",
-            &costs.replica_pinned,
-            95,
-        ),
-        cost(
-            "P1 the same, sharing both cores and the disk",
-            &costs.replica,
-            80,
-        ),
-        cost("writes over TLS, 16 clients, pinned", &costs.tls_pinned, 95),
-        cost("the same, sharing both cores with the load", &costs.tls, 95),
-        cost(
-            "writes while the replica archives, 16 clients",
-            &costs.archive,
-            98,
-        ),
+    let mut rows = |part: Part, verdicts: Vec<Option<Verdict>>| -> Result<()> {
+        for verdict in verdicts.into_iter().flatten() {
+            let mark = if verdict.met { "met" } else { "**missed**" };
+            let build = results.build(part);
+            writeln!(
+                out,
+                "| {} | {} | {} | {mark} | {build} |",
+                verdict.target, verdict.wanted, verdict.measured
+            )?;
+        }
+        Ok(())
+    };
+    let throughput = vec![
         against_sqlite(results, 16, 3.0),
         against_sqlite(results, 64, 6.0),
         longest_wait(results),
         plateau(results),
-        lag_target(results),
-        lone_target(results),
+        lone_insert(results),
         read_latency(results),
         read_rate(results),
         beside_sqlite(results, Shape::Read, [1.0, 1.2, 1.4]),
-        beside_sqlite(results, Shape::Read10, [1.0; 3]),
-        lone_insert(results),
-        socket_target(results),
-        results.pass.as_ref().map(pass_rate),
-        results.pass.as_ref().map(pass_cost),
-        results.idle.as_ref().map(idle_target),
     ];
-    let mut verdicts: Vec<_> = verdicts.into_iter().flatten().collect();
-    verdicts.extend(results.bare.iter().flat_map(bare_targets));
-    verdicts.extend(results.large.last().into_iter().flat_map(large_targets));
-    verdicts.sort_by_key(Verdict::number);
-    for verdict in verdicts {
-        let mark = if verdict.met { "met" } else { "**missed**" };
-        writeln!(
-            out,
-            "| {} | {} | {} | {mark} |",
-            verdict.target, verdict.wanted, verdict.measured
-        )?;
-    }
-    out.push('\n');
-    out.push_str("![INSERTs per second](plots/insert_rate.svg)\n\n");
-    out.push_str("![Latency of INSERTs](plots/insert_p99.svg)\n\n");
-    out.push_str("![SELECTs per second](plots/read_rate.svg)\n\n");
-    Ok(())
+    rows(Part::Throughput, throughput)?;
+    rows(
+        Part::Mixed,
+        vec![beside_sqlite(results, Shape::Read10, [1.0; 3])],
+    )?;
+    rows(Part::Socket, vec![socket_target(results)])?;
+    let replica = vec![
+        cost(
+            "writes with a replica, 16 clients, pinned",
+            &costs.replica_pinned,
+            95,
+        ),
+        cost(
+            "the same, sharing both cores and the disk",
+            &costs.replica,
+            80,
+        ),
+    ];
+    rows(Part::Replica, replica)?;
+    let tls = vec![
+        cost("writes over TLS, 16 clients, pinned", &costs.tls_pinned, 95),
+        cost("the same, sharing both cores with the load", &costs.tls, 95),
+    ];
+    rows(Part::Tls, tls)?;
+    let archive = "writes while the replica archives, 16 clients";
+    rows(Part::Archive, vec![cost(archive, &costs.archive, 98)])?;
+    rows(Part::Lag, vec![lag_target(results), lone_target(results)])?;
+    let pass = results.pass.as_ref();
+    rows(Part::Pass, vec![pass.map(pass_rate), pass.map(pass_cost)])?;
+    rows(Part::Idle, vec![results.idle.as_ref().map(idle_target)])?;
+    let bare = results.bare.iter().flat_map(bare_targets);
+    rows(Part::Bare, bare.map(Some).collect())?;
+    let large = results.large.last().into_iter().flat_map(large_targets);
+    rows(Part::Large, large.map(Some).collect())?;
+    let updates = results.updates.last().into_iter().flat_map(update_targets);
+    rows(Part::Updates, updates.map(Some).collect())
 }
 
 struct Verdict {
@@ -98,18 +108,6 @@ impl Verdict {
             met,
         }
     }
-
-    /// Those without one come last.
-    fn number(&self) -> u32 {
-        let digits = self
-            .target
-            .split(' ')
-            .next()
-            .and_then(|word| word.strip_prefix('P'));
-        digits
-            .and_then(|digits| digits.parse().ok())
-            .unwrap_or(u32::MAX)
-    }
 }
 
 fn cost(target: &'static str, meetings: &Option<Meetings>, percent: u8) -> Option<Verdict> {
@@ -128,16 +126,16 @@ fn bare_targets(bare: &Bare) -> [Verdict; 4] {
     );
     let unit = "× the bare engine's rate";
     [
-        Verdict::at_least("P6 catching up", &[applied], 0.8, unit),
+        Verdict::at_least("catching up", &[applied], 0.8, unit),
         Verdict::at_least(
-            "P6 the same when keys repeat",
+            "catching up when keys repeat",
             &[bare.repeated_times],
             10.0,
             "× the rate of writing",
         ),
-        Verdict::at_least("P10 INSERTs of 1,000 rows", &[written], 0.87, unit),
+        Verdict::at_least("INSERTs of 1,000 rows", &[written], 0.87, unit),
         Verdict::at_most(
-            "P10 bytes written",
+            "bytes written by those INSERTs",
             &[bare.bytes_share],
             1.6,
             "× those without capture",
@@ -145,7 +143,34 @@ fn bare_targets(bare: &Bare) -> [Verdict; 4] {
     ]
 }
 
-fn large_targets(large: &Large) -> [Verdict; 7] {
+fn large_targets(large: &Large) -> [Verdict; 4] {
+    let copies = |target, took: f64| {
+        Verdict::at_most(
+            target,
+            &[took / large.copied],
+            2.0,
+            "× a copy with its sync",
+        )
+    };
+    [
+        copies("a new replica, until verified", large.joined),
+        copies("`import`", large.imported),
+        Verdict::at_most(
+            "memory for a new replica",
+            &[large.joined_mib],
+            64.0,
+            "MB over idle",
+        ),
+        Verdict::at_least(
+            "restore of a base backup",
+            &[large.megabytes / large.restored],
+            100.0,
+            "MB/s",
+        ),
+    ]
+}
+
+fn update_targets(large: &Large) -> [Verdict; 3] {
     let updates = large.updates.iter();
     let updates: Vec<_> = updates
         .map(|[answered, applied]| applied / answered)
@@ -155,35 +180,18 @@ fn large_targets(large: &Large) -> [Verdict; 7] {
     let replayed: Vec<_> = replayed
         .map(|(rows, took)| *rows as f64 / took.max(1.0))
         .collect();
-    let copies = |target, took: f64| {
-        Verdict::at_most(
-            target,
-            &[took / large.copied],
-            2.0,
-            "× a copy with its sync",
-        )
-    };
-    let memory = |target, mib, wanted| Verdict::at_most(target, &[mib], wanted, "MB over idle");
     [
-        copies("P8 a new replica, until verified", large.joined),
-        copies("P8 `import`", large.imported),
-        memory("P8 memory for a new replica", large.joined_mib, 64.0),
-        memory(
-            "P11 a tenth of the rows in one transaction",
-            large.transaction_mib,
+        Verdict::at_most(
+            "a tenth of the rows in one transaction",
+            &[large.transaction_mib],
             256.0,
+            "MB over idle",
         ),
         Verdict::at_most(
-            "P16 three large UPDATEs, until the replica has each",
+            "three large UPDATEs, until the replica has each",
             &updates,
             1.5,
             "× the primary's time",
-        ),
-        Verdict::at_least(
-            "restore of a base backup",
-            &[large.megabytes / large.restored],
-            100.0,
-            "MB/s",
         ),
         Verdict::at_least("restore of changes: UPDATEs", &replayed, 50_000.0, "rows/s"),
     ]
@@ -194,9 +202,9 @@ fn against_sqlite(results: &Results, clients: u64, factor: f64) -> Option<Verdic
     let (ours, sqlite) = (rate(LaneKind::Single)?, rate(LaneKind::Sqlite)?);
     Some(Verdict {
         target: if clients == 16 {
-            "P2 durable INSERTs, 16 clients"
+            "durable INSERTs, 16 clients"
         } else {
-            "P2 durable INSERTs, 64 clients"
+            "durable INSERTs, 64 clients"
         },
         wanted: format!("≥ {factor} × SQLite"),
         measured: format!("{:.1} × ({ours:.0}/s against {sqlite:.0}/s)", ours / sqlite),
@@ -216,7 +224,7 @@ fn longest_wait(results: &Results) -> Option<Verdict> {
     };
     let (sixteen, sixty_four) = (slowest(16)?, slowest(64)?);
     Some(Verdict {
-        target: "P2 slowest INSERT, 16 and 64 clients",
+        target: "slowest INSERT, 16 and 64 clients",
         wanted: "≤ 100 ms".into(),
         measured: format!("{sixteen:.1} ms, {sixty_four:.1} ms"),
         met: sixteen.max(sixty_four) <= 100.0,
@@ -237,7 +245,7 @@ fn plateau(results: &Results) -> Option<Verdict> {
     let own = select(&results.throughput, LaneKind::Single, Shape::Insert, 256);
     let errors: u64 = own.map(|s| s.load.errors).sum();
     Some(Verdict {
-        target: "P3 INSERTs at 256 clients",
+        target: "INSERTs at 256 clients",
         wanted: "≥ 95 % of the best rate, 0 errors".into(),
         measured: format!(
             "{:.0} % ({last:.0}/s), {errors} errors",
@@ -265,7 +273,7 @@ fn lag_target(results: &Results) -> Option<Verdict> {
     });
     let above = |us: f64| (us - floor).max(0.0) / 1e3;
     Some(Verdict {
-        target: "P4 commit to applied, 16 clients, over the fsync floor",
+        target: "commit to applied, 16 clients, over the fsync floor",
         wanted: "p50 ≤ 2 ms, p99 ≤ 8 ms".into(),
         measured: format!("p50 {:.2} ms, p99 {:.2} ms{apart}", above(p50), above(p99)),
         met: above(p50) <= 2.0 && above(p99) <= 8.0,
@@ -277,7 +285,7 @@ fn lone_target(results: &Results) -> Option<Verdict> {
     let sent = results.lag_lone.iter();
     let p50 = median(sent.map(|lag| lag.sent_to_applied.p50_us as f64))?;
     Some(Verdict {
-        target: "P4 a lone write, sent to applied",
+        target: "a lone write, sent to applied",
         wanted: "≤ 2 fsyncs + 1 ms".into(),
         measured: format!("p50 {:.2} ms (fsync {:.2} ms)", p50 / 1e3, floor / 1e3),
         met: p50 <= 2.0 * floor + 1_000.0,
@@ -291,7 +299,7 @@ fn read_latency(results: &Results) -> Option<Verdict> {
     };
     let (read, empty) = (p50(Shape::Read)?, p50(Shape::Empty)?);
     Some(Verdict {
-        target: "P5 point SELECT, 1 client, p50",
+        target: "point SELECT, 1 client, p50",
         wanted: "≤ 1.5 × an empty reply".into(),
         measured: format!("{:.2} × ({read} µs against {empty} µs)", read / empty),
         met: read <= 1.5 * empty,
@@ -302,7 +310,7 @@ fn read_rate(results: &Results) -> Option<Verdict> {
     let rate = |shape| median(rates(&results.throughput, LaneKind::Single, shape, 16));
     let (read, empty) = (rate(Shape::Read)?, rate(Shape::Empty)?);
     Some(Verdict {
-        target: "P5 point SELECT, 16 clients",
+        target: "point SELECT, 16 clients",
         wanted: "≥ 70 % of the rate of an empty reply".into(),
         measured: format!(
             "{:.0} % ({read:.0}/s of {empty:.0}/s)",
@@ -325,8 +333,8 @@ fn beside_sqlite(results: &Results, shape: Shape, wanted: [f64; 3]) -> Option<Ve
     };
     Some(Verdict {
         target: match shape {
-            Shape::Read => "P13 one SELECT by key a request, 1 / 16 / 64 clients",
-            _ => "P13 ten SELECTs by key a request, 1 / 16 / 64 clients",
+            Shape::Read => "one SELECT by key a request, 1 / 16 / 64 clients",
+            _ => "ten SELECTs by key a request, 1 / 16 / 64 clients",
         },
         wanted: format!("≥ {} × SQLite's rate", told(&wanted)),
         measured: format!("{} ×", told(&parts)),
@@ -344,7 +352,7 @@ fn lone_insert(results: &Results) -> Option<Verdict> {
     };
     let (ours, sqlite) = (p50(LaneKind::Single)?, p50(LaneKind::Sqlite)?);
     Some(Verdict {
-        target: "P14 a lone durable INSERT, p50",
+        target: "a lone durable INSERT, p50",
         wanted: "≤ 1.3 × SQLite's".into(),
         measured: format!("{:.2} × ({ours} µs against {sqlite} µs)", ours / sqlite),
         met: ours <= 1.3 * sqlite,
@@ -355,7 +363,7 @@ fn socket_target(results: &Results) -> Option<Verdict> {
     let of = |pick: fn(&Socket) -> u64| median(results.socket.iter().map(|s| pick(s) as f64));
     let (read, empty) = (of(|s| s.read_us)?, of(|s| s.empty_us)?);
     Some(Verdict {
-        target: "P15 point SELECT on an open WebSocket, p50",
+        target: "point SELECT on an open WebSocket, p50",
         wanted: "≤ 1.5 × an empty reply there".into(),
         measured: format!("{:.2} × ({read} µs against {empty} µs)", read / empty),
         met: read <= 1.5 * empty,
@@ -365,7 +373,7 @@ fn socket_target(results: &Results) -> Option<Verdict> {
 fn pass_rate(pass: &Pass) -> Verdict {
     let rate = pass.rows as f64 / pass.seconds;
     Verdict {
-        target: "P7 consistency check",
+        target: "consistency check",
         wanted: "≥ 1.5 M rows/s".into(),
         measured: format!("{:.2} M rows/s ({} rows)", rate / 1e6, pass.rows),
         met: rate >= 1.5e6,
@@ -375,7 +383,7 @@ fn pass_rate(pass: &Pass) -> Verdict {
 fn pass_cost(pass: &Pass) -> Verdict {
     let share = pass.writes_beside / pass.writes_without;
     Verdict {
-        target: "P7 writes during consistency checks, 16 clients",
+        target: "writes during consistency checks, 16 clients",
         wanted: "lose ≤ 10 %".into(),
         measured: format!("lose {:.0} %", 100.0 * (1.0 - share)),
         met: share >= 0.9,
@@ -391,9 +399,9 @@ fn idle_target(idle: &Idle) -> Verdict {
         .collect();
     let connects = idle.connects.map_or("unknown".into(), |n| n.to_string());
     Verdict {
-        target: "P9 idle pair",
+        target: "idle pair",
         wanted: "1 connect, ≤ 1 % of a core, ≤ 80 MB a node".into(),
-        measured: format!("{connects} connects; {}", each.join("; ")),
+        measured: format!("connects: {connects}; {}", each.join("; ")),
         met: idle.connects == Some(1)
             && idle
                 .usage
