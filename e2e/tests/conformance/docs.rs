@@ -118,12 +118,10 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
 - DROP COLUMN of a column with REFERENCES rebuilds the table. This needs a transaction of about three times
   the table's size, and replicates every row. As in SQLite, it fails if the key is a `FOREIGN KEY (…)` table
   constraint. Version 0.1.0 rewrote keys into that form at ADD COLUMN and DROP COLUMN.
-- Version 0.1.0 could drop such a column and leave its key behind, so that writes to the table and its parent
-  fail with `foreign key mismatch`. Rebuild that table with `PRAGMA foreign_keys = OFF`.
 
-## How statements are tested
+## Supported statements
 
-The conformance suite runs every form below in autocommit and in an interactive transaction, and replicates
+The conformance suite runs each supported form in autocommit and in an interactive transaction, and replicates
 it to a second database. It then compares rows with their rowids and storage classes, the schema, triggers,
 sequences and header values.
 ";
@@ -156,22 +154,9 @@ fn page(
     };
     writeln!(
         page,
-        "\n## Supported statements\n\n{} forms.\n",
+        "\n[`e2e/sql/must.sql`](../e2e/sql/must.sql) lists the {} forms.",
         count(must)
     )?;
-    page.push_str("| section | forms |\n|---|---|\n");
-    for section in must {
-        let names: Vec<String> = section
-            .counted()
-            .filter_map(|form| form.name.clone())
-            .collect();
-        writeln!(
-            page,
-            "| {} | {} |",
-            section.title,
-            escape(&names.join("; "))
-        )?;
-    }
     page.push_str("\n## Rejected statements\n\n");
     writeln!(
         page,
