@@ -1,5 +1,6 @@
 <?php
-// Takes turns as the clients of clients.mjs do, until its input ends. Prints what came of them.
+// Takes turns as the clients of clients.mjs do, until its input ends: php client.php WAY
+// Prints an empty line after its first turn, and at the end what came of them.
 
 require __DIR__ . '/../php/common.php';
 
@@ -18,14 +19,13 @@ $ways = [
 ];
 $told = ['turns' => 0, 'failures' => []];
 stream_set_blocking(STDIN, false);
-while (fread(STDIN, 1) === '' && !feof(STDIN)) {
-    foreach ($ways as $name => $turn) {
-        try {
-            $turn();
-            $told['turns']++;
-        } catch (mysqli_sql_exception $error) {
-            $told['failures'][] = "mysqli $name: {$error->getMessage()}";
-        }
+for ($isFirst = true; fread(STDIN, 1) === '' && !feof(STDIN); $isFirst = false) {
+    try {
+        $ways[$argv[1]]();
+        $told['turns']++;
+    } catch (mysqli_sql_exception $error) {
+        $told['failures'][] = $error->getMessage();
     }
+    echo $isFirst ? "\n" : '';
 }
 echo json_encode($told);

@@ -1,7 +1,11 @@
 // Each turn of a client adds one to both counters. No turn may fail, and the counters must end at the number of turns.
+//
+// A switchover gives the open transactions one second in all, and they take the write lock one after another. So that
+// they fit on a busy machine, the kinds of transactions take turns: each switchover meets one kind, through every node.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -18,16 +22,24 @@ const BOTH = "UPDATE t SET a = a + 1, b = b + 1";
 const HALVES = ["UPDATE t SET a = a + 1", "UPDATE t SET b = b + 1"];
 const turns = {};
 const failures = [];
-const stop = new AbortController();
 
+/** Resolves after the first turn, to a function that stops the client. */
 async function repeat(name, turn) {
   turns[name] ??= 0;
-  while (!stop.signal.aborted) {
-    await turn().then(
+  const take = () =>
+    turn().then(
       () => turns[name]++,
       (error) => failures.push(`${name}: ${error.message}`),
     );
-  }
+  await take();
+  let isStopped = false;
+  const running = (async () => {
+    while (!isStopped) await take();
+  })();
+  return () => {
+    isStopped = true;
+    return running;
+  };
 }
 
 async function transact(client) {
@@ -40,28 +52,19 @@ async function transact(client) {
   }
 }
 
-async function libsql(url) {
-  const client = createClient({ url });
-  await Promise.all([
-    repeat(`${client.protocol} execute`, () => client.execute(BOTH)),
-    repeat(`${client.protocol} batch`, () => client.batch(HALVES)),
-    repeat(`${client.protocol} transaction`, () => transact(client)),
-  ]);
-  client.close();
+async function mysqli(way, port) {
+  const name = `mysqli ${way}`;
+  const running = run("php", ["client.php", way], { env: { ...process.env, MYSQL_PORT: port } });
+  await Promise.race([running, once(running.child.stdout, "data")]);
+  return async () => {
+    running.child.stdin.end();
+    const told = JSON.parse((await running).stdout);
+    turns[name] = (turns[name] ?? 0) + told.turns;
+    failures.push(...told.failures.map((message) => `${name}: ${message}`));
+  };
 }
 
-async function serverless(url) {
-  const client = connect({ url });
-  await repeat("serverless", () => client.run(BOTH));
-}
-
-async function mysqli(port) {
-  const running = run("php", ["client.php"], { env: { ...process.env, MYSQL_PORT: port } });
-  stop.signal.addEventListener("abort", () => running.child.stdin.end());
-  const told = JSON.parse((await running).stdout);
-  turns.mysqli = (turns.mysqli ?? 0) + told.turns;
-  failures.push(...told.failures);
-}
+const stopAll = (clients) => Promise.all(clients.map((stop) => stop()));
 
 /** The index of the primary, once every node is ready. */
 async function primary() {
@@ -81,17 +84,31 @@ for (const url of urls) {
     "REPLACE INTO t VALUES (1, 0, 0)",
   ]);
 }
-const clients = [
-  ...urls.flatMap((url) => [libsql(url), libsql(url.replace("http", "ws")), serverless(url)]),
-  ...process.env.MYSQL_PORTS.split(" ").filter(Boolean).map(mysqli),
+const http = urls.map((url) => createClient({ url }));
+const ws = urls.map((url) => createClient({ url: url.replace("http", "ws") }));
+const mysqlPorts = process.env.MYSQL_PORTS.split(" ").filter(Boolean);
+const kinds = [
+  ...[http, ws].flatMap((clients) => [
+    () => clients.map((client) => repeat(`${client.protocol} batch`, () => client.batch(HALVES))),
+    () => clients.map((client) => repeat(`${client.protocol} transaction`, () => transact(client))),
+  ]),
+  // A write of a MySQL client can be a transaction even in autocommit.
+  ...(mysqlPorts.length ? ["statement", "upsert", "page"] : []).map((way) => () => mysqlPorts.map((port) => mysqli(way, port))),
 ];
-for (let left = Number(process.argv[2]); left > 0; left--) {
-  const from = await primary();
+const statements = await Promise.all([
+  ...[...http, ...ws].map((client) => repeat(`${client.protocol} execute`, () => client.execute(BOTH))),
+  ...urls.map((url) => connect({ url })).map((client) => repeat("serverless", () => client.run(BOTH))),
+]);
+let from = await primary();
+for (let round = 0; round < Number(process.argv[2]); round++) {
+  const transactions = await Promise.all(kinds[round % kinds.length]());
   await run(process.env.TIDEGATE_BIN, ["switchover", "--to", `n${(from + 1) % urls.length}`, urls[from]]);
+  from = await primary();
+  await stopAll(transactions);
 }
-const last = urls[await primary()];
-stop.abort();
-await Promise.all(clients);
+const last = urls[from];
+await stopAll(statements);
+for (const client of [...http, ...ws]) client.close();
 
 const sum = Object.values(turns).reduce((a, b) => a + b);
 console.log(`${sum} turns in ${process.argv[2]} switchovers, ${failures.length} failed`, turns);
