@@ -5,21 +5,24 @@ C SQLite makes a database of that size and deletes 90 % of its rows, in runs of 
 half update random rows. Exits with 1 if a write fails or is lost. Needs free space of twice the size in TMPDIR.
 """
 
-import http.client
 import json
 import random
-import socket
 import sqlite3
 import subprocess
 import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
+
+from harness.hrana import Client
+from harness.servers import QUIET, single_node
+from harness.sessions import SqlError
+from harness.usage import memory_mib, peak_mib, reset_peak
 
 WRITERS = 16
 ROWS_PER_MEGABYTE = 960
@@ -34,7 +37,7 @@ class Writer:
     done: list[tuple[float, float]] = field(default_factory=list)
 
     def run(self, port: int, rows: int, stop: threading.Event) -> None:
-        with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
+        with Client(port) as client:
             while not stop.is_set():
                 if self.inserts:
                     sql, value = "INSERT INTO t (k, n, v) VALUES (?, 1, zeroblob(200))", random.randrange(rows)
@@ -44,17 +47,11 @@ class Writer:
                         random.randrange(1, rows // 100) * 100 + random.randrange(10),
                     )
                 begun = time.monotonic()
-                if execute(connection, sql, value)["type"] == "ok":
+                try:
+                    client.run(sql, value)
                     self.done.append((begun, time.monotonic() - begun))
-                else:
+                except SqlError:
                     self.failed += 1
-
-
-def execute(connection: http.client.HTTPConnection, sql: str, *values: int) -> Any:
-    statement = {"sql": sql, "args": [{"type": "integer", "value": str(value)} for value in values]}
-    requests = [{"type": "execute", "stmt": statement}, {"type": "close"}]
-    connection.request("POST", "/v2/pipeline", json.dumps({"requests": requests}).encode())
-    return json.load(connection.getresponse()).get("results", [{"type": "error"}])[0]
 
 
 def make(file: Path, rows: int) -> None:
@@ -68,44 +65,16 @@ def make(file: Path, rows: int) -> None:
             CREATE INDEX t_k ON t (k);""")
 
 
-@contextmanager
-def started(program: str, data: Path) -> Iterator[tuple[int, int]]:
-    """The process id and the client port of a node that is ready."""
-    sockets = {kind: socket.create_server(("127.0.0.1", 0)) for kind in ("client", "peer", "health")}
-    ports = {kind: one.getsockname()[1] for kind, one in sockets.items()}
-    for one in sockets.values():
-        one.close()
-    command = [program, "serve", "--node-id=bench", "--role=primary", "--log-level=error", "--until-stdin-closes"]
-    command += [f"--data-dir={data}", *(f"--{kind}-addr=127.0.0.1:{port}" for kind, port in ports.items())]
-    with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
-        while not is_ready(ports["health"]):
-            if process.poll() is not None:
-                sys.exit("the node has ended")
-            time.sleep(0.05)
-        yield process.pid, ports["client"]
-
-
-def is_ready(port: int) -> bool:
-    with suppress(OSError), closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
-        connection.request("GET", "/readyz")
-        return connection.getresponse().status == 200
-    return False
-
-
-def megabytes_of(pid: int, name: str) -> float:
-    lines = Path(f"/proc/{pid}/status").read_text().splitlines()
-    return next(int(line.split()[1]) for line in lines if line.startswith(name)) * 1024 / 1e6
-
-
 def measure(program: str, megabytes: int, directory: Path) -> bool:
     """Prints a row of the table. True if no write failed or was lost."""
     rows, source, data = megabytes * ROWS_PER_MEGABYTE, directory / "source.db", directory / "data"
     make(source, rows)
     subprocess.run([program, "import", source, f"--data-dir={data}"], check=True, capture_output=True)
     source.unlink()
-    with started(program, data) as (pid, port):
-        idle = megabytes_of(pid, "VmRSS")
-        Path(f"/proc/{pid}/clear_refs").write_text("5")
+    with single_node(QUIET, program=program, data=data) as node:
+        pid, port = node.process.pid, node.client_port
+        idle = memory_mib(pid)
+        reset_peak(pid)
         writers, stop = [Writer(inserts=number % 2 == 0) for number in range(WRITERS)], threading.Event()
         threads = [threading.Thread(target=writer.run, args=(port, rows, stop)) for writer in writers]
         for thread in threads:
@@ -113,7 +82,7 @@ def measure(program: str, megabytes: int, directory: Path) -> bool:
         try:
             time.sleep(AROUND_S)
             begun = time.monotonic()
-            command = [program, "compact", f"http://127.0.0.1:{port}", "--output=json"]
+            command = [program, "compact", node.url, "--output=json"]
             report = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout)
             ended = time.monotonic()
             time.sleep(AROUND_S)
@@ -123,9 +92,9 @@ def measure(program: str, megabytes: int, directory: Path) -> bool:
                 thread.join()
         if report["step"] != "done":
             sys.exit(report["message"])
-        memory = megabytes_of(pid, "VmHWM") - idle
-        with closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
-            stored = int(execute(connection, "SELECT sum(n) FROM t")["response"]["result"]["rows"][0][0]["value"])
+        memory = (peak_mib(pid) - idle) * 2**20 / 1e6
+        with Client(port) as client:
+            [(stored,)] = client.run("SELECT sum(n) FROM t")
     done = [write for writer in writers for write in writer.done]
     before = [took for at, took in done if at + took < begun]
     during = [took for at, took in done if at + took >= begun and at <= ended]

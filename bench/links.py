@@ -16,11 +16,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e" / "clients" / "transactions"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
 
 import pymysql
-from servers import HOST, Node, pair, single_node
-from sessions import Hrana
+from harness.hrana import Hrana
+from harness.ports import HOST
+from harness.servers import Node, pair, single_node
 
 INSIDE = "TIDEGATE_BENCH_NAMESPACE"
 WRITERS = 16
@@ -48,12 +49,8 @@ def start_relay(port: int, round_trip: float) -> int:
     return int(server.sockets[0].getsockname()[1])
 
 
-def peer_port(node: Node) -> int:
-    return int(node.peer_url.rsplit(":", 1)[1])
-
-
 def seconds_to_ready(primary: Node, round_trip: float) -> float:
-    source = f"--primary=http://{HOST}:{start_relay(peer_port(primary), round_trip)}"
+    source = f"--primary=http://{HOST}:{start_relay(primary.peer_port, round_trip)}"
     start = time.monotonic()
     with Node("replica", "--role=replica", source) as replica:
         replica.wait_ready()
@@ -89,7 +86,7 @@ def lossy_writes() -> None:
     with pair("--ack=1") as (primary, _):
         Hrana(primary.client_port).run("CREATE TABLE t(id INTEGER PRIMARY KEY, v INT)")
         for percent in (0, 1, 5):
-            drop = f"{peer_port(primary)} numgen random mod 100 ge {100 - percent} drop" if percent else "0 drop"
+            drop = f"{primary.peer_port} numgen random mod 100 ge {100 - percent} drop" if percent else "0 drop"
             chain = f"type filter hook input priority 0; tcp sport {drop}; tcp dport {drop};"
             rules = f"flush ruleset\ntable inet loss {{\nchain input {{ {chain} }}\n}}\n"
             subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True)

@@ -10,10 +10,7 @@ scratch=$(mktemp -d)
 pids=()
 trap 'kill "${pids[@]}" 2>/dev/null || true; wait; rm -rf "$scratch"' EXIT
 
-# shellcheck disable=SC2016 # PHP's variables
-read -r ours theirs our_site their_site client peer health <<<"$(php -r '
-    $all = array_map(fn() => stream_socket_server("tcp://127.0.0.1:0"), range(1, 7));
-    foreach ($all as $one) echo explode(":", stream_socket_get_name($one, false))[1], " ";')"
+read -r ours theirs our_site their_site client peer health <<<"$("$(dirname "$0")/../e2e/harness/ports.py" 7)"
 
 start() {
     "$@" >>"$scratch/log" 2>&1 &

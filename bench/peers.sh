@@ -23,7 +23,7 @@ finish() {
 trap finish EXIT
 
 free_port() {
-    python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'
+    ../e2e/harness/ports.py
 }
 
 as_postgres() {

@@ -9,7 +9,6 @@ table: on an older program, on this one, and on this one beside an FTS5 table.
 """
 
 import argparse
-import http.client
 import itertools
 import json
 import os
@@ -24,9 +23,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-sys.path.append(str(Path(__file__).resolve().parent / "activity"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
 
-from daemon import started
+from harness.hrana import Client
+from harness.servers import QUIET, single_node
+from harness.usage import cpu_seconds, peak_mib
 
 Run = Callable[[str, Sequence[str]], list[tuple[object, ...]]]
 Times = tuple[float, float]  # Elapsed and CPU time, in seconds.
@@ -49,29 +50,14 @@ class Side(NamedTuple):
 
 
 def over_http(port: int) -> Run:
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=600)
-
-    def run(sql: str, texts: Sequence[str]) -> list[tuple[object, ...]]:
-        statement = {"sql": sql, "args": [{"type": "text", "value": text} for text in texts]}
-        requests = [{"type": "execute", "stmt": statement}, {"type": "close"}]
-        connection.request("POST", "/v2/pipeline", json.dumps({"requests": requests}))
-        result = json.load(connection.getresponse())["results"][0]
-        if result["type"] != "ok":
-            sys.exit(f"{sql[:60]}: {result}")
-        rows = result["response"]["result"]["rows"]
-        return [tuple(int(v["value"]) if v["type"] == "integer" else v["value"] for v in row) for row in rows]
-
-    return run
+    client = Client(port, timeout=600)
+    return lambda sql, texts: client.run(sql, *texts)
 
 
 def in_process(path: Path) -> Run:
     connection = sqlite3.connect(path, isolation_level=None)
     connection.executescript("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")
     return lambda sql, texts: connection.execute(sql, texts).fetchall()
-
-
-def cpu_seconds(pid: int) -> float:
-    return time.clock_gettime(~pid << 3 | 2)  # What clock_getcpuclockid() returns on Linux.
 
 
 def timed(side: Side, sql: str, texts: Sequence[str]) -> Times:
@@ -143,8 +129,8 @@ def measure_vectors(side: Side) -> None:
 
 def measure_other_tables(old: str, program: str) -> None:
     with ExitStack() as stack:
-        nodes = [stack.enter_context(started(one)) for one in (old, program, program)]
-        runs = [over_http(node.ports["client"]) for node in nodes]
+        nodes = [stack.enter_context(single_node(QUIET, program=one)) for one in (old, program, program)]
+        runs = [over_http(node.client_port) for node in nodes]
         for run in runs:
             run("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)", [])
         runs[2]("CREATE VIRTUAL TABLE docs USING fts5(body)", [])
@@ -153,15 +139,11 @@ def measure_other_tables(old: str, program: str) -> None:
         for what, sql in OTHER_STATEMENTS.items():
             rounds: list[list[float]] = [[] for _ in nodes]
             for _, (node, run, times) in itertools.product(range(ROUNDS), zip(nodes, runs, rounds, strict=True)):
-                before = cpu_seconds(node.pid)
+                before = cpu_seconds(node.process.pid)
                 for number in range(ROUND_STATEMENTS):
                     run(sql, [str(number + 1)])
-                times.append((cpu_seconds(node.pid) - before) / ROUND_STATEMENTS)
+                times.append((cpu_seconds(node.process.pid) - before) / ROUND_STATEMENTS)
             print(f"| {what} | " + " | ".join(f"{statistics.median(times) * 1e6:.0f}" for times in rounds) + " |")
-
-
-def peak_mebibytes(pid: int) -> int:
-    return int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) // 1024
 
 
 def main() -> None:
@@ -174,13 +156,13 @@ def main() -> None:
     if arguments.other_tables:
         measure_other_tables(arguments.other_tables, arguments.program)
         return
-    with started(arguments.program) as node, tempfile.TemporaryDirectory() as directory:
-        ours = Side(over_http(node.ports["client"]), node.pid)
+    with single_node(QUIET, program=arguments.program) as node, tempfile.TemporaryDirectory() as directory:
+        ours = Side(over_http(node.client_port), node.process.pid)
         if arguments.vectors:
             measure_vectors(ours)
         else:
             measure([ours, Side(in_process(Path(directory) / "docs.db"), os.getpid())], arguments.documents)
-        print(f"\nThe node's peak memory: {peak_mebibytes(node.pid)} MiB")
+        print(f"\nThe node's peak memory: {int(peak_mib(node.process.pid))} MiB")
 
 
 if __name__ == "__main__":

@@ -23,10 +23,14 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e" / "clients" / "transactions"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "e2e"))
 
-from servers import CONCURRENT, HOST, PATIENT, Node, Server, mariadb, pair, single_node
-from sessions import Hrana, MySql, Session, SqlError
+from harness.hrana import Hrana
+from harness.mysql import MySql, mariadb
+from harness.ports import HOST
+from harness.servers import CONCURRENT, PATIENT, Server, pair, single_node
+from harness.sessions import Session, SqlError
+from harness.usage import memory_mib, peak_mib
 
 Run = Callable[[str], list[tuple[int, ...]]]
 Transaction = Callable[[Run], None]
@@ -328,11 +332,6 @@ def slow_clients(options: argparse.Namespace) -> None:
         row(name, rate, *(f"{other / rate:.0%}" for other in others), errors.error_counts())
 
 
-def memory_mib(node: Node, field_name: str) -> float:
-    (kib,) = re.findall(rf"{field_name}:\s+(\d+)", Path(f"/proc/{node.process.pid}/status").read_text())
-    return int(kib) / 1024
-
-
 def open_transactions(options: argparse.Namespace) -> None:
     count = 1000
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -344,18 +343,18 @@ def open_transactions(options: argparse.Namespace) -> None:
         writers = [Client(partial(book, count + account)) for account in range(8)]
         row("Transactions/s of 8 other clients, before", measure(node, writers, options.seconds / 2).rate)
         sessions = [stack.enter_context(MySql(node.mysql_port)) for _ in range(count)]
-        row("Resident MiB, connected", memory_mib(node, "VmRSS"))
+        row("Resident MiB, connected", memory_mib(node.process.pid))
         for account, session in enumerate(sessions):
             session.script("BEGIN", f"SELECT balance FROM account WHERE id = {account}")
             session.script(*(f"INSERT INTO entry (account, amount) VALUES ({account}, {n})" for n in (3, -2)))
             session.run(f"UPDATE account SET balance = balance + 1 WHERE id = {account}")
-        row("Resident MiB, all open", memory_mib(node, "VmRSS"))
+        row("Resident MiB, all open", memory_mib(node.process.pid))
         row("Transactions/s of 8 other clients, meanwhile", measure(node, writers, options.seconds / 2).rate)
         for session in sessions:
             session.run("COMMIT")
         check_accounts(node)
         row("Committed", f"{sessions[0].value(f'SELECT SUM(balance) FROM account WHERE id < {count}'):,}")
-        row("Resident MiB, peak", memory_mib(node, "VmHWM"))
+        row("Resident MiB, peak", peak_mib(node.process.pid))
 
 
 def alone(options: argparse.Namespace) -> None:

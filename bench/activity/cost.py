@@ -4,7 +4,7 @@
 Statistics cannot be turned off, so BASELINE is a build without them, and the figure is an upper bound: it includes
 every other change since. The two builds take turns under one load, in fresh pairs of nodes. A browser would slow both
 alike, so the page's cost is the CPU time that an otherwise idle node spends on it. Takes under two minutes. Needs
-Chromium, and `npm ci` in e2e/clients/dashboard.
+Chromium, and `e2e/harness/prepare e2e/clients/dashboard`.
 """
 
 import json
@@ -14,7 +14,10 @@ import time
 from pathlib import Path
 from statistics import mean, stdev
 
-from daemon import Node, started
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
+
+from harness.servers import QUIET, Node, single_node
+from harness.usage import cpu_seconds
 
 HOLD = Path(__file__).resolve().parents[2] / "e2e/clients/dashboard/hold.js"
 TURNS = 25
@@ -22,29 +25,25 @@ WATCHED_S = 9
 
 
 def compare(bench: str, nodes: list[Node], shape: str) -> list[float]:
-    ports = [str(node.ports["client"]) for node in nodes]
+    ports = [str(node.client_port) for node in nodes]
     command = [bench, "compare", *ports, f"--shape={shape}", f"--turns={TURNS}"]
     return [float(rate) for rate in json.loads(subprocess.check_output(command))]
 
 
 def prepare(bench: str, node: Node) -> None:
-    subprocess.check_call([bench, "prepare", f"--port={node.ports['client']}"])
+    subprocess.check_call([bench, "prepare", f"--port={node.client_port}"])
 
 
 def cpu_share(node: Node) -> float:
     """The part of one core that the node uses from now on."""
-
-    def by_thread() -> dict[Path, int]:
-        return {file: int(file.read_text().split()[0]) for file in Path(f"/proc/{node.pid}/task").glob("*/schedstat")}
-
-    before = by_thread()
+    before = cpu_seconds(node.process.pid)
     time.sleep(WATCHED_S)
-    return sum(ns - before.get(file, 0) for file, ns in by_thread().items()) / 1e9 / WATCHED_S
+    return (cpu_seconds(node.process.pid) - before) / WATCHED_S
 
 
 def page_share(node: Node) -> float:
     idle = cpu_share(node)
-    command = ["node", str(HOLD), f"http://127.0.0.1:{node.ports['client']}", "activity"]
+    command = ["node", str(HOLD), node.url, "activity"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as page:
         try:
             if not (line := page.stdout and page.stdout.readline()):
@@ -62,12 +61,12 @@ def main() -> None:
     pairs = max(2, int(sys.argv[4])) if len(sys.argv) == 5 else 6
     rates: dict[str, list[list[float]]] = {"read": [], "insert": []}
     for _ in range(pairs):
-        with started(baseline) as before, started(program) as after:
+        with single_node(QUIET, program=baseline) as before, single_node(QUIET, program=program) as after:
             for node in (before, after):
                 prepare(bench, node)
             for shape, found in rates.items():
                 found.append(compare(bench, [before, after], shape))
-    with started(program) as node:
+    with single_node(QUIET, program=program) as node:
         prepare(bench, node)
         page = 100 * page_share(node)
     print(f"an open page: {page:.2f} % of one core")

@@ -9,10 +9,13 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from statistics import median
 from typing import Any
 
-from daemon import Node, started
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
+
+from harness.servers import QUIET, Node, single_node
 
 KILLED_AFTER_S = (0.005, 0.02, 0.05, 0.1, 0.2, 0.4)
 MYSQL = "/* MySQL */ "
@@ -37,10 +40,10 @@ STATEMENTS = {
 def run(node: Node, sql: str) -> tuple[str, float]:
     """The error, if any, and when the answer came."""
     if sql.startswith(MYSQL):
-        client = ["mariadb", "--no-defaults", "--host=127.0.0.1", f"--port={node.ports['mysql']}", "--execute", sql]
+        client = ["mariadb", "--no-defaults", "--host=127.0.0.1", f"--port={node.mysql_port}", "--execute", sql]
         done = subprocess.run(client, capture_output=True, text=True, check=False)
         return done.stderr if done.returncode else "", time.monotonic()
-    return node.call("/v1/execute", {"stmt": {"sql": sql}}).get("message", ""), time.monotonic()
+    return node.call("/v1/execute", {"stmt": {"sql": sql}}).body.get("message", ""), time.monotonic()
 
 
 def fill(node: Node, rows: int, tables: set[str]) -> None:
@@ -71,7 +74,7 @@ def kill_ms(node: Node, sql: str, after_s: float) -> float | None:
         answer = pool.submit(run, node, sql)
         running: list[dict[str, Any]] = []
         while not running and not answer.done():
-            sessions = node.call("/admin/v1/activity")["sessions"]
+            sessions = node.call("/admin/v1/activity").body["sessions"]
             running = [one for one in sessions if sql.removeprefix(MYSQL) in (one["text"] or "")]
         if running:
             time.sleep(max(0, after_s - running[0]["statement_ms"] / 1e3))
@@ -88,7 +91,7 @@ def main() -> None:
     if len(sys.argv) not in (2, 3):
         sys.exit(__doc__)
     rows = int(sys.argv[2]) if len(sys.argv) == 3 else 200_000
-    with started(sys.argv[1]) as node:
+    with single_node(QUIET, program=sys.argv[1]) as node:
         fill(node, rows, {"t", "m"})
         print(f"| Statement, {rows:,} rows | Kills | Median, ms | Longest, ms |\n|---|---|---|---|")
         for name, sql in STATEMENTS.items():

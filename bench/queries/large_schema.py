@@ -2,22 +2,22 @@
 """Builds an index and drops a column of a large table on a pair of nodes with little memory; prints Markdown.
 
 Exits with an error unless the replica has applied both without a snapshot, and equals the primary afterwards. Needs
-TIDEGATE_BIN, PyMySQL, and about 1 GB of disk space for each million rows.
+TIDEGATE_BIN and about 1 GB of disk space for each million rows.
 """
 
 import argparse
-import re
 import sqlite3
 import subprocess
 import sys
 import time
-from http.client import HTTPConnection
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e" / "clients" / "transactions"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
 
+from harness import usage
+from harness.hrana import Client
+from harness.servers import Node
 from run import on_node, on_sqlite
-from servers import HOST, Node
 
 TABLE = """
     CREATE TABLE event(id INTEGER PRIMARY KEY, token TEXT, kind INT, note TEXT);
@@ -30,14 +30,13 @@ SCHEMA = "SELECT sql FROM sqlite_schema"
 
 def peak_mib(node: Node) -> int:
     """Since the last call."""
-    process = Path(f"/proc/{node.process.pid}")
-    kib = int(re.findall(r"VmHWM:\s+(\d+)", (process / "status").read_text())[0])
-    (process / "clear_refs").write_text("5")
-    return kib // 1024
+    peak = usage.peak_mib(node.process.pid)
+    usage.reset_peak(node.process.pid)
+    return int(peak)
 
 
 def ask(node: Node, sql: str) -> tuple[float, list[tuple[object, ...]]]:
-    return on_node(node, HTTPConnection(HOST, node.client_port), sql)
+    return on_node(node, Client(node.client_port, timeout=None), sql)
 
 
 def main() -> None:

@@ -2,11 +2,10 @@
 """Runs queries on one node and on Python's SQLite, by turns on the same rows, and prints a Markdown table.
 
 Times are CPU time, the least of three runs: that of the node's process, with HTTP and JSON, and that of SQLite's thread.
-For the ratio a time under 2 ms counts as 2 ms. Exits with 1 if an answer differs. Needs TIDEGATE_BIN and PyMySQL.
+For the ratio a time under 2 ms counts as 2 ms. Exits with 1 if an answer differs. Needs TIDEGATE_BIN.
 """
 
 import argparse
-import json
 import sqlite3
 import statistics
 import subprocess
@@ -15,13 +14,14 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from html import escape
-from http.client import HTTPConnection
 from math import log10
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e" / "clients" / "transactions"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
 
-from servers import HOST, Node
+from harness.hrana import Client, rows_of
+from harness.servers import Node
+from harness.usage import cpu_seconds
 from shapes import SCHEMAS, Schema
 
 FLOOR_MS = 2.0
@@ -46,17 +46,13 @@ def on_sqlite(database: sqlite3.Connection, sql: str) -> tuple[float, Rows]:
     return (time.thread_time() - start) * 1000, rows
 
 
-def on_node(node: Node, link: HTTPConnection, sql: str) -> tuple[float, Rows]:
-    # As clock_getcpuclockid(3) computes it.
-    clock = (~node.process.pid << 3) | 2
-    start = time.clock_gettime(clock)
-    link.request("POST", "/v1/execute", json.dumps({"stmt": {"sql": sql}}))
-    answer = json.load(link.getresponse())
-    spent = (time.clock_gettime(clock) - start) * 1000
+def on_node(node: Node, link: Client, sql: str) -> tuple[float, Rows]:
+    start = cpu_seconds(node.process.pid)
+    answer = link.call("/v1/execute", {"stmt": {"sql": sql}}).body
+    spent = (cpu_seconds(node.process.pid) - start) * 1000
     if "result" not in answer:
         sys.exit(f"{sql}\n{answer}")
-    cells = answer["result"]["rows"]
-    return spent, [tuple(int(c["value"]) if c["type"] == "integer" else c.get("value") for c in row) for row in cells]
+    return spent, rows_of(answer["result"])
 
 
 def measure(schema: Schema, rows: int, arguments: list[str]) -> Iterator[Result]:
@@ -68,7 +64,7 @@ def measure(schema: Schema, rows: int, arguments: list[str]) -> Iterator[Result]
     subprocess.run(command, check=True, capture_output=True)
     with node:
         node.wait_ready()
-        link = HTTPConnection(HOST, node.client_port)
+        link = Client(node.client_port, timeout=None)
         for name, sql in schema.shapes.items():
             turns = [(on_sqlite(database, sql), on_node(node, link, sql)) for _ in range(3)]
             (_, theirs), (_, ours) = turns[0]

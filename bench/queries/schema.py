@@ -2,7 +2,7 @@
 """Times schema statements and catalogue queries on one node, the bare engine and SQLite, by turns; prints Markdown.
 
 Times are CPU time in milliseconds: the sum for a migration, and else the median. Each statement commits by itself. The
-bare engine is that of the package pyturso. Needs TIDEGATE_BIN, PyMySQL and pyturso.
+bare engine is that of the package pyturso. Needs TIDEGATE_BIN and pyturso.
 """
 
 import argparse
@@ -10,15 +10,15 @@ import sqlite3
 import statistics
 import sys
 from collections.abc import Iterable, Iterator
-from http.client import HTTPConnection
 from pathlib import Path
 from typing import cast
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e" / "clients" / "transactions"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
 
 import turso
+from harness.hrana import Client
+from harness.servers import Node
 from run import on_node, on_sqlite
-from servers import HOST, Node
 
 MIGRATION_STATEMENTS = 487
 REPEATS = 9
@@ -64,7 +64,7 @@ def timed(before: Iterable[str], statements: list[str]) -> list[tuple[float, flo
         # It has the same interface.
         bare = cast(sqlite3.Connection, turso.connect(str(node.directory / "bare.db"), isolation_level=None))
         node.wait_ready()
-        link = HTTPConnection(HOST, node.client_port)
+        link = Client(node.client_port, timeout=None)
 
         def run(sql: str) -> tuple[float, float, float]:
             return on_sqlite(sqlite, sql)[0], on_sqlite(bare, sql)[0], on_node(node, link, sql)[0]

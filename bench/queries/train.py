@@ -8,9 +8,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "activity"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
 
-from daemon import started
+from harness.hrana import Client
+from harness.servers import QUIET, single_node
 from shapes import SCHEMAS
 
 ROWS, SINGLE_ROWS, TABLES = 40_000, 3_000, 40
@@ -44,11 +45,12 @@ def statements() -> Iterator[str]:
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit("usage: train.py PATH_OF_TIDEGATE")
-    with started(sys.argv[1]) as node:
+    with single_node(QUIET, program=sys.argv[1]) as node:
         for sql in statements():
-            answer = node.call("/v2/pipeline", {"requests": [{"type": "sequence", "sql": sql}, {"type": "close"}]})
-            if answer["results"][0]["type"] != "ok":
-                sys.exit(f"{sql}\n{answer}")
+            with Client(node.client_port) as client:
+                client.send({"type": "sequence", "sql": sql})
+        # The counts are written when the program exits by itself.
+        node.stop()
 
 
 if __name__ == "__main__":

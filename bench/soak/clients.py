@@ -1,20 +1,25 @@
 """One client for each protocol. Each owns its tables, so it knows the right answer to every read."""
 
-import json
 import random
 import ssl
+import sys
 import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from http.client import HTTPException, HTTPSConnection
+from http.client import HTTPException
+from pathlib import Path
 from typing import Any
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
+
 import pymysql
+from harness import hrana
+from harness.ports import HOST
+from harness.sessions import SqlError
 from trio import Trio
 
-HOST = "127.0.0.1"
 ACCOUNTS = 500
 # The queue grows to this many rows and is then emptied, which leaves free pages for a compaction.
 QUEUE_ROWS, QUEUE_ROW_BYTES = 400, 4000
@@ -22,6 +27,7 @@ STEP_SECONDS = 0.3
 # A connection moves to another node after this many steps.
 CONNECTION_STEPS = 40
 OUTAGE_SECONDS_MAX = 120
+POSITION = "tidegate-position"
 
 Rows = list[tuple[str, ...]]
 
@@ -130,30 +136,30 @@ class Client:
 
 class Hrana(Client):
     name = "hrana"
-    connection: HTTPSConnection | None = None
+    connection: hrana.Client | None = None
     position: str | None = None
 
     def transaction(self, statements: Sequence[str]) -> None:
         self.send({"type": "sequence", "sql": f"BEGIN; {'; '.join(statements)}; COMMIT"}, None)
 
     def query(self, sql: str) -> Rows:
-        result = self.send({"type": "execute", "stmt": {"sql": sql}}, self.position)["result"]
-        return [tuple(str(value.get("value")) for value in row) for row in result["rows"]]
+        result = self.send(hrana.execute(sql), self.position)["result"]
+        return [tuple(map(str, row)) for row in hrana.rows_of(result)]
 
-    def send(self, request: object, position: str | None) -> Any:
+    def send(self, request: hrana.Request, position: str | None) -> Any:
         if not self.connection:
             port = self.rng.choice(self.trio.nodes).client_port
-            self.connection = HTTPSConnection(HOST, port, timeout=30, context=self.tls)
-        headers = {"authorization": f"Bearer {self.token}"} | ({"tidegate-position": position} if position else {})
-        self.connection.request("POST", "/v2/pipeline", json.dumps({"requests": [request, {"type": "close"}]}), headers)
-        response = self.connection.getresponse()
-        answer = json.load(response)
-        result = answer["results"][0] if response.status == 200 else {"error": answer}
-        if "error" in result:
-            raise RequestError(f"{result['error'].get('code')}: {result['error'].get('message')}")
+            self.connection = hrana.Client(port, timeout=30, tls=self.tls, token=self.token)
+        self.connection.headers.pop(POSITION, None)
+        if position:
+            self.connection.headers[POSITION] = position
+        try:
+            response = self.connection.send(request)
+        except SqlError as error:
+            raise RequestError(f"{error.code}: {error.message}") from None
         if not position:
-            self.position = response.getheader("tidegate-position")
-        return result["response"]
+            self.position = self.connection.reply_headers[POSITION]
+        return response
 
     def disconnect(self) -> None:
         if self.connection:

@@ -9,9 +9,12 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e" / "clients" / "transactions"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
 
-from servers import HOST, Node, wait_for
+from harness.ports import HOST
+from harness.servers import Node
+from harness.usage import cpu_seconds, memory_mib, status_number
+from harness.waiting import wait_for
 
 NAMES = ("n1", "n2", "n3")
 SETTINGS = (
@@ -102,15 +105,13 @@ def disk_bytes(directory: Path) -> int:
 def usage(node: Node) -> dict[str, float]:
     """Empty while the node is down."""
     try:
-        process = Path(f"/proc/{node.process.pid}")
-        status = dict(line.split(":", 1) for line in (process / "status").read_text().splitlines())
-        ticks = (process / "stat").read_text().rpartition(")")[2].split()[11:13]
+        pid = node.process.pid
         return {
-            "memory": int(status["RssAnon"].split()[0]) / 1024,
-            "descriptors": len(list((process / "fd").iterdir())),
-            "threads": int(status["Threads"]),
+            "memory": memory_mib(pid, "RssAnon"),
+            "descriptors": len(list(Path(f"/proc/{pid}/fd").iterdir())),
+            "threads": status_number(pid, "Threads"),
             "disk": disk_bytes(node.directory / "data") / 2**20,
-            "cpu_seconds": sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"),
+            "cpu_seconds": round(cpu_seconds(pid), 2),
         }
     except (OSError, KeyError):
         return {}

@@ -10,7 +10,6 @@ import json
 import os
 import re
 import signal
-import socket
 import sqlite3
 import ssl
 import subprocess
@@ -21,6 +20,9 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from harness import servers
+from harness.waiting import wait_for
+
 DAEMON = os.environ["TIDEGATE_BIN"]
 HERE = Path(__file__).parent
 LIMIT = 90
@@ -28,27 +30,6 @@ LIMIT = 90
 AWAY = int(os.environ.get("TIDEGATE_STORE_AWAY_SECONDS", "0"))
 SECRET = "S3RVER"
 FOREVER = "words-that-must-not-be-told"
-
-
-def wait_for(what, condition):
-    """Waits until it is true, and gives back what made it so."""
-    end = time.monotonic() + LIMIT
-    while time.monotonic() < end:
-        found = condition()
-        if found:
-            return found
-        time.sleep(0.05)
-    raise AssertionError(f"waited in vain for {what}")
-
-
-def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
 
 
 class Server:
@@ -173,35 +154,7 @@ class Roles(Served):
         self.serve(Handler)
 
 
-class Node:
-    """A node, asked through the door on its own disk: no other can answer there."""
-
-    def __init__(self, folder, name, words):
-        self.name, self.data = name, folder / name
-        self.log = folder / f"{name}.log"
-        self.words = [DAEMON, "serve", "--node-id", name, "--data-dir", str(self.data), *words]
-        self.start()
-
-    def start(self):
-        with open(self.log, "a") as out:
-            self.process = subprocess.Popen(self.words, stdout=out, stderr=out)
-        wait_for(f"{self.name} to be ready", lambda: self.status().get("state") == "ready")
-
-    def status(self):
-        if self.process.poll() is not None:
-            raise AssertionError(f"{self.name} has ended:\n{self.log.read_text()}")
-        door = socket.socket(socket.AF_UNIX)
-        try:
-            door.connect(str(self.data / "local.sock"))
-            asked = http.client.HTTPConnection("localhost")
-            asked.sock = door
-            asked.request("GET", "/status")
-            return json.loads(asked.getresponse().read())
-        except OSError:
-            return {}
-        finally:
-            door.close()
-
+class Node(servers.Node):
     def backup(self):
         return self.status().get("backup") or {}
 
@@ -211,19 +164,13 @@ class Node:
         )
         assert told.returncode == 0, told
 
-    def wait_archived(self):
-        def is_there():
-            status = self.status()
-            return (status.get("backup") or {}).get("position", -1) >= status.get("applied_seq", 0)
-
+    def wait_archived(self, primary=None):
+        """Until this node sees in the archive all that the primary has now."""
+        position = (primary or self).status()["applied_seq"]
         try:
-            wait_for(f"{self.name} to be archived", is_there)
-        except AssertionError as error:
-            raise AssertionError(f"{self.backup()}\n{self.log.read_text()[-2000:]}") from error
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
+            wait_for(f"{self.name} to be archived", lambda: self.backup().get("position", -1) >= position)
+        except TimeoutError as error:
+            raise AssertionError(f"{self.backup()}\n{self.log()[-2000:]}") from error
 
 
 class Buckets(unittest.TestCase):
@@ -278,19 +225,17 @@ class Buckets(unittest.TestCase):
             *["-d", str(self.folder / "store"), "-a", "127.0.0.1", "-p", "0", "--configure-bucket", "shop"],
         )
 
-    def pair(self, *more):
-        ports = free_ports(6)
-        nodes = []
-        for name, role, own in [("n1", "primary", ports[:3]), ("n2", "replica", ports[3:])]:
-            doors = zip(["--client-addr", "--peer-addr", "--health-addr"], own)
-            words = [word for flag, port in doors for word in [flag, f"127.0.0.1:{port}"]]
-            words += ["--role", role, "--backup-to", "s3://shop/db", "--backup-every", "1s", *self.access, *more]
-            if role == "replica":
-                words += ["--primary", f"http://127.0.0.1:{ports[1]}"]
-            nodes.append(Node(self.folder, name, words))
-            self.addCleanup(nodes[-1].kill)
-        nodes[0].run("CREATE TABLE t (a)")
-        return nodes
+    def pair(self, *more, primary_archives=True):
+        words = ["--backup-to", "s3://shop/db", "--backup-every", "1s", *self.access, *more]
+        first = self.enterContext(Node("n1", "--role=primary", *words))
+        first.wait_ready()
+        first.run("CREATE TABLE t (a)")
+        if primary_archives:
+            # A replica that finds no base backup makes one too, and the archive may then have two stretches.
+            first.wait_archived()
+        second = self.enterContext(Node("n2", "--role=replica", f"--primary={first.peer_url}", *words))
+        second.wait_ready()
+        return [first, second]
 
     def tidegate(self, *words, codes=(0,), variables=None):
         words = [DAEMON, *words, *self.access, "--output", "json"]
@@ -305,6 +250,9 @@ class Buckets(unittest.TestCase):
         if not file.exists():
             return None
         with sqlite3.connect(file) as back:
+            # The first base backup may be older than the table.
+            if not back.execute("SELECT 1 FROM sqlite_schema WHERE name = 't'").fetchone():
+                return []
             return [row[0] for row in back.execute("SELECT a FROM t ORDER BY rowid")]
 
     def assert_whole(self):
@@ -317,7 +265,7 @@ class Buckets(unittest.TestCase):
         first, second = self.pair()
         first.run("INSERT INTO t VALUES (0)")
         first.wait_archived()
-        self.assertTrue(second.backup()["writes"])
+        wait_for("the replica to be the uploader", lambda: second.backup().get("writes"))
         second.kill()
         first.run("INSERT INTO t VALUES (1)")
         first.wait_archived()
@@ -342,10 +290,11 @@ class Buckets(unittest.TestCase):
 
     def test_an_archive_is_examined_and_a_single_copy_lies_in_a_bucket_too(self):
         self.moto_with_tls()
-        first, second = self.pair("--backup-exam-every", "1s")
+        # A node asks whether an exam is due when it first finds a base backup, and then hourly. So it must be the uploader by then.
+        first, second = self.pair("--backup-exam-every", "1ms", "--backup-uploader", "n2", primary_archives=False)
         first.run("INSERT INTO t VALUES (1), (2)")
         begun = wait_for("the archive", lambda: second.backup().get("proven_ms"))
-        wait_for("an exam", lambda: second.backup()["proven_ms"] > begun or "restore verification passed" in second.log.read_text())
+        wait_for("an exam", lambda: second.backup()["proven_ms"] > begun or "restore verification passed" in second.log())
         door = f"unix:{first.data}/local.sock"
         made = self.tidegate("backup", door, "--to", "s3://shop/single")
         self.assertTrue(made["place"].startswith("s3://shop/single/"), made)
@@ -357,15 +306,17 @@ class Buckets(unittest.TestCase):
     def test_a_store_that_overwrites_is_found_out_and_used_by_one_node_alone(self):
         server = self.moto()
         self.between(server).mood = "careless"
-        first, second = self.pair()
+        first, second = self.pair(primary_archives=False)
         told = wait_for("an alarm", lambda: second.backup().get("problem"))
         self.assertIn("store_overwrites", told)
         for node in [first, second]:
             node.kill()
-            node.words += ["--backup-uploader", "n1"]
+            node.command += ["--backup-uploader", "n1"]
             node.start()
+            node.wait_ready()
         first.run("INSERT INTO t VALUES (1)")
-        second.wait_archived()
+        first.wait_archived()
+        second.wait_archived(first)
         self.assertEqual([True, False], [node.backup()["writes"] for node in [first, second]])
         self.assert_whole()
         self.assertEqual([1], self.rows())
@@ -373,13 +324,13 @@ class Buckets(unittest.TestCase):
     def test_wrong_keys_are_told_in_the_words_of_the_store_and_new_ones_need_no_restart(self):
         self.s3rver()
         self.write_keys("SOMEBODY", FOREVER)
-        nodes = self.pair()
+        nodes = self.pair(primary_archives=False)
         told = wait_for("an alarm", lambda: nodes[1].backup().get("problem"))
         self.assertIn("InvalidAccessKeyId", told)
         self.write_keys("S3RVER", SECRET)
         # This store overwrites, which is found out by who may write there.
         wait_for("the next answer", lambda: "store_overwrites" in (nodes[1].backup().get("problem") or ""))
-        for text in [told, *(node.log.read_text() for node in nodes), json.dumps(nodes[1].status())]:
+        for text in [told, *(node.log() for node in nodes), json.dumps(nodes[1].status())]:
             self.assertNotIn(FOREVER, text)
 
     def test_whatever_the_store_does_writes_go_on_the_metric_stands_still_and_the_archive_catches_up(self):
@@ -441,6 +392,10 @@ class Buckets(unittest.TestCase):
 
         names = re.findall("<Key>([^<]*)</Key>", asked("?list-type=2").decode())
         names = [f"/{name}" for name in names if "/base/" in name or "/log/" in name]
+        # A node may have been killed in the middle of a base backup. Pieces that no base.json names belong to nothing.
+        uploads = {json.loads(asked(name))["upload"] for name in names if name.endswith("base.json")}
+        names = [name for name in names if "/log/" in name or name.endswith("base.json") or name.split("/")[-1].split("-")[0] in uploads]
+        self.assertTrue(any("/base/" in name and not name.endswith("base.json") for name in names), names)
         links = [name for name in names if "/log/" in name]
         self.assertGreater(len(links), 3, names)
         things, tried = {name: asked(name) for name in names}, 0

@@ -14,21 +14,16 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-from servers import DEADLINE_SECONDS, HOST, Node
+from harness.hrana import Client, execute
+from harness.ports import HOST
+from harness.servers import Node
+from harness.waiting import DEADLINE_SECONDS
 
 Event = dict[str, Any]
 # Rows by rowid, by table. Values are given by their repr, which tells 1 from 1.0.
 Tables = dict[str, dict[int, dict[str, str]]]
 
 PAGE = Path(__file__).resolve().parents[3] / "docs/changes.md"
-
-
-class SqlError(Exception):
-    pass
-
-
-def url(node: Node) -> str:
-    return f"http://{HOST}:{node.client_port}"
 
 
 def quote(name: str) -> str:
@@ -49,14 +44,8 @@ def tidegate(*arguments: object) -> subprocess.CompletedProcess[str]:
 
 def sql(node: Node, *statements: str, token: str = "") -> Any:
     """Runs the statements on one stream, and returns the result of the last."""
-    requests = [{"type": "execute", "stmt": {"sql": statement}} for statement in statements]
-    with closing(HTTPConnection(HOST, node.client_port, timeout=DEADLINE_SECONDS)) as connection:
-        body = json.dumps({"requests": [*requests, {"type": "close"}]})
-        connection.request("POST", "/v3/pipeline", body, {"authorization": f"Bearer {token}"} if token else {})
-        reply = json.load(connection.getresponse())
-    if "results" not in reply or any(result["type"] != "ok" for result in reply["results"]):
-        raise SqlError(f"{statements}: {reply}"[:2000])
-    return reply["results"][-2]["response"]["result"]
+    with Client(node.client_port, token=token) as client:
+        return client.send(*map(execute, statements))["result"]
 
 
 def database(node: Node) -> Tables:

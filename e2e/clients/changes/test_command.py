@@ -4,8 +4,9 @@ import json
 import os
 import unittest
 
-from consumers import Program, database, receiver, sql, tidegate, url
-from servers import single_node, wait_for
+from consumers import Program, database, receiver, sql, tidegate
+from harness.servers import single_node
+from harness.waiting import wait_for
 
 
 class Command(unittest.TestCase):
@@ -15,7 +16,7 @@ class Command(unittest.TestCase):
         file = node.directory / "position"
 
         def run(*more):
-            return tidegate("changes", url(node), "--once", "--since=start", f"--position-file={file}", *more)
+            return tidegate("changes", node.url, "--once", "--since=start", f"--position-file={file}", *more)
 
         first = [json.loads(line) for line in run("--rows").stdout.splitlines()]
         self.assertEqual([event["type"] for event in first], ["reset", "schema", "put", "position"])
@@ -26,14 +27,14 @@ class Command(unittest.TestCase):
         file.write_text("notes")
         self.assertEqual((run("--rows").returncode, file.read_text()), (3, "notes"))
         for wrong in ("--since=12", "--tables=turso_cdc", "--post=http://127.0.0.1/"):
-            self.assertEqual(tidegate("changes", url(node), wrong).returncode, 3, wrong)
+            self.assertEqual(tidegate("changes", node.url, wrong).returncode, 3, wrong)
 
     def test_a_webhook_gets_everything_in_bounded_requests_although_it_fails(self):
         node, hook = self.enterContext(single_node()), self.enterContext(receiver())
         sql(node, "CREATE TABLE t (a)", "INSERT INTO t SELECT randomblob(9000) FROM generate_series(1, 500)")
         (node.directory / "token").write_text("secret\n")
         hook.status = 500
-        arguments = ["changes", url(node), "--rows", "--since=start", f"--position-file={node.directory}/position"]
+        arguments = ["changes", node.url, "--rows", "--since=start", f"--position-file={node.directory}/position"]
         post = [f"--post={hook.url}", f"--post-token-file={node.directory}/token"]
         self.addCleanup(Program(node.directory / "post", os.environ["TIDEGATE_BIN"], *arguments, *post).close)
         wait_for("a retry", lambda: len(hook.requests) > 1)
@@ -48,7 +49,7 @@ class Command(unittest.TestCase):
     def test_a_first_run_without_a_position_that_is_killed_while_it_posts_loses_nothing(self):
         node, hook = self.enterContext(single_node()), self.enterContext(receiver())
         hook.status = 503
-        arguments = [url(node), "--rows", "--tables=t", f"--post={hook.url}", f"--position-file={node.directory}/p"]
+        arguments = [node.url, "--rows", "--tables=t", f"--post={hook.url}", f"--position-file={node.directory}/p"]
         post = Program(node.directory / "post", os.environ["TIDEGATE_BIN"], "changes", *arguments)
         self.addCleanup(post.close)
         wait_for("the event that there is no such table", lambda: hook.requests)

@@ -15,16 +15,16 @@ from consumers import (
     Copy,
     Feed,
     Program,
-    SqlError,
     database,
     from_page,
     mirrored,
     receiver,
     sql,
     tidegate,
-    url,
 )
-from servers import Node, managed_cluster, pair, single_node, wait_for
+from harness.servers import Node, managed_cluster, pair, single_node
+from harness.sessions import SqlError
+from harness.waiting import wait_for
 
 FAILOVERS = int(os.environ.get("TIDEGATE_FAILOVERS", "3"))
 SEED = int(os.environ.get("TIDEGATE_SEED", "1"))
@@ -96,7 +96,7 @@ def retry(action):
 class Failovers(unittest.TestCase):
     def test_copies_equal_the_database_after_failovers_schema_changes_and_kills_of_their_consumers(self):
         nodes, hook = self.enterContext(managed_cluster("--lease=1s")), self.enterContext(receiver())
-        folder, urls, rng = nodes[0].directory, [url(node) for node in nodes], random.Random(SEED)
+        folder, urls, rng = nodes[0].directory, [node.url for node in nodes], random.Random(SEED)
 
         def primary():
             return retry(lambda: next(node for node in nodes if node.is_primary()))
@@ -155,8 +155,8 @@ class Failovers(unittest.TestCase):
         wait_for("the replica", lambda: database(replica) == database(primary))
         copy, file = Copy(), primary.directory / "position"
         arguments = [
-            url(primary),
-            url(replica),
+            primary.url,
+            replica.url,
             "--rows",
             "--since=start",
             f"--post={hook.url}",
@@ -175,7 +175,7 @@ class Failovers(unittest.TestCase):
         post.close()
         primary.kill()
         replica.start()
-        promote = ["promote", "--url", url(replica), "--accept-loss=any"]
+        promote = ["promote", "--url", replica.url, "--accept-loss=any"]
         wait_for("the promotion", lambda: tidegate(*promote).returncode == 0)
         # The new history passes the lost position's number.
         sql(replica, *["INSERT INTO t VALUES ('new')"] * 5)
@@ -222,7 +222,7 @@ class Failovers(unittest.TestCase):
             file.write(b"N")
         # A commit makes the replica drop its cached pages.
         sql(primary, "CREATE TABLE other (a)")
-        wait_for("the difference", lambda: tidegate("converge", url(primary)).returncode == 1)
+        wait_for("the difference", lambda: tidegate("converge", primary.url).returncode == 1)
         while len(events := feed.batch()) == 1 and events[0]["type"] == "position":
             pass
         self.assertEqual(events, [{"type": "reset", "reason": "diverged"}, {"type": "position", "position": "start"}])

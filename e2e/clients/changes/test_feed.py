@@ -8,18 +8,10 @@ from contextlib import closing
 from urllib.parse import quote as escape
 
 import pymysql
-from consumers import (
-    Copy,
-    Feed,
-    Program,
-    database,
-    from_page,
-    mirrored,
-    sql,
-    tidegate,
-    url,
-)
-from servers import HOST, Node, pair, single_node, wait_for
+from consumers import Copy, Feed, Program, database, from_page, mirrored, sql, tidegate
+from harness.ports import HOST
+from harness.servers import Node, pair, single_node
+from harness.waiting import wait_for
 
 STEPS = [
     [
@@ -173,7 +165,7 @@ class Feeds(unittest.TestCase):
         primary.start()
         primary.wait_ready()
         sql(primary, "INSERT INTO t VALUES (1)", "INSERT INTO busy SELECT 0 FROM generate_series(1, 25000)")
-        wait_for("the replica to reconnect", lambda: tidegate("converge", url(primary)).returncode == 0)
+        wait_for("the replica to reconnect", lambda: tidegate("converge", primary.url).returncode == 0)
         for node in (primary, replica):
             events = self.feed(node, f"tables=t&since={copy.position}").batch()
             self.assertEqual([event["type"] for event in events], ["put", "position"])
@@ -218,11 +210,11 @@ class Feeds(unittest.TestCase):
             "setInterval(() => {}, 1000);\n"
         )
         cache = Program(
-            folder / "cache", "node", "--experimental-eventsource", "--no-warnings", folder / "main.mjs", url(node)
+            folder / "cache", "node", "--experimental-eventsource", "--no-warnings", folder / "main.mjs", node.url
         )
         self.addCleanup(cache.close)
         mirror = from_page("python", folder / "mirror.py")
-        self.addCleanup(Program(folder / "mirror", sys.executable, mirror, folder / "copy.db", url(node)).close)
+        self.addCleanup(Program(folder / "mirror", sys.executable, mirror, folder / "copy.db", node.url).close)
 
         def wait_equal(keys):
             wait_for(f"the cache to hold {keys}", lambda: cache.log.read_text().endswith(keys + "\n"))

@@ -1,6 +1,6 @@
 """Cuts the power at each sync, rename and truncation of a compaction, while clients write (G43).
 
-    TIDEGATE_BIN=… PYTHONPATH=../transactions python3 power_cuts.py [--lying-disk]    (needs root, strace and PyMySQL)
+    TIDEGATE_BIN=… ../../harness/python power_cuts.py [--lying-disk]    (needs root and strace)
 
 The node's disk is an ext4 image on a loop device. strace kills the node before the chosen call, and the image is copied
 without unmounting it, so the copy lacks what was only in the page cache. A second copy follows a commit of the file
@@ -10,7 +10,6 @@ every acknowledged write. With --lying-disk the compaction's syncs do nothing, a
 
 import argparse
 import itertools
-import json
 import os
 import shutil
 import sqlite3
@@ -20,11 +19,13 @@ import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
-from http.client import HTTPConnection
 from pathlib import Path
 
 import pymysql
-from servers import HOST, PATIENT, Node, wait_for
+from harness.hrana import Hrana
+from harness.ports import HOST
+from harness.servers import PATIENT, Node
+from harness.waiting import wait_for
 
 DAEMON = os.environ["TIDEGATE_BIN"]
 CALLS = ("fsync", "fdatasync", "ftruncate", "rename", "unlinkat")
@@ -82,12 +83,6 @@ def write(node: Node, first: int, acknowledged: list[int]) -> None:
             acknowledged.append(key)
 
 
-def pipeline(node: Node, baton: object, request: object) -> object:
-    with closing(HTTPConnection(HOST, node.client_port)) as connection:
-        connection.request("POST", "/v2/pipeline", json.dumps({"baton": baton, "requests": [request]}))
-        return json.load(connection.getresponse())["baton"]
-
-
 def compaction_thread(node: Node) -> str | None:
     for task in Path(f"/proc/{node.process.pid}/task").iterdir():
         with suppress(OSError):
@@ -102,13 +97,14 @@ def compact_until(node: Node, injections: list[str], acknowledged: list[int]) ->
     with ThreadPoolExecutor() as pool:
         try:
             # The compaction waits for this transaction's lock, so strace is attached before its first pass.
-            baton = pipeline(node, None, {"type": "execute", "stmt": {"sql": "BEGIN IMMEDIATE"}})
+            holder = Hrana(node.client_port)
+            holder.run("BEGIN IMMEDIATE")
             with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as compact:
                 wait_for("the compaction", lambda: compaction_thread(node))
                 strace = ["strace", "-o", os.devnull, "-p", str(compaction_thread(node)), *injections]
                 with subprocess.Popen(strace, stderr=subprocess.PIPE) as tracer:
                     assert tracer.stderr and b"attached" in tracer.stderr.readline()
-                    pipeline(node, baton, {"type": "close"})
+                    holder.close()
                     # Not from 0, for which MySQL generates a key.
                     for first in range(1, WRITERS + 1):
                         pool.submit(write, node, first, acknowledged)

@@ -1,26 +1,22 @@
 """A managed cluster of n1, n2 and n3, and further nodes that the three do not list and that a test starts."""
 
-import json
 import subprocess
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from http.client import HTTPConnection, HTTPException
+from http.client import HTTPException
 from typing import Any, Self
 
+from harness import waiting
+from harness.hrana import Reply
+from harness.servers import Node
 from network import Network
-from servers import DEADLINE_SECONDS, HOST, Node
 
 FOUNDERS = ("n1", "n2", "n3")
 
 
 def wait_for(what: str, condition: Callable[[], object]) -> None:
     """Polls slowly: the relays share this interpreter."""
-    deadline = time.monotonic() + DEADLINE_SECONDS
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {DEADLINE_SECONDS} s for {what}")
-        time.sleep(0.2)
+    waiting.wait_for(what, condition, pause=0.2)
 
 
 class Member(Node):
@@ -33,22 +29,17 @@ class Member(Node):
         wait_for(f"{self.name} to start", self.control)
 
     def kill(self) -> None:
-        if self.is_running():
+        if hasattr(self, "process"):
             super().kill()
 
-    def call(self, path: str, body: object = None, timeout: float = 60) -> tuple[int, Any]:
+    def call(self, path: str, body: object = None, timeout: float = 60) -> Reply:
         """Status 0 if there is no response."""
-        connection = HTTPConnection(HOST, self.client_port, timeout=timeout)
         try:
-            connection.request("GET" if body is None else "POST", path, None if body is None else json.dumps(body))
-            response = connection.getresponse()
-            return response.status, json.load(response)
+            return super().call(path, body, timeout)
         except (OSError, HTTPException):
-            return 0, {}
-        finally:
-            connection.close()
+            return Reply(0, {})
 
-    def execute(self, sql: str, timeout: float = 60) -> tuple[int, Any]:
+    def execute(self, sql: str, timeout: float = 60) -> Reply:
         return self.call("/v1/execute", {"stmt": {"sql": sql}}, timeout)
 
     def control(self) -> dict[str, Any]:
@@ -59,7 +50,7 @@ class Member(Node):
 
     def run(self, *arguments: str) -> tuple[int, str]:
         """The exit code and output of a command that is sent to this node."""
-        command = [self.command[0], *arguments, f"--url=http://{HOST}:{self.client_port}"]
+        command = [self.command[0], *arguments, f"--url={self.url}"]
         ran = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         return ran.returncode, ran.stdout
 
@@ -75,7 +66,7 @@ class Cluster:
         with ExitStack() as stack:
             stack.enter_context(self.network)
             for node in self.nodes.values() if self.has_relays else ():
-                node.peer_url = self.network.relay(node.name, int(node.peer_url.rpartition(":")[2]))
+                node.peer_url = self.network.relay(node.name, node.peer_port)
             for node in self.nodes.values():
                 node.command += [f"--peer={name}={self[name].peer_url}" for name in FOUNDERS]
                 stack.push(node)

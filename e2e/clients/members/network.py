@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import Self
 
-from servers import HOST
+from harness.ports import HOST
 
 
 class Network:

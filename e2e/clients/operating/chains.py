@@ -8,7 +8,7 @@ from pathlib import Path
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from servers import HOST
+from harness.ports import HOST
 
 # The first and the last day of validity, counted from today.
 Days = tuple[int, int]

@@ -15,7 +15,9 @@ from pathlib import Path
 
 from chains import chain, issue
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from servers import HOST, single_node, wait_for
+from harness.ports import HOST
+from harness.servers import single_node
+from harness.waiting import wait_for
 
 DAEMON = os.environ["TIDEGATE_BIN"]
 BOM = b"\xef\xbb\xbf"

@@ -5,17 +5,17 @@ SCRATCH holds that release's `pair-stopped`. TIDEGATE_BIN is the daemon under te
 
 import json
 import os
-import socket
 import sqlite3
 import subprocess
 import sys
-import time
 from contextlib import ExitStack
 from pathlib import Path
 
 import pymysql
+from harness import servers
 
 SCRATCH, RELEASED, DAEMON = Path(sys.argv[1]), sys.argv[2], os.environ["TIDEGATE_BIN"]
+LOGIN = {"host": "127.0.0.1", "user": "app", "database": "tidegate", "autocommit": True}
 NEW_TABLE = """(id INT PRIMARY KEY, name VARCHAR(20), big BIGINT UNSIGNED, amount DECIMAL(30,10), code VARBINARY(8),
     at TIMESTAMP NULL, UNIQUE KEY name (name), KEY big (big), KEY amount (amount), KEY code (code), KEY at (at))"""
 
@@ -31,37 +31,19 @@ def succeeds(*words, stdin=None):
     return output
 
 
-def wait_for(what, condition):
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out: {what}"
-        time.sleep(0.05)
+class Node(servers.Node):
+    def __init__(self, stack, data, program=DAEMON, primary=None):
+        super().__init__(data.name, *([f"--primary={primary.peer_url}"] if primary else []), program=program, data=data)
+        stack.enter_context(self).wait_ready()
 
-
-class Node:
-    def __init__(self, stack, directory, program=DAEMON, primary=None):
-        with ExitStack() as held:
-            sockets = [held.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(4)]
-            client, self.peer, self.health, mysql = (f"127.0.0.1:{one.getsockname()[1]}" for one in sockets)
-        self.url, self.port, self.directory = f"http://{client}", int(mysql.split(":")[1]), directory
-        self.words = ["serve", "--node-id", directory.name, "--data-dir", str(directory), "--client-addr", client]
-        self.words += ["--peer-addr", self.peer, "--health-addr", self.health, "--mysql-addr", mysql]
-        self.words += ["--primary", f"http://{primary.peer}"] if primary else []
-        self.start(program)
-        stack.callback(self.stop)
-
-    def start(self, program):
-        with self.directory.with_suffix(".log").open("a") as log:
-            self.process = subprocess.Popen([program, *self.words], stdout=log, stderr=log)
-        wait_for(f"{self.directory} is ready", lambda: tidegate("health", f"http://{self.health}")[0] == 0)
-
-    def stop(self):
-        self.process.terminate()
-        self.process.wait()
+    def start_as(self, program):
+        self.command[0] = program
+        self.start()
+        self.wait_ready()
 
     def mysql(self, *statements):
         """The rows of the last statement, or the number and the message of the first error."""
-        with pymysql.connect(host="127.0.0.1", port=self.port, user="app", database="tidegate", autocommit=True) as link:
+        with pymysql.connect(port=self.mysql_port, **LOGIN) as link:
             cursor = link.cursor()
             try:
                 for statement in statements:
@@ -188,12 +170,12 @@ def main():
         forms_wait_for(replica, "earliest")
         replica.stop()
         primary.stop()
-        primary.start(DAEMON)
-        replica.start(RELEASED)
+        primary.start_as(DAEMON)
+        replica.start_as(RELEASED)
         forms_wait_for(primary, "early")
         primary.converge()
         replica.stop()
-        replica.start(DAEMON)
+        replica.start_as(DAEMON)
         conversion_names_collisions(primary, replica)
         other_clients_and_exports(stack, primary, replica)
         an_index_of_an_expression_orders_rows(primary)

@@ -8,7 +8,7 @@ from concurrent.futures import Future, wait
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 
-from sessions import Session, SqlError
+from harness.sessions import Session, SqlError
 
 
 @dataclass

@@ -7,8 +7,10 @@ import unittest
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
-from servers import CONCURRENT, managed_cluster, wait_for
-from sessions import MySql, SqlError
+from harness.mysql import MySql
+from harness.servers import CONCURRENT, managed_cluster
+from harness.sessions import SqlError
+from harness.waiting import wait_for
 
 ACCOUNTS = 8
 BALANCE = 1000

@@ -6,8 +6,11 @@ from functools import partial
 from pathlib import Path
 
 from anomalies import ANOMALIES, Level, select
-from servers import CONCURRENT, PATIENT, mariadb, pair, wait_for
-from sessions import Hrana, MySql, SqlError
+from harness.hrana import Hrana
+from harness.mysql import MySql, mariadb
+from harness.servers import CONCURRENT, PATIENT, pair
+from harness.sessions import SqlError
+from harness.waiting import wait_for
 
 PAGE = Path(__file__).parents[3] / "docs" / "transactions.md"
 # On a slow machine, steps overtake each other. That can hide an anomaly, but cannot cause one.

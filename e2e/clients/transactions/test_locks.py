@@ -3,8 +3,11 @@
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from servers import CONCURRENT, PATIENT, mariadb, pair, single_node, wait_for
-from sessions import DEADLOCK, LOCK_WAIT_TIMEOUT, Hrana, MySql, SqlError
+from harness.hrana import Hrana
+from harness.mysql import MySql, mariadb
+from harness.servers import CONCURRENT, PATIENT, pair, single_node
+from harness.sessions import DEADLOCK, LOCK_WAIT_TIMEOUT, SqlError
+from harness.waiting import wait_for
 
 
 class Sessions(unittest.TestCase):

@@ -3,16 +3,16 @@
 Prints the results as a table; docs/clients.md has them as a column. `test` runs it.
 """
 
-import json
 import os
 import pathlib
-import socket
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
-from typing import Self
+from contextlib import ExitStack
+
+from harness.servers import Node
+from harness.waiting import wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
 STAGES = ["at first", "after 36 s of quiet", "after a restart", "after a failover"]
@@ -21,67 +21,17 @@ BINARY = os.environ["TIDEGATE_BIN"]
 MEMBERS = {"n1": "data", "n2": "data", "w": "witness"}
 
 
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.socket() for _ in range(count)]
-    for each in sockets:
-        each.bind(("127.0.0.1", 0))
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
+def start_cluster(stack: ExitStack) -> list[Node]:
+    """Two copies and a witness. Returns the copies."""
+    nodes = [Node(name, "--mode=managed", f"--role={role}") for name, role in MEMBERS.items()]
+    for node in nodes:
+        node.command += [f"--peer={peer.name}={peer.peer_url}" for peer in nodes]
+        stack.enter_context(node)
+    return nodes[:2]
 
 
-class Cluster:
-    """Two copies and a witness."""
-
-    def __init__(self, folder: pathlib.Path) -> None:
-        self.folder = folder
-        ports = free_ports(3 * len(MEMBERS))
-        self.ports = {name: ports[3 * at : 3 * at + 3] for at, name in enumerate(MEMBERS)}
-        self.nodes: dict[str, subprocess.Popen] = {}
-        for name in MEMBERS:
-            self.start(name)
-
-    def start(self, name: str) -> None:
-        client, peer, health = self.ports[name]
-        peers = [f"--peer={other}=http://127.0.0.1:{ports[1]}" for other, ports in self.ports.items()]
-        command = [BINARY, "serve", "--mode=managed", f"--node-id={name}", f"--role={MEMBERS[name]}"]
-        command += [f"--data-dir={self.folder / name}", f"--peer-addr=127.0.0.1:{peer}", *peers]
-        command += [f"--client-addr=127.0.0.1:{client}", f"--health-addr=127.0.0.1:{health}"]
-        with open(self.folder / f"{name}.log", "ab") as log:
-            self.nodes[name] = subprocess.Popen(command, stdout=log, stderr=log)
-
-    def stop(self, name: str, *, killed: bool) -> None:
-        node = self.nodes.pop(name)
-        node.kill() if killed else node.terminate()
-        node.wait()
-
-    def sql(self, name: str, text: str) -> bool:
-        command = [BINARY, "sql", f"127.0.0.1:{self.ports[name][0]}", "-c", text]
-        return subprocess.run(command, capture_output=True, check=False).returncode == 0
-
-    def primary(self) -> str:
-        command = [BINARY, "status", f"--url=http://127.0.0.1:{self.ports['n1'][2]}", "--output=json"]
-        return json.loads(subprocess.run(command, capture_output=True, check=False).stdout)["primary"]
-
-    def until_ready(self, name: str) -> None:
-        health = f"http://127.0.0.1:{self.ports[name][2]}"
-        wait_for(lambda: subprocess.run([BINARY, "health", health], capture_output=True, check=False).returncode == 0)
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        for name in list(self.nodes):
-            self.stop(name, killed=True)
-
-
-def wait_for(condition: Callable[[], bool], seconds: float = 60) -> None:
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            sys.exit("the cluster did not get there within a minute")
-        time.sleep(0.1)
+def sql(node: Node, text: str) -> bool:
+    return subprocess.run([BINARY, "sql", node.url, "-c", text], capture_output=True, check=False).returncode == 0
 
 
 def start_clients(url: str, stages: pathlib.Path) -> list[subprocess.Popen]:
@@ -102,25 +52,26 @@ def start_clients(url: str, stages: pathlib.Path) -> list[subprocess.Popen]:
 
 def main() -> None:
     results: dict[str, list[str]] = {}
-    with tempfile.TemporaryDirectory() as folder, Cluster(pathlib.Path(folder)) as cluster:
-        wait_for(lambda: cluster.sql("n1", "CREATE TABLE IF NOT EXISTS lasting (v)"))
-        cluster.until_ready("n1")
-        cluster.until_ready("n2")
-        primary = cluster.primary()
-        other = "n2" if primary == "n1" else "n1"
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        copies = start_cluster(stack)
+        wait_for("the table", lambda: sql(copies[0], "CREATE TABLE IF NOT EXISTS lasting (v)"), pause=0.1)
+        for node in copies:
+            node.wait_ready()
+        primary = wait_for("a primary", lambda: next(filter(Node.is_primary, copies), None))
+        [other] = (node for node in copies if node is not primary)
         stages = pathlib.Path(folder, "stages")
         stages.mkdir()
-        programs = start_clients(f"http://127.0.0.1:{cluster.ports[other][0]}", stages)
+        programs = start_clients(other.url, stages)
         for number, stage in enumerate(STAGES):
             if stage == "after 36 s of quiet":
                 time.sleep(QUIET_SECONDS)
             elif stage == "after a restart":
-                cluster.stop(other, killed=False)
-                cluster.start(other)
-                cluster.until_ready(other)
+                other.stop()
+                other.start()
+                other.wait_ready()
             elif stage == "after a failover":
-                cluster.stop(primary, killed=True)
-                wait_for(lambda: cluster.sql(other, "INSERT INTO lasting VALUES (0)"))
+                primary.kill()
+                wait_for("the failover", lambda: sql(other, "INSERT INTO lasting VALUES (0)"), pause=0.1)
             (stages / str(number)).touch()
             for program in programs:
                 assert program.stdout

@@ -1,41 +1,24 @@
-"""Tidegate nodes and MariaDB on loopback ports, for the tests of this directory and for bench/transactions.py."""
+"""Tidegate nodes on loopback ports, alone, in pairs and in managed clusters."""
 
-import getpass
+import json
 import os
 import signal
-import socket
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
-import pymysql
+from .hrana import Client, Reply
+from .ports import HOST, reserve_port
+from .waiting import DEADLINE_SECONDS, wait_for
 
-HOST = "127.0.0.1"
-DEADLINE_SECONDS = 120
 CONCURRENT = ("--transactions", "concurrent")
+QUIET = "--log-level=error"
 # No transaction of a test is rolled back because the machine is slow.
 PATIENT = ("--transaction-permit-idle=100s", "--transaction-idle=100s", "--transaction-total=200s")
-
-
-def wait_for(what: str, condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + DEADLINE_SECONDS
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {DEADLINE_SECONDS} s for {what}")
-        time.sleep(0.02)
-
-
-def reserve_port(stack: ExitStack) -> int:
-    """A port that the kernel assigns to no other socket, even while its server restarts. Needs SO_REUSEADDR there."""
-    holder = stack.enter_context(socket.socket())
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.bind((HOST, 0))
-    return int(holder.getsockname()[1])
 
 
 class Server:
@@ -58,11 +41,19 @@ class Server:
 
     def start(self) -> None:
         with (self.directory / "log").open("ab") as log:
-            self.process = subprocess.Popen(self.command, stdout=log, stderr=log)
+            self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=log, stderr=log)
 
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
+        if self.process.stdin:
+            self.process.stdin.close()
+
+    def stop(self) -> None:
+        """Lets it shut down in order."""
+        self.process.terminate()
+        self.process.wait(DEADLINE_SECONDS)
+        self.kill()
 
     @contextmanager
     def frozen(self) -> Iterator[None]:
@@ -84,57 +75,32 @@ class Server:
             raise RuntimeError(f"{self.name} has exited:\n{self.log()[-2000:]}")
 
 
-class MariaDB(Server):
-    """With an fsync before each commit is acknowledged, as on a Tidegate node."""
-
-    def __init__(self, *arguments: str) -> None:
-        super().__init__("MariaDB")
-        common = ["--no-defaults", f"--user={getpass.getuser()}", f"--datadir={self.directory}/data", *arguments]
-        subprocess.run(["mariadb-install-db", *common, "--skip-test-db"], check=True, capture_output=True)
-        setup = self.directory / "setup.sql"
-        setup.write_text(
-            f"CREATE DATABASE IF NOT EXISTS tidegate;\nGRANT ALL ON *.* TO app@'{HOST}' IDENTIFIED BY 'secret';\n"
-        )
-        self.command = [
-            "mariadbd",
-            *common,
-            f"--socket={self.directory}/socket",
-            f"--bind-address={HOST}",
-            f"--port={self.mysql_port}",
-            f"--init-file={setup}",
-            "--skip-name-resolve",
-            "--character-set-server=utf8mb4",
-            "--innodb-flush-log-at-trx-commit=1",
-            # The default up to version 11.6.1.
-            "--loose-innodb-snapshot-isolation=OFF",
-        ]
-
-    def is_ready(self) -> bool:
-        try:
-            pymysql.connect(host=HOST, port=self.mysql_port, user="app", password="secret", ssl_disabled=True).close()
-        except pymysql.OperationalError:
-            return False
-        return True
-
-
 class Node(Server):
-    """A Tidegate node. The default program is TIDEGATE_BIN."""
+    """A Tidegate node, which ends with this process at the latest. The default program is TIDEGATE_BIN."""
 
-    def __init__(self, name: str, *arguments: str, program: str | None = None) -> None:
+    def __init__(self, name: str, *arguments: str, program: str | None = None, data: Path | None = None) -> None:
         super().__init__(name)
-        self.client_port, peer_port, self.health_port = (reserve_port(self.resources) for _ in range(3))
-        self.peer_url = f"http://{HOST}:{peer_port}"
+        self.data = data or self.directory / "data"
+        self.client_port, self.peer_port, self.health_port = (reserve_port(self.resources) for _ in range(3))
+        self.url = f"http://{HOST}:{self.client_port}"
+        self.peer_url = f"http://{HOST}:{self.peer_port}"
         self.command = [
             program or os.environ["TIDEGATE_BIN"],
             "serve",
+            "--until-stdin-closes",
             f"--node-id={name}",
-            f"--data-dir={self.directory}/data",
+            f"--data-dir={self.data}",
             f"--client-addr={HOST}:{self.client_port}",
-            f"--peer-addr={HOST}:{peer_port}",
+            f"--peer-addr={HOST}:{self.peer_port}",
             f"--health-addr={HOST}:{self.health_port}",
             f"--mysql-addr={HOST}:{self.mysql_port}",
             *arguments,
         ]
+
+    def call(self, path: str, body: object = None, timeout: float = DEADLINE_SECONDS) -> Reply:
+        """One request to the client port, on a connection of its own."""
+        with Client(self.client_port, timeout) as client:
+            return client.call(path, body)
 
     def health(self, path: str) -> str | None:
         """The response of the health listener, if its status is 200."""
@@ -148,6 +114,10 @@ class Node(Server):
         finally:
             connection.close()
 
+    def status(self) -> dict[str, Any]:
+        """Empty while the node does not answer."""
+        return dict(json.loads(self.health("/status") or "{}"))
+
     def is_ready(self) -> bool:
         return self.health("/readyz") is not None
 
@@ -156,22 +126,15 @@ class Node(Server):
 
     def converge(self) -> None:
         """Fails unless the replicas have the same rows as this primary."""
-        command = [self.command[0], "converge", "--url", f"http://{HOST}:{self.client_port}"]
+        command = [self.command[0], "converge", "--url", self.url]
         ran = subprocess.run(command, capture_output=True, text=True, check=False)
         if ran.returncode != 0:
             raise AssertionError(f"converge exited with {ran.returncode}: {ran.stdout}{ran.stderr}")
 
 
 @contextmanager
-def mariadb(*arguments: str) -> Iterator[MariaDB]:
-    with MariaDB(*arguments) as server:
-        server.wait_ready()
-        yield server
-
-
-@contextmanager
-def single_node(*arguments: str, program: str | None = None) -> Iterator[Node]:
-    with Node("primary", "--role=primary", *arguments, program=program) as node:
+def single_node(*arguments: str, program: str | None = None, data: Path | None = None) -> Iterator[Node]:
+    with Node("primary", "--role=primary", *arguments, program=program, data=data) as node:
         node.wait_ready()
         yield node
 

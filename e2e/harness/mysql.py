@@ -1,0 +1,87 @@
+"""MariaDB, and sessions on the MySQL port of any server. Needs PyMySQL."""
+
+import getpass
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pymysql
+
+from .ports import HOST
+from .servers import Server
+from .sessions import Rows, Session, SqlError
+from .waiting import DEADLINE_SECONDS
+
+
+class MariaDB(Server):
+    """With an fsync before each commit is acknowledged, as on a Tidegate node."""
+
+    def __init__(self, *arguments: str) -> None:
+        super().__init__("MariaDB")
+        common = ["--no-defaults", f"--user={getpass.getuser()}", f"--datadir={self.directory}/data"]
+        # A server that starts deletes the temporary tables in its tmpdir, also those of another server.
+        common += [f"--tmpdir={self.directory}", *arguments]
+        subprocess.run(["mariadb-install-db", *common, "--skip-test-db"], check=True, capture_output=True)
+        setup = self.directory / "setup.sql"
+        setup.write_text(
+            f"CREATE DATABASE IF NOT EXISTS tidegate;\nGRANT ALL ON *.* TO app@'{HOST}' IDENTIFIED BY 'secret';\n"
+        )
+        self.command = [
+            "mariadbd",
+            *common,
+            f"--socket={self.directory}/socket",
+            f"--bind-address={HOST}",
+            f"--port={self.mysql_port}",
+            f"--init-file={setup}",
+            "--skip-name-resolve",
+            "--character-set-server=utf8mb4",
+            "--innodb-flush-log-at-trx-commit=1",
+            # The default up to version 11.6.1.
+            "--loose-innodb-snapshot-isolation=OFF",
+        ]
+
+    def is_ready(self) -> bool:
+        try:
+            pymysql.connect(host=HOST, port=self.mysql_port, user="app", password="secret", ssl_disabled=True).close()
+        except pymysql.OperationalError:
+            return False
+        return True
+
+
+@contextmanager
+def mariadb(*arguments: str) -> Iterator[MariaDB]:
+    with MariaDB(*arguments) as server:
+        server.wait_ready()
+        yield server
+
+
+class MySql(Session):
+    def __init__(self, port: int, autocommit: bool = True) -> None:
+        super().__init__()
+        try:
+            self.connection = pymysql.connect(
+                host=HOST,
+                port=port,
+                user="app",
+                password="secret",
+                database="tidegate",
+                autocommit=autocommit,
+                connect_timeout=DEADLINE_SECONDS,
+                read_timeout=DEADLINE_SECONDS,
+                ssl_disabled=True,
+            )
+        except pymysql.MySQLError as error:
+            raise SqlError(error.args[0], str(error)) from None
+        self.cursor = self.connection.cursor()
+
+    def run(self, sql: str) -> Rows:
+        try:
+            self.cursor.execute(sql)
+        except pymysql.MySQLError as error:
+            raise SqlError(error.args[0], error.args[-1], sql) from None
+        return list(self.cursor.fetchall())
+
+    def close(self) -> None:
+        super().close()
+        if self.connection.open:
+            self.connection.close()
