@@ -64,14 +64,7 @@ impl Pair {
 
     /// Waits until the replica answers a query as the primary does.
     pub async fn wait_same(&mut self, query: &str, limit: Duration) -> Result<()> {
-        let primary = self.primary.client();
-        // A long read is stopped when it blocks a checkpoint.
-        let wanted = match primary.execute(query, &[]).await.rows() {
-            Err(error) if error.to_string().contains("blocked a checkpoint") => {
-                primary.execute(query, &[]).await.rows()?
-            }
-            first => first?,
-        };
+        let wanted = self.primary.client().execute(query, &[]).await.rows()?;
         let client = self.replica.client();
         let what = format!("to answer {query:?} with {wanted:?}");
         self.replica

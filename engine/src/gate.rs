@@ -5,7 +5,7 @@
 //! log and open the gate again. Measured pause: 37–72 ms.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Counts read transactions, and holds new ones while it is closed.
 #[derive(Default)]
@@ -19,13 +19,22 @@ struct State {
     inside: usize,
     /// Those of them that stay for as long as a whole file takes.
     long: usize,
+    /// Those of them that a checkpoint can stop.
+    clients: usize,
     closed: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reader {
+    Own,
+    Long,
+    Client,
 }
 
 /// A read transaction's stay inside the gate.
 pub struct Pass {
     gate: Arc<ReadGate>,
-    long: bool,
+    reader: Reader,
 }
 
 /// The gate is closed and empty until this is dropped.
@@ -41,19 +50,24 @@ impl ReadGate {
 
     /// Enters before a read transaction begins; waits while the gate is closed.
     pub fn enter(self: &Arc<Self>) -> Pass {
-        self.enter_for(false)
+        self.enter_for(Reader::Own)
     }
 
     /// The same, unless it would have to wait.
     pub fn try_enter(self: &Arc<Self>) -> Option<Pass> {
         let state = self.lock();
-        (!state.closed).then(|| self.admit(state, false))
+        (!state.closed).then(|| self.admit(state, Reader::Own))
+    }
+
+    /// Enters for a client's read, which [`Self::drain_stopping_clients`] may stop.
+    pub(crate) fn enter_for_client(self: &Arc<Self>) -> Pass {
+        self.enter_for(Reader::Client)
     }
 
     /// Enters for a read of the whole file, which lasts seconds or minutes. Checkpoints give
     /// up at once while it is inside, instead of holding everybody for nothing.
     pub fn enter_long(self: &Arc<Self>) -> Pass {
-        self.enter_for(true)
+        self.enter_for(Reader::Long)
     }
 
     /// True while a read of the whole file is inside.
@@ -64,26 +78,27 @@ impl ReadGate {
     /// Closes the gate and waits until nobody is inside. `None` when that takes longer than
     /// `limit`, or while a long read is inside; the gate is open again then.
     pub fn drain(&self, limit: Duration) -> Option<Drained<'_>> {
-        let deadline = Instant::now() + limit;
-        let mut state = self.lock();
-        if state.closed || state.long > 0 {
+        let closed = self.close()?;
+        self.wait_until(limit, State::is_empty).then_some(closed)
+    }
+
+    /// The same, but calls `stop` if clients are still inside after `limit`, and waits as long again. The gate stays
+    /// closed meanwhile, so a stopped read begins again behind the checkpoint. The node's own reads cannot be stopped:
+    /// they get `limit` more, and if one outlasts that, no client is stopped for nothing.
+    pub(crate) fn drain_stopping_clients(
+        &self,
+        limit: Duration,
+        stop: impl FnOnce(),
+    ) -> Option<Drained<'_>> {
+        let closed = self.close()?;
+        if self.wait_until(limit, State::is_empty) {
+            return Some(closed);
+        }
+        if !self.wait_until(limit, State::has_only_clients) {
             return None;
         }
-        state.closed = true;
-        while state.inside > 0 {
-            let left = deadline.saturating_duration_since(Instant::now());
-            if left.is_zero() {
-                state.closed = false;
-                self.changed.notify_all();
-                return None;
-            }
-            state = self
-                .changed
-                .wait_timeout(state, left)
-                .unwrap_or_else(PoisonError::into_inner)
-                .0;
-        }
-        Some(Drained { gate: self })
+        stop();
+        self.wait_until(limit, State::is_empty).then_some(closed)
     }
 
     /// Read transactions inside right now.
@@ -91,20 +106,38 @@ impl ReadGate {
         self.lock().inside
     }
 
-    fn enter_for(self: &Arc<Self>, long: bool) -> Pass {
+    /// Holds new readers until the result is dropped. Those inside have yet to leave.
+    fn close(&self) -> Option<Drained<'_>> {
+        let mut state = self.lock();
+        if state.closed || state.long > 0 {
+            return None;
+        }
+        state.closed = true;
+        Some(Drained { gate: self })
+    }
+
+    fn wait_until(&self, limit: Duration, holds: fn(&State) -> bool) -> bool {
+        let waited = self
+            .changed
+            .wait_timeout_while(self.lock(), limit, |state| !holds(state));
+        holds(&waited.unwrap_or_else(PoisonError::into_inner).0)
+    }
+
+    fn enter_for(self: &Arc<Self>, reader: Reader) -> Pass {
         let mut state = self.lock();
         while state.closed {
             state = self.wait(state);
         }
-        self.admit(state, long)
+        self.admit(state, reader)
     }
 
-    fn admit(self: &Arc<Self>, mut state: MutexGuard<'_, State>, long: bool) -> Pass {
+    fn admit(self: &Arc<Self>, mut state: MutexGuard<'_, State>, reader: Reader) -> Pass {
         state.inside += 1;
-        state.long += usize::from(long);
+        state.long += usize::from(reader == Reader::Long);
+        state.clients += usize::from(reader == Reader::Client);
         Pass {
             gate: self.clone(),
-            long,
+            reader,
         }
     }
 
@@ -119,13 +152,24 @@ impl ReadGate {
     }
 }
 
+impl State {
+    fn is_empty(&self) -> bool {
+        self.inside == 0
+    }
+
+    fn has_only_clients(&self) -> bool {
+        self.inside == self.clients
+    }
+}
+
 impl Drop for Pass {
     fn drop(&mut self) {
         let mut state = self.gate.lock();
         state.inside -= 1;
-        state.long -= usize::from(self.long);
+        state.long -= usize::from(self.reader == Reader::Long);
+        state.clients -= usize::from(self.reader == Reader::Client);
         // To wake is a system call, also when nobody waits.
-        let is_awaited = state.closed && state.inside == 0;
+        let is_awaited = state.closed && state.has_only_clients();
         drop(state);
         if is_awaited {
             self.gate.changed.notify_all();
@@ -142,6 +186,8 @@ impl Drop for Drained<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Instant;
+
     use super::*;
 
     #[test]
@@ -165,6 +211,23 @@ mod tests {
         drop(gate.enter());
         drop(long);
         assert!(!gate.has_long() && gate.drain(Duration::ZERO).is_some());
+    }
+
+    #[test]
+    fn clients_are_stopped_behind_a_closed_gate_and_only_when_that_empties_it() {
+        let gate = Arc::new(ReadGate::new());
+        let (own, client) = (gate.enter(), gate.enter_for_client());
+        let in_vain = || panic!("the node's own read is inside");
+        assert!(
+            gate.drain_stopping_clients(Duration::ZERO, in_vain)
+                .is_none()
+        );
+        drop(own);
+        let stop = || {
+            assert!(gate.try_enter().is_none());
+            drop(client);
+        };
+        assert!(gate.drain_stopping_clients(Duration::ZERO, stop).is_some());
     }
 
     #[test]

@@ -198,12 +198,12 @@ impl Reader {
         let time_max = self.shared.options.statement_time_max;
         let gate = self.shared.store.gate().clone();
         for _ in 0..CHECKPOINT_RETRIES_MAX {
-            match self.query_inside_gate(statement, time_max, gate.enter()) {
+            match self.query_inside_gate(statement, time_max, gate.enter_for_client()) {
                 Err(_) if statement.cancel.pardon() => {}
                 outcome => return outcome,
             }
         }
-        self.query_inside_gate(statement, time_max, gate.enter())
+        self.query_inside_gate(statement, time_max, gate.enter_for_client())
     }
 
     /// Runs a read that waits for nothing and takes a moment at most. `None` when it cannot: nothing was changed, so it

@@ -463,7 +463,7 @@ impl<'a> Transaction<'a> {
 
     fn read(&mut self, statement: &Statement, limits: RunLimits) -> Result<ResultSet> {
         if self.state.pending {
-            let pass = self.shared.store.gate().enter();
+            let pass = self.shared.store.gate().enter_for_client();
             self.begin_now("BEGIN")?;
             let head = read_head(&mut self.connection)?;
             self.shared.transactions.set_holds_snapshot(self.id, true);
@@ -525,7 +525,7 @@ impl<'a> Transaction<'a> {
     fn keep_reading(&mut self) -> Result<()> {
         let head = read_head(&mut self.connection)?;
         // Before the write lock goes: the gate cannot be closed while it is held.
-        let pass = self.shared.store.gate().enter();
+        let pass = self.shared.store.gate().enter_for_client();
         self.shared.transactions.set_holds_snapshot(self.id, true);
         self.state.reading = Some(Reading { head, _pass: pass });
         self.state.writing = None;

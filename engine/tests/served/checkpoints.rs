@@ -116,6 +116,29 @@ async fn a_long_read_gives_way_to_a_checkpoint_and_is_answered_all_the_same() {
 }
 
 #[tokio::test]
+async fn no_client_gives_way_to_a_checkpoint_that_a_read_of_the_node_prevents() {
+    let node = Node::start_with(|options| {
+        options.wal_checkpoint_bytes = 1 << 20;
+        options.wal_bytes_max = 1 << 20;
+        options.checkpoint_drain_max = Duration::from_millis(20);
+    });
+    let mut writer = node.session();
+    ok(&mut writer, "CREATE TABLE t(v)").await;
+    let mut reader = node.session();
+    ok(&mut reader, "BEGIN").await;
+    assert_eq!(integer(&mut reader, "SELECT count(*) FROM t").await, 0);
+    // As the read of a large batch for a replica does.
+    let own_read = node.engine.store().gate().enter();
+    ok(&mut writer, "INSERT INTO t VALUES (zeroblob(2000000))").await;
+    let given_up = || node.engine.stats().checkpoints_incomplete;
+    let before = given_up();
+    eventually("checkpoints give up", || given_up() > before + 2).await;
+    assert_eq!(integer(&mut reader, "SELECT count(*) FROM t").await, 0);
+    drop(own_read);
+    eventually("the log is emptied", || node.engine.stats().wal_bytes == 0).await;
+}
+
+#[tokio::test]
 async fn a_transaction_that_has_not_read_keeps_no_checkpoint_waiting() {
     let node = Node::start();
     let mut writer = node.session();
