@@ -379,10 +379,9 @@ async fn the_tail_of_a_former_primary_is_quarantined_and_it_rejoins() -> Result<
     stop_and_compare(&mut [second, first])
 }
 
-#[tokio::test]
-async fn two_primaries_in_conflict_heal_when_an_operator_decides() -> Result<()> {
-    let dir = TempDir::new()?;
-    let mut nodes = started(dir.path(), &["n1", "n2"]).await?;
+/// Two nodes that have each opened epoch 2 and written a row, and have met.
+async fn in_conflict(dir: &Path) -> Result<Vec<Node>> {
+    let mut nodes = started(dir, &["n1", "n2"]).await?;
     for node in &mut nodes {
         ensure!(node.stop()? == Some(0));
         promote_offline(node.options()).await?;
@@ -401,6 +400,26 @@ async fn two_primaries_in_conflict_heal_when_an_operator_decides() -> Result<()>
     first.spawn()?;
     wait_state(first, "config_conflict").await?;
     wait_state(second, "config_conflict").await?;
+    Ok(nodes)
+}
+
+#[tokio::test]
+async fn a_node_that_steps_down_names_the_primary_that_was_promoted_a_moment_ago() -> Result<()> {
+    let dir = TempDir::new()?;
+    let nodes = in_conflict(dir.path()).await?;
+    promote(&nodes[1], &["--accept-loss", "1"]).await?;
+    let (code, said) = order(&nodes[0], "demote", &[]).await?;
+    ensure!(code == 0 && said.contains("it follows n2"), "{said}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn two_primaries_in_conflict_heal_when_an_operator_decides() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut nodes = in_conflict(dir.path()).await?;
+    let [first, second] = &mut nodes[..] else {
+        unreachable!("two were started");
+    };
     let refused = second
         .client()
         .execute("INSERT INTO t VALUES (3)", &[])
