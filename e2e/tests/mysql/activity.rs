@@ -106,6 +106,20 @@ async fn listed(client: &Client, state: &str, text: &str) -> Result<Value> {
     }
 }
 
+/// The session whose text begins so and that waits for this lock, as soon as there is one.
+async fn waiting_for(client: &Client, text: &str, lock: &str) -> Result<Value> {
+    let find = async {
+        loop {
+            let session = listed(client, "waiting for lock", text).await?;
+            if session["waits_for"] == lock {
+                return Ok(session);
+            }
+        }
+    };
+    let found = tokio::time::timeout(READY_LIMIT, find).await;
+    found.with_context(|| format!("no session waits for {lock}"))?
+}
+
 /// On a loaded machine a kill may be answered before it has taken effect.
 async fn kill(client: &Client, session: &Value, scope: &str) -> Result<()> {
     let body = json!({"id": session["id"], "scope": scope});
@@ -201,13 +215,15 @@ async fn a_waiting_write_names_the_holder_and_is_never_run_once_killed() -> Resu
     }
     let idle = listed(&client, "idle in transaction", "UPDATE n SET v = 100").await?;
     let doomed = start(&client, "UPDATE n SET v = v + 10 WHERE id = 1");
-    let waiting = listed(&client, "waiting for lock", "UPDATE n SET v = v + 10").await?;
+    // Each waits for the write lock first, and has no blocker for a moment after that.
+    let table = "table \"n\"";
+    let waiting = waiting_for(&client, "UPDATE n SET v = v + 10", table).await?;
     ensure!(
         waiting["blocked_by"] == idle["id"],
         "{waiting} behind {idle}"
     );
     let patient = start(&client, "UPDATE n SET v = v + 2 WHERE id = 1");
-    listed(&client, "waiting for lock", "UPDATE n SET v = v + 2").await?;
+    waiting_for(&client, "UPDATE n SET v = v + 2", table).await?;
 
     let (code, shown) = tidegate(&["top", &client.url()], READY_LIMIT).await?;
     let waits = format!("waiting for {}", idle["id"]);

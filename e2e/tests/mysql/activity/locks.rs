@@ -2,11 +2,10 @@
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tidegate_e2e::client::Client;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::pair::READY_LIMIT;
 
-use super::{PATIENT, QUERY, get, kill, listed, pair, server, start, sum};
+use super::{PATIENT, QUERY, get, kill, listed, pair, server, start, sum, waiting_for};
 use crate::{Server, Wire, error};
 
 const ADD_TWO: &str = "UPDATE n SET v = v + 2 WHERE id = 1";
@@ -64,24 +63,10 @@ async fn errors_for_rows_name_the_present_holder_also_through_a_replica() -> Res
     first
         .send(QUERY, b"UPDATE n SET v = 1 WHERE id = 2")
         .await?;
-    waiting_for(&client, "row 2 of table \"n\"").await?;
+    waiting_for(&client, "", "row 2 of table \"n\"").await?;
     names(&second.ask(ADD_TWO).await?, 1213, &holder)?;
     ensure!(first.read().await?[0] == 0);
     Ok(())
-}
-
-/// The session that waits for this lock, as soon as there is one.
-async fn waiting_for(client: &Client, lock: &str) -> Result<Value> {
-    let find = async {
-        loop {
-            let session = listed(client, "waiting for lock", "").await?;
-            if session["waits_for"] == lock {
-                return Ok(session);
-            }
-        }
-    };
-    let found = tokio::time::timeout(READY_LIMIT, find).await;
-    found.with_context(|| format!("no session waits for {lock}"))?
 }
 
 #[tokio::test]
@@ -109,7 +94,7 @@ async fn the_holder_of_any_lock_is_listed_and_a_kill_frees_it_on_either_node() -
             let id = String::from_utf8(holder.values(b"SELECT CONNECTION_ID()").await?.remove(0))?;
             let mut waiter = session(&replica, "SET innodb_lock_wait_timeout = 600").await?;
             waiter.send(QUERY, waiting.as_bytes()).await?;
-            let blocked = waiting_for(&far, lock).await?;
+            let blocked = waiting_for(&far, "", lock).await?;
             let there = listed(&far, state, "").await?;
             ensure!(
                 blocked["blocked_by"] == there["id"],
@@ -143,7 +128,7 @@ async fn status_top_and_processlist_name_a_suspended_holder() -> Result<()> {
     let _holder = session(&server, "BEGIN; UPDATE n SET v = 100 WHERE id = 1").await?;
     let id = listed(&client, "idle in transaction", "UPDATE").await?["id"].clone();
     let waiter = start(&client, ADD_TWO);
-    waiting_for(&client, "row 1 of table \"n\"").await?;
+    waiting_for(&client, "", "row 1 of table \"n\"").await?;
     // `status` leaves out shorter waits.
     tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     for (command, expected) in [
