@@ -23,6 +23,9 @@ const PORTS: Range<u16> = 10_000..32_000;
 const PORTS_EACH: u64 = 1_000;
 /// A replica finds a primary that was started again within this time.
 const FOUND_MAX: Duration = Duration::from_secs(10);
+/// Resident pages of the release build's program file. An unoptimized one has over twice as many, which `node.memory`
+/// does not count, because the kernel can drop them.
+const PROGRAM_KIB: u64 = 28 << 10;
 
 /// How a node is started.
 #[derive(Debug, Clone)]
@@ -306,14 +309,14 @@ impl Node {
         Some((user + system) / 100.0)
     }
 
-    /// Resident memory in KiB.
+    /// Resident memory in KiB, as if the program had the size of the shipped one.
     pub fn memory_kib(&self) -> Option<u64> {
-        self.memory_field("VmRSS:")
+        self.memory_as_shipped("VmRSS:")
     }
 
-    /// Highest resident memory in KiB since the start, or since [`Self::forget_peak`].
+    /// Its highest value since the start, or since [`Self::forget_peak`].
     pub fn memory_peak_kib(&self) -> Option<u64> {
-        self.memory_field("VmHWM:")
+        self.memory_as_shipped("VmHWM:")
     }
 
     /// Lets the peak of memory begin again at what is resident now.
@@ -323,10 +326,14 @@ impl Node {
         Ok(std::fs::write(format!("/proc/{pid}/clear_refs"), "5")?)
     }
 
-    fn memory_field(&self, name: &str) -> Option<u64> {
+    fn memory_as_shipped(&self, name: &str) -> Option<u64> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid()?)).ok()?;
-        let line = status.lines().find(|l| l.starts_with(name))?;
-        line.split_whitespace().nth(1)?.parse().ok()
+        let field = |name: &str| -> Option<u64> {
+            let line = status.lines().find(|l| l.starts_with(name))?;
+            line.split_whitespace().nth(1)?.parse().ok()
+        };
+        let excess = field("RssFile:")?.saturating_sub(PROGRAM_KIB);
+        Some(field(name)?.saturating_sub(excess))
     }
 }
 

@@ -200,14 +200,6 @@ fn names(dir: &Path) -> Result<BTreeSet<String>> {
         .collect()
 }
 
-fn peak_memory_kib(node: &Node) -> Result<u64> {
-    let pid = node.pid().context("it runs")?;
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let line = status.lines().find_map(|l| l.strip_prefix("VmHWM:"));
-    let number = line.and_then(|l| l.split_whitespace().next());
-    Ok(number.context("no peak")?.parse()?)
-}
-
 #[tokio::test]
 async fn statements_meant_to_do_harm_do_none() -> Result<()> {
     let dir = tempfile::tempdir()?;
@@ -232,7 +224,7 @@ async fn statements_meant_to_do_harm_do_none() -> Result<()> {
     ];
     ensure!(kept == [row], "{kept:?}");
     ensure!(client.is_ready().await, "{}", client.readyz_verbose().await);
-    let peak = peak_memory_kib(&node)?;
+    let peak = node.memory_peak_kib().context("it runs")?;
     ensure!(peak < MEMORY_KIB_MAX, "{peak} KiB at most");
     let log = node.log();
     ensure!(!log.contains("panicked"), "{log}");
