@@ -17,8 +17,9 @@ pub const DEPTH_MAX: usize = 100;
 const TOKENS_MAX: usize = 200_000;
 /// Up to so many it fits the stack of any thread of a node.
 const SHALLOW_MAX: usize = 2_000;
-/// Stack for each token of a deeper one. Only the part that is used takes memory.
-const STACK_PER_TOKEN: usize = 2 << 10;
+/// Stack for each token of a deeper one. Only the part that is used takes memory. Without optimization the parser takes
+/// 9 KiB to print one level of a tree, which has two tokens.
+const STACK_PER_TOKEN: usize = if cfg!(debug_assertions) { 6 } else { 2 } << 10;
 /// Most JOINs, UNIONs and their like in one statement.
 const JOINS_MAX: usize = 2_000;
 /// As how many tokens each of these counts: their frames are large.

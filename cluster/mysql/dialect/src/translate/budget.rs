@@ -67,12 +67,14 @@ pub(super) fn too_complex(why: &str) -> MysqlError {
 #[cfg(test)]
 mod tests {
     use super::super::super::{Definitions, Plan, plan};
+    use tidegate_mysql_schema::limits::with_new_stack;
     use tidegate_mysql_schema::testing::context;
 
     /// The bytes of a statement's translation, or the number of its refusal.
     fn translated(sql: &str) -> Result<usize, u16> {
         let definitions = Definitions::of(&["CREATE TABLE t (a int, s varchar(9), d date)"]);
-        match plan(sql, &context(&definitions)) {
+        // A test's thread has a smaller stack than those of a node.
+        match with_new_stack(0, || Ok(plan(sql, &context(&definitions)))).unwrap() {
             Plan::Run(steps) => Ok(steps.iter().map(|step| step.sql.len()).sum()),
             Plan::Refuse(refusal) => Err(refusal.number),
             other => panic!("{sql}: {other:?}"),
