@@ -17,10 +17,12 @@ use crate::data::beside_project;
 pub const FIRST: &str = "19a7c31";
 /// The second release: backup format 2, MySQL tables, token and certificate files.
 pub const SECOND: &str = "fcfe799";
+/// Release 0.2.0: MySQL tables version 2, search and vector indexes, more kinds of tables, changed memberships.
+pub const THIRD: &str = "7e62d81";
 
 /// One released version.
 pub struct Release {
-    /// [`FIRST`] or [`SECOND`].
+    /// [`FIRST`], [`SECOND`] or [`THIRD`].
     pub commit: &'static str,
     /// Its daemon, for [`crate::NodeOptions::program`].
     pub program: PathBuf,
@@ -45,10 +47,23 @@ impl Release {
         }))
     }
 
-    /// Both, oldest first. A missing one is left out, and the test listed as skipped.
+    /// All of them, oldest first.
     pub fn all() -> Result<Vec<Self>> {
-        let found = [FIRST, SECOND].map(Self::find);
-        found.into_iter().filter_map(Result::transpose).collect()
+        Self::of(&[FIRST, SECOND, THIRD])
+    }
+
+    /// Those of these commits. A missing one is left out, and the test listed as skipped.
+    pub fn of(commits: &[&'static str]) -> Result<Vec<Self>> {
+        let found = commits.iter().map(|commit| Self::find(commit));
+        found.filter_map(Result::transpose).collect()
+    }
+
+    /// The version that its nodes report.
+    pub fn version(&self) -> &'static str {
+        match self.commit {
+            FIRST | SECOND => "0.1.0",
+            _ => "0.2.0",
+        }
     }
 
     /// Unpacks the data directories, backups and other files that it wrote.

@@ -1,7 +1,7 @@
 //! Data directories and nodes of the released versions.
 //!
 //! What lies under `engine/tests/released` was made by the first, and how is said there.
-//! `tidegate_e2e::released` finds the binaries of both, and the files that `stored` opens.
+//! `tidegate_e2e::released` finds the binaries of all, and the files that `stored` opens.
 
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ use tidegate_e2e::client::as_integer;
 use tidegate_e2e::dump::compare;
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{FIRST, Release, SECOND};
+use tidegate_e2e::released::{FIRST, Release, SECOND, THIRD};
 use tidegate_e2e::{Node, NodeOptions};
 
 #[path = "released/keys.rs"]
@@ -107,8 +107,9 @@ async fn update(node: &mut Node) -> Result<()> {
 }
 
 /// `status` of an upgraded replica, at both of its listeners, while the primary runs a release.
-async fn shows_both_versions(replica: &mut Node) -> Result<()> {
-    let expected = format!("versions: n1 0.1.0, n2 {}", env!("CARGO_PKG_VERSION"));
+async fn shows_both_versions(replica: &mut Node, release: &Release) -> Result<()> {
+    let (old, new) = (release.version(), env!("CARGO_PKG_VERSION"));
+    let expected = format!("versions: n1 {old}, n2 {new}");
     for url in [replica.client().url(), replica.client().health_url()] {
         let shows = async || {
             let ran = tidegate(&["status", &url], READY_LIMIT).await;
@@ -155,6 +156,11 @@ async fn a_pair_is_upgraded_from_the_second_release_in_either_order() -> Result<
     is_upgraded_in_either_order(SECOND).await
 }
 
+#[tokio::test]
+async fn a_pair_is_upgraded_from_the_third_release_in_either_order() -> Result<()> {
+    is_upgraded_in_either_order(THIRD).await
+}
+
 async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
     let Some(release) = Release::find(commit)? else {
         return Ok(());
@@ -165,7 +171,7 @@ async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
         is_equal(&primary, 0).await?;
         if replica_first {
             update(&mut replica).await?;
-            shows_both_versions(&mut replica).await?;
+            shows_both_versions(&mut replica, &release).await?;
             is_equal_after_many_schema_statements(&primary).await?;
             update(&mut primary).await?;
         } else {

@@ -10,7 +10,7 @@ use tidegate_e2e::listed::{LIMIT, run, run_soon, stop_and_compare};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::{binary, converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
-use tidegate_e2e::released::{Release, SECOND};
+use tidegate_e2e::released::{Release, SECOND, THIRD};
 use tidegate_e2e::{Node, NodeOptions, certs, skipped};
 use tidegate_engine::clock;
 
@@ -50,7 +50,7 @@ async fn holds_what_was_stored(node: &Node, dir: &Path) -> Result<()> {
 }
 
 #[tokio::test]
-async fn stopped_and_killed_pairs_of_both_releases_hold_every_row() -> Result<()> {
+async fn stopped_and_killed_pairs_of_every_release_hold_every_row() -> Result<()> {
     for release in Release::all()? {
         let dir = unpacked(&release)?;
         for pair in ["pair-stopped", "pair-killed"] {
@@ -73,7 +73,7 @@ async fn stopped_and_killed_pairs_of_both_releases_hold_every_row() -> Result<()
 
 /// The members remember each other's ports, which are free in a network namespace of the test's own.
 #[test]
-fn managed_trios_of_both_releases_elect_a_primary_and_take_writes() -> Result<()> {
+fn managed_trios_of_every_release_elect_a_primary_and_take_writes() -> Result<()> {
     let releases = Release::all()?;
     let entered = lab::enter(|_| {
         let up = std::process::Command::new("ip")
@@ -119,11 +119,17 @@ async fn trio_goes_on(release: &Release) -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_copy_and_the_encrypted_archive_of_the_second_release_are_restored() -> Result<()> {
-    let Some(release) = Release::find(SECOND)? else {
-        return Ok(());
-    };
-    let dir = unpacked(&release)?;
+async fn the_copies_and_the_encrypted_archives_of_the_releases_are_restored() -> Result<()> {
+    for release in Release::of(&[SECOND, THIRD])? {
+        backups_are_restored(&release)
+            .await
+            .context(release.commit)?;
+    }
+    Ok(())
+}
+
+async fn backups_are_restored(release: &Release) -> Result<()> {
+    let dir = unpacked(release)?;
     let path = |name: &str| dir.path().join(name).display().to_string();
     let key = ["--backup-key-file", &path("backup.key")];
     for (backup, key) in [("copy", &key[..0]), ("archive", &key[..])] {
@@ -139,11 +145,15 @@ async fn the_copy_and_the_encrypted_archive_of_the_second_release_are_restored()
 }
 
 #[tokio::test]
-async fn the_certificates_and_tokens_of_the_second_release_serve() -> Result<()> {
-    let Some(release) = Release::find(SECOND)? else {
-        return Ok(());
-    };
-    let dir = unpacked(&release)?;
+async fn the_certificates_and_tokens_of_the_releases_serve() -> Result<()> {
+    for release in Release::of(&[SECOND, THIRD])? {
+        credentials_serve(&release).await.context(release.commit)?;
+    }
+    Ok(())
+}
+
+async fn credentials_serve(release: &Release) -> Result<()> {
+    let dir = unpacked(release)?;
     let path = |name: &str| dir.path().join(name).display().to_string();
     let offset = (CERTIFICATES_VALID_MS - clock::now_ms()).to_string();
     let mut options = NodeOptions::primary("n1", &dir.path().join("new"))?;
