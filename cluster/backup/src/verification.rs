@@ -24,7 +24,8 @@ use crate::Error;
 #[doc(hidden)]
 pub use crate::released::{examine, examine_end};
 
-/// How often it is looked when the last one was, and how long one that failed is not repeated.
+/// How often it is looked when the last one was, and how long one that failed is not repeated, unless they are due more
+/// often.
 const PAUSE: Duration = Duration::from_secs(3600);
 
 /// Examines now and then, beside everything else.
@@ -103,7 +104,11 @@ impl Verifier {
             .looked
             .map(|looked| now.saturating_duration_since(looked));
         let is_begun = self.passed_ms > 0;
-        if self.thread.is_some() || is_begun && paused.is_some_and(|paused| paused < PAUSE) {
+        let pause = match self.every.is_zero() {
+            true => PAUSE,
+            false => PAUSE.min(self.every),
+        };
+        if self.thread.is_some() || is_begun && paused.is_some_and(|paused| paused < pause) {
             return Ok(());
         }
         self.passed_ms = last(folder)?.max(self.passed_ms);

@@ -290,8 +290,7 @@ class Buckets(unittest.TestCase):
 
     def test_an_archive_is_examined_and_a_single_copy_lies_in_a_bucket_too(self):
         self.moto_with_tls()
-        # A node asks whether an exam is due when it first finds a base backup, and then hourly. So it must be the uploader by then.
-        first, second = self.pair("--backup-exam-every", "1ms", "--backup-uploader", "n2", primary_archives=False)
+        first, second = self.pair("--backup-exam-every", "2s", "--backup-uploader", "n2", primary_archives=False)
         first.run("INSERT INTO t VALUES (1), (2)")
         begun = wait_for("the archive", lambda: second.backup().get("proven_ms"))
         wait_for("an exam", lambda: second.backup()["proven_ms"] > begun or "restore verification passed" in second.log())

@@ -177,6 +177,24 @@ async fn archiving(dir: &Path, ids: &[&str], more: &[&str]) -> Result<(Vec<Node>
     Ok((nodes, folder))
 }
 
+#[tokio::test]
+async fn restore_verifications_are_repeated_also_at_an_interval_under_an_hour() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (nodes, _) = archiving(dir.path(), &["n1"], &["--backup-exam-every", "1s"]).await?;
+    let repeated = async {
+        while nodes[0]
+            .log()
+            .matches("restore verification passed")
+            .count()
+            < 2
+        {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    let waited = tokio::time::timeout(LIMIT, repeated).await;
+    waited.with_context(|| nodes[0].log_tail())
+}
+
 async fn backup_of(node: &Node) -> Result<Value> {
     Ok(node.client().health_json("/status").await?["backup"].clone())
 }
