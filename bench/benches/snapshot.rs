@@ -1,6 +1,6 @@
 //! A snapshot's two halves beside `cp` and an fsync of the same file, in one run.
 //!
-//! The bar (P8): taking and receiving run at 60 % of `cp` with fsync or more, and memory
+//! The target: taking and receiving run at 60 % of `cp` with fsync or more, and memory
 //! stays flat. Lanes are interleaved and the median of the rounds counts. The size in MiB is
 //! the first number among the arguments; 256 without one.
 

@@ -5,7 +5,7 @@
 --
 --   -- # Title          starts a section. Sections use names of their own, because they also
 --                       run one after the other in a single database.
---   -- ## name          starts a form: one or more statements. Its name goes to docs/sql.md.
+--   -- ## name          starts a form: one or more statements.
 --   -- setup            starts statements that prepare a section and are not counted.
 --   -- expect: error CODE        the next statement fails with this code
 --   -- expect: gone CODE         the next statement fails and ends its transaction

@@ -25,6 +25,7 @@ pub mod released;
 pub mod rng;
 pub mod scenario;
 pub mod served;
+pub mod sizes;
 pub mod skipped;
 pub mod storm;
 pub mod stream;

@@ -145,7 +145,7 @@ impl Stage {
             goes_on: drill.goes_on,
             losses,
             load,
-            rng: Rng::new(drill.seed),
+            rng: Rng::new(crate::sizes::number("TIDEGATE_E2E_SEED", drill.seed)),
             gaps: Gaps::default(),
             row: Row::of(drill.name),
             cluster,

@@ -22,7 +22,7 @@ pub enum Driver {
 }
 
 impl Driver {
-    /// The published clients when they are installed (`npm ci`, as `e2e/test` does).
+    /// The published clients when they are installed (`e2e/harness/prepare`, as `e2e/test --full` does).
     pub fn find() -> Self {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("clients/node");
         if !folder.join("node_modules/@libsql/client").is_dir() {

@@ -54,7 +54,8 @@ fn run_all(world: fn(u64) -> World) -> Option<Tally> {
     }
     let seeds = number("TIDEGATE_SIM_SEEDS").unwrap_or(SEEDS);
     let mut all = Tally::default();
-    for seed in 0..seeds {
+    let first = number("TIDEGATE_SIM_FIRST").unwrap_or(0);
+    for seed in first..first + seeds {
         all.add(&run(world(seed), seed, false));
     }
     let hours = all.seconds as f64 / 3_600.0;

@@ -21,6 +21,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use tidegate_e2e::rng::Rng;
+use tidegate_e2e::sizes::number;
 use tidegate_engine::STACK_BYTES;
 
 use mutate_sql::Sql;
@@ -198,13 +199,4 @@ fn fuzz_folder() -> PathBuf {
 
 fn corpus_folder(name: &str) -> PathBuf {
     fuzz_folder().join("corpus").join(name)
-}
-
-fn number(variable: &str, default: u64) -> u64 {
-    match std::env::var(variable) {
-        Ok(text) => text
-            .parse()
-            .unwrap_or_else(|_| panic!("{variable} is not a number")),
-        Err(_) => default,
-    }
 }

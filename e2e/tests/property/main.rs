@@ -10,7 +10,7 @@
 //!
 //! The same statements are archived, too: whatever second comes back is what was live in it.
 //!
-//! `PROPERTY_ROUNDS=1000` runs more rounds, `PROPERTY_SEED=17` repeats one.
+//! `PROPERTY_ROUNDS=1000` runs more rounds, from the seed `PROPERTY_FIRST` on; `PROPERTY_SEED=17` repeats one.
 
 mod archived;
 mod generator;
@@ -18,6 +18,7 @@ mod oracle;
 mod round;
 
 use oracle::Tally;
+use tidegate_e2e::sizes::number;
 
 /// Rounds of an ordinary run.
 const ROUNDS_DEFAULT: u64 = 40;
@@ -29,13 +30,20 @@ const ORACLE_DIFFERING_MAX: f64 = 0.02;
 /// Archives of an ordinary run.
 const ARCHIVES_DEFAULT: u64 = 4;
 
+/// The first seed, and the number of rounds.
+fn seeds(rounds: u64) -> (u64, u64) {
+    match std::env::var_os("PROPERTY_SEED") {
+        Some(_) => (number("PROPERTY_SEED", 1), 1),
+        None => (
+            number("PROPERTY_FIRST", 1),
+            number("PROPERTY_ROUNDS", rounds),
+        ),
+    }
+}
+
 #[test]
 fn every_second_of_an_archive_is_what_was_live_in_it() {
-    let number = |name: &str| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
-    let (first, rounds) = match number("PROPERTY_SEED") {
-        Some(seed) => (seed, 1),
-        None => (1, number("PROPERTY_ROUNDS").unwrap_or(ARCHIVES_DEFAULT)),
-    };
+    let (first, rounds) = seeds(ARCHIVES_DEFAULT);
     let mut all = archived::Tally::default();
     for seed in first..first + rounds {
         let tally = archived::run(seed).expect("PROPERTY_SEED says it again");
@@ -61,21 +69,15 @@ fn whatever_is_damaged_in_an_archive_is_named_and_nothing_comes_back_that_was_no
 
 #[test]
 fn heads_that_were_changed_or_forged_are_refused_in_a_sentence() {
-    let number = |name: &str| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
-    let (refused, good) = archived::forged::run(number("PROPERTY_SEED").unwrap_or(1))
-        .expect("PROPERTY_SEED says it again");
+    let (refused, good) = archived::forged::run(seeds(1).0).expect("PROPERTY_SEED says it again");
     println!("{refused} heads refused, {good} as good as before");
     assert!(refused > good);
 }
 
 #[test]
 fn every_copy_ends_equal_whatever_was_run() {
-    let number = |name: &str| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
     // A repeated round compares with the oracle after each statement and shows what differs.
-    let (first, rounds) = match number("PROPERTY_SEED") {
-        Some(seed) => (seed, 1),
-        None => (1, number("PROPERTY_ROUNDS").unwrap_or(ROUNDS_DEFAULT)),
-    };
+    let (first, rounds) = seeds(ROUNDS_DEFAULT);
     let mut tally = Tally::default();
     let mut failed = Vec::new();
     for seed in first..first + rounds {

@@ -14,7 +14,7 @@ use tidegate_e2e::{Node, Pair};
 
 /// Rows of the largest transaction.
 const BIG_ROWS: u64 = 200_000;
-/// Memory over idle that a transaction may cost a node: bar P11.
+/// Memory over idle that a transaction may cost a node.
 const MEMORY_KIB_MAX: u64 = 256 * 1_024;
 /// The same for a value of 50 MB. The engine, the log, the batch and a comparison each hold it whole, and
 /// on a busy machine all at once.

@@ -73,6 +73,11 @@ async fn a_value_planted_on_the_stopped_replica_keeps_it_unready_and_is_named() 
 }
 
 #[tokio::test]
+async fn a_value_planted_under_a_running_replica_is_found_within_a_pass() -> Result<()> {
+    planted_while_running(Plant::Value).await
+}
+
+#[tokio::test]
 async fn every_difference_planted_while_stopped_is_found_named_and_repaired() -> Result<()> {
     each_kind(|plant| async move {
         let mut pair = planted_while_stopped(plant).await?;

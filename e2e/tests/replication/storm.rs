@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use tidegate_e2e::sizes::number;
 use tidegate_e2e::storm::{self, Options};
 
 async fn storm(options: Options) -> Result<()> {
@@ -14,7 +15,8 @@ async fn storm(options: Options) -> Result<()> {
 
 fn short() -> Options {
     Options {
-        statements: 20_000,
+        statements: number("TIDEGATE_STORM_STATEMENTS", 20_000),
+        seed: number("TIDEGATE_E2E_SEED", 1),
         kills: 1,
         load_limit: Duration::from_secs(400),
         ..Options::default()

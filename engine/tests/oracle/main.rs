@@ -8,7 +8,7 @@
 //! `TIDEGATE_ORACLE_SECONDS=3600` goes on for an hour with schemas that were never tried;
 //! `TIDEGATE_ORACLE_SEED=17` repeats one; `TIDEGATE_ORACLE_SCRIPT=my.sql` runs a script of one's own on
 //! both and prints their answers. `TIDEGATE_ORACLE_AS_WRITTEN=1` turns the rewrites for speed off, and
-//! `TIDEGATE_ORACLE_THREADS` limits the threads.
+//! `TIDEGATE_ORACLE_SEEDS` and `TIDEGATE_ORACLE_THREADS` set the number of seeds and of threads.
 
 mod answer;
 mod generator;
@@ -91,7 +91,10 @@ fn ask(case: fn(u64) -> Case, seeds: Range<u64>) {
         (Some(seed), None) => (seed, seed + 1),
         (Some(seed), Some(_)) => (seed, u64::MAX),
         (None, Some(_)) => (unused_seed(), u64::MAX),
-        (None, None) => (seeds.start, seeds.end),
+        (None, None) => match number("TIDEGATE_ORACLE_SEEDS") {
+            Some(count) => (seeds.start, seeds.start + count),
+            None => (seeds.start, seeds.end),
+        },
     };
     let until = seconds.map(|time| Instant::now() + time);
     let tally = run(case, first..end, until);

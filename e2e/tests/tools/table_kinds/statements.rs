@@ -23,7 +23,7 @@ async fn statements_on_tables_of_every_kind_answer_as_in_sqlite_and_replicate() 
     for script in std::fs::read_to_string(WRITTEN)?.split("\n\n") {
         compare(&nodes[1], &script.lines().collect::<Vec<_>>()).await?;
     }
-    for seed in 0..SEEDS {
+    for seed in 0..tidegate_e2e::sizes::number("TIDEGATE_TEST_SEEDS", SEEDS) {
         let script = generated(seed);
         compare(
             &nodes[0],

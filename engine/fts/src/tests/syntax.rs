@@ -45,10 +45,10 @@ fn arbitrary_text_is_accepted_or_rejected_as_in_sqlite() {
         };
         let found = Query::parse(&table.declaration, &text, column)
             .and_then(|query| rowids(&mut table, query));
-        accepted += usize::from(found.is_ok());
+        accepted += u64::from(found.is_ok());
         assert_eq!(found.ok(), expected.ok(), "{left} MATCH {text:?}");
     }
-    assert!(accepted > 500, "{accepted}");
+    assert!(accepted > 50 * seeds(10).end, "{accepted}");
 }
 
 #[test]

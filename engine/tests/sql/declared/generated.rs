@@ -172,8 +172,9 @@ async fn tables(bench: &mut Bench) -> Vec<Table> {
 #[tokio::test]
 async fn generated_declarations_and_alters_give_the_texts_of_sqlite() {
     let first = std::env::var("TIDEGATE_TEST_SEED").map_or(0, |seed| seed.parse().unwrap());
+    let seeds = std::env::var("TIDEGATE_TEST_SEEDS").map_or(SEEDS, |seeds| seeds.parse().unwrap());
     let mut ran = 0;
-    for seed in first..first + SEEDS {
+    for seed in first..first + seeds {
         let (mut generator, mut bench) = (Generator(seed), Bench::new().await);
         let mut script = "CREATE TABLE first(a, b)".to_owned();
         bench.run(&script).await;
@@ -189,7 +190,7 @@ async fn generated_declarations_and_alters_give_the_texts_of_sqlite() {
         }
     }
     assert!(
-        ran > SEEDS * STATEMENTS as u64 / 2,
+        ran > seeds * STATEMENTS as u64 / 2,
         "only {ran} statements ran"
     );
 }
