@@ -205,10 +205,10 @@ impl RoleKeeper {
             let message = "no other node is known to replicate from: set cluster.peers first";
             return Ok(Told::new(Outcome::Refused, message));
         }
-        // The answer names the primary or advises a promotion, and another node may have been promoted a moment ago.
-        self.parts.asker.ask_all().await;
         engine
             .fence("this node is stepping down: send writes to the new primary, once there is one");
+        // The answer names the primary or advises a promotion, and another node may have been promoted a moment ago.
+        self.parts.asker.ask_all().await;
         let own = match self.own(&engine).await {
             Ok(own) => own,
             Err(error) => {
