@@ -104,9 +104,11 @@ impl Verifier {
             .looked
             .map(|looked| now.saturating_duration_since(looked));
         let is_begun = self.passed_ms > 0;
-        let pause = match self.every.is_zero() {
-            true => PAUSE,
-            false => PAUSE.min(self.every),
+        let pause = match &self.problem {
+            _ if self.every.is_zero() => PAUSE,
+            Some(_) => PAUSE.min(self.every),
+            // So that one begins at most a tenth of the interval late.
+            None => PAUSE.min(self.every / 10),
         };
         if self.thread.is_some() || is_begun && paused.is_some_and(|paused| paused < pause) {
             return Ok(());
