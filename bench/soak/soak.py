@@ -1,6 +1,6 @@
 """A soak test: a secured trio under a light, checked load, with failovers, compactions and backups.
 
-    python3 bench/soak/soak.py PROGRAM RESULTS [--minutes 45]    (needs PyMySQL)
+    e2e/harness/python bench/soak/soak.py PROGRAM RESULTS [--minutes 45]
     python3 bench/soak/report.py RESULTS bench/plots/soak.svg
 
 Only n1 is ever killed, so a leak in n2 or n3 has the whole run to show. Exit code 1 after any wrong answer or failed

@@ -94,6 +94,12 @@ const kinds = [
   ]),
   // A write of a MySQL client can be a transaction even in autocommit.
   ...(mysqlPorts.length ? ["statement", "upsert", "page"] : []).map((way) => () => mysqlPorts.map((port) => mysqli(way, port))),
+  // The protocols together, each through another node.
+  () => [
+    repeat("http batch", () => http[0].batch(HALVES)),
+    repeat("ws transaction", () => transact(ws[1])),
+    ...mysqlPorts.slice(2).map((port) => mysqli("page", port)),
+  ],
 ];
 const statements = await Promise.all([
   ...[...http, ...ws].map((client) => repeat(`${client.protocol} execute`, () => client.execute(BOTH))),
