@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use tidegate_e2e::Pair;
 use tidegate_e2e::listed::status;
+use tidegate_e2e::node::signal;
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::proxy::{Conditions, Proxy};
 
@@ -79,6 +80,58 @@ async fn what_arrives_late_is_no_fresh_word() -> Result<()> {
     pair.replica.wait_unready(UNREADY_LIMIT).await?;
     proxy.heal();
     pair.replica.wait_ready(READY_LIMIT).await?;
+    pair.stop_and_compare()
+}
+
+#[tokio::test]
+async fn heartbeats_read_after_a_pause_do_not_shorten_the_next_streams_lag() -> Result<()> {
+    let (mut pair, proxy) = pair_behind_proxy().await?;
+    let pid = pair.replica.pid().context("it runs")?;
+    signal(pid, "STOP")?;
+    // Heartbeats and batches take turns in its socket.
+    for id in 1..=6 {
+        let insert = format!("INSERT INTO t VALUES ({id}, NULL)");
+        pair.execute(&[insert]).await?;
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+    proxy.set(Conditions::silent());
+    let large = "INSERT INTO t VALUES (7, randomblob(1000000))".to_owned();
+    pair.execute(&[large]).await?;
+    let lacking_since = Instant::now();
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    signal(pid, "CONT")?;
+    let client = pair.replica.client();
+    let is_attached = async || {
+        let link = status(&client, "link").await;
+        link.contains(r#""attached":true"#)
+    };
+    let is_lost = async || !is_attached().await;
+    // After a pause that a busy machine has lengthened, the stream may end unread.
+    let has_read = async || {
+        let third = client.execute("SELECT 1 FROM t WHERE id = 3", &[]).await;
+        third.rows().is_ok_and(|rows| !rows.is_empty()) || is_lost().await
+    };
+    let replica = &mut pair.replica;
+    replica
+        .wait_for("to read its socket", READY_LIMIT, has_read)
+        .await?;
+    proxy.set(Conditions::loud());
+    replica
+        .wait_for("to lose the stream", READY_LIMIT, is_lost)
+        .await?;
+
+    // The next stream is alive, and too slow to bring the large row.
+    let least = lacking_since.elapsed().as_secs_f64();
+    proxy.set(Conditions::slow(10_000));
+    replica
+        .wait_for("to attach", READY_LIMIT, is_attached)
+        .await?;
+    let lag = &client.health_json("/status").await?["lag"];
+    let told = lag["seconds"].as_f64().context("a lag")?;
+    ensure!(told >= least, "{told} s behind, not {least} s");
+    proxy.heal();
+    pair.wait_same("SELECT count(*) FROM t", READY_LIMIT)
+        .await?;
     pair.stop_and_compare()
 }
 

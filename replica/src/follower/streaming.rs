@@ -141,11 +141,17 @@ impl Follower {
         let lag_ms = self
             .source_now_ms()
             .map_or(0, |now_ms| self.trail.lag_ms(applied, now_ms));
-        if let Some(heard) = self.draft.heard
+        let heard = self.draft.heard;
+        if let Some(heard) = heard
             && applied >= head
         {
             self.level.level(heard);
         }
+        // A reading of the source's clock that lay on its way makes changes look young. It is dated by the heartbeat
+        // that it answers, which a live stream follows with the next one long before two intervals have passed.
+        let known_until = heard.map_or(now, |at| at + self.config.settings.heartbeat_interval * 2);
+        let unknown = now.saturating_duration_since(known_until);
+        let lag_ms = lag_ms.max(u64::try_from(unknown.as_millis()).unwrap_or(u64::MAX));
         self.level.behind_since(applied, head, lag_ms, now)
     }
 }
