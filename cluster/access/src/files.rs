@@ -36,12 +36,16 @@ fn stage(path: &Path, text: &str, mode: u32, before: Option<Metadata>) -> io::Re
     let mut options = File::options();
     let mut file = options.write(true).create_new(true).mode(mode).open(path)?;
     if let Some(before) = before {
-        fchown(&file, Some(before.uid()), Some(before.gid())).map_err(|error| {
-            let why = format!(
-                "cannot keep its owner ({error}): run the command as that user, or as root"
-            );
-            io::Error::new(error.kind(), why)
-        })?;
+        let new = file.metadata()?;
+        // A system call filter may kill whoever tries.
+        if (new.uid(), new.gid()) != (before.uid(), before.gid()) {
+            fchown(&file, Some(before.uid()), Some(before.gid())).map_err(|error| {
+                let why = format!(
+                    "cannot keep its owner ({error}): run the command as that user, or as root"
+                );
+                io::Error::new(error.kind(), why)
+            })?;
+        }
         file.set_permissions(before.permissions())?;
     }
     file.write_all(text.as_bytes())?;

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::copy::{Compacted, Image};
@@ -55,6 +56,7 @@ impl Default for Limits {
 /// Compacts the database.
 pub(super) fn run(engine: &Engine, limits: Limits, reporter: &Reporter<'_>) -> Result<()> {
     let shared = engine.shared();
+    require_no_link(&shared.store.database_path())?;
     let mut reader = shared.store.reader()?;
     let header = read_header(shared, &mut reader)?;
     let usage = space::require(engine)?;
@@ -83,6 +85,19 @@ pub(super) fn run(engine: &Engine, limits: Limits, reporter: &Reporter<'_>) -> R
         tracing::warn!(%error, "the space of the old database file is released only at the next restart");
     }
     Ok(())
+}
+
+/// The copy would take the place of the link, so the data would leave its volume.
+fn require_no_link(database: &Path) -> Result<()> {
+    let Ok(target) = std::fs::read_link(database) else {
+        return Ok(());
+    };
+    Err(refused(format!(
+        "{} is a symbolic link to {}, which a compaction would replace with a file. Stop the node, and move the whole \
+         data directory to that volume; the directory may be a link",
+        database.display(),
+        target.display()
+    )))
 }
 
 /// Keeps the report up to date.

@@ -75,8 +75,11 @@ pub(super) fn swap(
     let next = Replacement::open(copy)?;
     let old = std::fs::metadata(&path)?;
     std::fs::set_permissions(copy, old.permissions())?;
-    // Only root may, and only root can have another owner's database.
-    std::os::unix::fs::chown(copy, Some(old.uid()), Some(old.gid())).ok();
+    // Only root may, and only root can have another owner's database. A system call filter may kill whoever tries.
+    let new = std::fs::metadata(copy)?;
+    if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
+        std::os::unix::fs::chown(copy, Some(old.uid()), Some(old.gid())).ok();
+    }
     on_point();
     shared.files.replace_database(copy)?;
     on_point();

@@ -135,7 +135,14 @@ fn remove_high_water(data_dir: &Path) -> Result<()> {
 fn move_database(data_dir: &Path) -> Result<()> {
     let from = data_dir.join(INSTALLING_DIR).join(DATABASE_FILE);
     if from.exists() {
-        std::fs::rename(from, data_dir.join(DATABASE_FILE))?;
+        let database = data_dir.join(DATABASE_FILE);
+        if let Ok(target) = std::fs::read_link(&database) {
+            tracing::warn!(
+                former = %target.display(),
+                "the database was a symbolic link and is now a file in the data directory; the former file is no longer used"
+            );
+        }
+        std::fs::rename(from, database)?;
     }
     Ok(())
 }

@@ -1,0 +1,77 @@
+"""Operations as a node is deployed: under the unit's system call filter, and with linked files."""
+
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from harness.servers import Node, single_node
+
+DAEMON = os.environ["TIDEGATE_BIN"]
+CONFINED = [sys.executable, str(Path(__file__).with_name("confined.py"))]
+ROWS = "CREATE TABLE t (a); INSERT INTO t SELECT randomblob(1000) FROM generate_series(1, 500); DELETE FROM t WHERE rowid > 7"
+
+
+def run(*command):
+    ran = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
+    return ran.returncode, ran.stdout
+
+
+class Deployed(unittest.TestCase):
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def succeed(self, *command):
+        code, said = run(*command)
+        self.assertEqual(code, 0, f"{command}: {said}")
+        return said
+
+    def confined(self, name, *arguments):
+        node = Node(name, *arguments)
+        node.command[:0] = CONFINED
+        self.enterContext(node).wait_ready()
+        return node
+
+    def test_no_operation_makes_a_call_outside_the_units_filter(self):
+        owner = f"{os.getuid()}:{os.getgid()}"
+        self.assertEqual(run(*CONFINED, "chown", owner, self.directory)[0], -signal.SIGSYS)
+        archive = f"{self.directory}/archive"
+        primary = self.confined("n1", "--role=primary", f"--backup-to={archive}")
+        self.succeed(DAEMON, "sql", primary.url, "-c", ROWS)
+        replica = self.confined("n2", "--role=replica", f"--primary={primary.peer_url}")
+        changes = "changes", primary.url, "--once", "--since=start", f"--position-file={self.directory}/position"
+        for command in (
+            ("compact", primary.url),
+            ("compact", replica.url),
+            ("converge", "--url", primary.url),
+            changes,
+            ("sql", replica.url, "-c", "INSERT INTO t SELECT a FROM t ORDER BY random()"),
+            changes,
+            ("backup", primary.url, f"--to={self.directory}/copies"),
+            ("backup", primary.url, f"--file={self.directory}/plain.db"),
+            ("restore", f"{self.directory}/copies", f"--data-dir={self.directory}/restored"),
+        ):
+            self.succeed(*CONFINED, DAEMON, *command)
+        for node in (replica, primary):
+            node.stop()
+            self.assertEqual(node.process.returncode, 0, node.log())
+
+    def test_a_compaction_never_moves_linked_data_to_another_volume(self):
+        (volume := self.directory / "volume").mkdir()
+        (data := self.directory / "data").symlink_to(volume)
+        with single_node(data=data) as node:
+            self.succeed(DAEMON, "sql", node.url, "-c", ROWS)
+            self.succeed(DAEMON, "compact", node.url)
+            node.stop()
+        self.assertTrue(data.is_symlink())
+
+        elsewhere = (data / "tidegate.db").rename(self.directory / "elsewhere.db")
+        (data / "tidegate.db").symlink_to(elsewhere)
+        with single_node(data=data) as node:
+            code, said = run(DAEMON, "compact", node.url)
+            self.assertEqual((code, "symbolic link" in said), (1, True), said)
+            self.assertIn("7", self.succeed(DAEMON, "sql", node.url, "-c", "SELECT count(*) FROM t"))
+        self.assertEqual((data / "tidegate.db").readlink(), elsewhere)
