@@ -131,6 +131,12 @@ pub(crate) fn position(position: &str) -> Bytes {
     format!("id: {position}\n{begin},\"position\":\"{position}\"}}\n\n").into()
 }
 
+/// A field for the first event of a stream that `Last-Event-ID` resumes. A client's last id becomes empty with an event
+/// that comes before the stream's first `id` (HTML, 9.2.6), and it would then resume with the next change.
+pub(crate) fn resumed(id: &[u8]) -> Bytes {
+    [b"id: ", id, b"\n"].concat().into()
+}
+
 /// The last event of a stream.
 pub(crate) fn end(error: &WireError) -> Bytes {
     let (code, message) = (quoted(&error.code), quoted(&error.message));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::extract::Query;
-use axum::http::{HeaderMap, Uri};
+use axum::http::{HeaderMap, HeaderValue, Uri};
 use tidegate_engine::ddl::fold;
 use tidegate_front::error::WireError;
 
@@ -45,13 +45,18 @@ impl Request {
             Some(_) => return Err(malformed("`rows` must be true or false")),
         };
         // An EventSource reconnects to its first URL, so the header is the newer of the two.
-        let since = match headers.get("last-event-id").filter(|id| !id.is_empty()) {
+        let since = match last_event_id(headers) {
             Some(id) => since(Some(id.to_str().unwrap_or_default()), None)?,
             None => since(get("since"), get("seen"))?,
         };
         let filter = Filter { rowids, rows };
         Ok(Self { filter, since })
     }
+}
+
+/// Where an EventSource resumes.
+pub(crate) fn last_event_id(headers: &HeaderMap) -> Option<&HeaderValue> {
+    headers.get("last-event-id").filter(|id| !id.is_empty())
 }
 
 fn parameters(uri: &Uri) -> Result<BTreeMap<String, String>, WireError> {

@@ -23,7 +23,7 @@ use crate::outbox::Outbox;
 use crate::parts::Parts;
 use crate::position::START;
 use crate::reader::Reader;
-use crate::request::Request;
+use crate::request::{Request, last_event_id};
 use crate::start;
 use crate::subscriber::Subscriber;
 
@@ -68,10 +68,15 @@ async fn changes(
         Ok(body) => event_stream(body),
         // An EventSource reconnects after the end of a stream, but never after an error status.
         Err(error) if error.retryable && is_event_source => {
-            event_stream(events::end(&error).into())
+            let pieces = resumed(&headers).into_iter().chain([events::end(&error)]);
+            event_stream(Vec::from_iter(pieces).concat().into())
         }
         Err(error) => error_reply(&error),
     }
+}
+
+fn resumed(headers: &HeaderMap) -> Option<Bytes> {
+    last_event_id(headers).map(|id| events::resumed(id.as_bytes()))
 }
 
 fn event_stream(body: Body) -> Response {
@@ -107,6 +112,7 @@ impl Feed {
             ending = hub.ending() => return Err(ending.error),
         };
         let outbox = Arc::new(Outbox::default());
+        outbox.push(resumed(headers));
         let (body, subscriber) = (outbox.body(), Subscriber::new(filter, outbox.clone()));
         let stream = Stream {
             hub,

@@ -109,6 +109,16 @@ fn local_listener() -> Option<String> {
     answers.then(|| format!("{UNIX}{}", path.display()))
 }
 
+/// Why a stream did not begin.
+pub struct Unopened {
+    /// The HTTP status, if anything answered.
+    pub status: Option<u16>,
+    /// The answer has the form of a node's error. A proxy answers in a form of its own.
+    pub is_from_node: bool,
+    /// For the user.
+    pub failure: Failure,
+}
+
 /// An answer, piece by piece.
 pub struct Chunks(Incoming);
 
@@ -193,25 +203,43 @@ impl Node {
 
     /// The same; a failure comes with the HTTP status, if the node answered.
     pub async fn try_stream(&self, path: &str) -> Result<Chunks, (Option<u16>, Failure)> {
+        let opened = self.open_stream(path).await;
+        opened.map_err(|unopened| (unopened.status, unopened.failure))
+    }
+
+    /// The same; a failure also tells a node's answer from that of a proxy.
+    pub async fn open_stream(&self, path: &str) -> Result<Chunks, Unopened> {
         match self.http.stream(path).await {
             Ok((200, body)) => Ok(Chunks(body)),
-            Ok((status, body)) => Err((Some(status), self.refusal(status, body).await)),
-            Err(failed) => Err((None, self.failure(failed))),
+            Ok((status, body)) => Err(self.refusal(status, body).await),
+            Err(failed) => Err(Unopened {
+                status: None,
+                is_from_node: false,
+                failure: self.failure(failed),
+            }),
         }
     }
 
-    async fn refusal(&self, status: u16, body: Incoming) -> Failure {
+    async fn refusal(&self, status: u16, body: Incoming) -> Unopened {
+        let unopened = |is_from_node, failure| Unopened {
+            status: Some(status),
+            is_from_node,
+            failure,
+        };
         let text = match body.collect().await {
             Ok(body) => String::from_utf8_lossy(&body.to_bytes()).into_owned(),
-            Err(error) => return Failure::failed(error),
-        };
-        let text = match self.told(Ok((status, text))) {
-            Ok((_, text)) => text,
-            Err(failure) => return failure,
+            Err(error) => return unopened(false, Failure::failed(error)),
         };
         let told: Value = serde_json::from_str(&text).unwrap_or_default();
-        let why = told["message"].as_str().unwrap_or(&text);
-        Failure::failed(format!("{}: {why}", self.base))
+        let is_from_node = told["code"].is_string() && told["retryable"].is_boolean();
+        let failure = match self.told(Ok((status, text))) {
+            Ok((_, text)) => {
+                let why = told["message"].as_str().unwrap_or(&text);
+                Failure::failed(format!("{}: {why}", self.base))
+            }
+            Err(failure) => failure,
+        };
+        unopened(is_from_node, failure)
     }
 
     /// JSON of a path.

@@ -18,7 +18,7 @@ use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue};
-use hyper::{Method, Request, Uri};
+use hyper::{HeaderMap, Method, Request, Response, Uri};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, ClientConfig, RootCertStore};
@@ -83,7 +83,7 @@ enum To {
 }
 
 /// Status, body, and the connection that they came over.
-type Exchanged = (u16, Incoming, SendRequest<Full<Bytes>>);
+type Exchanged = (Response<Incoming>, SendRequest<Full<Bytes>>);
 
 /// Why there is no answer.
 #[derive(Debug)]
@@ -168,33 +168,58 @@ impl Http {
 
     /// Sends a request, JSON if it has a body. Status and text of the answer.
     pub async fn ask(&self, path: &str, body: Option<String>) -> Result<(u16, String), Failed> {
-        let (status, answer, sender) = self.exchange(path, body).await?;
-        let text = answer.collect().await.map_err(broke_off)?.to_bytes();
+        let answer = self.ask_with(path, body, &HeaderMap::new()).await?;
+        Ok((answer.status().as_u16(), answer.into_body()))
+    }
+
+    /// The same with further headers. The whole answer.
+    pub async fn ask_with(
+        &self,
+        path: &str,
+        body: Option<String>,
+        headers: &HeaderMap,
+    ) -> Result<Response<String>, Failed> {
+        let (answer, sender) = self.exchange(path, body, headers).await?;
+        let (head, body) = answer.into_parts();
+        let text = body.collect().await.map_err(broke_off)?.to_bytes();
         self.idle().push(sender);
-        Ok((status, String::from_utf8_lossy(&text).into_owned()))
+        Ok(Response::from_parts(
+            head,
+            String::from_utf8_lossy(&text).into_owned(),
+        ))
     }
 
     /// Gets an answer that may be large.
     pub async fn stream(&self, path: &str) -> Result<(u16, Incoming), Failed> {
-        let (status, answer, _sender) = self.exchange(path, None).await?;
-        Ok((status, answer))
+        let (answer, _sender) = self.exchange(path, None, &HeaderMap::new()).await?;
+        Ok((answer.status().as_u16(), answer.into_body()))
     }
 
-    async fn exchange(&self, path: &str, body: Option<String>) -> Result<Exchanged, Failed> {
+    async fn exchange(
+        &self,
+        path: &str,
+        body: Option<String>,
+        headers: &HeaderMap,
+    ) -> Result<Exchanged, Failed> {
         let path = format!("{}{path}", self.prefix);
         let path: Uri = path
             .parse()
             .map_err(|error| Failed::Unreached(format!("{path} is not a valid path: {error}")))?;
         let body = body.map(Bytes::from);
-        let exchanged = self.send(&path, &body).await?;
-        let is_asked = exchanged.0 == 401 && !self.is_wanted.swap(true, Ordering::Relaxed);
+        let request = || {
+            let mut request = self.request(&path, &body);
+            request.headers_mut().extend(headers.clone());
+            request
+        };
+        let exchanged = self.send(request).await?;
+        let is_asked = exchanged.0.status() == 401 && !self.is_wanted.swap(true, Ordering::Relaxed);
         match is_asked && self.authorization.is_some() {
-            true => self.send(&path, &body).await,
+            true => self.send(request).await,
             false => Ok(exchanged),
         }
     }
 
-    async fn send(&self, path: &Uri, body: &Option<Bytes>) -> Result<Exchanged, Failed> {
+    async fn send(&self, request: impl Fn() -> Request<Full<Bytes>>) -> Result<Exchanged, Failed> {
         // One that the node closed meanwhile is not asked.
         let kept = self.idle().pop().filter(|kept| !kept.is_closed());
         let is_kept = kept.is_some();
@@ -202,14 +227,13 @@ impl Http {
             Some(sender) => sender,
             None => self.connect().await?,
         };
-        let mut answer = sender.send_request(self.request(path, body)).await;
+        let mut answer = sender.send_request(request()).await;
         if is_kept && answer.as_ref().is_err_and(hyper::Error::is_canceled) {
             // It never left: the node closed the connection at this very moment.
             sender = self.connect().await?;
-            answer = sender.send_request(self.request(path, body)).await;
+            answer = sender.send_request(request()).await;
         }
-        let answer = answer.map_err(broke_off)?;
-        Ok((answer.status().as_u16(), answer.into_body(), sender))
+        Ok((answer.map_err(broke_off)?, sender))
     }
 
     fn request(&self, path: &Uri, body: &Option<Bytes>) -> Request<Full<Bytes>> {

@@ -23,7 +23,7 @@ use webhook::{Webhook, WebhookArgs};
 /// The wait after each round in which no node delivered anything: the first, and the longest.
 const RECONNECT: Duration = Duration::from_millis(100);
 const RECONNECT_MAX: Duration = Duration::from_secs(2);
-/// Events are written or posted in pieces of this size; a larger event goes alone.
+/// Events are passed on in pieces of at most this size; a larger event goes alone.
 const PIECE_BYTES: usize = 1 << 20;
 
 /// What to follow, and where the events go.
@@ -62,6 +62,8 @@ struct Consumer {
     checkpoint: Checkpoint,
     webhook: Option<Webhook>,
     once: bool,
+    /// It waits for nodes and proxies that are down.
+    is_service: bool,
     batches: u64,
 }
 
@@ -73,6 +75,7 @@ pub async fn run(args: ChangesArgs) -> Result<Exit, Failure> {
         webhook: Webhook::open(&args.webhook)?,
         checkpoint: Checkpoint::open(args.position_file, args.tables, args.rows, args.since)?,
         once: args.once,
+        is_service,
         batches: 0,
     };
     let mut reported = vec![String::new(); nodes.len()];
@@ -117,7 +120,7 @@ fn nodes(args: &ChangesArgs) -> Result<Vec<Node>, Failure> {
 impl Consumer {
     /// Follows one node. Returns why its stream ended, or `None` when the work is done.
     async fn follow(&mut self, node: &Node) -> Result<Option<Broken>, Failure> {
-        let mut stream = match Stream::open(node, &self.checkpoint.path()).await {
+        let mut stream = match Stream::open(node, &self.checkpoint.path(), self.is_service).await {
             Ok(stream) => stream,
             Err(broken) => return Ok(Some(broken)),
         };
@@ -152,13 +155,12 @@ impl Consumer {
         self.checkpoint.finish(&batch.position)
     }
 
-    async fn send(&self, lines: &str) -> Result<(), Failure> {
-        let Some(webhook) = &self.webhook else {
+    async fn send(&mut self, lines: &str) -> Result<(), Failure> {
+        let Some(webhook) = &mut self.webhook else {
             return write_out(lines.as_bytes());
         };
-        let array = format!("[{}]", lines.trim_end().replace('\n', ","));
-        webhook.post(&array, warn).await;
-        Ok(())
+        let sequence = || self.checkpoint.next_sequence();
+        webhook.post(lines, sequence, warn).await
     }
 }
 

@@ -7,8 +7,9 @@ import re
 import sqlite3
 import subprocess
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
+from email.message import Message
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -157,7 +158,7 @@ class Feed:
 
 
 class Receiver(ThreadingHTTPServer):
-    """A webhook that applies what it is sent, and then answers with `status`."""
+    """A webhook that applies what it is sent by the manual's rule, and then answers with `status`."""
 
     def __init__(self) -> None:
         super().__init__((HOST, 0), Hook)
@@ -165,7 +166,20 @@ class Receiver(ThreadingHTTPServer):
         self.lock = threading.Lock()
         self.copy = Copy()
         self.status = 200
+        self.headers: dict[str, str] = {}
         self.requests: list[tuple[str, str | None, int]] = []
+        self.sequence = 0
+        # Answers in place of `status`, without applying the request, if it returns a status.
+        self.reject: Callable[[Message, bytes], int | None] = lambda _headers, _body: None
+
+    def apply(self, headers: Message, body: bytes) -> None:
+        # Releases up to 0.2.0 send no number.
+        sequence = int(headers.get("tidegate-sequence", self.sequence))
+        with self.lock:
+            if sequence >= self.sequence:
+                self.sequence = sequence
+                for event in json.loads(body):
+                    self.copy.apply(event)
 
     def tables(self) -> Tables:
         with self.lock:
@@ -181,11 +195,13 @@ class Hook(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["content-length"]))
-        with self.server.lock:
-            for event in json.loads(body):
-                self.server.copy.apply(event)
-            self.server.requests.append((self.path, self.headers["authorization"], len(body)))
-            self.send_response(self.server.status)
+        status = self.server.reject(self.headers, body)
+        if status is None:
+            self.server.apply(self.headers, body)
+        self.server.requests.append((self.path, self.headers["authorization"], len(body)))
+        self.send_response(status or self.server.status)
+        for name, value in self.server.headers.items():
+            self.send_header(name, value)
         self.send_header("content-length", "0")
         self.end_headers()
 

@@ -9,13 +9,19 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tidegate_access::files;
+use tidegate_engine::clock;
 use tidegate_feed::START;
 use tidegate_shell::Failure;
 
 use super::stream::Batch;
 
+/// Sequence numbers are reserved in the position file, this many at a time.
+const SEQUENCES_RESERVED: u64 = 1_000;
+
 pub(super) struct Checkpoint {
     state: State,
+    /// The number of the last request to a webhook.
+    sequence: u64,
     /// The position file, and the lock that keeps a second command away from it.
     file: Option<(PathBuf, File)>,
 }
@@ -29,6 +35,9 @@ struct State {
     since: Option<String>,
     /// Events up to here may have been.
     seen: Option<String>,
+    /// No request to a webhook had a higher number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sequence: Option<u64>,
 }
 
 impl Checkpoint {
@@ -43,9 +52,16 @@ impl Checkpoint {
             rows,
             since,
             seen: None,
+            sequence: None,
         };
+        // In microseconds, so that the numbers also rise when the file was removed.
+        let now = clock::unsigned(clock::now_ms()) * 1_000;
         let Some(path) = path else {
-            return Ok(Self { state, file: None });
+            return Ok(Self {
+                state,
+                sequence: now,
+                file: None,
+            });
         };
         let lock = lock(&path)?;
         let kept = read(&path)?.unwrap_or_else(|| state.clone());
@@ -54,6 +70,7 @@ impl Checkpoint {
             return Err(wrong(&path, why));
         }
         Ok(Self {
+            sequence: kept.sequence.unwrap_or(0).max(now),
             state: kept,
             file: Some((path, lock)),
         })
@@ -95,6 +112,18 @@ impl Checkpoint {
             seen: None,
             ..self.state.clone()
         })
+    }
+
+    /// A number for a request to a webhook, higher than any before it, also in earlier runs.
+    pub(super) fn next_sequence(&mut self) -> Result<u64, Failure> {
+        self.sequence += 1;
+        if self.state.sequence < Some(self.sequence) {
+            self.store(State {
+                sequence: Some(self.sequence + SEQUENCES_RESERVED),
+                ..self.state.clone()
+            })?;
+        }
+        Ok(self.sequence)
     }
 
     fn store(&mut self, state: State) -> Result<(), Failure> {

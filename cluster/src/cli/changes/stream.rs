@@ -44,9 +44,10 @@ pub(super) struct Broken {
 }
 
 impl Stream {
-    pub(super) async fn open(node: &Node, path: &str) -> Result<Self, Broken> {
+    /// `is_patient`: a refusal is permanent only if it is the node's own, since a proxy's may end with its next route.
+    pub(super) async fn open(node: &Node, path: &str, is_patient: bool) -> Result<Self, Broken> {
         let name = node.base();
-        let opened = timeout(SILENCE_MAX, node.try_stream(path)).await;
+        let opened = timeout(SILENCE_MAX, node.open_stream(path)).await;
         let opened = opened.map_err(|_| Broken::by(name, "it did not answer in time"))?;
         match opened {
             Ok(chunks) => Ok(Self {
@@ -57,15 +58,18 @@ impl Stream {
                 searched: 0,
                 event: Vec::new(),
             }),
-            Err((Some(404), _)) => Err(Broken {
-                message: format!(
-                    "{name} has no change feed: it runs an earlier version, or this is not its client port"
-                ),
-                is_permanent: true,
-            }),
-            Err((status, failure)) => Err(Broken {
-                message: failure.message,
-                is_permanent: matches!(status, Some(200..=407)),
+            Err(unopened) => Err(Broken {
+                message: match unopened.status {
+                    Some(404) if is_patient && !unopened.is_from_node => format!(
+                        "{name} answered 404: it is a proxy without a route to a node, or not a client port"
+                    ),
+                    Some(404) => format!(
+                        "{name} has no change feed: it runs an earlier version, or this is not its client port"
+                    ),
+                    _ => unopened.failure.message,
+                },
+                is_permanent: matches!(unopened.status, Some(200..=407))
+                    && (unopened.is_from_node || !is_patient),
             }),
         }
     }
