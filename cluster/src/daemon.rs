@@ -4,9 +4,9 @@
 //! listener answers, the engine opens and recovers, the node takes its role, clients are let in.
 //!
 //! Stop, within one budget: the node becomes unready and takes no new connections, requests finish,
-//! replicas are fed no more, streams are rolled back, the engine empties its log and closes, and
-//! the health listener goes last. A second signal exits at once; the database is safe then too, it
-//! only has to recover at the next start.
+//! also forwarded ones, replicas catch up and are fed no more, streams are rolled back, the engine
+//! empties its log and closes, and the health listener goes last. A second signal exits at once; the
+//! database is safe then too, it only has to recover at the next start.
 
 mod empty;
 mod feed;
@@ -453,8 +453,16 @@ impl Node {
             status: self.status.clone(),
             beside: Mutex::default(),
         };
-        let archive = archiver.run_with_peers(self.settings, self.tasks.stopping());
-        self.tasks.spawn("archive", archive);
+        // No other node would archive the requests that finish during a stop.
+        let cluster = &self.config.cluster;
+        let tasks = match cluster.peers.is_empty() && cluster.primary.is_none() {
+            true => &self.feeding,
+            false => &self.tasks,
+        };
+        tasks.spawn(
+            "archive",
+            archiver.run_with_peers(self.settings, tasks.stopping()),
+        );
     }
 
     fn serve_clients(&self, socket: TcpListener, role: &RoleHandle, control: Option<Arc<Control>>) {

@@ -162,6 +162,16 @@ impl Archive {
         part
     }
 
+    /// For a node that may end at any moment, with no other to go on: what it has is written at once, and its first
+    /// base if that is missing.
+    pub(super) fn take_last_part(&mut self) -> Part {
+        (self.looked, self.held, self.is_well) = (None, None, false);
+        match self.tip() {
+            Some(_) => Part::Leaves { reads: true },
+            None => Part::Writes,
+        }
+    }
+
     /// What was read of the database in that directory is written next, whether or not more can be read.
     pub(super) fn make_ready(&mut self, dir: &Path) -> Result<(), String> {
         match &mut self.course {

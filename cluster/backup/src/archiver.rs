@@ -34,6 +34,7 @@ use super::verification::Verifier;
 const PERIOD: Duration = Duration::from_secs(1);
 /// A node that stops waits so long for the place to take its last seconds.
 const LAST_SEGMENT_MAX: Duration = Duration::from_secs(2);
+const LAST_TURNS_PERIOD: Duration = Duration::from_millis(10);
 
 /// See the module's head.
 pub struct Archiver {
@@ -132,21 +133,38 @@ impl Archiver {
         }
     }
 
-    /// One more turn, behind the one that may be under way.
+    /// One more turn, behind the one that may be under way. A node that nobody can stand in for goes on until the
+    /// archive has everything.
     async fn leave(
         self: Arc<Self>,
         archive: impl Future<Output = Option<Archive>>,
     ) -> Result<(), Infallible> {
         let last = async {
-            let archive = archive.await?;
-            let turn = tokio::task::spawn_blocking(move || self.turn(Some(archive)).1);
-            turn.await.ok()?.err()
+            let mut archive = archive.await;
+            let is_last = turn::is_last(&self.status.borrow(), self.uploader.as_deref());
+            while archive.is_some() || is_last {
+                let this = self.clone();
+                let turn = tokio::task::spawn_blocking(move || this.turn(archive));
+                let (known, outcome) = turn.await.ok()?;
+                if outcome.is_err() || !is_last || self.has_everything(known.as_ref()) {
+                    return outcome.err();
+                }
+                archive = known;
+                tokio::time::sleep(LAST_TURNS_PERIOD).await;
+            }
+            None
         };
         let failed = tokio::time::timeout(LAST_SEGMENT_MAX, last).await;
         if let Some(why) = failed.unwrap_or_else(|late| Some(late.to_string())) {
             tracing::warn!(why, "the archive may lack this node's last commits");
         }
         Ok(())
+    }
+
+    fn has_everything(&self, archive: Option<&Archive>) -> bool {
+        let end = archive.and_then(Archive::tip).map(|tip| tip.mark.at);
+        let head = self.engine.get().map(|engine| engine.head().borrow().seq);
+        end >= head
     }
 
     /// The archive is being looked at or written, which takes long: what is committed meanwhile is read.
@@ -186,11 +204,11 @@ impl Archiver {
                 Err(why) => return (None, Err(why.into())),
             },
         };
-        let (now, is_ours) = (
-            Instant::now(),
-            turn::is_ours(&status, self.uploader.as_deref()),
-        );
-        let part = archive.take_part(is_ours, status.state, now);
+        let (now, only) = (Instant::now(), self.uploader.as_deref());
+        let mut part = archive.take_part(turn::is_ours(&status, only), status.state, now);
+        if turn::is_last(&status, only) {
+            part = archive.take_last_part();
+        }
         let is_due = archive.is_due(now);
         let outcome = self.go_on(&mut archive, part, now);
         (Some(archive), outcome.map(|()| is_due))

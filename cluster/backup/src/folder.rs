@@ -117,6 +117,15 @@ impl Folder {
         format!("{}/{kind}", self.cluster)
     }
 
+    /// The upload of its first base backup broke off or is under way, so it holds no state. With a log segment, or a
+    /// note of what was given up, it once had a base backup, and is damaged instead.
+    pub fn is_unfinished(&self) -> Result<bool, Error> {
+        Ok(self.list_bases(BASES)?.is_empty()
+            && self.list_bases(COPIES)?.is_empty()
+            && self.kept()?.is_empty()
+            && self.list_segments(Seq::ZERO)?.is_empty())
+    }
+
     /// Every base that was not given up, or every backup that an operator asked for.
     pub fn list_bases(&self, kind: &str) -> Result<BTreeSet<Mark>, Error> {
         let mut marks: Vec<Mark> = self.marks(kind)?.into_iter().collect();

@@ -46,6 +46,13 @@ pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Rest
     };
     let mut all = Vec::new();
     for folder in clusters(to, access)? {
+        if folder.is_unfinished().map_err(by_hand)? {
+            tracing::warn!(
+                cluster = folder.cluster(),
+                "passing over a cluster whose first base backup was not finished: its commits, if any, are lost"
+            );
+            continue;
+        }
         all.push((Plan::to(&folder, Target::End).map_err(by_hand)?, folder));
     }
     let Some((plan, folder)) = all.iter().max_by_key(|(plan, _)| plan.reached().position) else {

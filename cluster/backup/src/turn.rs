@@ -72,6 +72,13 @@ pub fn is_ours(status: &NodeStatus, only: Option<&str>) -> bool {
     }
 }
 
+/// True for a primary that is drained or stops, and knows no other node that could archive its last commits.
+pub(super) fn is_last(status: &NodeStatus, only: Option<&str>) -> bool {
+    let is_lone = status.peers.is_empty() && status.replicas.is_empty();
+    let stops = status.role == Role::Primary && status.state == State::Draining;
+    stops && is_lone && only.is_none_or(|only| only == status.node)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
