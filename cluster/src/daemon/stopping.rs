@@ -2,6 +2,11 @@
 
 use std::time::{Duration, Instant};
 
+use tidegate_engine::Role;
+use tidegate_replica::ids::NodeId;
+use tidegate_replica::source::followers::FollowerStatus;
+use tokio::time::timeout;
+
 use super::{Error, Node};
 use crate::signals::Signals;
 use crate::status::State;
@@ -44,6 +49,9 @@ impl Node {
             status.state = State::Draining;
             status.detail = "shutting down".to_owned();
         });
+        let replicas = self.replicas(FollowerStatus::is_attached);
+        // At once: in a managed cluster the lease is no longer renewed, and they need what is left of it.
+        self.followers.dismiss_sessions();
         self.tasks.stop();
         // Half of what is left for requests; the engine needs the rest.
         if !self.finish_requests(left() / 2).await {
@@ -52,6 +60,7 @@ impl Node {
                 "running requests were aborted"
             );
         }
+        self.finish_replication(&replicas, left() / 2).await;
         if let Some(engine) = self.slot.get() {
             engine.stop_waiting();
         }
@@ -63,7 +72,7 @@ impl Node {
         if let Some(engine) = self.slot.get() {
             let mount = self.mount.clone();
             let closing = tokio::task::spawn_blocking(move || mount.close(engine));
-            match tokio::time::timeout(left(), closing).await {
+            match timeout(left(), closing).await {
                 Ok(Ok(Ok(()))) => {}
                 Ok(Ok(Err(error))) => tracing::warn!(%error, "closing"),
                 _ => tracing::warn!(
@@ -74,6 +83,48 @@ impl Node {
         self.probes.stop();
         self.probes.wait(left().min(Duration::from_secs(1))).await;
         tracing::info!("stopped");
+    }
+
+    /// On a primary: answers the writes that replicas have forwarded, and lets the replicas apply every commit. `expected`
+    /// were attached when the stop began.
+    async fn finish_replication(&self, expected: &[NodeId], budget: Duration) {
+        let primary = self
+            .slot
+            .get()
+            .filter(|engine| engine.role() == Role::Primary);
+        let Some(head) = primary.map(|engine| engine.head()) else {
+            return;
+        };
+        // A statement that does not end must not use up the time of the replicas.
+        let half = budget / 2;
+        if timeout(half, self.followers.sessions_ended())
+            .await
+            .is_err()
+        {
+            tracing::warn!("forwarded statements are still running");
+        }
+        // Such a statement may commit at any moment.
+        let lacks = |replica: &FollowerStatus| replica.applied < head.borrow().seq;
+        let mut all = self.followers.status();
+        let level = all.wait_for(|all| {
+            !all.values()
+                .any(|replica| replica.is_attached() && lacks(replica))
+        });
+        timeout(half, level).await.ok();
+        for node in self
+            .replicas(lacks)
+            .iter()
+            .filter(|node| expected.contains(node))
+        {
+            tracing::warn!(%node, "a replica lacks this node's last commits: check its position before you promote it");
+        }
+    }
+
+    fn replicas(&self, is_wanted: impl Fn(&FollowerStatus) -> bool) -> Vec<NodeId> {
+        let all = self.followers.status();
+        let all = all.borrow();
+        let wanted = all.iter().filter(|(_, replica)| is_wanted(replica));
+        wanted.map(|(node, _)| node.clone()).collect()
     }
 
     /// Waits until requests have ended. A transaction between two requests cannot go on, because

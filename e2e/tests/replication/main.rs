@@ -9,4 +9,5 @@ mod pair;
 mod planted;
 mod retention;
 mod slow_replica;
+mod stopping;
 mod storm;

@@ -42,6 +42,8 @@ pub(crate) struct IncomingSession {
     pub(crate) messages: Streaming<pb::SessionRequest>,
     pub(crate) outbound: mpsc::Sender<Result<pb::SessionReply, Status>>,
     pub(crate) stop: CancellationToken,
+    /// Comes before `stop`, while followers are still fed.
+    pub(crate) dismissed: CancellationToken,
 }
 
 impl IncomingSession {
@@ -113,11 +115,13 @@ impl IncomingSession {
                 Some(()) = killed => None,
                 message = self.messages.message() => Some(message.ok().flatten()?),
                 () = self.stop.cancelled() => None,
+                () = self.dismissed.cancelled() => None,
                 // Nobody may hold an engine that is to be closed.
                 _ = self.engine.wait_for(Option::is_none) => None,
             };
             let is_killed = holder.as_ref().is_some_and(Activity::is_terminated);
-            let Some(message) = message.filter(|_| !is_killed) else {
+            let is_over = is_killed || self.dismissed.is_cancelled();
+            let Some(message) = message.filter(|_| !is_over) else {
                 self.outbound.try_send(Err(Status::aborted(NOT_TAKEN))).ok();
                 return None;
             };

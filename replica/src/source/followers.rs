@@ -16,6 +16,7 @@ use std::time::Instant;
 use tidegate_engine::Seq;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use crate::ids::{BootId, NodeId};
 use crate::proof::counts::Passes;
@@ -105,6 +106,10 @@ pub struct Followers {
     base_backup: watch::Sender<Option<String>>,
     /// Members whose acknowledgements count; `None` for everybody's. See `acknowledging`.
     pub(crate) counted: Mutex<Option<BTreeSet<u64>>>,
+    /// The sessions that followers forward to this node.
+    pub(crate) sessions: TaskTracker,
+    /// Those take no more calls.
+    pub(crate) dismissed: CancellationToken,
 }
 
 struct Stream {
@@ -145,6 +150,8 @@ impl Followers {
             feed_uses: watch::Sender::new(0),
             base_backup: watch::Sender::new(None),
             counted: Mutex::new(None),
+            sessions: TaskTracker::new(),
+            dismissed: CancellationToken::new(),
         }
     }
 
@@ -160,6 +167,17 @@ impl Followers {
     /// All followers, by name.
     pub fn status(&self) -> watch::Receiver<BTreeMap<NodeId, FollowerStatus>> {
         self.status.subscribe()
+    }
+
+    /// For a node that stops: forwarded sessions take no more calls.
+    pub fn dismiss_sessions(&self) {
+        self.dismissed.cancel();
+        self.sessions.close();
+    }
+
+    /// Returns when the sessions are dismissed, and their last calls are answered.
+    pub async fn sessions_ended(&self) {
+        self.sessions.wait().await;
     }
 
     /// Asks all open streams, or the one of `node`, to begin a pass. Gives the names of those

@@ -239,8 +239,9 @@ impl Replication for PeerService {
             messages: request.into_inner(),
             outbound: sender,
             stop: self.stop.child_token(),
+            dismissed: self.peer.followers.dismissed.child_token(),
         };
-        tokio::spawn(incoming.run());
+        self.peer.followers.sessions.spawn(incoming.run());
         Ok(Response::new(ReceiverStream::new(receiver)))
     }
 
