@@ -6,5 +6,5 @@ cd "$(dirname "$0")/.."
 cargo build --release --workspace --bins
 target=$(cargo metadata --format-version 1 --no-deps |
     sed 's/.*"target_directory":"\([^"]*\)".*/\1/')
-bench=$(ls -t "$target"/*/release/tidegate-bench "$target"/release/tidegate-bench 2>/dev/null | head -1)
+bench=$(ls -t "$target"/*/release/tidegate-bench | head -1)
 exec "$bench" suite --data-dir "$target/bench-data" "$@"
