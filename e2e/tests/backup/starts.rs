@@ -90,11 +90,9 @@ async fn a_first_base_backup_that_broke_off_does_not_hide_the_archive_before_it(
     node.spawn()?;
     node.wait_ready(READY_LIMIT).await?;
     lose_data(node).await?;
-    let second = names(&folder)?.into_iter().map(|name| folder.join(name));
-    let second = second
-        .filter(|cluster| *cluster != first)
-        .last()
-        .context("a second cluster")?;
+    let mut clusters = names(&folder)?.into_iter().map(|name| folder.join(name));
+    let second = clusters.find(|cluster| *cluster != first);
+    let second = second.context("a second cluster")?;
     remove_head(&second)?;
     node.spawn()?;
     node.wait_ready(READY_LIMIT).await?;
