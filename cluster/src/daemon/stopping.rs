@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use tidegate_engine::Role;
-use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::followers::FollowerStatus;
 use tokio::time::timeout;
 
@@ -49,7 +48,6 @@ impl Node {
             status.state = State::Draining;
             status.detail = "shutting down".to_owned();
         });
-        let replicas = self.replicas(FollowerStatus::is_attached);
         // At once: in a managed cluster the lease is no longer renewed, and they need what is left of it.
         self.followers.dismiss_sessions();
         self.tasks.stop();
@@ -60,7 +58,7 @@ impl Node {
                 "running requests were aborted"
             );
         }
-        self.finish_replication(&replicas, left() / 2).await;
+        self.finish_replication(left() / 2).await;
         if let Some(engine) = self.slot.get() {
             engine.stop_waiting();
         }
@@ -85,9 +83,8 @@ impl Node {
         tracing::info!("stopped");
     }
 
-    /// On a primary: answers the writes that replicas have forwarded, and lets the replicas apply every commit. `expected`
-    /// were attached when the stop began.
-    async fn finish_replication(&self, expected: &[NodeId], budget: Duration) {
+    /// On a primary: answers the writes that replicas have forwarded, and lets the replicas apply every commit.
+    async fn finish_replication(&self, budget: Duration) {
         let primary = self
             .slot
             .get()
@@ -111,20 +108,9 @@ impl Node {
                 .any(|replica| replica.is_attached() && lacks(replica))
         });
         timeout(half, level).await.ok();
-        for node in self
-            .replicas(lacks)
-            .iter()
-            .filter(|node| expected.contains(node))
-        {
+        for (node, _) in all.borrow().iter().filter(|(_, replica)| lacks(replica)) {
             tracing::warn!(%node, "a replica lacks this node's last commits: check its position before you promote it");
         }
-    }
-
-    fn replicas(&self, is_wanted: impl Fn(&FollowerStatus) -> bool) -> Vec<NodeId> {
-        let all = self.followers.status();
-        let all = all.borrow();
-        let wanted = all.iter().filter(|(_, replica)| is_wanted(replica));
-        wanted.map(|(node, _)| node.clone()).collect()
     }
 
     /// Waits until requests have ended. A transaction between two requests cannot go on, because

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use tidegate_e2e::Pair;
 use tidegate_e2e::client::Outcome;
-use tidegate_e2e::listed::{LIMIT, count, run, wait_count};
+use tidegate_e2e::listed::{LIMIT, count, run, status, wait_count};
 use tidegate_e2e::proxy::{Conditions, Proxy};
 
 /// A pair whose link takes a tenth of a second each way, so that something is always on it.
@@ -72,5 +72,30 @@ async fn forwarded_writes_are_answered_when_the_primary_is_stopped() -> Result<(
         rows += acknowledged;
     }
     ensure!(count(&pair.replica).await? == rows);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_primary_that_stops_names_a_replica_that_is_away_and_lacks_commits() -> Result<()> {
+    const LACKS: &str = "a replica lacks this node's last commits";
+    let mut pair = Pair::start(&["CREATE TABLE t (a)".to_owned()], &[]).await?;
+    pair.primary.stop_in_order()?;
+    ensure!(!pair.primary.log().contains(LACKS));
+    // After a restart the primary knows the replica only by its slot.
+    pair.replica.stop_in_order()?;
+    pair.primary.spawn()?;
+    pair.primary.wait_ready(LIMIT).await?;
+    run(&pair.primary, "INSERT INTO t VALUES (1)").await?;
+    let client = pair.primary.client();
+    let is_known = async || status(&client, "replicas").await.contains("n2");
+    pair.primary
+        .wait_for("to list its slots", LIMIT, is_known)
+        .await?;
+    pair.primary.stop_in_order()?;
+    ensure!(
+        pair.primary.log().contains(LACKS),
+        "{}",
+        pair.primary.log_tail()
+    );
     Ok(())
 }
