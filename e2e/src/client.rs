@@ -115,12 +115,32 @@ impl Client {
         }
     }
 
+    /// Runs one statement in autocommit. Also gives the value of the response's `tidegate-position` header.
+    pub async fn execute_at(&self, sql: &str) -> (Outcome, Option<String>) {
+        let requests = json!([{"type": "execute", "stmt": {"sql": sql}}, {"type": "close"}]);
+        match self
+            .exchange_at(&self.url(), &json!({"requests": requests}))
+            .await
+        {
+            Ok((body, position)) => (outcome_of(&body["results"][0]), position),
+            Err(outcome) => (outcome, None),
+        }
+    }
+
     /// Sends one pipeline request. `Err` when there is no reply with results in it: what
     /// became of everything in the request.
     pub(crate) async fn exchange(&self, base: &str, body: &Value) -> Result<Value, Outcome> {
+        Ok(self.exchange_at(base, body).await?.0)
+    }
+
+    async fn exchange_at(
+        &self,
+        base: &str,
+        body: &Value,
+    ) -> Result<(Value, Option<String>), Outcome> {
         match self.post_to(&format!("{base}/v3/pipeline"), body).await {
-            Ok((_, body)) if body["results"].is_array() => Ok(body),
-            Ok((status, body)) => {
+            Ok((_, body, position)) if body["results"].is_array() => Ok((body, position)),
+            Ok((status, body, _)) => {
                 let code = body["code"].as_str().unwrap_or_default().to_owned();
                 let refused = matches!(status, 429 | 503) || code == "TIDEGATE_OVERLOADED";
                 if refused && code != "TIDEGATE_INDETERMINATE" {
@@ -150,16 +170,20 @@ impl Client {
 
     /// Posts JSON to the client listener: status and body.
     pub async fn post(&self, path: &str, body: &Value) -> Result<(u16, Value)> {
-        self.post_to(&format!("{}{path}", self.url()), body).await
+        let (status, body, _) = self.post_to(&format!("{}{path}", self.url()), body).await?;
+        Ok((status, body))
     }
 
-    async fn post_to(&self, url: &str, body: &Value) -> Result<(u16, Value)> {
+    async fn post_to(&self, url: &str, body: &Value) -> Result<(u16, Value, Option<String>)> {
         let response = self.http.post(url).json(body).send().await?;
         let status = response.status().as_u16();
+        let position = response.headers().get("tidegate-position");
+        let position = position.and_then(|value| Some(value.to_str().ok()?.to_owned()));
         let text = response.text().await?;
         Ok((
             status,
             serde_json::from_str(&text).unwrap_or(Value::String(text)),
+            position,
         ))
     }
 

@@ -22,6 +22,7 @@ mod text;
 #[path = "mysql/transactions.rs"]
 mod transactions;
 
+use std::ops::{Deref, DerefMut};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -29,6 +30,7 @@ use tempfile::TempDir;
 use tidegate_e2e::listed::run;
 use tidegate_e2e::node::free_port;
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::wire::{self, login};
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -42,10 +44,21 @@ struct Server {
     _dir: TempDir,
 }
 
-/// A connection, and the number of the next packet.
-struct Wire {
-    socket: TcpStream,
-    sequence: u8,
+/// A connection, to which the modules add what they need.
+struct Wire(wire::Wire);
+
+impl Deref for Wire {
+    type Target = wire::Wire;
+
+    fn deref(&self) -> &wire::Wire {
+        &self.0
+    }
+}
+
+impl DerefMut for Wire {
+    fn deref_mut(&mut self) -> &mut wire::Wire {
+        &mut self.0
+    }
 }
 
 impl Server {
@@ -84,11 +97,7 @@ impl Server {
     }
 
     async fn connect(&self) -> Result<Wire> {
-        let socket = TcpStream::connect(("127.0.0.1", self.port)).await?;
-        Ok(Wire {
-            socket,
-            sequence: 0,
-        })
+        Ok(Wire(wire::Wire::connect("127.0.0.1", self.port).await?))
     }
 
     /// The stored names of temporary tables, as soon as there are so many.
@@ -109,63 +118,12 @@ impl Server {
     /// A connection behind its login.
     async fn login(&self) -> Result<Wire> {
         let mut wire = self.connect().await?;
-        let greeting = wire.read().await?;
-        ensure!(greeting[0] == 10, "no greeting: {greeting:?}");
-        wire.write(&login()).await?;
-        let answer = wire.read().await?;
-        ensure!(
-            answer[0] == 0,
-            "not let in: {}",
-            String::from_utf8_lossy(&answer)
-        );
+        wire.log_in().await?;
         Ok(wire)
     }
 }
 
-/// Protocol 4.1 with a proof behind its length, of a client without a password.
-fn login() -> Vec<u8> {
-    let mut packet = 0x8200_u32.to_le_bytes().to_vec();
-    packet.extend([0; 28]);
-    packet.extend(b"app\0\0");
-    packet
-}
-
 impl Wire {
-    async fn read(&mut self) -> Result<Vec<u8>> {
-        let mut head = [0; 4];
-        self.socket.read_exact(&mut head).await?;
-        self.sequence = head[3].wrapping_add(1);
-        let length = u32::from_le_bytes([head[0], head[1], head[2], 0]);
-        let mut packet = vec![0; length as usize];
-        self.socket.read_exact(&mut packet).await?;
-        Ok(packet)
-    }
-
-    async fn write(&mut self, packet: &[u8]) -> Result<()> {
-        let mut bytes = (packet.len() as u32).to_le_bytes().to_vec();
-        bytes[3] = self.sequence;
-        bytes.extend(packet);
-        Ok(self.socket.write_all(&bytes).await?)
-    }
-
-    /// The first packet of the answer to a statement.
-    async fn ask(&mut self, sql: &str) -> Result<Vec<u8>> {
-        self.sequence = 0;
-        self.write(&[b"\x03", sql.as_bytes()].concat()).await?;
-        self.read().await
-    }
-
-    /// A statement without rows, which has to succeed.
-    async fn run(&mut self, sql: &str) -> Result<()> {
-        let answer = self.ask(sql).await?;
-        ensure!(
-            answer[0] == 0,
-            "{sql}: {}",
-            String::from_utf8_lossy(&answer)
-        );
-        Ok(())
-    }
-
     async fn is_closed(&mut self) -> Result<()> {
         let mut rest = Vec::new();
         // Closed with bytes of ours unread it is an error, and closed as well.

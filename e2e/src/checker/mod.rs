@@ -9,6 +9,7 @@ mod bank;
 mod blobs;
 mod churn;
 pub mod condition;
+pub mod guarantees;
 mod register;
 mod schema;
 mod set;

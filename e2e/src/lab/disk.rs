@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 
 use super::tool::tool;
+use crate::paths::text;
 
 /// Name of the file that fills it.
 const BALLAST: &str = "ballast";
@@ -23,7 +24,7 @@ impl Disk {
         let size = format!("size={mebibytes}m,mode=0700");
         tool(
             "mount",
-            &["-t", "tmpfs", "-o", &size, "tmpfs", name(path)?],
+            &["-t", "tmpfs", "-o", &size, "tmpfs", text(path)?],
             "",
         )?;
         Ok(Self {
@@ -47,7 +48,27 @@ impl Disk {
         Ok(())
     }
 
-    /// Gives it back.
+    /// Takes all but so many bytes of it.
+    pub fn fill_but(&self, bytes: u64) -> Result<()> {
+        self.fill()?;
+        let ballast = self.ballast()?;
+        Ok(ballast.set_len(ballast.metadata()?.len().saturating_sub(bytes))?)
+    }
+
+    /// Removes everything, as if it had been replaced by a new one.
+    pub fn wipe(&self) -> Result<()> {
+        for entry in std::fs::read_dir(&self.path)? {
+            let path = entry?.path();
+            match path.is_dir() {
+                true => std::fs::remove_dir_all(path)?,
+                false if path.ends_with(BALLAST) => {}
+                false => std::fs::remove_file(path)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the space back.
     pub fn free(&self) -> Result<()> {
         Ok(std::fs::remove_file(self.path.join(BALLAST))?)
     }
@@ -59,7 +80,7 @@ impl Disk {
         } else {
             "remount,rw"
         };
-        tool("mount", &["-o", mode, name(&self.path)?], "").map(drop)
+        tool("mount", &["-o", mode, text(&self.path)?], "").map(drop)
     }
 
     fn ballast(&self) -> Result<File> {
@@ -67,8 +88,4 @@ impl Disk {
         let file = OpenOptions::new().create(true).append(true).open(path);
         file.context("opening the ballast")
     }
-}
-
-fn name(path: &Path) -> Result<&str> {
-    path.to_str().context("a path in UTF-8")
 }

@@ -32,6 +32,15 @@ pub enum Entered {
 /// Runs a test as the first process of new namespaces. Outside it starts this very test again
 /// and waits for it; inside it runs `test` with a directory for its files.
 pub fn enter(test: impl FnOnce(&Path) -> Result<()>) -> Result<Entered> {
+    let thread = std::thread::current();
+    let name = thread
+        .name()
+        .context("a test runs in a thread of its name")?;
+    enter_with(&["--exact", name, "--nocapture"], test)
+}
+
+/// The same for any program, which must get here again when it is started with these arguments.
+pub fn enter_with(arguments: &[&str], test: impl FnOnce(&Path) -> Result<()>) -> Result<Entered> {
     if let Some(dir) = std::env::var_os(INSIDE) {
         let dir = PathBuf::from(dir);
         std::fs::write(dir.join(BEGUN), "")?;
@@ -49,13 +58,10 @@ pub fn enter(test: impl FnOnce(&Path) -> Result<()>) -> Result<Entered> {
         Ok(_) => {}
     }
     let dir = TempDir::new()?;
-    let thread = std::thread::current();
-    let name = thread
-        .name()
-        .context("a test runs in a thread of its name")?;
+    let name = arguments.join(" ");
     let status = unshare()?
         .arg(std::env::current_exe()?)
-        .args(["--exact", name, "--nocapture"])
+        .args(arguments)
         .env(INSIDE, dir.path())
         .status()?;
     ensure!(dir.path().join(BEGUN).exists(), "there is no test {name}");

@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 pub use disk::Disk;
-pub use enter::{Entered, enter};
+pub use enter::{Entered, enter, enter_with};
 
 use crate::place::{Place, network};
 use tool::tool;
@@ -85,6 +85,11 @@ impl Lab {
             machines: BTreeMap::new(),
             numbers: 0,
         })
+    }
+
+    /// Where machines reach the test itself.
+    pub fn own_address(&self) -> IpAddr {
+        self.family.address(OWN_NUMBER)
     }
 
     /// Adds a machine, which has a name and an address from now on.

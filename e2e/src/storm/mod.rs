@@ -5,7 +5,10 @@
 //! node is sampled: whenever it says that it is ready, a read must show a committed state. In
 //! the end both must be ready by themselves, equal by `tidegate converge`, equal by a
 //! comparison of the stopped files with C SQLite, and hold what the clients know.
+//!
+//! The [`drill`] does the same for clusters of every shape, with every fault and every procedure of the manual.
 
+pub mod drill;
 mod killer;
 mod report;
 

@@ -74,7 +74,8 @@ pub async fn step(worker: &mut Worker, history: &History<Transfer>) {
     history.note(transfer, Fate::from(&outcome), started);
 }
 
-fn statements(transfer: &Transfer) -> Vec<Statement> {
+/// What a transfer runs in its transaction.
+pub fn statements(transfer: &Transfer) -> Vec<Statement> {
     let Transfer {
         id,
         source,

@@ -32,8 +32,8 @@ use tidegate_engine::testing::Replica;
 use tidegate_replica::archive::reading::{Reader, standing};
 
 use super::repairs::{flip, objects, piece};
-use super::s3::{Fault, Store};
 use super::{files, text};
+use tidegate_e2e::s3::{Fault, Store};
 
 const FAULTS: [Fault; 8] = [
     Fault::Lost,

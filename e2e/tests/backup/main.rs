@@ -5,7 +5,6 @@ mod compaction;
 mod contents;
 mod faults;
 mod repairs;
-mod s3;
 mod starts;
 mod stores;
 mod tables;
@@ -21,6 +20,7 @@ use tempfile::TempDir;
 use tidegate_e2e::listed::{LIMIT, count, listed, run, status, wait_count};
 use tidegate_e2e::node::{converge, tidegate};
 use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::paths::{files, text};
 use tidegate_e2e::{Node, NodeOptions, Pair};
 
 const COMMAND_LIMIT: Duration = Duration::from_secs(60);
@@ -32,10 +32,6 @@ async fn answer(words: &[&str]) -> Result<Value> {
     let (code, said) = tidegate(&words, COMMAND_LIMIT).await?;
     ensure!(code == 0, "{words:?}: {code}: {said}");
     serde_json::from_str(said.trim()).with_context(|| said.clone())
-}
-
-fn text(path: &Path) -> Result<&str> {
-    path.to_str().context("UTF-8")
 }
 
 fn setup() -> Vec<String> {
@@ -358,18 +354,6 @@ async fn a_running_pair_comes_back_at_a_chosen_second_by_the_three_commands_of_t
 }
 
 /// Every file below a folder.
-fn files(dir: &Path) -> Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(dir)? {
-        let path = entry?.path();
-        match path.is_dir() {
-            true => found.extend(files(&path)?),
-            false => found.push(path),
-        }
-    }
-    Ok(found)
-}
-
 #[tokio::test]
 async fn a_damaged_backup_is_named_and_nothing_is_restored() -> Result<()> {
     let dir = TempDir::new()?;

@@ -12,8 +12,8 @@ use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions};
 
 use super::repairs::{restored_rows, wait_alarm};
-use super::s3::{Fault, PLACE, Request, Store};
 use super::{COMMAND_LIMIT, text, wait_archived};
+use tidegate_e2e::s3::{Fault, PLACE, Request, Store};
 
 async fn start(dir: &Path, store: &Store, more: &[&str]) -> Result<Node> {
     let mut options = NodeOptions::primary("n1", &dir.join("n1"))?;

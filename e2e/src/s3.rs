@@ -1,9 +1,9 @@
-//! A small S3 server on loopback that misbehaves when it is told to.
+//! A small S3 server that misbehaves when it is told to.
 //!
 //! Objects are files below a directory, so a test can read the archive as a folder, or damage it, without a request.
 
 use std::io::{BufRead, BufReader, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::{files, text};
+use crate::paths::{files, text};
 
 /// The archive, as commands name it. Its objects are [`Store::folder`].
 pub const PLACE: &str = "s3://shop";
@@ -33,6 +33,7 @@ pub enum Fault {
     Refused(u16),
     /// It is carried out, and answered with this status all the same.
     KeptBut(u16),
+    /// It is answered late.
     Slow,
     /// The connection closes after so many bytes of the body.
     CutAfter(usize),
@@ -40,12 +41,15 @@ pub enum Fault {
     RangeIgnored,
 }
 
+/// A request as a rule sees it.
 pub struct Request {
     /// How many came before it.
     pub number: usize,
+    /// Its HTTP method.
     pub method: String,
     /// Empty for a listing.
     pub key: String,
+    /// It must not overwrite an object.
     pub is_conditional: bool,
     query: Vec<(String, String)>,
     range: Option<(usize, usize)>,
@@ -79,7 +83,17 @@ struct Answer {
 }
 
 impl Store {
+    /// On loopback. `rule` decides what happens to each request.
     pub fn start(
+        dir: &Path,
+        rule: impl FnMut(&Request) -> Option<Fault> + Send + 'static,
+    ) -> Result<Self> {
+        Self::start_at(Ipv4Addr::LOCALHOST.into(), dir, rule)
+    }
+
+    /// The same at another address of this machine.
+    pub fn start_at(
+        address: IpAddr,
         dir: &Path,
         rule: impl FnMut(&Request) -> Option<Fault> + Send + 'static,
     ) -> Result<Self> {
@@ -89,7 +103,7 @@ impl Store {
             &credentials,
             "aws_access_key_id = test\naws_secret_access_key = test\n",
         )?;
-        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let listener = TcpListener::bind((address, 0))?;
         let shared = Arc::new(Shared {
             root,
             rule: Mutex::new(Box::new(rule)),
@@ -114,6 +128,7 @@ impl Store {
         })
     }
 
+    /// Its URL.
     pub fn endpoint(&self) -> String {
         format!("http://{}", self.address)
     }
@@ -130,10 +145,12 @@ impl Store {
         .map(str::to_owned))
     }
 
+    /// Where its objects are files.
     pub fn folder(&self) -> &Path {
         &self.shared.root
     }
 
+    /// How many it has received.
     pub fn requests(&self) -> usize {
         self.shared.requests.load(Ordering::SeqCst)
     }

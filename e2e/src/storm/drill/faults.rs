@@ -1,0 +1,263 @@
+//! What strikes a drill's cluster, and how it ends.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+
+use super::Drill;
+use crate::checker::guarantees::Rule;
+use crate::node::signal;
+
+/// Faults that do their harm slowly last at least so long.
+const SLOW: Duration = Duration::from_secs(22);
+const PEER_PORT: u16 = 9070;
+
+/// A fault that has not ended.
+#[derive(Debug, Clone)]
+pub(super) struct Fault {
+    pub kind: Kind,
+    node: String,
+    since: Duration,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Killed,
+    Terminated,
+    /// It is started again, and ended in its first second.
+    EndedAtStart,
+    Frozen,
+    /// Nothing passes between it and any other member.
+    CutOff,
+    /// What it sends to one other member does not arrive.
+    CutOneWay,
+    /// Its name has a new address.
+    Readdressed,
+    /// It can dial the others, and listens where they do not dial it.
+    Unreachable,
+    /// Another program fills its disk.
+    DiskFull,
+    /// Another program leaves little room on the disks of all nodes.
+    DisksCrowded,
+    StoreMisbehaves,
+    StoreDown,
+}
+
+impl Drill {
+    /// Any fault strikes any member; the primary more often than others.
+    pub(super) async fn strike(&mut self) -> Result<()> {
+        let shape = self.site.shape;
+        let (networked, archives) = (u64::from(shape.nodes > 1), u64::from(shape.has_archive));
+        let kind = self.weighted(&[
+            (Kind::Killed, 4),
+            (Kind::Terminated, 3),
+            (Kind::EndedAtStart, 2),
+            (Kind::Frozen, 2),
+            (Kind::CutOff, 3 * networked),
+            (Kind::CutOneWay, 2 * networked),
+            (Kind::Readdressed, networked),
+            (Kind::Unreachable, 2 * u64::from(shape.is_managed())),
+            (Kind::DiskFull, 2),
+            (Kind::DisksCrowded, archives),
+            (Kind::StoreMisbehaves, 2 * archives),
+            (Kind::StoreDown, archives),
+        ]);
+        let members = self.site.members.clone();
+        let (any, prefers_primary) = (self.one_of(&members), self.rng.percent(40));
+        let primary = self.site.primary().await.filter(|_| prefers_primary);
+        self.strike_with(kind, &primary.unwrap_or(any)).await
+    }
+
+    pub(super) async fn strike_with(&mut self, kind: Kind, node: &str) -> Result<()> {
+        self.step(format!("fault: {kind:?} {node}"));
+        let mut others = self.site.members.clone();
+        others.retain(|other| other != node);
+        match kind {
+            Kind::Killed => self.kill(node)?,
+            Kind::Terminated => self.terminate(node)?,
+            Kind::EndedAtStart => {
+                self.kill(node)?;
+                self.site.start(node)?;
+                self.pause(1_000).await;
+                self.end_somehow(node)?;
+            }
+            Kind::Frozen => self.signal(node, "STOP")?,
+            Kind::CutOff => others
+                .iter()
+                .try_for_each(|other| self.site.lab.part(node, other))?,
+            Kind::CutOneWay => {
+                let other = self.one_of(&others);
+                self.site.lab.cut(node, &other)?;
+            }
+            Kind::Readdressed => self.site.lab.readdress(node)?,
+            Kind::Unreachable => {
+                self.terminate(node)?;
+                self.site.machine(node).options.ports[1] = PEER_PORT + 1;
+                self.site.start(node)?;
+            }
+            Kind::DiskFull => self.site.machine(node).disk.fill()?,
+            Kind::DisksCrowded => {
+                let left = (24 + self.rng.below(56)) << 20;
+                for member in self.site.members.clone() {
+                    self.site.machine(&member).disk.fill_but(left)?;
+                }
+            }
+            Kind::StoreMisbehaves => self.set_mood(30),
+            Kind::StoreDown => self.set_mood(100),
+        }
+        let (node, since) = (node.to_owned(), self.now());
+        self.faults.push(Fault { kind, node, since });
+        Ok(())
+    }
+
+    /// Waits until slow faults have had their time, and looks what they have done.
+    pub(super) async fn let_faults_work(&mut self) -> Result<()> {
+        let is_slow = |fault: &&Fault| matches!(fault.kind, Kind::Unreachable | Kind::DisksCrowded);
+        let Some(slow) = self.faults.iter().rfind(is_slow).cloned() else {
+            return Ok(());
+        };
+        tokio::time::sleep((slow.since + SLOW).saturating_sub(self.now())).await;
+        let others = self.faults.iter().filter(|fault| fault.node != slow.node);
+        let is_alone = others
+            .clone()
+            .all(|fault| matches!(fault.kind, Kind::StoreMisbehaves | Kind::StoreDown));
+        if slow.kind != Kind::Unreachable || !is_alone {
+            return Ok(());
+        }
+        let other = self.site.members.iter().find(|other| **other != slow.node);
+        let status = self.site.status(other.unwrap_or(&slow.node)).await;
+        let mut members = status["control"]["members"]
+            .as_array()
+            .into_iter()
+            .flatten();
+        let member = members.find(|member| member["node"] == *slow.node);
+        if let Some(member) = member.filter(|member| member["coordinates"] == true) {
+            let what = format!("no member can dial the coordinator: {member}");
+            self.checker.violated(Rule::ReachableLeads, what);
+        }
+        if status["primary"] == *slow.node && self.site.primary().await.as_ref() == Some(&slow.node)
+        {
+            let what = format!("no member can dial the primary, {}", slow.node);
+            self.checker.violated(Rule::ReachableLeads, what);
+        }
+        Ok(())
+    }
+
+    /// Ends every fault, and starts the members that are down.
+    pub(super) fn end_faults(&mut self) -> Result<()> {
+        self.repair()?;
+        self.site
+            .members
+            .clone()
+            .iter()
+            .try_for_each(|member| self.site.start(member))
+    }
+
+    /// Ends every fault, but starts nobody.
+    pub(super) fn repair(&mut self) -> Result<()> {
+        if self.faults.is_empty() {
+            return Ok(());
+        }
+        self.step("the faults end");
+        for member in self.site.members.clone() {
+            self.require_alive(&member)?;
+        }
+        self.site.free_disks();
+        self.site.lab.heal()?;
+        self.set_mood(0);
+        for Fault { kind, node, .. } in self.faults.clone() {
+            match kind {
+                Kind::Frozen => self.signal(&node, "CONT")?,
+                Kind::Unreachable => {
+                    self.terminate(&node)?;
+                    self.site.machine(&node).options.ports[1] = PEER_PORT;
+                }
+                _ => {}
+            }
+        }
+        self.faults.clear();
+        self.disturbed = self.now();
+        Ok(())
+    }
+
+    fn has_fault(&self, kinds: &[Kind]) -> bool {
+        self.faults.iter().any(|fault| kinds.contains(&fault.kind))
+    }
+
+    /// SIGKILL.
+    pub(super) fn kill(&mut self, node: &str) -> Result<()> {
+        self.require_alive(node)?;
+        drop(self.site.take(node));
+        Ok(())
+    }
+
+    /// SIGTERM, which must end it with exit code 0.
+    pub(super) fn terminate(&mut self, node: &str) -> Result<()> {
+        self.require_alive(node)?;
+        self.signal(node, "CONT")?;
+        let Some(mut process) = self.site.take(node) else {
+            return Ok(());
+        };
+        // Without a code: the signal came before its handler.
+        let code = process.stop()?.unwrap_or(0);
+        ensure!(
+            code == 0 || self.may_exit(),
+            "{node} stopped with exit code {code}\n{}",
+            process.log_tail()
+        );
+        Ok(())
+    }
+
+    /// Either signal. True if it was SIGKILL.
+    pub(super) fn end_somehow(&mut self, node: &str) -> Result<bool> {
+        let kills = self.rng.percent(50);
+        self.step(format!(
+            "{} {node}",
+            if kills { "SIGKILL" } else { "SIGTERM" }
+        ));
+        match kills {
+            true => self.kill(node)?,
+            false => self.terminate(node)?,
+        }
+        Ok(kills)
+    }
+
+    /// Takes a node that has ended by itself from the site, which only a fault of its disk or the store excuses.
+    pub(super) fn require_alive(&mut self, node: &str) -> Result<()> {
+        let process = self.site.machine(node).node.as_mut();
+        if process.is_none_or(|process| process.is_running()) {
+            return Ok(());
+        }
+        let tail = self.site.take(node).map(|process| process.log_tail());
+        let last = tail.as_deref().and_then(|tail| tail.lines().last());
+        ensure!(
+            self.may_exit(),
+            "{node} ended by itself: {}",
+            last.unwrap_or_default()
+        );
+        self.step(format!("{node} has exited: {}", last.unwrap_or_default()));
+        Ok(())
+    }
+
+    /// A node that is to restore at its start does not start without the store, nor an empty one without room.
+    fn may_exit(&self) -> bool {
+        let needs_store =
+            self.site.shape.nodes == 1 && self.has_fault(&[Kind::StoreMisbehaves, Kind::StoreDown]);
+        self.has_lost_disk && (needs_store || self.has_fault(&[Kind::DiskFull, Kind::DisksCrowded]))
+    }
+
+    fn signal(&mut self, node: &str, name: &str) -> Result<()> {
+        self.require_alive(node)?;
+        let pid = self
+            .site
+            .machine(node)
+            .node
+            .as_ref()
+            .and_then(|process| process.pid());
+        pid.map_or(Ok(()), |pid| signal(pid, name))
+    }
+
+    fn set_mood(&self, percent: u64) {
+        self.site.mood.lock().expect("no rule panics").percent = percent;
+    }
+}

@@ -1,0 +1,379 @@
+//! Brings the cluster to rest as the manual says, and reads it and its archive for the checker.
+
+use std::path::Path;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, Result, bail, ensure};
+use rusqlite::Connection;
+use serde_json::Value;
+
+use super::Drill;
+use super::faults::Kind;
+use crate::checker::guarantees::{Epoch, Keys, Rule};
+use crate::client::Outcome;
+use crate::node::tidegate;
+use crate::paths::text;
+use crate::workload::bank::BALANCE;
+
+const WELL_MAX: Duration = Duration::from_secs(75);
+/// The operator looks why there is no primary after this time.
+const ELECTION_MAX: Duration = Duration::from_secs(10);
+/// With `backup.every = 1s`, a write is archived within this time also by a slow store on a busy machine.
+const ARCHIVING_MAX: Duration = Duration::from_secs(18);
+const PERIOD: Duration = Duration::from_millis(250);
+/// So many of the latest restores are repeated each time, and one earlier one.
+const REPEATED: usize = 3;
+/// True if each balance is what the transfers make of the first one, and the trigger has counted each once.
+const BALANCED: &str = "SELECT (SELECT transfers FROM bank_counter) = (SELECT count(*) FROM bank_transfers) \
+    AND NOT EXISTS (SELECT 1 FROM bank_accounts a WHERE balance != ? \
+    + (SELECT total(amount) FROM bank_transfers WHERE target = a.id) \
+    - (SELECT total(amount) FROM bank_transfers WHERE source = a.id))";
+
+/// The rows of a plain SQLite file.
+struct Rows {
+    ledger: Keys,
+    all: Keys,
+}
+
+impl Drill {
+    /// Ends the faults, waits for every node, and shows the checker what the cluster holds.
+    pub(super) async fn settle(&mut self) -> Result<()> {
+        self.wait_until_well().await?;
+        let held = self.load.hold().await;
+        let (rows, history) = self.read_cluster().await?;
+        self.checker
+            .live(&self.load.writes.records(), &rows.all, &history);
+        let deadline = Instant::now() + ARCHIVING_MAX;
+        while !self.load.consumer.keys().is_superset(&rows.ledger) && Instant::now() < deadline {
+            tokio::time::sleep(PERIOD).await;
+        }
+        // A write that its client gave up on may still arrive.
+        let copy = self.load.consumer.keys();
+        if copy != rows.ledger
+            && (!copy.is_superset(&rows.ledger) || copy != self.read_cluster().await?.0.ledger)
+        {
+            let (has, live) = (copy.len(), rows.ledger.len());
+            self.checker.violated(
+                Rule::CommittedState,
+                format!("the feed's consumer has {has} rows of {live}"),
+            );
+        }
+        if self.site.shape.has_archive {
+            self.check_archive(&rows.all).await?;
+        }
+        self.step(format!("calm, with {} rows", rows.all.len()));
+        (self.calm, self.has_lost_disk) = (self.now(), false);
+        drop(held);
+        Ok(())
+    }
+
+    /// Ends the faults, and waits until every member is ready and in sync. Gives the primary.
+    pub(super) async fn wait_until_well(&mut self) -> Result<String> {
+        self.end_faults()?;
+        let (began, mut helped) = (Instant::now(), Instant::now());
+        loop {
+            for member in self.site.members.clone() {
+                self.require_alive(&member)?;
+            }
+            let why = match self.site.primary().await {
+                Some(primary) => match self.unwell(&primary).await {
+                    None => return Ok(primary),
+                    Some(why) => why,
+                },
+                None if helped.elapsed() > ELECTION_MAX => {
+                    self.help_election().await?;
+                    helped = Instant::now();
+                    "there is no primary".to_owned()
+                }
+                None => "there is no primary".to_owned(),
+            };
+            ensure!(
+                began.elapsed() < WELL_MAX,
+                "the faults have ended, but {why}"
+            );
+            tokio::time::sleep(PERIOD).await;
+        }
+    }
+
+    async fn unwell(&self, primary: &str) -> Option<String> {
+        let status = self.site.status(primary).await;
+        for name in &self.site.members {
+            let own = self.site.status(name).await;
+            if own["ready"] != true || own["link"]["attached"] == false {
+                return Some(format!("{name} is not ready"));
+            }
+            let members = status["control"]["members"]
+                .as_array()
+                .into_iter()
+                .flatten();
+            let mut members = members.filter(|member| member["node"] == **name);
+            let lags = |member: &Value| member["in_sync"] != true && member["is_witness"] != true;
+            if members.any(|member| lags(member) || member["votes"] != true) {
+                return Some(format!("{name} is not in sync, or has no vote"));
+            }
+        }
+        let is_lowered = !status["control"]["waits_for_only"].is_null();
+        is_lowered.then(|| "writes wait for too few replicas".to_owned())
+    }
+
+    /// "No primary is elected", and a switchover of a static pair that broke off.
+    async fn help_election(&mut self) -> Result<()> {
+        let mut furthest = None;
+        for name in self.site.with_rows() {
+            let status = self.site.status(&name).await;
+            furthest = furthest.max(Some((status["applied_seq"].as_u64(), name)));
+        }
+        let url = self.site.url(&furthest.context("a member with rows")?.1);
+        match self.site.shape.is_managed() {
+            true if !self.has_lost_disk => Ok(()),
+            false if self.site.shape.nodes == 1 => Ok(()),
+            _ => self
+                .command(&["promote", &url, "--accept-loss", "any"])
+                .await
+                .map(drop),
+        }
+    }
+
+    /// Runs a statement that may run twice on the primary.
+    pub(super) async fn execute(&mut self, sql: &str) -> Result<Vec<Vec<Value>>> {
+        let mut outcome = Outcome::Indeterminate(String::new());
+        for _ in 0..5 {
+            let primary = self.wait_until_well().await?;
+            outcome = self
+                .site
+                .client(&primary)
+                .with_patience(ARCHIVING_MAX)
+                .execute(sql, &[])
+                .await;
+            if outcome.is_acknowledged() {
+                break;
+            }
+        }
+        outcome.rows().with_context(|| sql.to_owned())
+    }
+
+    /// The rows and the history on which all nodes agree.
+    async fn read_cluster(&mut self) -> Result<(Rows, Vec<Epoch>)> {
+        let (file, deadline) = (self.site.dir.join("live.db"), Instant::now() + WELL_MAX);
+        loop {
+            let url = self
+                .wait_until_well()
+                .await
+                .map(|primary| self.site.url(&primary))?;
+            let equal = match self.site.shape.nodes {
+                1 => (0, String::new()),
+                _ => tidegate(&["converge", "--url", &url], WELL_MAX).await?,
+            };
+            ensure!(equal.0 != 1, "the nodes differ: {}", equal.1);
+            std::fs::remove_file(&file).ok();
+            let copied = tidegate(&["backup", &url, "--file", text(&file)?], WELL_MAX).await?;
+            let history = tidegate(&["history", &url, "--output", "json"], WELL_MAX).await?;
+            match [&equal, &copied, &history]
+                .into_iter()
+                .find(|(code, _)| *code != 0)
+            {
+                None => return Ok((self.rows_of(&file)?, epochs(&history.1)?)),
+                Some((_, said)) if Instant::now() > deadline => {
+                    bail!("the cluster cannot be read: {said}")
+                }
+                Some(_) => tokio::time::sleep(PERIOD).await,
+            }
+        }
+    }
+
+    /// The archive must reach these rows, be whole, and give what it gave before.
+    async fn check_archive(&mut self, live: &Keys) -> Result<()> {
+        let deadline = Instant::now() + ARCHIVING_MAX * 2;
+        loop {
+            let (cluster, _) = self.archived_position().await.unwrap_or_default();
+            match self.restore(&cluster, None).await?.0 {
+                Ok(keys) if keys.is_superset(live) => break,
+                _ if Instant::now() < deadline => tokio::time::sleep(PERIOD * 4).await,
+                keys => {
+                    let what = format!(
+                        "{} rows are live, and the archive has {:?}",
+                        live.len(),
+                        keys.map(|k| k.len())
+                    );
+                    self.checker.violated(Rule::ArchiveAdvances, what);
+                    break;
+                }
+            }
+        }
+        let (code, said) = tidegate(
+            &["backup", "verify", text(self.site.store.folder())?],
+            WELL_MAX,
+        )
+        .await?;
+        if code != 0 && !self.is_damaged {
+            self.checker
+                .violated(Rule::GreenRestores, format!("backup verify: {said}"));
+        }
+        let mut all = self.checker.restores();
+        let mut repeated = all.split_off(all.len().saturating_sub(REPEATED));
+        repeated.extend(self.rng.choose(&all).cloned());
+        for (cluster, second) in repeated {
+            let (keys, has_warned) = self.restore(&cluster, Some(second)).await?;
+            self.checker.restored((cluster, second), keys, has_warned);
+        }
+        Ok(())
+    }
+
+    /// At any moment: compares what the nodes say of the archive with a restore, and restores a recent second.
+    pub(super) async fn inspect_archive(&mut self) -> Result<()> {
+        if !self.site.shape.has_archive {
+            return Ok(());
+        }
+        let (mut cluster, mut green) = (None, None);
+        for name in self.site.with_rows() {
+            let status = self.site.status(&name).await;
+            cluster = cluster.or(status["cluster_id"]
+                .as_str()
+                .filter(|id| !id.is_empty())
+                .map(str::to_owned));
+            if status["ready"] == true && status["backup"]["problem"].is_null() {
+                green = green.max(
+                    status["backup"]["recoverable_ms"]
+                        .as_u64()
+                        .filter(|ms| *ms > 0),
+                );
+            }
+        }
+        let Some(cluster) = cluster else {
+            return Ok(());
+        };
+        let (now, unix, writes) = (self.now(), unix_time(), self.load.writes.records());
+        let latest = self.restore(&cluster, None).await?.0;
+        if let Some(ms) = green {
+            let age = unix.saturating_sub(Duration::from_millis(ms));
+            self.checker
+                .green(&writes, now.saturating_sub(age), &latest);
+        }
+        let only_crowded = self
+            .faults
+            .iter()
+            .all(|fault| fault.kind == Kind::DisksCrowded);
+        if only_crowded && now > self.disturbed + ARCHIVING_MAX {
+            self.checker
+                .undisturbed(&writes, now - ARCHIVING_MAX, &latest);
+        }
+        let second = unix.as_secs() - 1 - self.rng.below(4);
+        let (keys, has_warned) = self.restore(&cluster, Some(second)).await?;
+        self.checker.restored((cluster, second), keys, has_warned);
+        Ok(())
+    }
+
+    /// Tells the checker what the archive holds as a disaster strikes.
+    pub(super) async fn note_archived(&mut self) -> Result<()> {
+        if !self.site.shape.has_archive {
+            return Ok(());
+        }
+        let (cluster, _) = self.archived_position().await?;
+        if let Ok(keys) = self.restore(&cluster, None).await?.0 {
+            self.checker.archived(&self.load.writes.records(), &keys);
+        }
+        let second = unix_time().as_secs() - 3;
+        let (keys, has_warned) = self.restore(&cluster, Some(second)).await?;
+        self.checker.restored((cluster, second), keys, has_warned);
+        Ok(())
+    }
+
+    /// The cluster whose archive reaches furthest, which is the present one, and its last position.
+    pub(super) async fn archived_position(&self) -> Result<(String, u64)> {
+        let list = [
+            "backup",
+            "list",
+            text(self.site.store.folder())?,
+            "--output",
+            "json",
+        ];
+        let listed = first_json(&tidegate(&list, WELL_MAX).await?.1)?;
+        let ends = listed
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|cluster| {
+                let end = cluster["stretches"].as_array()?.last()?["to"]["position"].as_u64()?;
+                Some((cluster["cluster"].as_str()?.to_owned(), end))
+            });
+        ends.max_by_key(|(_, end)| *end)
+            .context("the archive is empty")
+    }
+
+    /// The rows of the latest state or of a second, and whether the command warned.
+    async fn restore(
+        &mut self,
+        cluster: &str,
+        second: Option<u64>,
+    ) -> Result<(Result<Keys, String>, bool)> {
+        let file = self.site.dir.join("restored.db");
+        std::fs::remove_file(&file).ok();
+        let at = second.map(|second| format!("--at=@{second}"));
+        let mut command = vec![
+            "restore",
+            text(self.site.store.folder())?,
+            "--cluster",
+            cluster,
+        ];
+        command.extend(["--file", text(&file)?].into_iter().chain(at.as_deref()));
+        let (code, said) = tidegate(&command, WELL_MAX).await?;
+        let keys = match code {
+            0 | 2 => Ok(self.rows_of(&file)?.all),
+            _ => Err(said.trim().to_owned()),
+        };
+        Ok((keys, said.contains("warning")))
+    }
+
+    fn rows_of(&mut self, file: &Path) -> Result<Rows> {
+        let database = Connection::open(file)?;
+        // The first states of an archive are from before the tables.
+        let keys = |table: &str| -> Result<Keys> {
+            let Ok(mut rows) = database.prepare(&format!("SELECT id FROM {table}")) else {
+                return Ok(Keys::new());
+            };
+            Ok(rows
+                .query_map([], |row| row.get(0))?
+                .collect::<Result<_, _>>()?)
+        };
+        let (ledger, transfers) = (keys("ledger")?, keys("bank_transfers")?);
+        if !transfers.is_empty()
+            && !database.query_row(BALANCED, [BALANCE], |row| row.get::<_, bool>(0))?
+        {
+            let what = format!(
+                "the balances in {} are not what its transfers make",
+                file.display()
+            );
+            self.checker.violated(Rule::CommittedState, what);
+        }
+        Ok(Rows {
+            all: &ledger | &transfers,
+            ledger,
+        })
+    }
+}
+
+fn epochs(history: &str) -> Result<Vec<Epoch>> {
+    let epoch = |line: &Value| {
+        Some(Epoch {
+            epoch: line["epoch"].as_u64()?,
+            first_seq: line["first_seq"].as_u64()?,
+            why: line["why"].as_str()?.to_owned(),
+        })
+    };
+    let history = first_json(history)?;
+    let all = history["epochs"].as_array().context("epochs")?;
+    all.iter()
+        .map(|line| epoch(line).context("an epoch"))
+        .collect()
+}
+
+/// What a command has printed before any message.
+fn first_json(said: &str) -> Result<Value> {
+    serde_json::from_str(said.lines().next().unwrap_or_default()).with_context(|| said.to_owned())
+}
+
+fn unix_time() -> Duration {
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default()
+}

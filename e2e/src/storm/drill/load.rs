@@ -1,0 +1,133 @@
+//! The drill's writers: a ledger of unique keys, and transfers over both protocols, through every node that runs.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use tokio::sync::{OwnedRwLockWriteGuard, RwLock};
+
+use super::consumer::Consumer;
+use super::site::{MYSQL_PORT, Targets};
+use crate::checker::guarantees::{Position, Write};
+use crate::client::{Client, as_integer};
+use crate::history::{Fate, History};
+use crate::rng::Rng;
+use crate::wire::Wire;
+use crate::workload::bank::{self, ACCOUNTS, Transfer};
+
+/// The pause between two writes. The drill looks for faults of order, not of load.
+const PERIOD: Duration = Duration::from_millis(70);
+const MYSQL_PATIENCE: Duration = Duration::from_secs(3);
+
+/// See the module's head.
+pub(super) struct Load {
+    pub writes: Arc<History<Write>>,
+    pub consumer: Consumer,
+    targets: Targets,
+    /// Each write holds it for reading.
+    turn: Arc<RwLock<()>>,
+}
+
+/// The tables. `spare` is for procedures that drop or replace one.
+pub(super) fn setup() -> Vec<String> {
+    let own = [
+        "CREATE TABLE ledger (id INTEGER PRIMARY KEY)",
+        "CREATE TABLE spare AS SELECT value AS id, random() / 7.0 AS v FROM generate_series(1, 50)",
+    ];
+    own.map(str::to_owned)
+        .into_iter()
+        .chain(bank::setup())
+        .collect()
+}
+
+impl Load {
+    pub fn new(targets: Targets, began: Instant) -> Self {
+        Self {
+            writes: Arc::new(History::new(began)),
+            consumer: Consumer::default(),
+            targets,
+            turn: Arc::default(),
+        }
+    }
+
+    /// Writes until the runtime ends. A write that waits holds up no other.
+    pub fn start(&self, seed: u64) {
+        let (writes, targets, turn) =
+            (self.writes.clone(), self.targets.clone(), self.turn.clone());
+        tokio::spawn(self.consumer.clone().follow(targets.clone(), seed));
+        tokio::spawn(async move {
+            let mut rng = Rng::new(seed);
+            for key in 1.. {
+                tokio::time::sleep(PERIOD).await;
+                let turn = turn.clone().read_owned().await;
+                let all: Vec<_> = targets.borrow().clone().into_iter().collect();
+                let Some((via, client)) = rng.choose(&all).cloned() else {
+                    continue;
+                };
+                let (writes, rng) = (writes.clone(), Rng::new(rng.next_u64()));
+                tokio::spawn(async move {
+                    let started = Instant::now();
+                    let (fate, position) = write(key, &via, &client, rng).await;
+                    writes.note(Write { key, via, position }, fate, started);
+                    drop(turn);
+                });
+            }
+        });
+    }
+
+    /// Waits for the writes that are under way. No other begins until the result is dropped.
+    pub async fn hold(&self) -> OwnedRwLockWriteGuard<()> {
+        self.turn.clone().write_owned().await
+    }
+}
+
+async fn write(key: i64, via: &str, client: &Client, mut rng: Rng) -> (Fate, Option<Position>) {
+    let source = rng.integer_below(ACCOUNTS);
+    let transfer = Transfer {
+        id: key,
+        source,
+        target: (source + 1 + rng.integer_below(ACCOUNTS - 1)) % ACCOUNTS,
+        amount: 1 + rng.integer_below(100),
+    };
+    match rng.below(6) {
+        0 => (
+            Fate::from(&client.transaction(&bank::statements(&transfer)).await),
+            None,
+        ),
+        1 => (over_mysql(via, &transfer).await, None),
+        _ => {
+            let (outcome, at) = client
+                .execute_at(&format!("INSERT INTO ledger VALUES ({key})"))
+                .await;
+            (
+                Fate::from(&outcome),
+                at.as_deref().and_then(Position::parse),
+            )
+        }
+    }
+}
+
+async fn over_mysql(host: &str, transfer: &Transfer) -> Fate {
+    let Ok(Ok(mut wire)) = tokio::time::timeout(MYSQL_PATIENCE, begin(host, transfer)).await else {
+        return Fate::Failed;
+    };
+    match tokio::time::timeout(MYSQL_PATIENCE, wire.ask("COMMIT")).await {
+        Ok(Ok(answer)) if answer[0] == 0 => Fate::Acknowledged,
+        Ok(Ok(error)) if !String::from_utf8_lossy(&error).contains("indeterminate") => Fate::Failed,
+        _ => Fate::Indeterminate,
+    }
+}
+
+/// A connection on which only the COMMIT of a transfer is missing.
+async fn begin(host: &str, transfer: &Transfer) -> Result<Wire> {
+    let mut wire = Wire::connect(host, MYSQL_PORT).await?;
+    wire.log_in().await?;
+    wire.run("BEGIN").await?;
+    for (mut sql, values) in bank::statements(transfer) {
+        for value in values.iter().filter_map(as_integer) {
+            sql = sql.replacen('?', &value.to_string(), 1);
+        }
+        wire.run(&sql).await?;
+    }
+    Ok(wire)
+}

@@ -1,0 +1,179 @@
+//! The drill: a cluster under load while faults and the manual's procedures meet.
+//!
+//! A seed chooses the cluster's shape, and then a few episodes. In each, faults strike, and the operator carries out a
+//! procedure while they last; another fault may interrupt it. After most episodes the faults end, the manual's steps
+//! must make every node ready, and the [checker](crate::checker::guarantees) gets the rows. A seed repeats the choices,
+//! not the timing.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `site` | machines, processes and the store |
+//! | `load`, `consumer` | the clients |
+//! | `faults` | what strikes, and how it ends |
+//! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
+//! | `inspection` | what is read for the checker |
+
+mod consumer;
+mod emergencies;
+mod faults;
+mod inspection;
+mod load;
+mod procedures;
+mod site;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, bail};
+
+use crate::checker::guarantees::{Checker, Rule};
+use crate::rng::Rng;
+use crate::sizes::number;
+use faults::Fault;
+use load::Load;
+use site::{Shape, Site};
+
+const EPISODES: u64 = 5;
+
+/// A drill under way.
+struct Drill {
+    site: Site,
+    load: Load,
+    checker: Checker,
+    /// Of the present episode, so that timing in one does not change the choices of the next.
+    rng: Rng,
+    began: Instant,
+    steps: Vec<String>,
+    /// The faults that have not ended.
+    faults: Vec<Fault>,
+    /// When something last stood in the way of archiving.
+    disturbed: Duration,
+    /// When the cluster was last calm.
+    calm: Duration,
+    /// Since then a disk was lost.
+    has_lost_disk: bool,
+    /// An object of the archive was destroyed.
+    is_damaged: bool,
+}
+
+/// Plays one seed inside a [lab](crate::lab::enter). The error of a failed one has its steps and its violations.
+/// `keep_in` then gets its logs and its archive.
+pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    let runtime = runtime.worker_threads(2).enable_all().build()?;
+    let mut seeds = Rng::new(seed);
+    let shape = Shape::choose(&mut seeds);
+    let mut drill = runtime.block_on(async { Drill::new(dir, shape) })?;
+    if let Err(error) = runtime.block_on(drill.run(&mut seeds)) {
+        let account = runtime.block_on(drill.site.account());
+        drill
+            .checker
+            .violated(Rule::WayOut, format!("{error:#}\n{account}"));
+    }
+    let (writes, lost) = (drill.load.writes.tally(), drill.checker.lost());
+    let summary = format!(
+        "seed {seed}, {shape}: {} steps in {} s, {} writes acknowledged, {lost} of them lost",
+        drill.steps.len(),
+        drill.now().as_secs(),
+        writes.acknowledged
+    );
+    if drill.checker.is_content() {
+        println!("{summary}");
+        return Ok(());
+    }
+    if let Some(keep_in) = keep_in {
+        drill.site.keep(&keep_in.join(seed.to_string()))?;
+    }
+    bail!(
+        "FAILED {summary}\n{}\n{}",
+        drill.steps.join("\n"),
+        drill.checker
+    )
+}
+
+impl Drill {
+    fn new(dir: &Path, shape: Shape) -> Result<Self> {
+        let (site, began) = (Site::new(dir, shape)?, Instant::now());
+        Ok(Self {
+            load: Load::new(site.targets(), began),
+            checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
+            rng: Rng::new(0),
+            began,
+            steps: Vec::new(),
+            faults: Vec::new(),
+            disturbed: Duration::ZERO,
+            calm: Duration::ZERO,
+            has_lost_disk: false,
+            is_damaged: false,
+            site,
+        })
+    }
+
+    async fn run(&mut self, seeds: &mut Rng) -> Result<()> {
+        self.wait_until_well().await?;
+        for sql in load::setup() {
+            self.execute(&sql).await?;
+        }
+        self.load.start(seeds.next_u64());
+        self.settle().await?;
+        let episodes = number("TIDEGATE_DRILL_EPISODES", EPISODES);
+        for episode in 1..=episodes {
+            self.rng = Rng::new(seeds.next_u64());
+            self.episode(episode == episodes).await?;
+        }
+        Ok(())
+    }
+
+    async fn episode(&mut self, is_last: bool) -> Result<()> {
+        let procedure = self.choose_procedure();
+        let settles = self.rng.percent(70) || is_last || procedure.needs_settling();
+        self.pause(2_000).await;
+        for _ in 0..self.rng.below(3) {
+            self.strike().await?;
+            self.pause(4_000).await;
+        }
+        self.let_faults_work().await?;
+        self.inspect_archive().await?;
+        self.carry_out(procedure).await?;
+        self.disturbed = self.now();
+        match settles {
+            true => self.settle().await,
+            false => Ok(()),
+        }
+    }
+
+    fn now(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    fn step(&mut self, what: impl std::fmt::Display) {
+        self.steps
+            .push(format!("{:7.1} s  {what}", self.now().as_secs_f64()));
+    }
+
+    /// Lets the clients work for up to so many milliseconds.
+    async fn pause(&mut self, ms_max: u64) {
+        tokio::time::sleep(Duration::from_millis(self.rng.below(ms_max))).await;
+    }
+
+    /// One of these, by their weights.
+    fn weighted<T: Copy>(&mut self, choices: &[(T, u64)]) -> T {
+        let mut draw = self
+            .rng
+            .below(choices.iter().map(|(_, weight)| weight).sum());
+        for (choice, weight) in choices {
+            match draw.checked_sub(*weight) {
+                Some(rest) => draw = rest,
+                None => return *choice,
+            }
+        }
+        unreachable!("the draw is below the sum")
+    }
+
+    fn one_of(&mut self, names: &[String]) -> String {
+        self.rng
+            .choose(names)
+            .expect("a cluster has members")
+            .clone()
+    }
+}

@@ -1,0 +1,295 @@
+//! The manual's procedures for a cluster that is in no emergency, and how the operator runs commands.
+//!
+//! A command may fail while faults last. Once they have ended, repeating it must work.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+
+use super::Drill;
+use crate::node::tidegate;
+use crate::paths::text;
+
+/// Longer than any command waits by itself.
+const COMMAND_MAX: Duration = Duration::from_secs(90);
+/// Under a fault the operator does not wait so long.
+const PATIENCE: Duration = Duration::from_secs(8);
+const REPEAT_MAX: Duration = Duration::from_secs(60);
+const REPEAT_PAUSE: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Procedure {
+    Restart,
+    Switchover,
+    PauseFailover,
+    NeverPrimary,
+    ReplaceMember,
+    Compact,
+    BaseBackup,
+    OnDemandBackup,
+    RecoverTable,
+    LoseObject,
+    ReplaceDisk,
+    ManualFailover,
+    LoseQuorum,
+    ReplaceCluster,
+    RestoreAtStartup,
+    FillWithRows,
+}
+
+impl Procedure {
+    /// The next one may rely on what this one has left in doubt.
+    pub fn needs_settling(self) -> bool {
+        use Procedure::{BaseBackup, Compact, OnDemandBackup, Restart, Switchover};
+        !matches!(
+            self,
+            Restart | Switchover | Compact | BaseBackup | OnDemandBackup
+        )
+    }
+}
+
+impl Drill {
+    pub(super) fn choose_procedure(&mut self) -> Procedure {
+        let shape = self.site.shape;
+        let [lone, pair, managed, archives] = [
+            shape.nodes == 1,
+            shape.nodes == 2,
+            shape.is_managed(),
+            shape.has_archive,
+        ]
+        .map(u64::from);
+        let spare_holder = u64::from(shape.is_managed() && !shape.has_witness);
+        self.weighted(&[
+            (Procedure::Restart, 2),
+            (Procedure::Switchover, 2 * (pair + managed)),
+            (Procedure::PauseFailover, managed),
+            (Procedure::NeverPrimary, spare_holder),
+            (Procedure::ReplaceMember, 2 * managed),
+            (Procedure::Compact, 1),
+            (Procedure::BaseBackup, archives),
+            (Procedure::OnDemandBackup, archives),
+            (Procedure::RecoverTable, archives),
+            (Procedure::LoseObject, archives),
+            (Procedure::ReplaceDisk, 2 * (pair + managed)),
+            (Procedure::ManualFailover, 6 * pair),
+            (Procedure::LoseQuorum, 8 * managed),
+            (Procedure::ReplaceCluster, archives),
+            (Procedure::RestoreAtStartup, 9 * lone),
+            (Procedure::FillWithRows, 3 * lone + pair),
+        ])
+    }
+
+    pub(super) async fn carry_out(&mut self, procedure: Procedure) -> Result<()> {
+        self.step(format!("procedure: {procedure:?}"));
+        let node = self.one_of(&self.site.with_rows());
+        let url = self.site.url(&node);
+        match procedure {
+            Procedure::Restart => self.restart(&node).await,
+            Procedure::Switchover => self.switch_over(&node).await,
+            Procedure::PauseFailover => {
+                self.insist(&["members", "pause", "--url", &url], &[])
+                    .await?;
+                self.strike().await?;
+                self.pause(5_000).await;
+                self.insist(&["members", "resume", "--url", &url], &[])
+                    .await
+            }
+            Procedure::NeverPrimary => {
+                let command = ["members", "never-primary", &node, "--url", &url, "--off"];
+                self.attempt(&command[..5]).await?;
+                self.pause(3_000).await;
+                self.insist(&command, &[]).await
+            }
+            Procedure::ReplaceMember => self.replace_member().await,
+            Procedure::Compact => self.insist(&["compact", &url], &[]).await,
+            Procedure::BaseBackup => self.insist(&["backup", "base", &url], &[]).await,
+            Procedure::OnDemandBackup => self.insist(&["backup", &url], &[]).await,
+            Procedure::RecoverTable => self.recover_table(&url).await,
+            Procedure::LoseObject => self.lose_object().await,
+            Procedure::ReplaceDisk => self.replace_disk().await,
+            Procedure::ManualFailover => self.fail_over_by_hand(false).await,
+            Procedure::LoseQuorum => self.lose_quorum().await,
+            Procedure::ReplaceCluster => self.replace_cluster().await,
+            Procedure::RestoreAtStartup => self.restore_at_startup().await,
+            Procedure::FillWithRows => self.fill_with_rows().await,
+        }
+    }
+
+    async fn restart(&mut self, node: &str) -> Result<()> {
+        self.attempt(&["drain", &self.site.url(node), "--wait", "1s"])
+            .await?;
+        self.terminate(node)?;
+        self.site.start(node)
+    }
+
+    /// Makes this node the primary.
+    async fn switch_over(&mut self, to: &str) -> Result<()> {
+        let deadline = Instant::now() + REPEAT_MAX;
+        loop {
+            let primary = self.site.primary().await;
+            if primary.as_deref() == Some(to) {
+                return Ok(());
+            }
+            let url = self.site.url(primary.as_deref().unwrap_or(to));
+            let (code, said) = self
+                .attempt(&["switchover", "--to", to, "--url", &url])
+                .await?;
+            if code == 0 {
+                return Ok(());
+            }
+            ensure!(Instant::now() < deadline, "no switchover to {to}: {said}");
+            self.wait_until_well().await?;
+        }
+    }
+
+    /// Adds and promotes a new member, then removes an old one.
+    async fn replace_member(&mut self) -> Result<()> {
+        let old = self.one_of(&self.site.members.clone());
+        let stays = self
+            .site
+            .with_rows()
+            .into_iter()
+            .find(|other| *other != old);
+        let stays = stays.context("another member with rows")?;
+        let new = self.site.new_machine(self.site.is_witness(&old))?;
+        self.add_voter(&new, &stays).await?;
+        self.remove_member(&old, &stays).await
+    }
+
+    pub(super) async fn add_voter(&mut self, new: &str, via: &str) -> Result<()> {
+        self.site.start(new)?;
+        self.site.members.push(new.to_owned());
+        let (url, peer_url) = (self.site.url(via), format!("http://{new}:9070"));
+        self.insist(&["members", "add", new, &peer_url, "--url", &url], &[])
+            .await?;
+        self.insist(&["members", "promote", new, "--url", &url], &[])
+            .await
+    }
+
+    pub(super) async fn remove_member(&mut self, old: &str, via: &str) -> Result<()> {
+        let command = ["members", "remove", old, "--url", &self.site.url(via)];
+        let is_primary = "is the primary";
+        while self
+            .insist_for(&command, &["no member is named", is_primary])
+            .await?
+            .contains(is_primary)
+        {
+            self.switch_over(via).await?;
+        }
+        self.site.members.retain(|member| member != old);
+        self.pause(2_000).await;
+        self.terminate(old)?;
+        self.site.retire(old);
+        Ok(())
+    }
+
+    /// Drops a table, and brings it back from the archive.
+    async fn recover_table(&mut self, url: &str) -> Result<()> {
+        self.settle().await?;
+        let (cluster, position) = self.archived_position().await?;
+        let rows = "SELECT id, v FROM spare ORDER BY id";
+        let before = self.execute(rows).await?;
+        self.execute("DROP TABLE IF EXISTS spare").await?;
+        let (archive, at) = (
+            text(self.site.store.folder())?.to_owned(),
+            position.to_string(),
+        );
+        let state = ["restore", &archive, "--cluster", &cluster, "--at", &at];
+        let table = ["--table", "spare", "--replace", "--into", url];
+        self.insist(&[&state[..], &table].concat(), &["is back"])
+            .await?;
+        self.wait_until_well().await?;
+        // Without synchronous replication a failover may take the table again.
+        match self.site.shape.ack > 0 || self.site.shape.nodes == 1 {
+            true => ensure!(
+                self.execute(rows).await? == before,
+                "the table came back with other rows"
+            ),
+            false => self
+                .insist_calmly(&[&state[..], &table].concat(), &["is back"])
+                .await
+                .map(drop)?,
+        }
+        Ok(())
+    }
+
+    /// Runs a command once. Now and then a fault strikes while it runs.
+    pub(super) async fn attempt(&mut self, command: &[&str]) -> Result<(i32, String)> {
+        let words: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
+        let is_interrupted = self.rng.percent(25);
+        let limit = if is_interrupted || !self.faults.is_empty() {
+            PATIENCE
+        } else {
+            COMMAND_MAX
+        };
+        let running = tokio::spawn(async move {
+            tidegate(&words.iter().map(String::as_str).collect::<Vec<_>>(), limit).await
+        });
+        if is_interrupted {
+            self.pause(300).await;
+            self.strike().await?;
+        }
+        let ran = running
+            .await?
+            .unwrap_or_else(|error| (-1, error.to_string()));
+        self.note_command(command, &ran);
+        Ok(ran)
+    }
+
+    /// Runs a command until it succeeds, or says one of the texts in `done`.
+    pub(super) async fn insist(&mut self, command: &[&str], done: &[&str]) -> Result<()> {
+        self.insist_for(command, done).await.map(drop)
+    }
+
+    async fn insist_for(&mut self, command: &[&str], done: &[&str]) -> Result<String> {
+        match self.attempt(command).await? {
+            (code, said) if code == 0 || done.iter().any(|text| said.contains(text)) => Ok(said),
+            _ => self.insist_calmly(command, done).await,
+        }
+    }
+
+    /// The same after the faults have ended.
+    pub(super) async fn insist_calmly(
+        &mut self,
+        command: &[&str],
+        done: &[&str],
+    ) -> Result<String> {
+        self.end_faults()?;
+        let deadline = Instant::now() + REPEAT_MAX;
+        loop {
+            let ran = tidegate(command, COMMAND_MAX).await?;
+            let is_done = ran.0 == 0 || done.iter().any(|text| ran.1.contains(text));
+            if is_done || Instant::now() > deadline {
+                self.note_command(command, &ran);
+            }
+            match is_done {
+                true => return Ok(ran.1),
+                false if Instant::now() > deadline => {
+                    bail!("`{}` keeps failing: {}", command.join(" "), ran.1)
+                }
+                false => tokio::time::sleep(REPEAT_PAUSE).await,
+            }
+        }
+    }
+
+    /// Runs a command once, and nothing interrupts it.
+    pub(super) async fn command(&mut self, command: &[&str]) -> Result<(i32, String)> {
+        let ran = tidegate(command, COMMAND_MAX).await?;
+        self.note_command(command, &ran);
+        Ok(ran)
+    }
+
+    fn note_command(&mut self, command: &[&str], (code, said): &(i32, String)) {
+        let said: String = said
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+            .chars()
+            .take(240)
+            .collect();
+        self.step(format!(
+            "  tidegate {} -> {code}: {said}",
+            command.join(" ")
+        ));
+    }
+}

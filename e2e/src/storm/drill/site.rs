@@ -1,0 +1,337 @@
+//! The machines of a drill, their processes, and the store that they archive to.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use anyhow::Result;
+use serde_json::Value;
+use tokio::sync::watch;
+
+use crate::client::Client;
+use crate::lab::{Disk, Family, Lab};
+use crate::node::{Node, NodeOptions};
+use crate::paths::files;
+use crate::rng::Rng;
+use crate::s3::{self, Store};
+
+pub(super) const MYSQL_PORT: u16 = 3306;
+const DISK_MIB: u32 = 160;
+/// A frozen node does not answer at all.
+const PATIENCE: Duration = Duration::from_millis(1_500);
+
+/// The nodes with rows that clients can reach, by name.
+pub(super) type Targets = watch::Receiver<BTreeMap<String, Client>>;
+
+/// What kind of cluster it is.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Shape {
+    /// One, a static pair, or the members of a managed cluster.
+    pub nodes: usize,
+    pub has_witness: bool,
+    pub ack: u64,
+    pub has_archive: bool,
+    pub is_store_slow: bool,
+}
+
+/// How the store treats requests: so many in a hundred get a fault.
+pub(super) struct Mood {
+    pub percent: u64,
+    rng: Rng,
+}
+
+pub(super) struct Machine {
+    pub disk: Disk,
+    pub options: NodeOptions,
+    /// `None` while it is meant to be down.
+    pub node: Option<Node>,
+    /// The names in its `cluster.peers`.
+    pub peers: Vec<String>,
+}
+
+/// See the module's head.
+pub(super) struct Site {
+    pub shape: Shape,
+    pub dir: PathBuf,
+    pub lab: Lab,
+    pub store: Store,
+    pub mood: Arc<Mutex<Mood>>,
+    /// The cluster as the operator wants it.
+    pub members: Vec<String>,
+    machines: BTreeMap<String, Machine>,
+    targets: watch::Sender<BTreeMap<String, Client>>,
+}
+
+impl Shape {
+    pub fn choose(rng: &mut Rng) -> Self {
+        let nodes = [1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 5][rng.below(12) as usize];
+        let ack = match nodes {
+            1 => 0,
+            5 => 1 + rng.below(2),
+            _ => u64::from(rng.percent(80)),
+        };
+        Self {
+            nodes,
+            ack,
+            has_witness: nodes == 3 && rng.percent(20),
+            has_archive: nodes == 1 || rng.percent(85),
+            is_store_slow: rng.percent(30),
+        }
+    }
+
+    pub fn is_managed(self) -> bool {
+        self.nodes > 2
+    }
+}
+
+impl fmt::Display for Shape {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.nodes, self.has_witness) {
+            (1, _) => write!(f, "one node")?,
+            (2, _) => write!(f, "static pair, ack {}", self.ack)?,
+            (_, true) => write!(f, "two nodes and a witness, ack {}", self.ack)?,
+            (nodes, false) => write!(f, "{nodes} members, ack {}", self.ack)?,
+        }
+        match (self.has_archive, self.is_store_slow) {
+            (false, _) => write!(f, ", no archive"),
+            (true, true) => write!(f, ", slow store"),
+            (true, false) => Ok(()),
+        }
+    }
+}
+
+impl Mood {
+    fn fault(&mut self, is_slow: bool) -> Option<s3::Fault> {
+        use s3::Fault::{CutAfter, Garbled, KeptBut, Lost, Refused, Slow, Unanswered};
+        let faults = [
+            Lost,
+            Unanswered,
+            Garbled,
+            Refused(503),
+            KeptBut(500),
+            CutAfter(40),
+            Slow,
+        ];
+        match self.percent {
+            100 => Some(Refused(503)),
+            percent if self.rng.percent(percent) => self.rng.choose(&faults).copied(),
+            _ => is_slow.then_some(Slow),
+        }
+    }
+}
+
+impl Site {
+    /// With its members starting.
+    pub fn new(dir: &Path, shape: Shape) -> Result<Self> {
+        let lab = Lab::new(dir, Family::V4)?;
+        let (percent, rng) = (0, Rng::new(1));
+        let mood = Arc::new(Mutex::new(Mood { percent, rng }));
+        let told = mood.clone();
+        let rule = move |_: &s3::Request| told.lock().ok()?.fault(shape.is_store_slow);
+        let mut site = Self {
+            store: Store::start_at(lab.own_address(), dir, rule)?,
+            dir: dir.to_owned(),
+            members: Vec::new(),
+            machines: BTreeMap::new(),
+            targets: watch::Sender::default(),
+            shape,
+            lab,
+            mood,
+        };
+        for number in 0..shape.nodes {
+            let name = site.new_machine(shape.has_witness && number == 2)?;
+            site.members.push(name);
+        }
+        if shape.nodes == 2 {
+            "replica".clone_into(&mut site.machine("n2").options.role);
+        }
+        for name in site.members.clone() {
+            site.start(&name)?;
+        }
+        Ok(site)
+    }
+
+    pub fn targets(&self) -> Targets {
+        self.targets.subscribe()
+    }
+
+    /// A machine with an empty disk, which is not a member and does not run.
+    pub fn new_machine(&mut self, is_witness: bool) -> Result<String> {
+        let name = format!("n{}", self.machines.len() + 1);
+        let data_dir = self.dir.join(&name);
+        let mut options = NodeOptions::on(self.lab.machine(&name)?, &data_dir);
+        if self.shape.is_managed() {
+            options.role = if is_witness { "witness" } else { "data" }.to_owned();
+        }
+        let machine = Machine {
+            disk: Disk::mount(&data_dir, DISK_MIB)?,
+            options,
+            node: None,
+            peers: Vec::new(),
+        };
+        self.machines.insert(name.clone(), machine);
+        Ok(name)
+    }
+
+    pub fn machine(&mut self, name: &str) -> &mut Machine {
+        self.machines.get_mut(name).expect("a machine of this site")
+    }
+
+    /// Removes the ballast from every disk that has one.
+    pub fn free_disks(&self) {
+        self.machines
+            .values()
+            .for_each(|machine| drop(machine.disk.free()));
+    }
+
+    pub fn is_witness(&self, name: &str) -> bool {
+        self.machines[name].options.role == "witness"
+    }
+
+    /// The members that hold rows.
+    pub fn with_rows(&self) -> Vec<String> {
+        let all = self.members.iter().filter(|name| !self.is_witness(name));
+        all.cloned().collect()
+    }
+
+    pub fn is_up(&self, name: &str) -> bool {
+        self.machines[name].node.is_some()
+    }
+
+    /// Starts a node that is down, with the present members as its peers.
+    pub fn start(&mut self, name: &str) -> Result<()> {
+        if !self.is_up(name) {
+            let others = self.members.iter().filter(|other| *other != name);
+            self.machine(name).peers = others.cloned().collect();
+        }
+        self.start_unchanged(name)
+    }
+
+    /// Starts a node that is down, with the configuration that it had.
+    pub fn start_unchanged(&mut self, name: &str) -> Result<()> {
+        if self.is_up(name) {
+            return Ok(());
+        }
+        let mut options = self.machines[name].options.clone();
+        options.extra = self.settings(name)?;
+        let node = Node::start(options)?;
+        if !self.is_witness(name) {
+            let client = node.client().with_patience(PATIENCE * 2);
+            self.targets
+                .send_modify(|targets| drop(targets.insert(name.to_owned(), client)));
+        }
+        self.machine(name).node = Some(node);
+        Ok(())
+    }
+
+    fn settings(&self, name: &str) -> Result<Vec<String>> {
+        let shape = self.shape;
+        let mut settings = vec![
+            format!("--ack={}", shape.ack),
+            "--log-format=text".to_owned(),
+        ];
+        settings.push(format!("--mysql-addr=0.0.0.0:{MYSQL_PORT}"));
+        let peers = self.machines[name].peers.iter();
+        settings.extend(peers.map(|peer| format!("--peer={peer}=http://{peer}:9070")));
+        let mut words = Vec::new();
+        if shape.is_managed() {
+            words.push("--mode=managed");
+        }
+        if shape.has_witness {
+            words.push("--ack-when-alone=go_on");
+        }
+        if shape.nodes == 1 {
+            words.push("--backup-restore-if-empty");
+        }
+        if shape.has_archive {
+            words.extend([
+                "--backup-to",
+                s3::PLACE,
+                "--backup-every=1s",
+                "--backup-base-every=8s",
+            ]);
+            settings.extend(self.store.flags()?);
+        }
+        settings.extend(words.into_iter().map(str::to_owned));
+        Ok(settings)
+    }
+
+    /// Takes a node's process from the site. Dropping it kills it.
+    pub fn take(&mut self, name: &str) -> Option<Node> {
+        self.machine(name).node.take()
+    }
+
+    /// Clients no longer try a machine.
+    pub fn retire(&mut self, name: &str) {
+        drop(self.take(name));
+        self.targets
+            .send_modify(|targets| drop(targets.remove(name)));
+    }
+
+    pub fn client(&self, name: &str) -> Client {
+        Client::new(name, self.machines[name].options.ports).with_patience(PATIENCE)
+    }
+
+    pub fn url(&self, name: &str) -> String {
+        format!("http://{name}:{}", self.machines[name].options.ports[0])
+    }
+
+    /// A node's `/status`; null if it does not answer.
+    pub async fn status(&self, name: &str) -> Value {
+        self.client(name)
+            .health_json("/status")
+            .await
+            .unwrap_or_default()
+    }
+
+    /// The member that says it is the ready primary.
+    pub async fn primary(&self) -> Option<String> {
+        for name in self.with_rows() {
+            if matches!(self.client(&name).health("/primary").await, Ok((200, _))) {
+                return Some(name);
+            }
+        }
+        None
+    }
+
+    pub fn log(&self, name: &str) -> String {
+        std::fs::read_to_string(self.dir.join(name).with_extension("log")).unwrap_or_default()
+    }
+
+    /// What is wrong with each member, and the end of its log.
+    pub async fn account(&self) -> String {
+        let mut text = String::new();
+        for name in &self.members {
+            let status = self.status(name).await;
+            let (state, detail) = (&status["state"], &status["detail"]);
+            let (failing, control) = (&status["failing"], &status["control"]);
+            text += &format!("{name}: {state} {detail} {failing} {control}\n");
+            let log = self.log(name);
+            let last: Vec<&str> = log.lines().rev().take(4).collect();
+            last.iter()
+                .rev()
+                .for_each(|line| text += &format!("    {line}\n"));
+        }
+        text
+    }
+
+    /// Copies the logs and the archive.
+    pub fn keep(&self, to: &Path) -> Result<()> {
+        let logs = self
+            .machines
+            .keys()
+            .map(|name| self.dir.join(name).with_extension("log"));
+        for file in logs
+            .filter(|log| log.exists())
+            .chain(files(self.store.folder())?)
+        {
+            let copy = to.join(file.strip_prefix(&self.dir)?);
+            std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
+            // The nodes still run, and may remove an object.
+            std::fs::copy(file, copy).ok();
+        }
+        Ok(())
+    }
+}
