@@ -10,9 +10,11 @@
 //!
 //! Three steps, so that no database is held open while a slow folder is written to: [`Archive::look`] reads the
 //! folder, [`Archive::read`] the database, and [`Archive::write`] writes. A store may take long for that: meanwhile
-//! [`Beside`] reads on, so that no second is missing afterwards, and a new base is written beside the log segments.
+//! [`Beside`] reads on, so that no second is missing afterwards, and a new base is read and written beside the log
+//! segments.
 
 mod audit;
+mod capture;
 mod chain;
 mod find;
 mod making;
@@ -27,9 +29,10 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::{Error as EngineError, Seq, Store};
 pub use tidegate_node::config::backup::Pace;
+use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::State;
 use tidegate_replica::archive::line::Place;
-use tidegate_replica::archive::reading::{self, Also, Reader, Reading};
+use tidegate_replica::archive::reading::{self, Also};
 use tidegate_replica::history::Standing;
 
 use super::base::Maker;
@@ -41,6 +44,7 @@ use super::turn::{OVERLAP, Part, Turn};
 use super::verification::Verifier;
 use crate::Error;
 use audit::Auditor;
+use capture::{Capture, Database};
 use chain::{Step, follow};
 use making::{Making, make};
 use repair::Repair;
@@ -78,6 +82,8 @@ pub struct Archive {
     repair: Repair,
     /// What was written last was written. A base costs too much to be read for a folder that takes nothing.
     is_well: bool,
+    /// The database, for threads that read a base.
+    shared: Option<EngineSlot>,
 }
 
 /// What is to be done next.
@@ -85,7 +91,7 @@ enum Course {
     /// To look where the archive ends.
     Look,
     /// To make a base, once its state was read: there is none that leads to where this node is.
-    Begin(Option<Box<Reading>>),
+    Begin(Option<Box<Capture>>),
     /// To wait: the archive is further than this node.
     Wait(Box<Tip>),
     /// To go on.
@@ -120,6 +126,15 @@ impl Archive {
             auditor: Auditor::default(),
             repair: Repair::default(),
             is_well: false,
+            shared: None,
+        }
+    }
+
+    /// Lets it read each base on a thread of its own, so that [`Self::read`] does not wait for the pages.
+    pub(super) fn reading_bases_from(self, engine: EngineSlot) -> Self {
+        Self {
+            shared: Some(engine),
+            ..self
         }
     }
 
@@ -162,8 +177,8 @@ impl Archive {
         part
     }
 
-    /// For a node that may end at any moment, with no other to go on: what it has is written at once, and its first
-    /// base if that is missing.
+    /// For a node that may end at any moment, and is relied on for its last commits: they are written at once, and
+    /// its first base if that is missing.
     pub(super) fn take_last_part(&mut self) -> Part {
         (self.looked, self.held, self.is_well) = (None, None, false);
         match self.tip() {
@@ -254,10 +269,16 @@ impl Archive {
         let is_due = self.is_due(now);
         let proof_due = self.proof_due.is_none_or(|due| now >= due);
         let may_make = is_due && self.is_well && self.making.is_free(now);
+        let shared = self.shared.clone();
+        let database = Database {
+            store,
+            stop,
+            shared: shared.as_ref(),
+        };
         let work = match &mut self.course {
             Course::GoOn(work) => work,
             Course::Begin(first) if first.is_none() => {
-                let read = Reader::first(store, stop).and_then(|read| {
+                let read = database.whole().and_then(|read| {
                     reading::sync(store.dir())?;
                     Ok(read)
                 });
@@ -270,7 +291,7 @@ impl Archive {
         if is_wanted && work.is_level(head) {
             self.repair.begun(&work.tip, self.pace.every, now);
             let tip = work.tip.clone();
-            return self.renew_at(&tip, store, stop);
+            return self.renew_at(&tip, database);
         }
         let makes = may_make && (is_wanted || work.wants_base(self.pace));
         let also = match (makes, proof_due) {
@@ -279,7 +300,7 @@ impl Archive {
             (false, false) => Also::Nothing,
         };
         let began = Instant::now();
-        let outcome = work.read(store, head, also, is_due, stop);
+        let outcome = work.read(database, head, also, is_due);
         if matches!(outcome, Ok(true)) && also != Also::Nothing {
             let tables = u32::try_from(work.tip.base.holds.tables.len()).unwrap_or(u32::MAX);
             let pause = began.elapsed() * PROOF_SHARE + PROOF_PAUSE_EACH * tables;
@@ -311,24 +332,20 @@ impl Archive {
     }
 
     /// Begins a base backup of the state where the archive ends, without waiting for a commit.
-    fn renew_at(
-        &mut self,
-        tip: &Tip,
-        store: &Store,
-        stop: &dyn Fn() -> bool,
-    ) -> Result<(), String> {
-        let mut reading = match Reader::first(store, stop) {
-            Ok(reading) => reading,
+    fn renew_at(&mut self, tip: &Tip, database: Database<'_>) -> Result<(), String> {
+        let mut capture = match database.whole() {
+            Ok(capture) => capture,
             Err(error) if matches!(error, EngineError::Closed) || error.is_schema_change() => {
                 return Ok(());
             }
             Err(error) => return Err(error.to_string()),
         };
         // After a commit in between it is taken with the next log segment instead.
+        let reading = &mut capture.reading;
         if reading.mark == tip.mark && reading.opening == tip.opening {
             reading.committed_ms = tip.committed_ms;
             self.making
-                .begin(&self.folder, &self.maker, reading, &tip.way);
+                .begin(&self.folder, &self.maker, capture, &tip.way);
         }
         Ok(())
     }
@@ -339,20 +356,29 @@ impl Archive {
             return Ok(());
         }
         self.looked = Some(now);
-        if let Course::Begin(Some(first)) = &self.course {
-            make(&self.folder, &self.maker, first, "")?;
+        if let Course::Begin(begun @ Some(_)) = &mut self.course {
+            let made = begun
+                .as_mut()
+                .map(|first| make(&self.folder, &self.maker, first, ""));
+            begun.take_if(|first| !first.can_be_written());
+            made.transpose()?;
             (self.course, self.looked) = (Course::Look, None);
             return Ok(());
         }
-        let was_well = std::mem::replace(&mut self.is_well, false);
         let made = self.making.done(now);
-        let Course::GoOn(work) = &mut self.course else {
-            return Ok(made.map(drop)?);
-        };
-        if let Some(base) = made? {
+        if let (Ok(Some(base)), Course::GoOn(work)) = (&made, &mut self.course) {
             self.repair.made(&base.seal, now);
-            work.tip.adopt(base);
+            work.tip.adopt(base.clone());
         }
+        self.write_segment(now)?;
+        Ok(made.map(drop)?)
+    }
+
+    fn write_segment(&mut self, now: Instant) -> Result<(), Error> {
+        let was_well = std::mem::replace(&mut self.is_well, false);
+        let Course::GoOn(work) = &mut self.course else {
+            return Ok(());
+        };
         let Some((segment, batches)) = work.link(&self.maker) else {
             self.is_well = was_well;
             return Ok(());
@@ -367,7 +393,7 @@ impl Archive {
             // What is before may be needed yet.
             self.retention.go_on(&self.folder, now);
         }
-        if let Some(last) = work.written(&segment).filter(|last| last.copy.is_some()) {
+        if let Some(last) = work.written(&segment).filter(Capture::can_be_written) {
             work.tip.since_base = 0;
             let way = &work.tip.way;
             self.making.begin(&self.folder, &self.maker, last, way);
@@ -393,6 +419,14 @@ impl Archive {
         }
     }
 
+    /// Why the last base backup failed, while log segments go on from an earlier one.
+    pub(super) fn base_problem(&self) -> Option<String> {
+        let why = self.making.problem()?;
+        Some(format!(
+            "base_backup_failed: {why}; log segments continue from the previous one"
+        ))
+    }
+
     /// A base is being written.
     pub fn is_making(&self) -> bool {
         self.making.is_busy()
@@ -408,6 +442,7 @@ impl Archive {
         if self.is_due(now) {
             self.looked = Some(now);
         }
+        self.making.forget_problem();
         match &mut self.course {
             Course::Begin(_) => self.course = Course::Look,
             Course::GoOn(work) if !work.is_empty() => {

@@ -28,13 +28,14 @@ use super::clock::is_future;
 use super::destination::{self, Access};
 use super::sharing::{self, Sharing};
 use super::stall::{Own, Stall};
-use super::turn::{self, Part};
+use super::succession;
+use super::turn::{self, Farewell, Part};
 use super::verification::Verifier;
 
 const PERIOD: Duration = Duration::from_secs(1);
 /// A node that stops waits so long for the place to take its last seconds.
 const LAST_SEGMENT_MAX: Duration = Duration::from_secs(2);
-const LAST_TURNS_PERIOD: Duration = Duration::from_millis(10);
+const LAST_TURNS_PERIOD: Duration = Duration::from_millis(50);
 
 /// See the module's head.
 pub struct Archiver {
@@ -85,6 +86,20 @@ impl Archiver {
         }
     }
 
+    /// Like [`Archiver::run`], for a node that is restored at each start: checks that no other one was meanwhile.
+    pub async fn run_with_successors(self, stopping: CancellationToken) -> Result<(), Infallible> {
+        let (place, status) = (
+            (self.to.clone(), self.access.clone()),
+            self.status.subscribe(),
+        );
+        let (alarm, replaced) = watch::channel(None);
+        let watch = succession::watch(place, self.pace.every, status, alarm);
+        tokio::select! {
+            ended = self.archive(replaced, stopping) => ended,
+            never = watch => Err(never),
+        }
+    }
+
     async fn archive(
         self,
         not_shared: watch::Receiver<Option<String>>,
@@ -104,7 +119,7 @@ impl Archiver {
                 () = stopping.cancelled() => return this.leave(async { archive }).await,
             }
             let (turn, before) = (this.clone(), archive.take());
-            let mut work = tokio::task::spawn_blocking(move || turn.turn(before));
+            let mut work = tokio::task::spawn_blocking(move || turn.turn(before, false));
             let (known, outcome) = loop {
                 tokio::select! {
                     // A panic is no reason to stop a node that serves.
@@ -133,38 +148,54 @@ impl Archiver {
         }
     }
 
-    /// One more turn, behind the one that may be under way. A node that nobody can stand in for goes on until the
-    /// archive has everything.
+    /// The last turns, behind the one that may be under way. Either the archive then has what this node is relied on
+    /// for, or the log says that it has not.
     async fn leave(
         self: Arc<Self>,
         archive: impl Future<Output = Option<Archive>>,
     ) -> Result<(), Infallible> {
+        let head = self.engine.get().map(|engine| engine.head().borrow().seq);
+        let farewell = self.farewell(head);
+        let mut why = "the store did not answer in time".to_owned();
         let last = async {
             let mut archive = archive.await;
-            let is_last = turn::is_last(&self.status.borrow(), self.uploader.as_deref());
-            while archive.is_some() || is_last {
-                let this = self.clone();
-                let turn = tokio::task::spawn_blocking(move || this.turn(archive));
-                let (known, outcome) = turn.await.ok()?;
-                if outcome.is_err() || !is_last || self.has_everything(known.as_ref()) {
-                    return outcome.err();
+            while archive.is_some() || farewell != Farewell::HandsOver {
+                let (this, is_last) = (self.clone(), farewell == Farewell::Finishes);
+                let turn = tokio::task::spawn_blocking(move || this.turn(archive, is_last));
+                let (known, outcome) = turn
+                    .await
+                    .unwrap_or_else(|error| (None, Err(error.to_string())));
+                let end = known.as_ref().and_then(Archive::tip).map(|tip| tip.mark.at);
+                match (outcome, farewell) {
+                    (Err(error), _) => why = error,
+                    (Ok(_), Farewell::HandsOver) => break,
+                    (Ok(_), _) if end >= head => break,
+                    (Ok(_), Farewell::Warns) => {
+                        why = "backup.uploader names a node that does not hold them".to_owned();
+                        return false;
+                    }
+                    (Ok(_), Farewell::Finishes) => {}
                 }
                 archive = known;
                 tokio::time::sleep(LAST_TURNS_PERIOD).await;
             }
-            None
+            true
         };
-        let failed = tokio::time::timeout(LAST_SEGMENT_MAX, last).await;
-        if let Some(why) = failed.unwrap_or_else(|late| Some(late.to_string())) {
+        if tokio::time::timeout(LAST_SEGMENT_MAX, last).await != Ok(true) {
             tracing::warn!(why, "the archive may lack this node's last commits");
         }
         Ok(())
     }
 
-    fn has_everything(&self, archive: Option<&Archive>) -> bool {
-        let end = archive.and_then(Archive::tip).map(|tip| tip.mark.at);
-        let head = self.engine.get().map(|engine| engine.head().borrow().seq);
-        end >= head
+    fn farewell(&self, head: Option<Seq>) -> Farewell {
+        let followers = self.followers.status().borrow().clone();
+        let holds_all = |name: &str| {
+            let mut all = followers.iter();
+            all.any(|(node, replica)| {
+                node.as_str() == name && replica.is_attached() && Some(replica.applied) >= head
+            })
+        };
+        turn::farewell(&self.status.borrow(), self.uploader.as_deref(), holds_all)
     }
 
     /// The archive is being looked at or written, which takes long: what is committed meanwhile is read.
@@ -187,7 +218,12 @@ impl Archiver {
     }
 
     /// One turn: what is known of the archive goes in and comes out. True when something was due, and went well.
-    fn turn(&self, archive: Option<Archive>) -> (Option<Archive>, Result<bool, String>) {
+    /// `is_last`: everything is to be written at once.
+    fn turn(
+        &self,
+        archive: Option<Archive>,
+        is_last: bool,
+    ) -> (Option<Archive>, Result<bool, String>) {
         let status = self.status.borrow().clone();
         if status.cluster_id.is_empty() {
             return (archive, Ok(false));
@@ -200,13 +236,14 @@ impl Archiver {
                 Ok(destination) => {
                     let maker = Maker::of(&status);
                     Archive::new(&destination, maker, self.pace, is_alone, &self.scratch)
+                        .reading_bases_from(self.engine.clone())
                 }
                 Err(why) => return (None, Err(why.into())),
             },
         };
         let (now, only) = (Instant::now(), self.uploader.as_deref());
         let mut part = archive.take_part(turn::is_ours(&status, only), status.state, now);
-        if turn::is_last(&status, only) {
+        if is_last {
             part = archive.take_last_part();
         }
         let is_due = archive.is_due(now);
@@ -245,7 +282,7 @@ impl Archiver {
         }
         prepared?;
         if !writes {
-            // A replica that stops has closed its database already.
+            // The database may be closed by now.
             archive.make_ready(&self.scratch)?;
         }
         self.set_beside(archive.beside().filter(|_| reads));
@@ -277,6 +314,7 @@ impl Archiver {
         let repaired = archive.and_then(|archive| archive.recent_repair(now));
         let misplaced = || destination::doubt(&self.to, &self.access);
         let cause = stall.not_shared().or(stalled);
+        let cause = cause.or(archive.and_then(Archive::base_problem));
         cause.or(repaired).or(ahead).or_else(misplaced)
     }
 

@@ -109,7 +109,12 @@ impl Base {
         let (Some(copy), Some(holds)) = (&reading.copy, &reading.holds) else {
             return Err("a base backup needs pages and digests".to_owned());
         };
-        Ok(Self {
+        Ok(Self::of(maker, reading, holds, follows).with(copy.content()))
+    }
+
+    /// Of a state whose pages are still to come.
+    pub(crate) fn of(maker: &Maker, reading: &Reading, holds: &Fingerprint, follows: &str) -> Self {
+        Self {
             format: PLAIN,
             cluster: maker.cluster.clone(),
             cluster_name: maker.cluster_name.clone(),
@@ -119,14 +124,23 @@ impl Base {
             opening: reading.opening.to_string(),
             position: reading.mark.at.get(),
             committed_ms: reading.committed_ms,
-            bytes: copy.content().bytes,
-            hash: hex(copy.content().hash),
+            bytes: 0,
+            hash: String::new(),
             holds: Holds::of(holds),
             follows: follows.to_owned(),
             pieces: Vec::new(),
             upload: String::new(),
             seal: String::new(),
-        })
+        }
+    }
+
+    /// With the length and hash of its pages.
+    pub(crate) fn with(self, content: Content) -> Self {
+        Self {
+            bytes: content.bytes,
+            hash: hex(content.hash),
+            ..self
+        }
     }
 
     /// Its name.

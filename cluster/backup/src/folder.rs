@@ -8,6 +8,7 @@
 //! <cluster id>/kept/<state>                 the base with which the archive begins: what was before is given up
 //! <cluster id>/exam/<time>                  when a restore verification passed
 //! <cluster id>/renew/<state>.<seal>         a request for a base backup that supersedes this one
+//! <cluster id>/note/<event>                 that the cluster was recovered, or restored at a start
 //! <cluster id>/copy/<state>/…               a backup that an operator asked for, like a base: no log segment goes on from it
 //! ```
 //!
@@ -39,6 +40,8 @@ pub const EXAMS: &str = "exam";
 pub const KEPT: &str = "kept";
 /// Where new base backups are requested.
 pub(super) const RENEW: &str = "renew";
+/// Where recoveries and restores are noted.
+pub(super) const NOTES: &str = "note";
 
 /// The part of a place that belongs to one cluster.
 #[derive(Clone)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tidegate_engine::snapshot::Content;
 use tidegate_replica::archive::line::POSITION_MAX;
 
 use super::base::{Base, FORMAT, PLAIN};
@@ -63,6 +64,12 @@ impl Writer {
     /// Appends bytes of the database.
     pub fn append(&mut self, bytes: &[u8]) -> Result<(), Error> {
         Ok(self.packer.write(bytes)?)
+    }
+
+    /// The same as [`Self::complete`], where length and hash were not known at the start.
+    pub(crate) fn complete_with(mut self, content: Content) -> Result<Found, Error> {
+        self.base = self.base.with(content);
+        self.complete()
     }
 
     /// Makes it one, if everything has arrived.

@@ -6,10 +6,13 @@
 
 use std::path::Path;
 
+use tidegate_engine::snapshot::restored::JUMP;
+
 use super::destination::{self, Access, BUCKET};
 use super::folder::Folder;
 use super::plan::{Plan, Point, Target};
 use super::restore::{self, Becomes};
+use super::{notes, succession};
 use crate::Error;
 
 /// What was restored.
@@ -72,9 +75,37 @@ pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Rest
     }
     let proven =
         restore::restore(folder, plan, &Becomes::Node(data_dir.to_owned())).map_err(by_hand)?;
+    for (other, left) in all
+        .iter()
+        .filter(|(_, other)| other.cluster() != folder.cluster())
+    {
+        warn_if_lost(left, other.reached(), reached)?;
+    }
+    if let Err(why) = notes::note_restore(folder, reached.position) {
+        tracing::warn!(%why, "the restore could not be noted in the archive, so a node that still runs will not notice");
+    }
     Ok(Some(Restored {
         cluster: folder.cluster().to_owned(),
         reached,
         proven: proven.at,
     }))
+}
+
+/// Warns if a cluster that ends at `end` holds commits that the restored state does not.
+fn warn_if_lost(folder: &Folder, end: Point, restored: Point) -> Result<(), Error> {
+    let cluster = folder.cluster();
+    let how = format!("`tidegate restore --cluster {cluster} --file FILE` has them");
+    match notes::restored_at(folder)? {
+        Some(at) if at < end.position => {
+            tracing::warn!("{}; {how}", succession::left_behind(cluster, at))
+        }
+        // Each restore adds a jump to the positions.
+        _ if restored.position - end.position < JUMP / 2 => {
+            tracing::warn!(
+                "the restored state does not descend from cluster {cluster}, and lacks its commits: {how}"
+            );
+        }
+        _ => {}
+    }
+    Ok(())
 }

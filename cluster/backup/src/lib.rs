@@ -14,7 +14,8 @@
 //! | `verification`, `survey` | restore verification; listing and checking a destination |
 //! | `schema_changes` | the schema statements in an archive, with their times |
 //! | `latest` | restoring at startup, without an operator to choose a cluster |
-//! | `retention` | removing expired backups |
+//! | `notes`, `succession`, `catch_up` | recoveries and restores as the archive records them; a survivor that is behind it |
+//! | `retention`, `removal` | removing expired backups, and those of earlier clusters |
 //! | `error`, `released` | the error type; released signatures that report errors as text |
 //!
 //! A node copies the pages of one read view, and computes digests of the rows in that same view. A restore computes
@@ -26,6 +27,7 @@ pub mod archive;
 pub mod archiver;
 pub mod base;
 pub mod bucket;
+pub mod catch_up;
 pub mod clock;
 pub mod copy;
 pub mod credentials;
@@ -37,9 +39,11 @@ pub mod folder;
 pub mod found;
 pub mod heads;
 pub mod latest;
+pub mod notes;
 pub mod pieces;
 pub mod plan;
 mod released;
+pub mod removal;
 pub mod renewal;
 pub mod restore;
 pub mod retention;
@@ -47,6 +51,7 @@ pub mod schema_changes;
 pub mod segment;
 mod sharing;
 mod stall;
+mod succession;
 pub mod survey;
 pub mod turn;
 pub mod verification;

@@ -2,6 +2,9 @@
 //!
 //! Only heads are read for it, so it costs little to look first. The newest base before the target begins it. Where a
 //! log segment is missing nothing is guessed: the places before and behind the hole are named.
+//!
+//! A failover or a recovery may go on from an earlier state than the archive's last. What lies beyond is **abandoned**:
+//! no position leads there any more, but it was live in its time, so its seconds still do.
 
 use std::collections::BTreeSet;
 
@@ -63,6 +66,18 @@ pub struct Plan {
     unreadable: Vec<Error>,
     /// The first backup that is beyond the target.
     later: Option<Point>,
+    /// The epoch of the log segment that has the next state.
+    next_epoch: Option<u64>,
+    /// The epoch that went on from an earlier state than this one.
+    abandoned_by: Option<u64>,
+}
+
+/// The names of what a cluster's archive has.
+#[derive(Clone)]
+struct Listing {
+    segments: BTreeSet<Mark>,
+    bases: BTreeSet<Mark>,
+    copies: BTreeSet<Mark>,
 }
 
 /// The backups of one kind, as far as they matter for a target.
@@ -96,11 +111,87 @@ impl From<&State> for Point {
     }
 }
 
+impl Listing {
+    fn read(folder: &Folder) -> Result<Self, Error> {
+        Ok(Self {
+            segments: folder.list_segments(Seq::ZERO)?,
+            bases: folder.list_bases(BASES)?,
+            copies: folder.list_bases(COPIES)?,
+        })
+    }
+
+    /// As it would be if no later epoch had begun.
+    fn up_to(mut self, epoch: u64) -> Self {
+        for marks in [&mut self.segments, &mut self.bases, &mut self.copies] {
+            marks.retain(|mark| mark.epoch.get() <= epoch);
+        }
+        self
+    }
+
+    fn epochs(&self) -> BTreeSet<u64> {
+        let all = self.segments.iter().chain(&self.bases).chain(&self.copies);
+        all.map(|mark| mark.epoch.get()).collect()
+    }
+}
+
 impl Plan {
     /// To the target in a cluster's archive.
     pub fn to(folder: &Folder, target: Target) -> Result<Self, Error> {
-        let segments = folder.list_segments(Seq::ZERO)?;
-        let (bases, copies) = (folder.list_bases(BASES)?, folder.list_bases(COPIES)?);
+        Self::within(folder, target, u64::MAX)
+    }
+
+    /// The same without what was written after this epoch, which may have abandoned its last states.
+    pub fn within(folder: &Folder, target: Target, epoch: u64) -> Result<Self, Error> {
+        let whole = Listing::read(folder)?;
+        let last = whole
+            .segments
+            .iter()
+            .chain(&whole.bases)
+            .map(|mark| mark.at)
+            .max();
+        let listing = whole.up_to(epoch);
+        let mut plan = Self::on(folder, listing.clone(), target)?;
+        if let Target::Second(_) = target {
+            plan = plan.or_abandoned(folder, &listing, target)?;
+        }
+        plan.archived = plan.archived.max(last.unwrap_or_default());
+        Ok(plan)
+    }
+
+    /// If the next state is of a later epoch, a state that this epoch has abandoned may have been live at the target.
+    fn or_abandoned(
+        mut self,
+        folder: &Folder,
+        listing: &Listing,
+        target: Target,
+    ) -> Result<Self, Error> {
+        let begun = self.end().epoch.get();
+        let Some(next) = self.next_epoch.filter(|next| *next > begun) else {
+            return Ok(self);
+        };
+        for epoch in listing.epochs().range(begun..next).rev() {
+            match Self::on(folder, listing.clone().up_to(*epoch), target) {
+                Ok(other) if other.end().epoch.get() == *epoch && other.end() != self.end() => {
+                    return Ok(Self {
+                        next: other.next.or(self.next),
+                        abandoned_by: Some(next),
+                        ..other
+                    });
+                }
+                Ok(_) => {}
+                Err(error @ Error::Unavailable(_)) => return Err(error),
+                Err(error) => self.unreadable.push(error),
+            }
+        }
+        Ok(self)
+    }
+
+    fn on(folder: &Folder, listing: Listing, target: Target) -> Result<Self, Error> {
+        let Listing {
+            segments,
+            bases,
+            copies,
+        } = listing;
         let all: BTreeSet<Mark> = bases.union(&segments).copied().collect();
         let base = choose(folder, (BASES, &bases), &all, target)?;
         let copy = choose(folder, (COPIES, &copies), &all, target)?;
@@ -114,6 +205,7 @@ impl Plan {
         let mut plan = match (line, copy.found.map(Self::of_base)) {
             (Some(line), Some(copy)) if copy.reached() > line.reached() => Self {
                 next: line.next,
+                next_epoch: line.next_epoch,
                 ..copy
             },
             (Some(plan), _) | (None, Some(plan)) => plan,
@@ -124,8 +216,6 @@ impl Plan {
                     .unwrap_or_else(|| Error::NotRecoverable(nothing(later))));
             }
         };
-        let last = all.last().map_or(Seq::ZERO, |mark| mark.at);
-        plan.archived = plan.archived.max(last);
         (plan.later, plan.unreadable) = (later, unreadable);
         if plan.next.is_none() && target != Target::Position(plan.reached().position) {
             plan.require_no_hole(folder, (&all, &(&bases | &copies)), line_end)?;
@@ -143,6 +233,8 @@ impl Plan {
             broken: None,
             unreadable: Vec::new(),
             later: None,
+            next_epoch: None,
+            abandoned_by: None,
         }
     }
 
@@ -176,7 +268,7 @@ impl Plan {
             let mut passed = 0;
             for state in &segment.states {
                 if !target.admits(Point::from(state)) {
-                    plan.next = Some(Point::from(state));
+                    (plan.next, plan.next_epoch) = (Some(Point::from(state)), Some(segment.epoch));
                     break;
                 }
                 passed += 1;
@@ -216,6 +308,11 @@ impl Plan {
     /// A backup that comes after the state where it ends, although no log leads there.
     pub fn later(&self) -> Option<Point> {
         self.later.filter(|later| *later > self.reached())
+    }
+
+    /// The epoch that went on from an earlier state than the one that is reached, if one did.
+    pub fn abandoned_by(&self) -> Option<u64> {
+        self.abandoned_by
     }
 
     /// Why backups that might have been closer to the target cannot be read.

@@ -21,7 +21,8 @@ pub(super) struct Stall {
     /// Another node has been seen to write here. A pause then has other reasons, such as the reading of a large base
     /// backup, and the readiness check allows minutes for it.
     is_shared: bool,
-    /// The alarm of [`sharing`](super::sharing), which names the cause sooner where peers support it.
+    /// The alarm of [`sharing`](super::sharing), which names the cause sooner where peers support it, or that of
+    /// [`succession`](super::succession).
     not_shared: watch::Receiver<Option<String>>,
 }
 

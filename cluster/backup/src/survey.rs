@@ -29,6 +29,18 @@ pub struct Stretch {
     pub to: Point,
 }
 
+/// States that were live once, before a failover or a recovery went on from an earlier one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Abandoned {
+    /// The epoch that wrote the last of them.
+    pub epoch: u64,
+    /// The first of them.
+    pub from: Point,
+    /// The last one.
+    pub to: Point,
+}
+
 /// A cluster's part of an archive.
 #[derive(Debug, Clone, Serialize)]
 pub struct Survey {
@@ -69,6 +81,8 @@ struct Lines {
     first: Seq,
     /// By the hash of the way to them.
     ends: BTreeMap<String, End>,
+    /// Where a restore to a base without a way begins. Several epochs may go on from it.
+    roots: BTreeMap<String, Option<Point>>,
     /// Bases in the middle of a line, in the same way.
     bases: BTreeMap<String, Point>,
     /// Where a restore that gets to a log segment begins.
@@ -84,6 +98,14 @@ struct Lines {
 /// Reads the heads of everything; with `contents` every byte, for which that directory takes what does not fit into
 /// memory.
 pub fn inspect(folder: &Folder, contents: Option<&Path>) -> Result<Survey, Error> {
+    Ok(inspect_all(folder, contents)?.0)
+}
+
+/// The same, with the abandoned periods, the oldest first.
+pub fn inspect_all(
+    folder: &Folder,
+    contents: Option<&Path>,
+) -> Result<(Survey, Vec<Abandoned>), Error> {
     let mut survey = Survey {
         cluster: folder.cluster().to_owned(),
         name: String::new(),
@@ -135,8 +157,9 @@ pub fn inspect(folder: &Folder, contents: Option<&Path>) -> Result<Survey, Error
         .problems
         .extend(missing.map(|at| format!("{at} is missing")));
     let all: BTreeSet<Mark> = segments.union(&bases).copied().collect();
+    let abandoned = lines.abandoned(folder, (&all, &segments));
     survey.stretches = lines.stretches(&all);
-    Ok(survey)
+    Ok((survey, abandoned))
 }
 
 impl Survey {
@@ -179,6 +202,7 @@ impl Lines {
                     epoch,
                 };
                 self.ends.insert(base.way().to_owned(), end);
+                self.roots.insert(base.way().to_owned(), from);
             }
             false => {
                 self.bases.insert(base.follows.clone(), at);
@@ -197,6 +221,7 @@ impl Lines {
         let lost = base.filter(|mark| mark.at >= self.first && !bases.contains(mark));
         let before = self.ends.remove(&segment.follows).map(|end| end.from);
         let before = before
+            .or_else(|| self.roots.get(&segment.follows).copied())
             .or_else(|| self.in_the_middle(folder, segment))
             .or_else(|| self.first_kept(segment));
         let begins = lost.is_some_and(|mark| mark.at.get() == segment.from);
@@ -263,6 +288,35 @@ impl Lines {
                 folder.link_place(segment.mark())
             ),
         }
+    }
+
+    fn abandoned(
+        &self,
+        folder: &Folder,
+        (all, segments): (&BTreeSet<Mark>, &BTreeSet<Mark>),
+    ) -> Vec<Abandoned> {
+        let period = |end: &End| {
+            let (epoch, to) = (end.epoch, end.to);
+            let mut later = all.iter().filter(|mark| mark.epoch.get() > epoch);
+            let fork = later.find(|mark| mark.at.get() < to.position)?.at;
+            let first = || {
+                let mut own = segments.iter().filter(|mark| mark.epoch.get() <= epoch);
+                let segment = folder
+                    .segment(*own.rfind(|mark| mark.at <= fork)?)
+                    .ok()??
+                    .link;
+                segment
+                    .states
+                    .iter()
+                    .map(Point::from)
+                    .find(|state| state.position > fork.get())
+            };
+            let from = first().or(end.from).unwrap_or(to);
+            end.from.map(|_| Abandoned { epoch, from, to })
+        };
+        let mut periods: Vec<Abandoned> = self.ends.values().filter_map(period).collect();
+        periods.sort_by_key(|period| (period.epoch, period.to.position));
+        periods
     }
 
     fn stretches(self, all: &BTreeSet<Mark>) -> Vec<Stretch> {

@@ -9,7 +9,7 @@
 
 use std::time::{Duration, Instant};
 
-use tidegate_node::status::{NodeStatus, Role, State};
+use tidegate_node::status::{NodeStatus, Reason, Role, State};
 
 /// Longer than nodes take to hear of each other.
 pub(super) const OVERLAP: Duration = Duration::from_secs(5);
@@ -50,7 +50,8 @@ impl Turn {
 
 /// True when it is this one. `only`: the node that may write, if that was said.
 pub fn is_ours(status: &NodeStatus, only: Option<&str>) -> bool {
-    let is_ready = status.state == State::Ready;
+    // A drained primary goes on committing.
+    let is_ready = status.state == State::Ready || is_drained_primary(status);
     if let Some(only) = only {
         return is_ready && status.node == only && status.role != Role::Witness;
     }
@@ -72,11 +73,54 @@ pub fn is_ours(status: &NodeStatus, only: Option<&str>) -> bool {
     }
 }
 
-/// True for a primary that is drained or stops, and knows no other node that could archive its last commits.
-pub(super) fn is_last(status: &NodeStatus, only: Option<&str>) -> bool {
-    let is_lone = status.peers.is_empty() && status.replicas.is_empty();
-    let stops = status.role == Role::Primary && status.state == State::Draining;
-    stops && is_lone && only.is_none_or(|only| only == status.node)
+/// What a node that stops does for the archive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Farewell {
+    /// It writes what it has read. Another node holds the rest, and goes on.
+    HandsOver,
+    /// It archives every commit that it holds, or says that it could not.
+    Finishes,
+    /// Nobody goes on, and this node may not write: it says what is missing.
+    Warns,
+}
+
+/// `holds_all`: whether a replica is attached, and has applied this node's last commit.
+pub(super) fn farewell(
+    status: &NodeStatus,
+    only: Option<&str>,
+    holds_all: impl Fn(&str) -> bool,
+) -> Farewell {
+    let may_write = |node: &str| only.is_none_or(|only| only == node);
+    if status.role != Role::Primary {
+        // Its primary may be gone, or count on it.
+        let writes = status
+            .backup
+            .as_ref()
+            .is_some_and(|backup| backup.writes && backup.position > 0);
+        return if writes {
+            Farewell::Finishes
+        } else {
+            Farewell::HandsOver
+        };
+    }
+    let mut ready = status.replicas.iter().filter(|replica| replica.ready);
+    if !is_drained_primary(status)
+        || ready.any(|replica| may_write(&replica.node) && holds_all(&replica.node))
+    {
+        return Farewell::HandsOver;
+    }
+    if may_write(&status.node) {
+        Farewell::Finishes
+    } else {
+        Farewell::Warns
+    }
+}
+
+/// Also one that stops, unless it was replaced or its history is in doubt.
+fn is_drained_primary(status: &NodeStatus) -> bool {
+    status.role == Role::Primary
+        && status.state == State::Draining
+        && status.reason != Reason::History
 }
 
 #[cfg(test)]

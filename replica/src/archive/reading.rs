@@ -84,7 +84,24 @@ impl Reader {
             Also::Nothing => ReadView::begin(&mut connection, store.gate())?,
             Also::Digests | Also::Copy => ReadView::begin_long(&mut connection, store.gate())?,
         };
-        let (own, _) = stand(&mut view)?;
+        self.read_in(&mut view, store, also, stop)
+    }
+
+    /// Another reader that goes on from the same state.
+    #[must_use]
+    pub fn again(&self) -> Self {
+        Self::after(self.last.0, self.last.1)
+    }
+
+    /// The same as [`Self::read`], in a view that the caller goes on using.
+    pub fn read_in(
+        &mut self,
+        view: &mut ReadView<'_>,
+        store: &Store,
+        also: Also,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<Reading> {
+        let (own, _) = stand(view)?;
         let (mark, opening) = self.last;
         if mark.place(opening, &own) != Place::Here {
             return Err(Error::Diverging(format!(
@@ -97,13 +114,18 @@ impl Reader {
         };
         let batch = view.read_batch(mark.at, &mut self.known, store.dir(), &limits)?;
         let batch = batch.map(|batch| batch.spool);
-        let reading = Reading::of(&mut view, batch, (store, also), stop)?;
+        let reading = Reading::of(view, batch, (store, also), stop)?;
         self.last = (reading.mark, reading.opening);
         Ok(reading)
     }
 }
 
 impl Reading {
+    /// Only the name and the time of the state that a view shows.
+    pub fn of_view(view: &mut ReadView<'_>, store: &Store) -> Result<Self> {
+        Self::of(view, None, (store, Also::Nothing), &|| false)
+    }
+
     fn of(
         view: &mut ReadView<'_>,
         batch: Option<Spool>,

@@ -3,11 +3,10 @@
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use tidegate_replica::archive::reading::Reading;
-
+use super::capture::Capture;
 use crate::Error;
 use crate::base::{Base, Maker};
-use crate::folder::{BASES, Folder};
+use crate::folder::Folder;
 
 /// After one that failed none is made for so long, and for twice as long after each further one: it costs a copy of
 /// everything.
@@ -20,6 +19,8 @@ pub(super) struct Making {
     thread: Option<JoinHandle<Result<Base, Error>>>,
     /// When the last one failed, and the pause after that.
     failed: Option<(Instant, Duration)>,
+    /// Why it failed.
+    problem: Option<String>,
 }
 
 impl Making {
@@ -35,10 +36,10 @@ impl Making {
     }
 
     /// Begins to write one.
-    pub(super) fn begin(&mut self, folder: &Folder, maker: &Maker, last: Reading, way: &str) {
+    pub(super) fn begin(&mut self, folder: &Folder, maker: &Maker, mut last: Capture, way: &str) {
         let (folder, maker, way) = (folder.clone(), maker.clone(), way.to_owned());
         self.thread = Some(std::thread::spawn(move || {
-            make(&folder, &maker, &last, &way)
+            make(&folder, &maker, &mut last, &way)
         }));
     }
 
@@ -54,8 +55,19 @@ impl Making {
             .failed
             .map_or(PAUSE_MIN, |(_, pause)| PAUSE_MAX.min(pause * 2));
         self.failed = made.is_err().then_some((now, pause));
+        let made = made.map_err(|error| error.within("the base backup could not be written"));
+        self.problem = made.as_ref().err().map(Error::to_string);
         made.map(Some)
-            .map_err(|error| error.within("the base backup could not be written"))
+    }
+
+    /// Another node takes them now.
+    pub(super) fn forget_problem(&mut self) {
+        self.problem = None;
+    }
+
+    /// Why the last one failed, until one is there.
+    pub(super) fn problem(&self) -> Option<&str> {
+        self.problem.as_deref()
     }
 }
 
@@ -63,10 +75,10 @@ impl Making {
 pub(super) fn make(
     folder: &Folder,
     maker: &Maker,
-    reading: &Reading,
+    capture: &mut Capture,
     follows: &str,
 ) -> Result<Base, Error> {
-    let base = folder.write_base(BASES, maker, reading, follows)?.base;
+    let base = capture.write(folder, maker, follows)?.base;
     let (position, bytes) = (base.position, base.bytes);
     tracing::info!(position, bytes, "a base backup was archived");
     Ok(base)

@@ -4,9 +4,10 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tidegate_engine::{Error, Seq, Spool, Store};
-use tidegate_replica::archive::reading::{self, Also, Reader, Reading};
+use tidegate_replica::archive::reading::{self, Also, Reader};
 
 use super::Pace;
+use super::capture::{Capture, Database};
 use super::tip::Tip;
 use crate::base::{FORMAT, Holds, Maker, hex};
 use crate::clock;
@@ -25,7 +26,7 @@ pub(super) struct Work {
     /// What the next log segment holds: the disks have it.
     ready: States,
     /// The last of these.
-    last: Option<Reading>,
+    last: Option<Capture>,
 }
 
 /// Some, with the batch that leads to each.
@@ -40,7 +41,7 @@ struct Gathered {
     reader: Reader,
     read: States,
     /// The state that was read last.
-    last: Option<Reading>,
+    last: Option<Capture>,
     /// When it was committed.
     last_ms: i64,
     failed: Option<Error>,
@@ -117,11 +118,10 @@ impl Work {
     /// `is_due`: what was read is to be written next, and is made durable here first.
     pub(super) fn read(
         &mut self,
-        store: &Store,
+        database: Database<'_>,
         head: Seq,
         also: Also,
         is_due: bool,
-        stop: &dyn Fn() -> bool,
     ) -> Result<bool, Error> {
         let shared = self.gathered.clone();
         let mut gathered = lock(&shared);
@@ -132,10 +132,10 @@ impl Work {
         let is_full = self.ready.bytes() + gathered.read.bytes() > UNWRITTEN_BYTES_MAX;
         let reads = !is_full && (gathered.reader.at() != head || is_due && gathered.lacks(also));
         if reads {
-            gathered.read(store, also, stop)?;
+            gathered.read(database, also)?;
         }
         if is_due {
-            self.take_from(&mut gathered, store.dir())?;
+            self.take_from(&mut gathered, database.store.dir())?;
         }
         Ok(reads)
     }
@@ -167,8 +167,8 @@ impl Work {
             node: maker.node.clone(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             from: self.tip.mark.at.get(),
-            epoch: last.mark.epoch.get(),
-            opening: last.opening.to_string(),
+            epoch: last.reading.mark.epoch.get(),
+            opening: last.reading.opening.to_string(),
             follows: self.tip.way.clone(),
             base: self.tip.base.mark().to_string(),
             states: self.ready.states.clone(),
@@ -180,7 +180,7 @@ impl Work {
     }
 
     /// The archive has it. Gives the state where it ends.
-    pub(super) fn written(&mut self, segment: &LogSegment) -> Option<Reading> {
+    pub(super) fn written(&mut self, segment: &LogSegment) -> Option<Capture> {
         self.tip.take(segment, segment.states.len());
         self.ready = States::default();
         self.last.take()
@@ -214,8 +214,9 @@ impl Gathered {
         })
     }
 
-    fn read(&mut self, store: &Store, also: Also, stop: &dyn Fn() -> bool) -> Result<(), Error> {
-        let mut reading = self.reader.read(store, also, stop)?;
+    fn read(&mut self, database: Database<'_>, also: Also) -> Result<(), Error> {
+        let mut capture = database.next(&mut self.reader, also)?;
+        let reading = &mut capture.reading;
         reading.committed_ms = clock::recorded(self.last_ms, reading.committed_ms);
         self.last_ms = reading.committed_ms;
         let holds = reading.holds.as_ref().map(Holds::of);
@@ -238,7 +239,7 @@ impl Gathered {
             }
             None => {}
         }
-        self.last = Some(reading);
+        self.last = Some(capture);
         Ok(())
     }
 }
@@ -254,7 +255,15 @@ impl Beside {
         if is_full || gathered.failed.is_some() || gathered.reader.at() == head {
             return;
         }
-        let read = gathered.read(store, Also::Nothing, stop);
+        let shared = None;
+        let read = gathered.read(
+            Database {
+                store,
+                stop,
+                shared,
+            },
+            Also::Nothing,
+        );
         gathered.failed = read.err();
     }
 }
