@@ -4,6 +4,7 @@
 //! that takes time is started here and watched in `/status`.
 
 mod members;
+mod recovery;
 
 use std::sync::Arc;
 
@@ -65,6 +66,7 @@ pub fn router(admin: Arc<Admin>) -> Router {
         .route("/admin/v1/copy", get(copy))
         .route("/admin/v1/backup", post(backup))
         .route("/admin/v1/base-backup", post(base_backup))
+        .route("/admin/v1/recover", post(recovery::recover))
         .merge(members::router(admin.control.clone()))
         .with_state(admin)
         .merge(compaction)

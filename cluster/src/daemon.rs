@@ -7,10 +7,13 @@
 //! also forwarded ones, replicas catch up and are fed no more, streams are rolled back, the engine
 //! empties its log and closes, and the health listener goes last. A second signal exits at once; the
 //! database is safe then too, it only has to recover at the next start.
+//!
+//! A recovery from a lost quorum stops the node in the same way, and starts it again in this process.
 
 mod empty;
 mod feed;
 mod mysql;
+mod recovery;
 mod stopping;
 
 pub use tidegate_node::error::Error;
@@ -45,6 +48,7 @@ use crate::backup::archiver::Archiver;
 use crate::config::{ClusterConfig, Config, Extra, Mode, Transactions};
 use crate::control::assignment::Assignment;
 use crate::control::files::{CONTROL_DIR, Files};
+use crate::control::recovery::Outset;
 use crate::control::service::Service;
 use crate::control::{self, Control, Links};
 use crate::dashboard::{self, Dashboard};
@@ -88,20 +92,51 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     Unfinished::check(&config.node.data_dir).map_err(Error::Unsupported)?;
     let scratch = std::env::temp_dir();
     scratch::check(&scratch).map_err(|error| Error::Scratch(scratch, error))?;
+    while serve(config.clone(), &extra, sizes.clone(), &mut signals).await? == Ended::ForRecovery {
+        tracing::info!("starting again, to form a new cluster with the other survivors");
+    }
+    Ok(())
+}
+
+/// Why a node has stopped in order.
+#[derive(PartialEq, Eq)]
+enum Ended {
+    BySignal,
+    ForRecovery,
+}
+
+/// One life of a node.
+async fn serve(
+    config: Config,
+    extra: &Extra,
+    sizes: Sizes,
+    signals: &mut Signals,
+) -> Result<Ended, Error> {
     let client = bind(config.listen.client)?;
     let peer = bind(config.listen.peer)?;
     let health = bind(config.listen.health)?;
     let mysql = mysql::Sockets::bind(&config.mysql, extra.mysql_socket_mode)?;
-    let node = Node::new(config, &extra, sizes)?;
+    let node = Node::new(config, extra, sizes)?;
     node.serve_health(health);
     node.retain_for_feed(extra.changes_retention);
-    tokio::select! {
-        checked = node.consult_archive(extra.restore_if_empty) => checked?,
-        () = signals.any() => return Ok(()),
-    }
+    let prepared = async {
+        node.consult_archive(extra.restore_if_empty).await?;
+        node.prepare_recovery().await
+    };
+    let outset = tokio::select! {
+        outset = prepared => outset?,
+        () = signals.any() => return Ok(Ended::BySignal),
+    };
     let (charges, charged) = mpsc::channel(CHARGES_MAX);
-    let control = node.control(charges).await?;
+    let control = node.control(charges, outset).await?;
     let (mut keeper, role) = node.role_keeper(charged, control.as_ref());
+    if let Some(control) = &control {
+        keeper.record_losses(control.loss_accepted());
+        node.watch_recoveries(control);
+    }
+    if extra.is_ordinal {
+        keeper.await_peers();
+    }
     let service = Service {
         control: control.clone(),
         orders: role.orders.clone(),
@@ -111,21 +146,32 @@ pub async fn run_with(config: Config, extra: Extra, until_stdin_closes: bool) ->
     if !node.config.cluster.is_witness {
         tokio::select! {
             started = keeper.start() => started?,
-            () = signals.any() => return Ok(()),
+            () = signals.any() => return Ok(Ended::BySignal),
         }
         node.tasks.spawn("role", keeper.run());
-        node.archive();
+        node.archive(extra.restore_if_empty);
     } else {
         drop(keeper);
     }
-    node.serve_clients(client, &role, control);
+    node.serve_clients(client, &role, control.clone());
     node.serve_mysql(mysql);
     node.announce();
+    let left = async {
+        match &control {
+            Some(control) => control.left().await,
+            None => std::future::pending().await,
+        }
+    };
     let outcome = tokio::select! {
-        () = signals.any() => Ok(()),
+        () = signals.any() => Ok(Ended::BySignal),
+        () = left => Ok(Ended::ForRecovery),
         error = node.fault() => Err(error),
     };
-    node.end(outcome, &mut signals).await
+    let ended = node.end(outcome, signals).await?;
+    if let Some(control) = control.filter(|_| ended == Ended::ForRecovery) {
+        control.close().await;
+    }
+    Ok(ended)
 }
 
 /// Charges of the control plane that may wait for the keeper of the role; more have to wait.
@@ -166,6 +212,8 @@ struct Node {
     tasks: Tasks,
     /// What feeds replicas. It stops after the clients: their writes may wait for replicas.
     feeding: Tasks,
+    /// The archiver. A replica's stops before its database closes, a primary's after its last commit.
+    archiving: Tasks,
     /// The health listener, which stops last.
     probes: Tasks,
 }
@@ -227,6 +275,7 @@ impl Node {
             members: MemberDetails::default(),
             tasks: Tasks::new(),
             feeding: Tasks::new(),
+            archiving: Tasks::new(),
             probes: Tasks::new(),
         })
     }
@@ -237,6 +286,7 @@ impl Node {
             why = fatal(self.slot.clone()) => return Error::Fatal(why),
             fault = self.tasks.fault() => fault,
             fault = self.feeding.fault() => fault,
+            fault = self.archiving.fault() => fault,
             fault = self.probes.fault() => fault,
         };
         Error::Task(fault.task, fault.message)
@@ -279,6 +329,7 @@ impl Node {
     async fn control(
         &self,
         charges: mpsc::Sender<Assignment>,
+        outset: Outset,
     ) -> Result<Option<Arc<Control>>, Error> {
         let cluster = &self.config.cluster;
         if cluster.mode != Mode::Managed {
@@ -294,7 +345,7 @@ impl Node {
             keeper: (!cluster.is_witness).then_some(charges),
             tasks: self.tasks.clone(),
         };
-        let control = Control::start(&self.config, parts).await?;
+        let control = Control::start_from(&self.config, parts, outset).await?;
         self.members.0.set(control.clone()).ok();
         let (status, tasks) = (self.status.subscribe(), self.tasks.clone());
         let watch = self.asker().watch_members(status, tasks);
@@ -437,7 +488,8 @@ impl Node {
         self.tasks.spawn("log trimmer", trimming);
     }
 
-    fn archive(&self) {
+    /// `is_restored`: at each start without a database.
+    fn archive(&self, is_restored: bool) {
         let Some(backup) = self.config.backup.clone() else {
             return;
         };
@@ -453,16 +505,11 @@ impl Node {
             status: self.status.clone(),
             beside: Mutex::default(),
         };
-        // No other node would archive the requests that finish during a stop.
-        let cluster = &self.config.cluster;
-        let tasks = match cluster.peers.is_empty() && cluster.primary.is_none() {
-            true => &self.feeding,
-            false => &self.tasks,
-        };
-        tasks.spawn(
-            "archive",
-            archiver.run_with_peers(self.settings, tasks.stopping()),
-        );
+        let (tasks, stopping) = (&self.archiving, self.archiving.stopping());
+        match is_restored {
+            true => tasks.spawn("archive", archiver.run_with_successors(stopping)),
+            false => tasks.spawn("archive", archiver.run_with_peers(self.settings, stopping)),
+        }
     }
 
     fn serve_clients(&self, socket: TcpListener, role: &RoleHandle, control: Option<Arc<Control>>) {

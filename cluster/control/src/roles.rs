@@ -130,6 +130,10 @@ pub struct RoleKeeper {
     could_lead: bool,
     /// Held while it waits whether anybody takes over from it; see [`managed`].
     going_on: Option<DropGuard>,
+    /// The latest epoch for which an operator of a managed cluster has accepted a loss.
+    loss_accepted: watch::Receiver<u64>,
+    /// Without data it founds no cluster before every peer has answered.
+    awaits_peers: bool,
 }
 
 /// Orders that may wait for the keeper; more are refused.
@@ -177,8 +181,20 @@ impl RoleKeeper {
             charged: 0,
             could_lead: true,
             going_on: None,
+            loss_accepted: watch::channel(0).1,
+            awaits_peers: false,
         };
         (keeper, handle)
+    }
+
+    /// Has its epoch records say when an operator has accepted a loss for them.
+    pub fn record_losses(&mut self, accepted: watch::Receiver<u64>) {
+        self.loss_accepted = accepted;
+    }
+
+    /// Lets an empty node wait for all its peers, where nobody has said that it is the first of a new cluster.
+    pub fn await_peers(&mut self) {
+        self.awaits_peers = true;
     }
 
     /// Opens the database and enters the role that its history, its peers, or else the
@@ -244,7 +260,11 @@ impl RoleKeeper {
         let findings = peer_conflicts::judge(&own, &seen);
         self.tell_peers(&seen, &findings);
         match self.duty {
-            _ if !is_open || self.is_managed() => {}
+            _ if !is_open => {}
+            Task::Leading if self.holds_lease() => {
+                self.object(peer_conflicts::rivalry(&own, &seen))
+            }
+            _ if self.is_managed() => {}
             Task::Following => self.note_leader(&findings),
             Task::Leading | Task::Standing => self.object(findings.verdict),
             Task::None => {}
@@ -368,6 +388,16 @@ impl RoleKeeper {
     /// The members decide who leads.
     fn is_managed(&self) -> bool {
         self.parts.cluster.mode == Mode::Managed
+    }
+
+    /// This node is the primary of a managed cluster, and no other of its Raft group can be.
+    fn holds_lease(&self) -> bool {
+        let status = self.parts.status.borrow();
+        let lease = status
+            .control
+            .as_ref()
+            .and_then(|control| control.lease.as_ref());
+        lease.is_some_and(|lease| lease.is_valid())
     }
 
     /// There is nobody to follow, and nobody will be found.

@@ -73,6 +73,9 @@ fn with_reachable(status: &Value) -> Value {
 pub(super) fn outages(status: &Value) -> Vec<String> {
     let control = with_reachable(status);
     let asked = status["node"].as_str().unwrap_or("this node");
+    if let Some(why) = control["outranked"].as_str() {
+        return vec![why.to_owned()];
+    }
     if control["removed"] == true {
         return vec![format!(
             "{asked} was removed from the cluster, so its view is out of date"
@@ -82,6 +85,7 @@ pub(super) fn outages(status: &Value) -> Vec<String> {
         return vec![format!("{asked} is not in a cluster yet: {why}")];
     }
     let mut lines = unreachable(&control, asked);
+    lines.extend(control["unreachable"].as_str().map(str::to_owned));
     if let Some(why) = control["no_primary"].as_str() {
         lines.push(format!("no primary: {why}"));
     } else if control["failover_paused"] == true {
@@ -117,7 +121,8 @@ fn unreachable(control: &Value, asked: &str) -> Vec<String> {
     if up <= voters / 2 {
         let needed = voters / 2 + 1;
         lines.push(format!(
-            "no quorum: {up} of {voters} voters reachable; writes and elections need {needed}"
+            "no quorum: {up} of {voters} voters reachable; writes and elections need {needed}. If the others are lost \
+             for good, run `tidegate recover`"
         ));
     } else if control["no_primary"].is_null() && down.iter().any(|member| member["leads"] == true) {
         let mut coordinators =

@@ -19,6 +19,7 @@ mod import;
 mod kill;
 mod members;
 mod pages;
+mod recover;
 mod restore;
 mod roles;
 mod serve;
@@ -78,6 +79,8 @@ enum Command {
     Switchover(roles::SwitchoverArgs),
     /// Lists, adds, promotes and removes the members of a managed cluster, and pauses automatic failover
     Members(members::MembersArgs),
+    /// Brings a managed cluster back after a majority of its members is lost for good
+    Recover(recover::RecoverArgs),
     /// Marks a node as not ready, so that load balancers stop using it; it keeps serving
     Drain(roles::DrainArgs),
     /// Lists the epochs: each primary, when and why it took over, and what was lost
@@ -158,6 +161,7 @@ pub fn main() -> ExitCode {
         Command::Demote(args) => block_on(roles::demote(args, cli.output)),
         Command::Switchover(args) => block_on(roles::switchover(args, cli.output)),
         Command::Members(args) => block_on(members::run(args, cli.output)),
+        Command::Recover(args) => block_on(recover::run(args, cli.output)),
         Command::Drain(args) => block_on(roles::drain(args, cli.output)),
         Command::History(args) => block_on(history::run(args, cli.output)),
         Command::Forget(args) => block_on(forget::run(args, cli.output)),

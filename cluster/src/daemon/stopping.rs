@@ -6,7 +6,7 @@ use tidegate_engine::Role;
 use tidegate_replica::source::followers::FollowerStatus;
 use tokio::time::timeout;
 
-use super::{Error, Node};
+use super::{Ended, Error, Node};
 use crate::signals::Signals;
 use crate::status::State;
 
@@ -18,11 +18,11 @@ impl Node {
     /// the process before.
     pub(super) async fn end(
         &self,
-        outcome: Result<(), Error>,
+        mut outcome: Result<Ended, Error>,
         signals: &mut Signals,
-    ) -> Result<(), Error> {
+    ) -> Result<Ended, Error> {
         match &outcome {
-            Ok(()) => tracing::info!("stopping"),
+            Ok(_) => tracing::info!("stopping"),
             Err(error @ Error::Fatal(_)) => {
                 // No ordered shutdown: closing would write, and no write can be trusted any more.
                 tracing::error!(%error, "exiting at once");
@@ -30,12 +30,18 @@ impl Node {
             }
             Err(error) => tracing::error!(%error, "stopping"),
         }
-        tokio::select! {
-            () = self.stop() => outcome,
-            () = signals.any() => {
+        let mut stop = std::pin::pin!(self.stop());
+        loop {
+            tokio::select! {
+                () = &mut stop => return outcome,
+                () = signals.any() => {}
+            }
+            if !matches!(outcome, Ok(Ended::ForRecovery)) {
                 tracing::warn!("a second signal: exiting at once");
                 std::process::exit(EXIT_SECOND_SIGNAL);
             }
+            // The recovery goes on at the next start.
+            outcome = Ok(Ended::BySignal);
         }
     }
 
@@ -48,6 +54,13 @@ impl Node {
             status.state = State::Draining;
             status.detail = "shutting down".to_owned();
         });
+        if self
+            .slot
+            .get()
+            .is_none_or(|engine| engine.role() != Role::Primary)
+        {
+            self.finish_archive(left() / 4).await;
+        }
         // At once: in a managed cluster the lease is no longer renewed, and they need what is left of it.
         self.followers.dismiss_sessions();
         self.tasks.stop();
@@ -62,6 +75,7 @@ impl Node {
         if let Some(engine) = self.slot.get() {
             engine.stop_waiting();
         }
+        self.finish_archive(left() / 2).await;
         self.feeding.stop();
         self.feeding.wait(left() / 2).await;
         if let Some(frontend) = self.frontend.get() {
@@ -81,6 +95,11 @@ impl Node {
         self.probes.stop();
         self.probes.wait(left().min(Duration::from_secs(1))).await;
         tracing::info!("stopped");
+    }
+
+    async fn finish_archive(&self, budget: Duration) {
+        self.archiving.stop();
+        self.archiving.wait(budget).await;
     }
 
     /// On a primary: answers the writes that replicas have forwarded, and lets the replicas apply every commit.

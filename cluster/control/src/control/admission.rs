@@ -16,22 +16,19 @@ use super::wire::{Answer, Greeting, Question};
 use super::{ANSWER_MAX, Control};
 
 impl Control {
-    /// See the module's head. On the member that leads the consensus.
-    pub(super) async fn admit(&self, newcomer: &Introduction) -> Answer {
+    /// See the module's head. On the member that leads the consensus. `given`: the address that an operator names.
+    pub(super) async fn admit(&self, newcomer: &Introduction, given: Option<String>) -> Answer {
         let members = self.members().await?;
         if members.all.contains_key(&newcomer.id) {
             return Ok("already a member".to_owned());
         }
-        let former = members.named(&newcomer.name);
-        let url = self.listed_at(&newcomer.name).or_else(|| {
-            // Nobody is asked to list a node again that was a member before.
-            former.map(|(_, former)| former.url.clone())
-        });
-        let url = url.ok_or_else(|| {
+        let (name, former) = (&newcomer.name, members.named(&newcomer.name));
+        // Nobody is asked to list a node again that was a member before.
+        let known = former.map(|(_, former)| self.url(former));
+        let url = given.or(known).or(self.addresses.listed_at(name)).ok_or_else(|| {
             format!(
                 "{} does not list {name} in its cluster.peers: run `tidegate members add {name} PEER_URL`",
-                self.name,
-                name = newcomer.name
+                self.name
             )
         })?;
         let found = self.who_is_at(&url).await?;
@@ -41,6 +38,7 @@ impl Control {
                 found.introduction.name
             ));
         }
+        self.require_own_data(&found).await?;
         let is_new = former.is_none();
         let record = Record {
             never_primary: former.is_some_and(|(id, _)| members.is_never_primary(id)),
@@ -115,15 +113,18 @@ impl Control {
                 changed.map(drop).map_err(|error| error.to_string())
             }
             Some(Unfinished::Twins(twin)) => {
-                let found = self.who_is_at(&self.url(&twin)).await?.introduction;
-                let is_twin = members
-                    .all
-                    .get(&found.id)
-                    .is_some_and(|m| m.name == twin.name);
-                match is_twin {
-                    true => self.give_place(found.id).await,
-                    false => Err(format!("no member named {} answers", twin.name)),
+                for (id, member) in members.all.iter().filter(|(_, m)| m.name == twin.name) {
+                    for url in self.addresses.all_of(member) {
+                        if self
+                            .who_is_at(&url)
+                            .await
+                            .is_ok_and(|found| found.introduction.id == *id)
+                        {
+                            return self.give_place(*id).await;
+                        }
+                    }
                 }
+                Err(format!("no member named {} answers", twin.name))
             }
         }
     }
@@ -160,10 +161,26 @@ impl Control {
         changed.map(drop).map_err(|error| error.to_string())
     }
 
-    /// Where this member's own list has a node of this name.
-    pub(super) fn listed_at(&self, name: &str) -> Option<String> {
-        let listed = self.peers.iter().find(|(listed, _)| listed == name);
-        listed.map(|(_, url)| url.clone())
+    /// An error if a newcomer holds the data of another cluster, which it would never replicate into.
+    pub(super) async fn require_own_data(&self, newcomer: &Greeting) -> Result<(), String> {
+        let Some(theirs) = &newcomer.cluster else {
+            return Ok(());
+        };
+        let primary = self
+            .agreed()
+            .primary
+            .and_then(|id| self.records().remove(&id));
+        let ours = match (self.cluster(), primary) {
+            (None, Some(primary)) => self.who_is_at(&self.url(&primary.member)).await?.cluster,
+            (ours, _) => ours,
+        };
+        match ours.filter(|ours| ours != theirs) {
+            None => Ok(()),
+            Some(ours) => Err(format!(
+                "{} holds the data of cluster {theirs}, not of {ours}: start it with an empty data directory",
+                newcomer.introduction.name
+            )),
+        }
     }
 
     /// Two nodes may have one name; where it is dialled one of them answers.

@@ -8,14 +8,13 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::founding::{self, Beginning, Introduction};
+use super::founding::{self, Beginning, Introduction, Member};
 use super::membership::{LEVEL, Record, Records};
-use super::wire::{Answer, Greeting, NOT_COORDINATOR, Question};
+use super::wire::{Answer, Greeting, NOT_COORDINATOR, Question, RECOVERY_ADVICE};
 use super::{ANSWER_MAX, Control};
 
 /// The others are asked this often.
 const PERIOD: Duration = Duration::from_millis(250);
-const NO_ANSWER: &str = "no member of the cluster answers";
 
 /// Runs until this node stops; there is something to do only at its first start.
 pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Result<(), Infallible> {
@@ -47,33 +46,99 @@ pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Resul
 impl Control {
     /// This member as it introduces itself to a node of this name.
     pub(super) async fn greeting(&self, to: &str) -> Greeting {
+        let (introduction, records) = (self.introduction(to).await, self.records());
+        let leader = self.raft.metrics().borrow().current_leader;
+        let coordinator = leader
+            .filter(|id| *id != self.id)
+            .and_then(|id| records.get(&id));
+        let recovery = self
+            .outset
+            .intention
+            .as_ref()
+            .filter(|_| !introduction.is_member);
         Greeting {
-            introduction: self.introduction(to).await,
             level: LEVEL,
-            members: self.records().into_keys().collect(),
+            coordinator: coordinator.map(|record| self.url(&record.member)),
+            members: records.into_keys().collect(),
+            cluster: self.cluster(),
+            recovery: recovery.map(|intention| intention.id),
+            held: recovery.and(self.outset.held.clone()),
+            introduction,
         }
+    }
+
+    /// The cluster whose data this node holds.
+    pub(super) fn cluster(&self) -> Option<String> {
+        Some(self.parts.status.borrow().cluster_id.clone()).filter(|id| !id.is_empty())
+    }
+
+    /// The others with which this node would form a Raft group: those of its recovery, or else of its list.
+    fn founders(&self) -> Vec<(String, String)> {
+        let Some(intention) = &self.outset.intention else {
+            return self.addresses.listed().to_vec();
+        };
+        let others = intention
+            .founders
+            .iter()
+            .filter(|(name, _)| **name != self.name);
+        others
+            .map(|(name, url)| (name.clone(), url.clone()))
+            .collect()
     }
 
     async fn introduction(&self, to: &str) -> Introduction {
         let members = self.members().await;
-        let listed = self.peers.iter().map(|(name, _)| name);
+        let founders = self.founders();
+        let listed = founders.iter().map(|(name, _)| name);
         Introduction {
             id: self.id,
             name: self.name.clone(),
             is_witness: self.is_witness(),
             is_member: members.is_ok_and(|members| !members.all.is_empty()),
-            knows_you_at: self.listed_at(to),
+            knows_you_at: founders
+                .iter()
+                .find(|(name, _)| name == to)
+                .map(|(_, url)| url.clone()),
             lists: listed.chain([&self.name]).cloned().collect(),
         }
     }
 
     async fn try_to_begin(&self) -> Result<(), String> {
         let own = self.introduction("").await;
-        let greetings = self.meet().await;
+        let (founders, intention) = (self.founders(), self.outset.intention.as_ref());
+        let mut greetings = self.greet(&founders).await;
+        // The nodes of a recovery go only with each other, and never back to the former group.
+        let recovery = intention.map(|intention| intention.id);
+        greetings.retain(|_, greeting| {
+            greeting.recovery == recovery || recovery.is_none() && greeting.introduction.is_member
+        });
+        let mut held = greetings
+            .values()
+            .filter_map(|greeting| greeting.held.as_ref());
+        if let Some(why) = self.outset.held.as_ref().or(held.next()) {
+            return Err(why.clone());
+        }
         let answers = greetings.iter();
         let answers = answers.map(|(name, greeting)| (name.clone(), greeting.introduction.clone()));
         let answers = answers.collect();
-        match founding::begin(&own, &self.peers, &answers) {
+        let beginning = match intention.and_then(|intention| intention.founders.get(&self.name)) {
+            Some(url) if founders.is_empty() => {
+                let (name, url, is_witness) = (own.name.clone(), url.clone(), own.is_witness);
+                Beginning::Found(
+                    [(
+                        own.id,
+                        Member {
+                            name,
+                            url,
+                            is_witness,
+                        },
+                    )]
+                    .into(),
+                )
+            }
+            _ => founding::begin(&own, &founders, &answers),
+        };
+        match beginning {
             Beginning::Wait(why) => Err(why),
             Beginning::Found(members) => {
                 let names: Vec<_> = members.values().map(|m| m.name.clone()).collect();
@@ -89,14 +154,14 @@ impl Control {
                 let founded = self.raft.initialize(records.collect::<Records>()).await;
                 founded.map_err(|error| error.to_string())
             }
-            Beginning::Join => self.ask_to_join(&own, &answers).await,
+            Beginning::Join => self.ask_to_join(&own, &greetings).await,
         }
     }
 
     /// Everybody who answers, by the name under which this node lists it.
-    async fn meet(&self) -> BTreeMap<String, Greeting> {
+    async fn greet(&self, nodes: &[(String, String)]) -> BTreeMap<String, Greeting> {
         let mut asking = JoinSet::new();
-        for (name, url) in self.peers.clone() {
+        for (name, url) in nodes.iter().cloned() {
             let (links, own) = (self.parts.links.clone(), self.name.clone());
             asking.spawn(async move {
                 let question = Question::Meet { name: own };
@@ -110,26 +175,42 @@ impl Control {
         met.collect()
     }
 
+    /// Only the coordinator admits, and it may be one that this node does not list.
     async fn ask_to_join(
         &self,
         own: &Introduction,
-        answers: &BTreeMap<String, Introduction>,
+        greetings: &BTreeMap<String, Greeting>,
     ) -> Result<(), String> {
-        let mut why = NO_ANSWER.to_owned();
-        for (name, url) in &self.peers {
-            if !answers.get(name).is_some_and(|peer| peer.is_member) {
-                continue;
-            }
+        let members = || {
+            greetings
+                .iter()
+                .filter(|(_, greeting)| greeting.introduction.is_member)
+        };
+        let listed = members().filter_map(|(name, _)| self.addresses.listed_at(name));
+        let mut urls: Vec<String> = listed
+            .chain(members().filter_map(|(_, g)| g.coordinator.clone()))
+            .collect();
+        urls.sort_unstable();
+        urls.dedup();
+        let mut why = None;
+        for url in urls {
             let question = Question::Admit(own.clone());
-            let answer = self.parts.links.ask(url, &question, ANSWER_MAX * 5).await;
-            let answer: Answer = answer.unwrap_or_else(|error| Err(error.to_string()));
+            let answer: Result<Answer, _> =
+                self.parts.links.ask(&url, &question, ANSWER_MAX * 5).await;
             match answer {
-                Ok(_) => return Ok(()),
+                Ok(Ok(_)) => return Ok(()),
+                Ok(Err(refusal)) if refusal != NOT_COORDINATOR => why = Some(refusal),
                 // Only the coordinator knows the reason.
-                Err(refusal) if refusal == NOT_COORDINATOR && why != NO_ANSWER => {}
-                Err(refusal) => why = refusal,
+                _ => {}
             }
         }
-        Err(why)
+        let without_coordinator = members().next().map(|(name, greeting)| {
+            let cluster = greeting.cluster.as_deref().unwrap_or("without data");
+            format!(
+                "{name} is a member of cluster {cluster}, whose coordinator does not answer. {RECOVERY_ADVICE}. If \
+                 {name} is left over from a cluster that was replaced, stop it and move its data directory away"
+            )
+        });
+        Err(why.or(without_coordinator).unwrap_or_default())
     }
 }

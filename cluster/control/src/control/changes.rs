@@ -10,7 +10,7 @@ use openraft::ChangeMembers;
 
 use super::membership::{self, Change, Cluster, LEVEL, Newcomer, Record, Step};
 use super::quorum::MemberId;
-use super::wire::{Looked, Progress, Question};
+use super::wire::{Greeting, Looked, Progress, Question, RECOVERY_ADVICE};
 use super::{ANSWER_MAX, Control, Probed, Wish};
 use crate::orders::{Outcome, Told};
 
@@ -28,7 +28,8 @@ impl Control {
     /// repeating the request continues it.
     pub async fn change_membership(&self, change: Change) -> Told {
         if *self.removed.borrow() {
-            let why = format!("{} was removed from the cluster: ask a member", self.name);
+            let removed = format!("{} was removed from the cluster: ask a member", self.name);
+            let why = self.outranked().unwrap_or(removed);
             return Told::new(Outcome::Refused, why);
         }
         let mut records = self.records().into_values();
@@ -117,9 +118,9 @@ impl Control {
         if !self.coordinates() {
             return Progress::Waiting("the coordinator has changed".to_owned());
         }
-        let newcomer = match &change {
+        let met = match &change {
             Change::Add { node, url } => match self.meet_newcomer(node, url).await {
-                Ok(newcomer) => Some(newcomer),
+                Ok(greeting) => Some((greeting, url.clone())),
                 Err(refused) => return refused,
             },
             _ => None,
@@ -128,6 +129,21 @@ impl Control {
         if let Some(why) = self.missing_quorum(&looked) {
             return Progress::NoQuorum(why);
         }
+        if let Some((greeting, url)) = met
+            .clone()
+            .filter(|(met, _)| self.has_lost_its_disk(met, &looked))
+        {
+            let admitted =
+                self.wish(|answer| Wish::Admit(greeting.introduction, Some(url), answer));
+            return admitted
+                .await
+                .map_or_else(Progress::InDoubt, |_| Progress::Stepped);
+        }
+        let newcomer = met.map(|(greeting, url)| Newcomer {
+            id: greeting.introduction.id,
+            record: greeting.record(url),
+            members: greeting.members,
+        });
         let probed = Probed {
             change,
             running: looked.iter().map(|(id, l)| (*id, l.running())).collect(),
@@ -142,23 +158,38 @@ impl Control {
         }
     }
 
-    async fn meet_newcomer(&self, node: &str, url: &str) -> Result<Newcomer, Progress> {
-        if let Some(listed) = self.listed_at(node).filter(|listed| listed != url) {
-            return Err(Progress::Refused(format!(
-                "{} lists {node} at {listed} in cluster.peers: use that address, or correct the list",
-                self.name
-            )));
-        }
+    async fn meet_newcomer(&self, node: &str, url: &str) -> Result<Greeting, Progress> {
         let greeting = self.who_is_at(url).await.map_err(|why| {
             Progress::Refused(format!(
                 "{why}. Start {node} in managed mode first, and give its peer address"
             ))
         })?;
-        Ok(Newcomer {
-            id: greeting.introduction.id,
-            record: greeting.record(url.to_owned()),
-            members: greeting.members,
-        })
+        self.require_own_data(&greeting)
+            .await
+            .map_err(Progress::Refused)?;
+        Ok(greeting)
+    }
+
+    /// True for a node in no Raft group that has the name of a member, which does not answer.
+    fn has_lost_its_disk(&self, node: &Greeting, looked: &BTreeMap<MemberId, Looked>) -> bool {
+        let (node, records) = (&node.introduction, self.records());
+        let mut named = records
+            .iter()
+            .filter(|(_, record)| record.member.name == node.name)
+            .peekable();
+        !node.is_member
+            && named.peek().is_some()
+            && named.all(|(id, _)| *id != node.id && !looked.contains_key(id))
+    }
+
+    /// Says so if the last probes have reached no majority.
+    pub(super) fn lost_quorum(&self) -> Option<String> {
+        let probes = self.probes.borrow().clone();
+        let answers = probes
+            .into_iter()
+            .filter_map(|(id, looked)| Some((id, looked?)));
+        self.outranked()
+            .or_else(|| self.missing_quorum(&answers.collect()))
     }
 
     fn missing_quorum(&self, looked: &BTreeMap<MemberId, Looked>) -> Option<String> {
@@ -174,7 +205,7 @@ impl Control {
         let mut down: Vec<&str> = down.map(|(_, r)| r.member.name.as_str()).collect();
         down.sort_unstable();
         Some(format!(
-            "no quorum: {} cannot reach {}, and a change needs a majority of the voters",
+            "no quorum: {} cannot reach {}, and a change needs a majority of the voters. {RECOVERY_ADVICE}",
             self.name,
             down.join(", ")
         ))

@@ -3,15 +3,17 @@
 //! The member that leads the consensus has the next primary chosen, and for that it must write. One whose disk
 //! hangs or is full still says every moment that it is there, which takes no disk; so others would wait
 //! for it, and often the primary that has to be replaced is on that very node. Such a member falls
-//! silent, and others choose another leader.
+//! silent, and others choose another leader. So does one that they cannot dial, or that is a member no more.
 
 use std::convert::Infallible;
 
 use openraft::Raft;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::files::Files;
 use super::lease::Terms;
+use super::reach::Fitness;
 use super::store::{self, Types};
 
 /// See the module's head.
@@ -19,6 +21,7 @@ pub(super) struct Consensus {
     pub raft: Raft<Types>,
     pub files: Files,
     pub terms: Terms,
+    pub fitness: watch::Receiver<Fitness>,
 }
 
 impl Consensus {
@@ -30,7 +33,7 @@ impl Consensus {
             Err(why) = self.stand_back() => Err(why),
             () = stop.cancelled() => {
                 // Requests may take long to end, and nobody looks after the primary here any more.
-                self.may_lead(false);
+                self.may_lead(Fitness::Unfit);
                 Ok(())
             }
         }
@@ -44,34 +47,43 @@ impl Consensus {
         why.map_or_else(|| "it stopped".to_owned(), |why| why.to_string())
     }
 
-    /// Does not lead while nothing can be written.
+    /// Does not lead while nothing can be written, or it is not fit to.
     async fn stand_back(&self) -> Result<Infallible, String> {
-        let mut stands_back = false;
+        let (mut fitness, mut before, mut failed) = (self.fitness.clone(), Fitness::Fit, false);
         loop {
-            tokio::time::sleep(self.terms.renewal()).await;
             let failing = self.files.failing_for();
             let fails = failing.is_some_and(|time| time >= self.terms.lease);
-            if fails != stands_back {
-                if fails {
-                    tracing::error!(
-                        "the disk is not writable: another member must become the coordinator"
-                    );
-                }
-                stands_back = fails;
-                self.may_lead(!fails);
+            if fails && !failed {
+                tracing::error!(
+                    "the disk is not writable: another member must become the coordinator"
+                );
+            }
+            failed = fails;
+            let now = if fails {
+                Fitness::Unfit
+            } else {
+                *fitness.borrow_and_update()
+            };
+            // A coordinator that has resigned turns its heartbeats on again.
+            if std::mem::replace(&mut before, now) != now || now == Fitness::Unfit {
+                self.may_lead(now);
             }
             if fails {
-                // A coordinator that has resigned turns its heartbeats on again.
-                self.may_lead(false);
                 // Nobody else may write for a long time, and show that it works again.
                 let written = store::replace(&self.files, "probe", ()).await;
                 written.map_err(|error| error.to_string())?;
             }
+            tokio::select! {
+                () = tokio::time::sleep(self.terms.renewal()) => {}
+                Ok(()) = fitness.changed() => {}
+            }
         }
     }
 
-    fn may_lead(&self, may: bool) {
-        self.raft.runtime_config().heartbeat(may);
-        self.raft.runtime_config().elect(may);
+    fn may_lead(&self, fitness: Fitness) {
+        self.raft
+            .runtime_config()
+            .heartbeat(fitness != Fitness::Unfit);
+        self.raft.runtime_config().elect(fitness == Fitness::Fit);
     }
 }

@@ -19,7 +19,9 @@ use super::low_disk_failover::low_disk_move;
 use super::membership;
 use super::quorum::MemberId;
 use super::state::{Command, Grant, State};
-use super::wire::{Answer, CountOn, Looked, Move, Question, SealedWord, Word, WordCall};
+use super::wire::{
+    Answer, CountOn, Looked, Move, Question, RECOVERY_ADVICE, SealedWord, Word, WordCall,
+};
 use super::{ANSWER_MAX, Control, MOVE_MAX, Members, Wish};
 
 /// When a choice is possible, members that have not answered yet get so long: one of them may be
@@ -227,7 +229,14 @@ impl Coordinator {
         let own = self.control.looked(epoch);
         let mut looked = BTreeMap::from([(self.control.id, own)]);
         let deadline = self.control.terms.renewal();
-        let mut answers = self.ask_all::<Looked>(members, WordCall::Look { epoch }, deadline);
+        let mut answers = self.ask_all::<Looked>(
+            members,
+            WordCall::Look {
+                epoch,
+                cut_off: None,
+            },
+            deadline,
+        );
         while !is_enough(&looked)
             && let Some((member, answer)) = answers.recv().await
         {
@@ -318,9 +327,14 @@ impl Coordinator {
         let epoch = ballot.epoch;
         let patience = self.control.terms.hold() * 2;
         let deadline = Instant::now() + patience;
-        let mut answers = self.ask_all::<SealedWord>(members, WordCall::Seal { epoch }, patience);
+        let (accepts_loss, mut recovers_in) = (ballot.accepts_loss, None);
+        let seal = WordCall::Seal {
+            epoch,
+            accepts_loss,
+        };
+        let mut answers = self.ask_all::<SealedWord>(members, seal, patience);
         let own = self.control.clone();
-        let mut own = tokio::spawn(async move { own.seal(epoch).await });
+        let mut own = tokio::spawn(async move { own.seal(epoch, accepts_loss).await });
         let (mut own_is_over, mut others_are_over, mut possible_since) = (false, false, None);
         loop {
             let is_over = own_is_over && others_are_over;
@@ -338,18 +352,26 @@ impl Coordinator {
                     };
                     due(choice, Some(since + others))
                 }
+                Err(why)
+                    if is_over && !members.quorum.is_met(|id| ballot.answers.contains_key(&id)) =>
+                {
+                    return Err(format!("{why}. {RECOVERY_ADVICE}"));
+                }
                 Err(why) if is_over => return Err(why.clone()),
                 Err(_) => deadline,
             };
             if Instant::now() >= wait_until {
-                self.note_reach(&ballot)?;
+                self.note_reach(&ballot, recovers_in)?;
                 return choice.map(|choice| choice.grant);
             }
             tokio::select! {
                 answer = &mut own, if !own_is_over => {
                     own_is_over = true;
                     match answer.map_err(|error| error.to_string()).flatten() {
-                        Ok(own) => note(&mut ballot, self.control.id, own),
+                        Ok(own) => {
+                            recovers_in = recovers_in.max(own.recovers_in);
+                            note(&mut ballot, self.control.id, own);
+                        }
                         // The others may be enough.
                         Err(why) => tracing::warn!("this member cannot promise an epoch: {why}"),
                     }
@@ -357,6 +379,7 @@ impl Coordinator {
                 answer = answers.recv(), if !others_are_over => match answer {
                     Some((member, answer)) => {
                         self.highest = self.highest.max(answer.promised);
+                        recovers_in = recovers_in.max(answer.recovers_in);
                         note(&mut ballot, member, answer);
                     }
                     None => others_are_over = true,
@@ -367,14 +390,16 @@ impl Coordinator {
     }
 
     /// Data that is of a later epoch than the one asked for: once more, with a higher one. It
-    /// happens to clusters that were static before.
-    fn note_reach(&mut self, ballot: &Ballot) -> Result<(), String> {
+    /// happens to clusters that were static before, and to those that recover from a lost quorum.
+    fn note_reach(&mut self, ballot: &Ballot, recovers_in: Option<u64>) -> Result<(), String> {
         let holdings = ballot.answers.values().filter_map(|a| a.holding.as_ref());
         let newest = holdings.map(|holding| holding.reach.0).max().unwrap_or(0);
-        if newest < ballot.epoch {
+        let recovers_in = recovers_in.filter(|_| ballot.state.epoch == 0);
+        let lowest = (newest + 1).max(recovers_in.unwrap_or(0));
+        if lowest <= ballot.epoch {
             return Ok(());
         }
-        self.highest = self.highest.max(newest + 1);
+        self.highest = self.highest.max(lowest);
         self.next_try = Instant::now();
         Err(format!("the data already belongs to epoch {newest}"))
     }
@@ -400,8 +425,8 @@ impl Coordinator {
                 let progress = self.control.step(*probed).await;
                 answer.send(progress).ok();
             }
-            Wish::Admit(newcomer, answer) => {
-                let admitted = self.control.admit(&newcomer).await;
+            Wish::Admit(newcomer, url, answer) => {
+                let admitted = self.control.admit(&newcomer, url).await;
                 answer.send(admitted).ok();
             }
         }

@@ -8,6 +8,9 @@
 //!   state     what was agreed on, and up to which entry
 //!   promise   the epoch that this member has promised
 //!   lease     `cluster.lease` as the last run had it
+//!   former    the names of members, past and present
+//!   recovery  the recovery that made this member, or is to
+//!   outranked the epoch of a recovery that has left this member behind
 //!   probe     nothing; written to see whether the disk takes something again
 //! ```
 //!
@@ -29,7 +32,7 @@ use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{Error, ErrorKind, Result, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
@@ -47,6 +50,8 @@ const HEAD_BYTES: usize = 12;
 pub struct Files {
     dir: PathBuf,
     trouble: Arc<Mutex<Trouble>>,
+    /// Held for reading by whoever writes a file.
+    is_closed: Arc<RwLock<bool>>,
 }
 
 /// What is known of a disk that does not take what it is given.
@@ -76,8 +81,11 @@ impl Files {
         let mut builder = DirBuilder::new();
         builder.recursive(true).mode(0o700).create(&dir)?;
         File::open(data_dir)?.sync_all()?;
-        let trouble = Arc::default();
-        Ok(Self { dir, trouble })
+        Ok(Self {
+            dir,
+            trouble: Arc::default(),
+            is_closed: Arc::default(),
+        })
     }
 
     /// True if the data directory belongs to a managed cluster.
@@ -111,6 +119,13 @@ impl Files {
     /// Puts new content in a file's place. Durable when it returns.
     pub fn replace(&self, name: &str, content: &impl Serialize) -> Result<()> {
         let bytes = encode(content)?;
+        let is_closed = self
+            .is_closed
+            .read()
+            .unwrap_or_else(PoisonError::into_inner);
+        if *is_closed {
+            return Err(Error::other("this member has stopped"));
+        }
         let begun = Instant::now();
         let mut trouble = self.lock_trouble();
         trouble.under_way.insert(name.to_owned(), begun);
@@ -124,6 +139,22 @@ impl Files {
             Err(_) => trouble.failed.or(Some(begun)),
         };
         written
+    }
+
+    /// Removes a file, if it is there. Durable when it returns.
+    pub(super) fn remove(&self, name: &str) -> Result<()> {
+        match std::fs::remove_file(self.dir.join(name)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+            _ => File::open(&self.dir)?.sync_all(),
+        }
+    }
+
+    /// Waits for the writes under way. No clone writes afterwards, so another member may take the directory.
+    pub(super) fn close(&self) {
+        *self
+            .is_closed
+            .write()
+            .unwrap_or_else(PoisonError::into_inner) = true;
     }
 
     /// For how long the disk has been hanging, full, or out of order; `None` if it is not known to be.

@@ -1,4 +1,7 @@
 //! Drops the replication slots of removed members, which would otherwise retain the log up to its limits.
+//!
+//! Each node has slots of its own, and may lead again long after a removal. So it keeps the names of all members that it
+//! has known in a file, until their slots are gone.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -10,9 +13,10 @@ use tidegate_replica::ids::NodeId;
 use tidegate_replica::source::slots::{self, Forgotten};
 use tokio_util::sync::CancellationToken;
 
-use super::Control;
+use super::{Control, store};
 
 const PERIOD: Duration = Duration::from_secs(1);
+const FILE: &str = "former";
 
 impl Control {
     /// Runs until this node stops. Only the primary drops slots, but any member may become it.
@@ -20,27 +24,47 @@ impl Control {
         self: Arc<Self>,
         stop: CancellationToken,
     ) -> Result<(), Infallible> {
-        let mut known: BTreeSet<NodeId> = BTreeSet::new();
-        while stop
-            .run_until_cancelled(tokio::time::sleep(PERIOD))
-            .await
-            .is_some()
-        {
-            let names = self.records().into_values();
-            let names = names.filter_map(|record| NodeId::new(record.member.name).ok());
-            let members: BTreeSet<NodeId> = names.collect();
-            known.extend(members.iter().cloned());
-            if !self.leads_in(self.agreed().epoch) {
-                continue;
-            }
-            known.extend(self.managed_followers());
-            for node in &known - &members {
-                if self.drop_slot(node.clone()).await {
-                    known.remove(&node);
+        let dropping = async {
+            // A file that cannot be read costs only slots, which `tidegate forget` drops.
+            let mut stored: BTreeSet<String> =
+                self.files.read(FILE).ok().flatten().unwrap_or_default();
+            let mut known = stored.clone();
+            loop {
+                if let Ok(members) = self.members().await {
+                    let members: BTreeSet<String> = members
+                        .all
+                        .into_values()
+                        .map(|member| member.name)
+                        .collect();
+                    known.extend(members.iter().cloned());
+                    self.drop_slots_of(&mut known, &members).await;
                 }
+                if known != stored
+                    && store::replace(&self.files, FILE, known.clone())
+                        .await
+                        .is_ok()
+                {
+                    stored.clone_from(&known);
+                }
+                tokio::time::sleep(PERIOD).await;
+            }
+        };
+        stop.run_until_cancelled(dropping).await;
+        Ok(())
+    }
+
+    async fn drop_slots_of(&self, known: &mut BTreeSet<String>, members: &BTreeSet<String>) {
+        if !self.leads_in(self.agreed().epoch) {
+            return;
+        }
+        known.extend(self.managed_followers().iter().map(NodeId::to_string));
+        for name in &*known - members {
+            if let Ok(node) = NodeId::new(&name)
+                && self.drop_slot(node).await
+            {
+                known.remove(&name);
             }
         }
-        Ok(())
     }
 
     /// A removed member that restarts replicates until it learns of its removal.

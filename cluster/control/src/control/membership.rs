@@ -57,7 +57,7 @@ pub type Records = BTreeMap<MemberId, Record>;
 #[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Change {
-    /// Adds a running node as a read replica.
+    /// Adds a running node as a read replica, or gives a member a new address.
     Add {
         /// Its name.
         node: String,
@@ -247,8 +247,14 @@ impl Cluster {
             return refuse(format!("the node at {url} is named {name}, not {node}"));
         }
         if let Some(record) = self.records.get(&newcomer.id) {
+            if record.member.url != url {
+                self.check_versions(true)?;
+                let mut moved = record.clone();
+                url.clone_into(&mut moved.member.url);
+                return Err(Step::Store([(newcomer.id, moved)].into()));
+            }
             let kind = match (self.quorum.contains(newcomer.id), record.never_primary) {
-                (true, _) => return Ok(format!("{node} is already a voter")),
+                (true, _) => return Ok(format!("{node} is already a voter, at {url}")),
                 (false, true) => "a read replica",
                 (false, false) => "a member without a vote",
             };

@@ -18,10 +18,12 @@
 //! [`lease`]. What keeps an answered write from being lost is from whom the next primary is
 //! chosen: see [`ballot`] and [`in_sync`].
 //!
-//! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`.
+//! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`,
+//! `reach`.
 //! They take the time and what was heard, and give back decisions; the rest asks, stores and obeys.
 
 pub mod ack_quorum;
+mod addresses;
 mod admission;
 pub mod assignment;
 pub mod ballot;
@@ -40,6 +42,8 @@ pub mod membership;
 mod network;
 mod probes;
 pub mod quorum;
+mod reach;
+pub mod recovery;
 mod replica;
 mod reporting;
 pub mod service;
@@ -74,6 +78,7 @@ use tidegate_replica::source::followers::Followers;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use ack_quorum::Asked;
+use addresses::Addresses;
 use assignment::Assignment;
 use consensus::Consensus;
 use coordinator::Coordinator;
@@ -82,8 +87,10 @@ use founding::{Introduction, Member};
 use lease::Terms;
 pub use links::Links;
 use membership::{Change, Newcomer, Records, Running};
-use network::{Network, url_of};
+use network::Network;
 use quorum::{MemberId, Quorum};
+use reach::Fitness;
+use recovery::Outset;
 use state::{Command, State};
 use store::Types;
 use voter::{Listed, LocalVoter};
@@ -122,7 +129,8 @@ pub struct Control {
     name: String,
     terms: Terms,
     asked: Asked,
-    peers: Vec<(String, String)>,
+    addresses: Arc<Addresses>,
+    files: Files,
     raft: Raft<Types>,
     state: watch::Receiver<State>,
     /// The epoch that was agreed on when this process started.
@@ -137,8 +145,20 @@ pub struct Control {
     probes: watch::Sender<BTreeMap<MemberId, Option<Looked>>>,
     /// Why this node is in no cluster yet, while that is so.
     joining: watch::Sender<Option<String>>,
-    /// The others have removed this member.
+    /// The others have removed this member, or a recovery has.
     removed: watch::Sender<bool>,
+    /// The epoch of that recovery.
+    outranked_by: watch::Sender<Option<u64>>,
+    /// Whether this member may coordinate and lead.
+    fitness: watch::Sender<Fitness>,
+    /// When each other member last said that no majority can dial it.
+    cut_off: Mutex<BTreeMap<MemberId, Instant>>,
+    /// What its first election must know, if that is a recovery.
+    outset: Outset,
+    /// This member has left its Raft group for a recovery: the node must start again.
+    has_left: watch::Sender<bool>,
+    /// The latest epoch for which an operator has accepted a loss.
+    loss_accepted: watch::Sender<u64>,
     /// On the coordinator: why its last attempt to replace a missing primary failed.
     no_primary: watch::Sender<Option<String>>,
     parts: Parts,
@@ -148,7 +168,8 @@ pub struct Control {
 enum Wish {
     Move(Move, oneshot::Sender<Answer>),
     Count(CountOn, oneshot::Sender<Answer>),
-    Admit(Introduction, oneshot::Sender<Answer>),
+    /// With the address that an operator has given, if one did.
+    Admit(Introduction, Option<String>, oneshot::Sender<Answer>),
     Dismiss(String, oneshot::Sender<Answer>),
     Change(Box<Probed>, oneshot::Sender<Progress>),
 }
@@ -182,6 +203,15 @@ struct Identity {
 impl Control {
     /// Reads what this member knows, and takes part from now on.
     pub async fn start(config: &Config, parts: Parts) -> Result<Arc<Self>, Error> {
+        Self::start_from(config, parts, Outset::default()).await
+    }
+
+    /// The same for a node that may be the survivor of a lost quorum.
+    pub async fn start_from(
+        config: &Config,
+        parts: Parts,
+        outset: Outset,
+    ) -> Result<Arc<Self>, Error> {
         let dir = &config.node.data_dir;
         let files = Files::open(dir).map_err(control_error)?;
         let identity = identity(&files, &config.node.id)?;
@@ -195,10 +225,12 @@ impl Control {
         let (lease, promise) = (parts.lease.clone(), parts.promise.clone());
         let local_voter =
             LocalVoter::open(files.clone(), terms, lease, promise).map_err(control_error)?;
+        let addresses = Arc::new(Addresses::new(config.cluster.peers.clone()));
         let network = Network {
             links: parts.links.clone(),
-            peers: config.cluster.peers.clone(),
+            addresses: addresses.clone(),
         };
+        let outranked_by: Option<u64> = files.read(recovery::OUTRANKED).map_err(control_error)?;
         let raft = Raft::new(identity.id, raft_config(terms)?, network, log, machine).await;
         let raft = raft.map_err(|error| Error::Unsupported(format!("control plane: {error}")))?;
         let (wishes, wished) = mpsc::channel(WISHES_MAX);
@@ -211,7 +243,8 @@ impl Control {
                 ack: config.cluster.ack,
                 goes_on: config.cluster.goes_on,
             },
-            peers: config.cluster.peers.clone(),
+            addresses,
+            files,
             raft,
             began_in,
             state,
@@ -222,10 +255,19 @@ impl Control {
             probes: watch::Sender::default(),
             joining: watch::Sender::new(None),
             removed: watch::Sender::new(false),
+            outranked_by: watch::Sender::new(None),
+            fitness: watch::Sender::new(Fitness::Fit),
+            cut_off: Mutex::default(),
+            outset,
+            has_left: watch::Sender::new(false),
+            loss_accepted: watch::Sender::new(0),
             no_primary: watch::Sender::new(None),
             parts,
         });
-        control.spawn(wished, files);
+        if let Some(epoch) = outranked_by {
+            control.meet(epoch, "an earlier run of this node");
+        }
+        control.spawn(wished);
         Ok(control)
     }
 
@@ -234,14 +276,20 @@ impl Control {
         self.id
     }
 
-    fn spawn(self: &Arc<Self>, wished: mpsc::Receiver<Wish>, files: Files) {
+    /// The latest epoch for which an operator has accepted a loss, which its epoch record must say.
+    pub fn loss_accepted(&self) -> watch::Receiver<u64> {
+        self.loss_accepted.subscribe()
+    }
+
+    fn spawn(self: &Arc<Self>, wished: mpsc::Receiver<Wish>) {
         let tasks = &self.parts.tasks;
         let stop = tasks.stopping();
         let coordinator = Coordinator::new(self.clone());
         let consensus = Consensus {
             raft: self.raft.clone(),
-            files,
+            files: self.files.clone(),
             terms: self.terms,
+            fitness: self.fitness.subscribe(),
         };
         tasks.spawn("consensus", consensus.watch(stop.clone()));
         tasks.spawn("coordinator", coordinator.run(wished, stop.clone()));
@@ -270,7 +318,11 @@ impl Control {
 
     /// This member leads the consensus, as far as it knows.
     fn coordinates(&self) -> bool {
-        self.raft.metrics().borrow().state == ServerState::Leader
+        self.raft.metrics().borrow().state == ServerState::Leader && !self.is_unfit()
+    }
+
+    fn is_unfit(&self) -> bool {
+        *self.fitness.borrow() == Fitness::Unfit
     }
 
     /// The list of members that this one goes by at this moment.
@@ -295,7 +347,7 @@ impl Control {
     }
 
     fn url(&self, member: &Member) -> String {
-        url_of(&self.peers, member)
+        self.addresses.of(member)
     }
 
     /// Commits a command. An error is a refusal, or doubt: the state tells.
@@ -316,11 +368,12 @@ impl Control {
         let members = self.members().await?;
         let leader = leader.filter(|leader| *leader != self.id);
         let Some(leader) = leader.and_then(|leader| members.all.get(&leader)) else {
-            return Err("the cluster has no coordinator at the moment; try again".to_owned());
+            let why = "the cluster has no coordinator at the moment; try again";
+            return Err(self.lost_quorum().unwrap_or(why.to_owned()));
         };
         let url = self.url(leader);
         let answer = self.parts.links.ask(&url, question, deadline).await;
-        answer.map_err(|error| error.to_string())?
+        answer.map_err(|error| self.lost_quorum().unwrap_or(error.to_string()))?
     }
 }
 

@@ -13,6 +13,7 @@ use openraft::{RaftNetwork, RaftNetworkFactory};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::addresses::Addresses;
 use super::founding::Member;
 use super::links::Links;
 use super::membership::Record;
@@ -26,22 +27,16 @@ const GIVES_UP_BEFORE: Duration = Duration::from_millis(5);
 pub struct Network {
     /// Connections.
     pub links: Arc<Links>,
-    /// Addresses by name, as this node is told; they win over those in the list of members, so
-    /// that a node can move.
-    pub peers: Vec<(String, String)>,
+    /// Where members are dialled.
+    pub addresses: Arc<Addresses>,
 }
 
 /// The way to one member.
 pub struct Way {
     links: Arc<Links>,
     to: MemberId,
-    url: String,
-}
-
-/// Where a member is dialled.
-pub fn url_of(peers: &[(String, String)], member: &Member) -> String {
-    let configured = peers.iter().find(|(name, _)| *name == member.name);
-    configured.map_or(&member.url, |(_, url)| url).clone()
+    member: Member,
+    addresses: Arc<Addresses>,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -51,7 +46,8 @@ impl RaftNetworkFactory<Types> for Network {
         Way {
             links: self.links.clone(),
             to: target,
-            url: url_of(&self.peers, &node.member),
+            member: node.member.clone(),
+            addresses: self.addresses.clone(),
         }
     }
 }
@@ -67,7 +63,8 @@ impl Way {
         let body = Consensus { to: self.to, call };
         // Before openraft gives up itself: the connection is not used again then.
         let deadline = option.hard_ttl().saturating_sub(GIVES_UP_BEFORE);
-        let answer = self.links.ask(&self.url, &body, deadline).await;
+        let url = self.addresses.of(&self.member);
+        let answer = self.links.ask(&url, &body, deadline).await;
         let answer: Result<A, RaftError<MemberId, E>> =
             answer.map_err(|error| RPCError::Unreachable(Unreachable::new(&error)))?;
         answer.map_err(|error| RPCError::RemoteError(RemoteError::new(self.to, error)))

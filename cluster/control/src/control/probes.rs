@@ -1,10 +1,10 @@
-//! Every member probes every other one. That tells who is down, why no primary is elected, and whether this member
-//! was removed: Raft sends nothing to a removed member, not even the entry that removes it.
+//! Every member probes every other one. That tells who is down, why no primary is elected, whether the others can dial
+//! this member, and whether it was removed: Raft sends nothing to a removed member, not even the entry that removes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, PoisonError};
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
@@ -13,10 +13,13 @@ use tokio_util::sync::CancellationToken;
 use super::founding::Member;
 use super::membership::{self, Records};
 use super::quorum::{MemberId, Quorum};
+use super::reach::{Fitness, Reach};
 use super::wire::{Looked, Word, WordCall};
 use super::{ANSWER_MAX, Control};
 
 const PERIOD: Duration = Duration::from_secs(1);
+/// A member that is cut off says so with each of its probes, which take two periods at most.
+const CUT_OFF_FOR: Duration = Duration::from_secs(5);
 
 impl Control {
     /// Probes until this node stops.
@@ -25,10 +28,27 @@ impl Control {
         stop: CancellationToken,
     ) -> Result<(), Infallible> {
         let probing = async {
+            let mut reach = Reach::default();
             loop {
                 let members = self.records().into_keys();
                 let mut looked = self.probe().await;
                 self.note_removal(&looked);
+                if let Some(epoch) = looked
+                    .values()
+                    .filter_map(|looked| looked.outranked_by)
+                    .max()
+                {
+                    self.meet(epoch, "a member");
+                }
+                let reports = looked
+                    .iter()
+                    .map(|(id, looked)| (*id, looked.unreached.contains(&self.id)));
+                self.note_fitness(reach.judge(
+                    self.id,
+                    &self.quorum(),
+                    &reports.collect(),
+                    Instant::now(),
+                ));
                 let probes = members.map(|id| (id, looked.remove(&id)));
                 self.probes.send_replace(probes.collect());
                 tokio::time::sleep(PERIOD).await;
@@ -57,10 +77,79 @@ impl Control {
         to: MemberId,
         member: &Member,
     ) -> impl Future<Output = Option<Looked>> + use<> {
-        let (links, url) = (self.parts.links.clone(), self.url(member));
-        let epoch = self.agreed().epoch;
-        let call = WordCall::Look { epoch };
-        async move { links.ask(&url, &Word { to, call }, ANSWER_MAX).await.ok() }
+        let (links, addresses, member) = (
+            self.parts.links.clone(),
+            self.addresses.clone(),
+            member.clone(),
+        );
+        let is_cut_off = self.is_unfit() && !*self.removed.borrow();
+        let (epoch, cut_off) = (self.agreed().epoch, is_cut_off.then_some(self.id));
+        let word = Word {
+            to,
+            call: WordCall::Look { epoch, cut_off },
+        };
+        async move {
+            for url in addresses.all_of(&member) {
+                if let Ok(looked) = links.ask(&url, &word, ANSWER_MAX).await {
+                    addresses.answered(&member, &url);
+                    return Some(looked);
+                }
+            }
+            None
+        }
+    }
+
+    /// The members that the last probe did not reach.
+    pub(super) fn unreached(&self) -> BTreeSet<MemberId> {
+        let probes = self.probes.borrow();
+        probes
+            .iter()
+            .filter(|(_, looked)| looked.is_none())
+            .map(|(id, _)| *id)
+            .collect()
+    }
+
+    pub(super) fn note_cut_off(&self, member: MemberId) {
+        if self.records().contains_key(&member) {
+            let mut all = self.cut_off.lock().unwrap_or_else(PoisonError::into_inner);
+            all.insert(member, Instant::now());
+        }
+    }
+
+    /// True while a member says that no majority can dial it.
+    pub(super) fn is_cut_off(&self, member: MemberId) -> bool {
+        let all = self.cut_off.lock().unwrap_or_else(PoisonError::into_inner);
+        all.get(&member)
+            .is_some_and(|said| said.elapsed() < CUT_OFF_FOR)
+    }
+
+    /// `reached`: what follows from the others' probes alone.
+    pub(super) fn note_fitness(&self, reached: Fitness) {
+        let mut was = reached;
+        self.fitness.send_if_modified(|known| {
+            // Read under the lock, so that no late probe undoes a removal.
+            let now = if *self.removed.borrow() {
+                Fitness::Unfit
+            } else {
+                reached
+            };
+            was = std::mem::replace(known, now);
+            was != now
+        });
+        if let Some(why) = self.unreachable().filter(|_| was != Fitness::Unfit) {
+            tracing::error!("{why}");
+        }
+    }
+
+    /// Says so if this member dials the others, and no majority of them can dial it.
+    fn unreachable(&self) -> Option<String> {
+        (self.is_unfit() && !*self.removed.borrow()).then(|| {
+            format!(
+                "no majority can dial {name}, so it neither leads nor coordinates. Check its peer port and their \
+                 cluster.peers; if it has moved, run `tidegate members add {name} PEER_URL`",
+                name = self.name
+            )
+        })
     }
 
     /// The members in this one's log. Unlike `members`, it does not wait for Raft, whose disk may hang.
@@ -95,9 +184,10 @@ impl Control {
         let is_removed = own.membership().get_node(&self.id).is_some()
             && own.log_id().is_some_and(|entry| entry.index < *index)
             && !members.contains(&self.id);
-        let has_changed = self
-            .removed
-            .send_if_modified(|known| std::mem::replace(known, is_removed) != is_removed);
+        let has_changed = self.removed.send_if_modified(|known| {
+            self.outranked_by.borrow().is_none()
+                && std::mem::replace(known, is_removed) != is_removed
+        });
         if has_changed && is_removed {
             tracing::warn!("this node was removed from the cluster, and stops replicating");
         }
@@ -124,6 +214,8 @@ impl Control {
         control["no_primary"] = json!(answers.find_map(|looked| looked.no_primary.as_ref()));
         control["failover_paused"] = json!(membership::is_paused(&records));
         control["joining"] = json!(*self.joining.borrow());
+        control["outranked"] = json!(self.outranked());
+        control["unreachable"] = json!(self.unreachable());
         control["removed"] = json!(*self.removed.borrow());
     }
 }

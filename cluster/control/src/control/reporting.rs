@@ -32,6 +32,7 @@ impl Control {
         };
         let (agreed, is_removed) = (self.agreed(), *self.removed.borrow());
         let leader = self.raft.metrics().borrow().current_leader;
+        let leader = leader.filter(|leader| *leader != self.id || self.coordinates());
         let named = |id| members.all.get(&id).map(|member| member.name.clone());
         let mut told: Vec<MemberStatus> = members
             .all

@@ -18,6 +18,7 @@ use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
 use super::assignment::Assignment;
+use super::ballot::Holding;
 use super::lease::Terms;
 use super::membership::LEVEL;
 use super::quorum::MemberId;
@@ -64,6 +65,14 @@ impl Service {
         }
     }
 
+    /// The same, of a member that still takes part: one that a recovery has left behind votes for nothing.
+    fn voting(&self, to: MemberId) -> Result<&Arc<Control>, Status> {
+        let control = self.addressed(to)?;
+        control
+            .outranked()
+            .map_or(Ok(control), |why| Err(Status::failed_precondition(why)))
+    }
+
     /// A primary of a static cluster has stepped down for this node.
     async fn take_over(&self, from: String, seq: u64) -> Answer {
         let told = orders::ask(&self.orders, AdminCommand::TakeOver { from, seq }).await?;
@@ -80,7 +89,7 @@ impl Service {
 impl Served for Service {
     async fn consensus(&self, request: Request<pb::ControlMessage>) -> Reply {
         let (caller, Consensus { to, call }) = hear(request)?;
-        let control = self.addressed(to)?;
+        let control = self.voting(to)?;
         if caller.vouched.is_some()
             && let Some(speaker) = control.name_of(candidate(&call)).await
         {
@@ -99,7 +108,10 @@ impl Served for Service {
 
     async fn lease(&self, request: Request<pb::ControlMessage>) -> Reply {
         let (caller, Word { to, call }) = hear(request)?;
-        let control = self.addressed(to)?;
+        let control = match call {
+            WordCall::Look { .. } => self.addressed(to)?,
+            _ => self.voting(to)?,
+        };
         match call {
             WordCall::Renew { epoch, listed } => {
                 let ours = control.members().await.map_err(Status::unavailable)?;
@@ -113,9 +125,20 @@ impl Served for Service {
                 }
                 encode(&control.local_voter.renew(epoch, listed, ours.listed))
             }
-            WordCall::Look { epoch } => encode(&control.looked(epoch)),
-            WordCall::Seal { epoch } => {
-                let sealed = control.seal(epoch).await;
+            WordCall::Look { epoch, cut_off } => {
+                if let Some(member) = cut_off {
+                    if let Some(record) = control.records().get(&member) {
+                        caller.check(&record.member.name)?;
+                    }
+                    control.note_cut_off(member);
+                }
+                encode(&control.looked(epoch))
+            }
+            WordCall::Seal {
+                epoch,
+                accepts_loss,
+            } => {
+                let sealed = control.seal(epoch, accepts_loss).await;
                 encode(&sealed.map_err(Status::unavailable)?)
             }
         }
@@ -133,6 +156,11 @@ impl Served for Service {
         match question {
             Question::Meet { name } => encode(&control.greeting(&name).await),
             Question::Change(change) => encode(&control.probe_and_step(change).await),
+            Question::Survey => encode(&control.survivor().await),
+            Question::Recover(intention) => {
+                caller.check(&intention.by)?;
+                encode(&control.leave_for(intention).await)
+            }
             // Nothing is passed on: two members may each take the other for the leader.
             Question::Propose(_)
             | Question::Admit(_)
@@ -144,9 +172,11 @@ impl Served for Service {
                 encode(&not_leader())
             }
             Question::Propose(command) => encode(&control.propose(command).await),
-            Question::Admit(newcomer) => {
-                encode(&control.wish(|answer| Wish::Admit(newcomer, answer)).await)
-            }
+            Question::Admit(newcomer) => encode(
+                &control
+                    .wish(|answer| Wish::Admit(newcomer, None, answer))
+                    .await,
+            ),
             Question::Dismiss { name } => {
                 encode(&control.wish(|answer| Wish::Dismiss(name, answer)).await)
             }
@@ -209,6 +239,8 @@ impl Control {
             level: LEVEL,
             lease: self.terms.lease,
             members: self.committed_list(),
+            unreached: self.unreached(),
+            outranked_by: *self.outranked_by.borrow(),
             no_primary: no_primary.filter(|_| self.coordinates()),
             free_bytes: (disk.total_bytes > 0).then_some(disk.free_bytes),
             promised: self.local_voter.promised(),
@@ -217,14 +249,21 @@ impl Control {
     }
 
     /// Promises an epoch, durably, then stops following and says how far this node is.
-    pub(super) async fn seal(self: &Arc<Self>, epoch: u64) -> Result<SealedWord, String> {
+    pub(super) async fn seal(
+        self: &Arc<Self>,
+        epoch: u64,
+        accepts_loss: bool,
+    ) -> Result<SealedWord, String> {
         let listed = self.members().await?.listed;
         let control = self.clone();
         let promise = move || control.local_voter.promise(epoch, listed);
         let promised = tokio::task::spawn_blocking(promise).await;
         let promised = promised.map_err(|error| error.to_string())?;
         let promised = promised.map_err(|error| error.to_string())?;
-        let holding = match &self.parts.keeper {
+        if accepts_loss {
+            self.loss_accepted.send_replace(epoch);
+        }
+        let mut holding: Option<Holding> = match &self.parts.keeper {
             Some(keeper) if promised.epoch == epoch => {
                 let (done, rested) = oneshot::channel();
                 keeper.send(Assignment::Rest { epoch, done }).await.ok();
@@ -232,7 +271,11 @@ impl Control {
             }
             _ => None,
         };
+        if let Some(holding) = &mut holding {
+            holding.is_fit &= !self.is_unfit();
+        }
         Ok(SealedWord {
+            recovers_in: self.outset.first_epoch.filter(|_| self.agreed().epoch == 0),
             promised: promised.epoch,
             hold_left_ms: u64::try_from(promised.hold_left.as_millis()).unwrap_or(u64::MAX) + 1,
             holding,
@@ -240,7 +283,7 @@ impl Control {
     }
 
     /// Has the coordinator of this node do something.
-    async fn wish(&self, wish: impl FnOnce(oneshot::Sender<Answer>) -> Wish) -> Answer {
+    pub(super) async fn wish(&self, wish: impl FnOnce(oneshot::Sender<Answer>) -> Wish) -> Answer {
         let (answer, answered) = oneshot::channel();
         let busy = |_| "the coordinator is overloaded; try again".to_owned();
         self.wishes.try_send(wish(answer)).map_err(busy)?;

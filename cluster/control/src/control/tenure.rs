@@ -46,6 +46,7 @@ struct Reign {
 pub(super) async fn obey(control: Arc<Control>, stop: CancellationToken) -> Result<(), Infallible> {
     let mut state = control.state.clone();
     let mut removed = control.removed.subscribe();
+    let mut moved = control.addresses.changes();
     let mut done = (0, None, false);
     loop {
         let agreed = state.borrow_and_update().clone();
@@ -56,6 +57,8 @@ pub(super) async fn obey(control: Arc<Control>, stop: CancellationToken) -> Resu
         tokio::select! {
             () = control.obey_once(&agreed, is_removed), if duty != done => done = duty,
             _ = removed.changed() => {}
+            // The primary may be found at another address.
+            _ = moved.changed(), if agreed.primary != Some(control.id) => done = (0, None, is_removed),
             is_open = moved_on => if !is_open { stop.cancelled().await },
             () = stop.cancelled() => return Ok(()),
         }
@@ -231,6 +234,9 @@ impl Control {
 
     /// Why another member should lead.
     fn cannot_write(&self) -> Option<String> {
+        if self.is_unfit() {
+            return Some("the other members cannot reach this one".to_owned());
+        }
         let engine = self.parts.engine.get()?;
         let hangs = engine
             .committing_for()
@@ -264,8 +270,11 @@ impl Control {
             let all = all.borrow();
             // One that was forgotten may follow still, but nobody will ask it who leads next.
             // One that must never be the primary is taken to be gone, so it leaves the set and does not join.
+            // So is one that the others cannot dial, because no election could ask it what it holds.
             let all = all.values().filter(|s| {
-                members.all.contains_key(&s.member) && !members.is_never_primary(s.member)
+                members.all.contains_key(&s.member)
+                    && !members.is_never_primary(s.member)
+                    && !self.is_cut_off(s.member)
             });
             all.map(|status| reign.see(status, head)).collect()
         };

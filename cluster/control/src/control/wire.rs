@@ -10,6 +10,7 @@ use super::ballot::Holding;
 use super::founding::{Introduction, Member};
 use super::membership::{Change, Record, Running};
 use super::quorum::MemberId;
+use super::recovery::Intention;
 use super::state::Command;
 use super::store::Types;
 use super::voter::Listed;
@@ -58,11 +59,17 @@ pub enum WordCall {
     Look {
         /// Whose primary is missed.
         epoch: u64,
+        /// The member that asks, if it has found that no majority can dial it.
+        #[serde(default)]
+        cut_off: Option<MemberId>,
     },
     /// Promise this epoch, and say how far you are. Answered with [`SealedWord`].
     Seal {
         /// The epoch that may begin.
         epoch: u64,
+        /// An operator has accepted that it may lack acknowledged writes.
+        #[serde(default)]
+        accepts_loss: bool,
     },
 }
 
@@ -88,6 +95,12 @@ pub struct Looked {
     /// From the coordinator: why it cannot replace the missing primary.
     #[serde(default)]
     pub no_primary: Option<String>,
+    /// The members that its last probe did not reach.
+    #[serde(default)]
+    pub unreached: BTreeSet<MemberId>,
+    /// The epoch of a recovery that has left this Raft group behind.
+    #[serde(default)]
+    pub outranked_by: Option<u64>,
 }
 
 impl Looked {
@@ -112,6 +125,18 @@ pub struct Greeting {
     /// The members that it knows.
     #[serde(default)]
     pub members: BTreeSet<MemberId>,
+    /// The peer address of their coordinator, if that is another node.
+    #[serde(default)]
+    pub coordinator: Option<String>,
+    /// The cluster whose data it holds.
+    #[serde(default)]
+    pub cluster: Option<String>,
+    /// The recovery in which it is to form a Raft group.
+    #[serde(default)]
+    pub recovery: Option<u64>,
+    /// Why it must not form one yet.
+    #[serde(default)]
+    pub held: Option<String>,
 }
 
 impl Greeting {
@@ -157,6 +182,9 @@ pub struct SealedWord {
     pub hold_left_ms: u64,
     /// What its database holds.
     pub holding: Option<Holding>,
+    /// If this is the first election of a recovery: the lowest epoch that outranks the former members.
+    #[serde(default)]
+    pub recovers_in: Option<u64>,
 }
 
 /// Everything else.
@@ -192,6 +220,10 @@ pub enum Question {
         /// The epoch.
         epoch: u64,
     },
+    /// What a recovery would find on this node. Answered with a `Survivor`.
+    Survey,
+    /// Leave the Raft group, and form a new one with these nodes.
+    Recover(Intention),
     /// In static mode: the primary has stepped down for this node, which shall lead.
     TakeOver {
         /// Who has.
@@ -224,3 +256,7 @@ pub const NOT_COORDINATOR: &str = "this member is no longer the coordinator; try
 
 /// What became of it: text for people, either way.
 pub type Answer = Result<String, String>;
+
+/// Ends the messages that say that no majority answers.
+pub const RECOVERY_ADVICE: &str =
+    "If the others are lost for good, run `tidegate recover` on a survivor";

@@ -17,6 +17,7 @@ use tidegate_replica::ids::NodeId;
 use super::{IN_A_MOMENT, RoleKeeper, Task};
 pub use crate::control::assignment::Assignment;
 use crate::control::ballot::Holding;
+use crate::control::recovery;
 use crate::roles::peer_conflicts::Verdict;
 
 /// A replica that is asked how far it is gets so long to apply what it has received. What it
@@ -100,9 +101,12 @@ impl RoleKeeper {
         let engine = self.open_waiting_for(ack).await?;
         let begun = match self.check_reach(&engine, reach).await {
             Ok(()) => {
-                let why = "elected by the members";
+                let why = recovery::reason(reach, epoch, *self.loss_accepted.borrow());
+                if why != recovery::ELECTED {
+                    tracing::warn!(epoch, "{why}");
+                }
                 let epoch = NextEpoch::Exactly(epoch);
-                self.lead(engine.clone(), why, epoch, is_proven).await
+                self.lead(engine.clone(), &why, epoch, is_proven).await
             }
             Err(error) => Err(error),
         };

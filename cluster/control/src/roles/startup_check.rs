@@ -18,7 +18,7 @@ impl RoleKeeper {
     pub(super) async fn lead_unless_told(&mut self, is_empty: bool) -> Result<(), Error> {
         let engine = self.open().await?;
         let own = self.own(&engine).await?;
-        let findings = self.ask_peers(&own).await;
+        let findings = self.ask_peers(&own, is_empty && self.awaits_peers).await;
         if is_empty {
             self.check_name(&own)?;
         }
@@ -40,18 +40,32 @@ impl RoleKeeper {
         }
     }
 
-    /// Waits until every peer has said what it holds, or for three seconds.
-    async fn ask_peers(&mut self, own: &Own) -> Findings {
+    /// Waits until every peer has said what it holds: for three seconds, or if it `must` until one has data.
+    async fn ask_peers(&mut self, own: &Own, must: bool) -> Findings {
         let seen = &mut self.parts.sightings;
+        let tell = |detail: &str| {
+            self.parts
+                .status
+                .send_modify(|status| detail.clone_into(&mut status.detail))
+        };
         let enough = |seen: &Sightings| peer_conflicts::knows_enough(own, seen);
         if !enough(&seen.borrow()) {
-            self.parts.status.send_modify(|status| {
-                status.detail = "checking with the other nodes before accepting writes".to_owned();
-            });
+            tell("checking with the other nodes before accepting writes");
         }
-        let asked = tokio::time::timeout(ASKING_MAX, seen.wait_for(enough));
-        let is_late = asked.await.is_err();
-        if is_late {
+        let is_late = tokio::time::timeout(ASKING_MAX, seen.wait_for(enough))
+            .await
+            .is_err();
+        if is_late && must {
+            let why = "this node is empty, and a peer that has not answered may hold the cluster's data: waiting for \
+                       every node of cluster.peers. To found a new cluster without them, start it with --role primary";
+            tracing::warn!("{why}");
+            tell(why);
+            let has_found =
+                |seen: &Sightings| peer_conflicts::judge(own, seen).data_elsewhere.is_some();
+            seen.wait_for(|seen| enough(seen) || has_found(seen))
+                .await
+                .ok();
+        } else if is_late {
             tracing::warn!("not every peer answered within {ASKING_MAX:?}");
         }
         peer_conflicts::judge(own, &seen.borrow())

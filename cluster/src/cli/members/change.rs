@@ -9,7 +9,7 @@ use crate::control::membership::Change;
 
 #[derive(Subcommand)]
 pub(super) enum ChangeCommand {
-    /// Adds a running node as a read replica, which neither votes nor blocks a failover
+    /// Adds a running node as a read replica, which neither votes nor blocks a failover; or gives a member a new address
     Add {
         /// The new node's node.id
         node: String,

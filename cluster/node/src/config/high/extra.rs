@@ -10,6 +10,8 @@ use crate::config::low::Low;
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Extra {
+    /// The role comes from the host name.
+    pub is_ordinal: bool,
     /// The dashboard is served.
     pub dashboard: bool,
     /// Threshold of the slow query log.
@@ -77,6 +79,7 @@ impl Extra {
             query_rewrites: read.flag("sql.query_rewrites"),
             transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
             mysql_socket_mode: file_mode(read, "listen.mysql_socket_mode"),
+            is_ordinal: read.text("cluster.role") == "ordinal",
             restore_if_empty: read.flag("backup.restore_if_empty"),
         }
     }

@@ -1,0 +1,150 @@
+//! Recovery from a lost quorum: the survivors form a new Raft group whose epochs outrank those of the old one.
+//!
+//! ```text
+//! `tidegate recover` ── plan ──► each survivor stores the intention, and starts again
+//!                                         │ `prepare` removes its votes and its member id
+//! an operator deletes control/ ───────────┤
+//!                                         ▼
+//!              it catches up from the archive; the first election skips to the next generation of epochs
+//! ```
+//!
+//! A **generation** is a million epochs. Only a first election leaves one, so a member that sees an epoch of a later
+//! generation than its own group has granted knows that it was left behind (`outranking`).
+
+mod outranking;
+mod plan;
+mod requests;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use tidegate_node::error::Error;
+
+pub use plan::Archived;
+
+use super::files::Files;
+use super::quorum::MemberId;
+use super::{Identity, control_error, store};
+
+/// Epochs in a generation.
+const GENERATION: u64 = 1_000_000;
+/// The reason in an epoch record of a managed cluster, or its beginning.
+pub(crate) const ELECTED: &str = "elected by the members";
+/// The files of an [`Intention`], and of the epoch that has outranked this member.
+const INTENTION: &str = "recovery";
+pub(super) const OUTRANKED: &str = "outranked";
+
+/// A recovery that an operator has ordered, as each of its nodes stores it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Intention {
+    /// Tells it from an earlier attempt.
+    pub id: u64,
+    /// The node that took the order.
+    pub by: String,
+    /// The new members: names and peer addresses.
+    pub founders: BTreeMap<String, String>,
+    /// The members that are given up.
+    pub lost: BTreeMap<String, String>,
+    /// The ids that the founders had, which end with it.
+    pub former_ids: Vec<MemberId>,
+    /// The first epoch of the new generation.
+    pub first_epoch: u64,
+    /// The founder that catches up from the archive.
+    pub catches_up: Option<String>,
+    /// The operator has not accepted that this may fail.
+    pub must_catch_up: bool,
+}
+
+/// What a member that has seen no election yet must know for the first one.
+#[derive(Debug, Clone, Default)]
+pub struct Outset {
+    pub(super) intention: Option<Intention>,
+    /// The lowest epoch that outranks the former members, if this is a recovery.
+    pub(super) first_epoch: Option<u64>,
+    /// Why it must not go on before an operator decides.
+    pub(super) held: Option<String>,
+}
+
+impl Outset {
+    /// Carries out a stored intention. `None` if the member has seen an election, and so is not part of a recovery.
+    pub fn prepare(data_dir: &Path) -> Result<Option<Self>, Error> {
+        let prepare = || {
+            let files = Files::open(data_dir)?;
+            let intention: Option<Intention> = files.read(INTENTION)?;
+            let own: Option<Identity> = files.read("member")?;
+            if let (Some(intention), Some(own)) = (&intention, own)
+                && intention.former_ids.contains(&own.id)
+            {
+                // The id goes last: until then a start begins here again.
+                for name in ["log", "state", "vote", "promise", OUTRANKED, "member"] {
+                    files.remove(name)?;
+                }
+            }
+            let (_, _, state) = store::open(&files)?;
+            let is_new = state.borrow().epoch == 0;
+            Ok(is_new.then(|| Self {
+                first_epoch: intention.as_ref().map(|intention| intention.first_epoch),
+                intention,
+                held: None,
+            }))
+        };
+        prepare().map_err(control_error)
+    }
+
+    /// Whether this node is to catch up from the archive. `last_reason`: that of its database's last epoch record.
+    pub fn catches_up(&self, node: &str, last_reason: &str) -> bool {
+        match &self.intention {
+            Some(intention) => intention.catches_up.as_deref() == Some(node),
+            // The data of a static cluster begins a managed one without a recovery.
+            None => last_reason.starts_with(ELECTED),
+        }
+    }
+
+    /// The recovery must outrank this epoch.
+    pub fn outrank(&mut self, epoch: u64) {
+        self.first_epoch = self.first_epoch.max(Some(next_generation(epoch)));
+    }
+
+    /// The node could not catch up. Unless that was accepted, or the recovery is by hand, it waits for the operator.
+    pub fn fell_short(&mut self, node: &str, why: &str) {
+        let what = format!("{node} could not catch up from the archive: {why}");
+        match self
+            .intention
+            .as_ref()
+            .is_some_and(|intention| intention.must_catch_up)
+        {
+            false => tracing::warn!(
+                "{what}. If it becomes the primary, commits that only the archive has are abandoned"
+            ),
+            true => {
+                self.held = Some(format!(
+                    "{what}. Correct that and restart it, or give up what only the archive has with `tidegate recover \
+                     --accept-loss`"
+                ));
+            }
+        }
+    }
+}
+
+/// The first epoch of the generation that an epoch belongs to; zero before the first recovery.
+pub fn generation(epoch: u64) -> u64 {
+    epoch - epoch % GENERATION
+}
+
+fn next_generation(epoch: u64) -> u64 {
+    generation(epoch).saturating_add(GENERATION)
+}
+
+/// The reason in the record of `epoch`, for a primary whose data reaches to this epoch and position.
+/// `loss_accepted`: the latest epoch for which an operator has accepted a loss.
+pub(crate) fn reason((held, position): (u64, u64), epoch: u64, loss_accepted: u64) -> String {
+    let lost = format!("commits after position {position}, if any, are lost");
+    if generation(epoch) > generation(held) {
+        format!("{ELECTED} of a recovery from a lost quorum: {lost}")
+    } else if loss_accepted > held {
+        format!("{ELECTED}, with --accept-loss: {lost}")
+    } else {
+        ELECTED.to_owned()
+    }
+}

@@ -1,0 +1,335 @@
+//! Decides whether a recovery may begin, who takes part, and what it loses. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Intention, next_generation};
+use crate::control::quorum::{MemberId, Quorum};
+use crate::control::state::State;
+
+/// What a node says of itself to the one that plans a recovery.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Survivor {
+    pub id: MemberId,
+    pub name: String,
+    /// It belongs to a Raft group.
+    pub is_member: bool,
+    /// The epoch of a recovery that has left it behind.
+    pub outranked_by: Option<u64>,
+    pub holds_lease: bool,
+    /// What its group had agreed on when it last heard.
+    pub state: State,
+    /// This run of its process has heard that state's primary.
+    pub has_heard_primary: bool,
+    /// The cluster of its data, and the epoch and position where that ends.
+    pub data: Option<(String, (u64, u64))>,
+    /// The highest position that it knows a primary to have had.
+    pub heard_of: u64,
+    /// Why an earlier attempt waits.
+    pub held: Option<String>,
+}
+
+/// What the backup destination holds of the cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Archived {
+    /// No destination is set, or it has no base backup.
+    Nothing,
+    /// Why it cannot be read.
+    Unreadable(String),
+    /// Its latest state.
+    Until {
+        /// The epoch and position of that state.
+        reach: (u64, u64),
+        /// When it was committed, for people.
+        time: String,
+    },
+}
+
+/// The cluster as the node that takes the order finds it.
+pub(super) struct Findings {
+    /// That node.
+    pub own: String,
+    /// The members that it knows: addresses, and ids where it knows them.
+    pub roster: BTreeMap<String, (String, Option<MemberId>)>,
+    pub quorum: Quorum,
+    /// Those that answered, and other peers that did.
+    pub answers: BTreeMap<String, Survivor>,
+    pub archived: Archived,
+    /// The latest epoch that the archive names.
+    pub archived_epoch: u64,
+}
+
+/// A recovery that can begin.
+pub(super) struct Plan {
+    pub intention: Intention,
+    /// What it does, for people.
+    pub account: String,
+    /// What it loses or may lose, if anything is known to speak for that.
+    pub loss: Option<String>,
+}
+
+impl Findings {
+    /// `id`: of this attempt.
+    pub fn plan(&self, id: u64) -> Result<Plan, String> {
+        let survivors = self.survivors();
+        self.require_emergency(&survivors)?;
+        let (best, reach) = furthest(&survivors)?;
+        let epochs = survivors
+            .values()
+            .map(|s| s.state.epoch.max(s.outranked_by.unwrap_or(0)));
+        let known = epochs
+            .chain([reach.0, self.archived_epoch])
+            .max()
+            .unwrap_or(0);
+        let (founders, lost): (BTreeMap<_, _>, BTreeMap<_, _>) = self
+            .roster
+            .iter()
+            .map(|(name, (url, _))| (name.clone(), url.clone()))
+            .partition(|(name, _)| survivors.contains_key(name));
+        let mut account = format!(
+            "survivors: {}\nlost: {}\n",
+            described(&survivors),
+            names(lost.keys())
+        );
+        let held = survivors
+            .values()
+            .find_map(|survivor| survivor.held.as_ref());
+        let (line, end, catches_up) = match &self.archived {
+            Archived::Nothing => ("there is no archive".to_owned(), reach, false),
+            Archived::Unreadable(why) => {
+                (format!("the archive cannot be read: {why}"), reach, true)
+            }
+            Archived::Until { reach: end, time } if *end > reach => {
+                let line = format!(
+                    "the archive reaches position {} ({time}), and {best} catches up from it",
+                    end.1
+                );
+                (line, *end, true)
+            }
+            Archived::Until { reach: end, .. } => (
+                format!("the archive ends at position {}, which {best} holds", end.1),
+                reach,
+                false,
+            ),
+        };
+        account += &line;
+        let is_unreadable = matches!(self.archived, Archived::Unreadable(_));
+        let heard_of = survivors
+            .values()
+            .map(|survivor| survivor.heard_of)
+            .max()
+            .unwrap_or(0);
+        let later = format!("commits after position {}", end.1);
+        let loss = if let Some(why) = held {
+            Some(format!(
+                "{why}. Commits after position {} would then be lost",
+                reach.1
+            ))
+        } else if heard_of > end.1 {
+            Some(format!(
+                "{later} are lost: the primary had reached position {heard_of} at least"
+            ))
+        } else if is_unreadable || end.0 > reach.0 || !hold_every_write(&survivors) {
+            Some(format!(
+                "{later}, if any, are lost: the survivors cannot know whether there were some"
+            ))
+        } else {
+            None
+        };
+        let intention = Intention {
+            id,
+            by: self.own.clone(),
+            founders,
+            lost,
+            former_ids: survivors.values().map(|survivor| survivor.id).collect(),
+            first_epoch: next_generation(known),
+            catches_up: catches_up.then(|| best.to_owned()),
+            must_catch_up: held.is_none() && !is_unreadable,
+        };
+        Ok(Plan {
+            intention,
+            account,
+            loss,
+        })
+    }
+
+    /// The members that answer, and nodes that have replaced one and belong to no group.
+    fn survivors(&self) -> BTreeMap<&String, &Survivor> {
+        let is_ours = |(name, node): &(&String, &Survivor)| {
+            let known = self.roster.get(*name);
+            known.is_some_and(|(_, id)| {
+                node.name == **name && (!node.is_member || *id == Some(node.id))
+            })
+        };
+        self.answers.iter().filter(is_ours).collect()
+    }
+
+    fn require_emergency(&self, survivors: &BTreeMap<&String, &Survivor>) -> Result<(), String> {
+        let votes = |id| {
+            survivors
+                .values()
+                .any(|node| node.id == id && node.outranked_by.is_none())
+        };
+        if !self.quorum.sets().is_empty() && self.quorum.is_met(votes) {
+            return Err(
+                "the cluster has a quorum, and needs no recovery. If it elects no primary, `tidegate members` says why"
+                    .to_owned(),
+            );
+        }
+        let own = self
+            .answers
+            .get(&self.own)
+            .and_then(|own| own.data.as_ref());
+        let is_kin =
+            |node: &Survivor| node.data.as_ref().map(|(id, _)| id) == own.map(|(id, _)| id);
+        match self
+            .answers
+            .values()
+            .find(|node| node.holds_lease && is_kin(node))
+        {
+            None => Ok(()),
+            Some(primary) => Err(format!(
+                "{} is the primary, so the cluster has a quorum: {} was cut off from it, or left behind",
+                primary.name, self.own
+            )),
+        }
+    }
+}
+
+/// The survivor whose data reaches furthest.
+fn furthest<'a>(
+    survivors: &BTreeMap<&'a String, &Survivor>,
+) -> Result<(&'a str, (u64, u64)), String> {
+    let with_data = || {
+        survivors
+            .iter()
+            .filter_map(|(name, node)| Some((name.as_str(), node.data.as_ref()?)))
+    };
+    let clusters: BTreeSet<&String> = with_data().map(|(_, (cluster, _))| cluster).collect();
+    if clusters.len() > 1 {
+        let each: Vec<String> = with_data()
+            .map(|(name, (cluster, _))| format!("{name} of {cluster}"))
+            .collect();
+        return Err(format!(
+            "the survivors hold data of different clusters ({}): stop the wrong ones first",
+            each.join(", ")
+        ));
+    }
+    let best = with_data().min_by_key(|(_, (_, reach))| std::cmp::Reverse(*reach));
+    best.map(|(name, (_, reach))| (name, *reach)).ok_or_else(|| {
+        "no survivor holds intact data: replace the cluster from the archive with `tidegate restore`".to_owned()
+    })
+}
+
+/// By the last state that the survivors know, and have heard the primary of, one of them holds each acknowledged write.
+fn hold_every_write(survivors: &BTreeMap<&String, &Survivor>) -> bool {
+    let Some(last) = survivors
+        .values()
+        .max_by_key(|node| (node.state.epoch, node.state.revision))
+    else {
+        return false;
+    };
+    let state = &last.state;
+    let holds = |id: &MemberId| {
+        survivors
+            .values()
+            .any(|node| node.id == *id && node.data.is_some())
+    };
+    let has_heard = survivors
+        .values()
+        .any(|node| node.state.epoch == state.epoch && node.has_heard_primary);
+    let is_enough = state.holders().iter().any(|holders| {
+        holders.ack > 0
+            && holders.members.iter().filter(|id| holds(id)).count() >= holders.seals_needed()
+    });
+    has_heard && (is_enough || state.primary.as_ref().is_some_and(holds))
+}
+
+fn described(survivors: &BTreeMap<&String, &Survivor>) -> String {
+    let each = survivors.iter().map(|(name, node)| match &node.data {
+        Some((_, (_, position))) => format!("{name} at position {position}"),
+        None => format!("{name} without data"),
+    });
+    each.collect::<Vec<_>>().join(", ")
+}
+
+fn names<'a>(all: impl Iterator<Item = &'a String>) -> String {
+    let all: Vec<&str> = all.map(String::as_str).collect();
+    if all.is_empty() {
+        "none".to_owned()
+    } else {
+        all.join(", ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Three voters with `ack = 1` whose primary was n1; these survive, at these positions.
+    fn findings(survivors: &[(MemberId, u64)], archived: Option<u64>) -> Findings {
+        let state = State {
+            epoch: 4,
+            primary: Some(1),
+            in_sync: [1, 2, 3].into(),
+            ack: 1,
+            ..State::default()
+        };
+        let survivor = |&(id, position): &(MemberId, u64)| Survivor {
+            id,
+            name: format!("n{id}"),
+            is_member: true,
+            state: state.clone(),
+            has_heard_primary: true,
+            data: Some(("c".to_owned(), (4, position))),
+            ..Survivor::default()
+        };
+        let until = |position| Archived::Until {
+            reach: (4, position),
+            time: "noon".to_owned(),
+        };
+        Findings {
+            own: format!("n{}", survivors[0].0),
+            roster: (1..=3)
+                .map(|id| (format!("n{id}"), (format!("http://n{id}"), Some(id))))
+                .collect(),
+            quorum: Quorum::new(vec![[1, 2, 3].into()]),
+            answers: survivors
+                .iter()
+                .map(survivor)
+                .map(|node| (node.name.clone(), node))
+                .collect(),
+            archived: archived.map_or(Archived::Nothing, until),
+            archived_epoch: 4,
+        }
+    }
+
+    #[test]
+    fn only_the_last_primary_alone_knows_that_nothing_is_lost() {
+        assert_eq!(findings(&[(1, 50)], Some(40)).plan(7).unwrap().loss, None);
+        let plan = findings(&[(2, 50)], Some(60)).plan(7).unwrap();
+        assert!(plan.loss.unwrap().contains("after position 60, if any"));
+        assert_eq!(plan.intention.catches_up.as_deref(), Some("n2"));
+        assert_eq!(plan.intention.first_epoch, 1_000_000);
+        let mut restarted = findings(&[(1, 50)], None);
+        restarted.answers.get_mut("n1").unwrap().has_heard_primary = false;
+        assert!(
+            restarted.plan(7).unwrap().loss.is_some(),
+            "it may have been replaced"
+        );
+    }
+
+    #[test]
+    fn a_quorum_is_not_recovered_but_empty_replacements_take_part() {
+        let mut found = findings(&[(2, 50), (3, 50)], None);
+        assert!(found.plan(7).is_err_and(|why| why.contains("has a quorum")));
+        let replaced = found.answers.get_mut("n3").unwrap();
+        (replaced.id, replaced.is_member, replaced.data) = (9, false, None);
+        found.archived_epoch = 2_000_000;
+        let intention = found.plan(7).unwrap().intention;
+        assert_eq!(Vec::from_iter(intention.founders.keys()), ["n2", "n3"]);
+        assert_eq!(intention.first_epoch, 3_000_000);
+    }
+}

@@ -1,0 +1,223 @@
+//! The order to recover: asks the survivors, and has each leave its Raft group.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde_json::json;
+use tidegate_node::identity;
+use tidegate_node::status::State;
+use tokio::task::JoinSet;
+
+use super::plan::{Archived, Findings, Survivor};
+use super::{INTENTION, Intention};
+use crate::control::Control;
+use crate::control::quorum::MemberId;
+use crate::control::wire::{Answer, Question};
+use crate::orders::{Outcome, Told};
+
+/// A node that does not answer within this time is given up.
+const SURVEY_MAX: Duration = Duration::from_secs(3);
+const SHUTDOWN_MAX: Duration = Duration::from_secs(5);
+
+impl Control {
+    /// Plans a recovery, and begins it unless it loses what was not accepted, or is a dry run. `archived_epoch`: the
+    /// latest epoch that the archive names.
+    pub async fn recover(
+        &self,
+        archived: Archived,
+        archived_epoch: u64,
+        accepts_loss: bool,
+        is_dry_run: bool,
+    ) -> Told {
+        let planned = async {
+            let roster = self.roster()?;
+            let findings = Findings {
+                answers: self.survey(&roster).await?,
+                own: self.name.clone(),
+                quorum: self.quorum(),
+                roster,
+                archived,
+                archived_epoch,
+            };
+            findings.plan(getrandom::u64().map_err(|error| error.to_string())?)
+        };
+        let plan = match planned.await {
+            Ok(plan) => plan,
+            Err(why) => return Told::new(Outcome::Refused, why),
+        };
+        let (intention, loss) = (plan.intention, plan.loss);
+        let account = format!(
+            "{}\n{}",
+            plan.account,
+            loss.as_deref().unwrap_or("no loss is known")
+        );
+        let (outcome, message) = if is_dry_run {
+            (Outcome::Done, account)
+        } else if loss.is_some() && !accepts_loss {
+            let advice = "Nothing was changed. Start a lost member, or repeat the command with --accept-loss";
+            (Outcome::Refused, format!("{account}\n{advice}"))
+        } else {
+            tracing::warn!(
+                "recovering from a lost quorum: {}",
+                account.replace('\n', "; ")
+            );
+            match self.begin(&intention).await {
+                Ok(_) => (Outcome::Done, account),
+                Err(why) => (
+                    Outcome::Failed,
+                    format!("{account}\n{why}: repeat the command"),
+                ),
+            }
+        };
+        let (founders, lost) = (
+            Vec::from_iter(intention.founders.keys()),
+            Vec::from_iter(intention.lost.keys()),
+        );
+        let more = json!({"survivors": founders, "lost": lost, "loss": loss, "epoch": intention.first_epoch});
+        Told {
+            outcome,
+            message,
+            more,
+        }
+    }
+
+    /// The members that this node knows: from its group, or from a recovery that has formed none yet.
+    fn roster(&self) -> Result<BTreeMap<String, (String, Option<MemberId>)>, String> {
+        let records = self.records().into_iter();
+        let mut roster: BTreeMap<_, _> = records
+            .map(|(id, r)| (r.member.name.clone(), (self.url(&r.member), Some(id))))
+            .collect();
+        if let Some(intention) = self.outset.intention.as_ref().filter(|_| roster.is_empty()) {
+            let all = intention.founders.iter().chain(&intention.lost);
+            roster.extend(all.map(|(name, url)| (name.clone(), (url.clone(), None))));
+        }
+        // While it takes the place of its former self, its name stands twice.
+        let own = roster
+            .get_mut(&self.name)
+            .map(|(_, id)| *id = Some(self.id));
+        own.ok_or_else(|| {
+            format!(
+                "{} has not been a member of a cluster: send the command to one that has",
+                self.name
+            )
+        })?;
+        Ok(roster)
+    }
+
+    /// Asks the members, and the other listed peers, of which one may be a primary.
+    async fn survey(
+        &self,
+        roster: &BTreeMap<String, (String, Option<MemberId>)>,
+    ) -> Result<BTreeMap<String, Survivor>, String> {
+        let mut nodes: BTreeMap<_, _> = self.addresses.listed().iter().cloned().collect();
+        nodes.extend(
+            roster
+                .iter()
+                .map(|(name, (url, _))| (name.clone(), url.clone())),
+        );
+        nodes.remove(&self.name);
+        let mut asking = JoinSet::new();
+        for (name, url) in nodes {
+            let links = self.parts.links.clone();
+            asking.spawn(async move {
+                let answer: Result<Result<Survivor, String>, _> =
+                    links.ask(&url, &Question::Survey, SURVEY_MAX).await;
+                (name, url, answer)
+            });
+        }
+        let mut answers = BTreeMap::from([(self.name.clone(), self.survivor().await?)]);
+        for (name, url, answer) in asking.join_all().await {
+            match answer {
+                Ok(survivor) => drop(answers.insert(name, survivor?)),
+                Err(error) if roster.contains_key(&name) && self.who_is_at(&url).await.is_ok() => {
+                    return Err(format!(
+                        "{name} is running, but cannot take part ({error}): try again, and upgrade it if it runs an \
+                         earlier version"
+                    ));
+                }
+                Err(_) => {}
+            }
+        }
+        Ok(answers)
+    }
+
+    /// What a recovery would find on this node.
+    pub(in crate::control) async fn survivor(&self) -> Result<Survivor, String> {
+        let busy = || format!("{} is opening its database: try again", self.name);
+        let mut data = None;
+        if !self.is_witness() {
+            let engine = self.parts.engine.get().ok_or_else(busy)?;
+            let is_sound = engine.rolled_back().is_none();
+            let own = identity::standing(engine).await.map_err(|_| busy())?;
+            let reach = (own.history.epoch().get(), own.seq.get());
+            data = own
+                .cluster
+                .filter(|_| is_sound)
+                .map(|id| (id.to_string(), reach));
+        }
+        let (status, state) = (self.parts.status.borrow().clone(), self.agreed());
+        let is_member = !self.records().is_empty();
+        Ok(Survivor {
+            id: self.id,
+            name: self.name.clone(),
+            is_member,
+            outranked_by: *self.outranked_by.borrow(),
+            holds_lease: self.parts.lease.is_valid(),
+            has_heard_primary: self.local_voter.silence(state.epoch).is_some()
+                && self.outranked().is_none(),
+            state,
+            data: data.filter(|_| status.state != State::Diverged),
+            heard_of: status.primary_head.map_or(0, |head| head.seq),
+            held: self.outset.held.clone().filter(|_| !is_member),
+        })
+    }
+
+    /// This node goes last, so that it can answer, and take the order again if another does not follow.
+    async fn begin(&self, intention: &Intention) -> Answer {
+        for (name, url) in intention
+            .founders
+            .iter()
+            .filter(|(name, _)| **name != self.name)
+        {
+            let question = Question::Recover(intention.clone());
+            let answer: Result<Answer, _> = self.parts.links.ask(url, &question, SURVEY_MAX).await;
+            answer.map_err(|error| format!("{name} did not answer ({error})"))??;
+        }
+        self.leave_for(intention.clone()).await
+    }
+
+    /// Stores the intention, and has the node start again.
+    pub(in crate::control) async fn leave_for(&self, intention: Intention) -> Answer {
+        if !intention.former_ids.contains(&self.id) {
+            return Err(format!("{} has changed since it was asked", self.name));
+        }
+        let files = self.files.clone();
+        let stored =
+            tokio::task::spawn_blocking(move || files.replace(INTENTION, &intention)).await;
+        let stored = stored.map_err(std::io::Error::other).flatten();
+        stored.map_err(|error| {
+            format!("{} cannot write to its data directory ({error})", self.name)
+        })?;
+        self.has_left.send_replace(true);
+        Ok(String::new())
+    }
+
+    /// Ends when this member has left its group for a recovery. The node must then stop, and start again.
+    pub async fn left(&self) {
+        // The sender lives in self.
+        self.has_left
+            .subscribe()
+            .wait_for(|has_left| *has_left)
+            .await
+            .ok();
+    }
+
+    /// After the node has stopped: nothing of this member writes to `control/` any more.
+    pub async fn close(&self) {
+        drop(tokio::time::timeout(SHUTDOWN_MAX, self.raft.shutdown()).await);
+        let files = self.files.clone();
+        tokio::task::spawn_blocking(move || files.close())
+            .await
+            .ok();
+    }
+}

@@ -1,0 +1,84 @@
+//! `POST /admin/v1/recover`: recovers a managed cluster from a lost quorum.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::Admin;
+use crate::backup::clock::utc;
+use crate::backup::folder::Folder;
+use crate::backup::{Error, catch_up, destination};
+use crate::config::BackupConfig;
+use crate::control::recovery::Archived;
+use crate::orders::Outcome;
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct Order {
+    accept_loss: bool,
+    dry_run: bool,
+}
+
+/// Takes `{"accept_loss": false, "dry_run": false}`. 200 when the survivors have begun to start again; 409 if it is
+/// refused and nothing was changed; 503 if only some have begun, and it should be repeated.
+pub(super) async fn recover(
+    State(admin): State<Arc<Admin>>,
+    body: String,
+) -> (StatusCode, Json<Value>) {
+    let told = |code, message: &str| (code, Json(json!({"message": message})));
+    let order: Order = match serde_json::from_str(if body.trim().is_empty() { "{}" } else { &body })
+    {
+        Ok(order) => order,
+        Err(error) => {
+            return told(
+                StatusCode::BAD_REQUEST,
+                &format!("invalid request body: {error}"),
+            );
+        }
+    };
+    let Some(control) = &admin.control else {
+        let why = "this node belongs to a static cluster (cluster.mode), which has no quorum: use `tidegate promote`";
+        return told(StatusCode::CONFLICT, why);
+    };
+    let cluster = admin.status.borrow().cluster_id.clone();
+    if cluster.is_empty() {
+        let why = "this node holds no data, or is still opening it: send the command to a survivor that does. If \
+                   there is none, replace the cluster from the archive with `tidegate restore`";
+        return told(StatusCode::CONFLICT, why);
+    }
+    let (archived, epoch) = match admin.backup.clone() {
+        None => (Archived::Nothing, 0),
+        Some(backup) => {
+            let looked = tokio::task::spawn_blocking(move || look(&backup, &cluster)).await;
+            let looked = looked.unwrap_or_else(|error| Err(Error::Failed(error.to_string())));
+            looked.unwrap_or_else(|why| (Archived::Unreadable(why.to_string()), 0))
+        }
+    };
+    let mut done = control
+        .recover(archived, epoch, order.accept_loss, order.dry_run)
+        .await;
+    done.more["message"] = json!(done.message);
+    let code = match done.outcome {
+        Outcome::Done => StatusCode::OK,
+        Outcome::Refused => StatusCode::CONFLICT,
+        Outcome::Failed => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    (code, Json(done.more))
+}
+
+/// The archive's latest state, and the latest epoch that it names.
+fn look(backup: &BackupConfig, cluster: &str) -> Result<(Archived, u64), Error> {
+    let folder = Folder::new(&destination::connect(&backup.to, &backup.access)?, cluster);
+    let reach = catch_up::reach(&folder)?;
+    let archived = reach
+        .end
+        .map_or(Archived::Nothing, |(epoch, end)| Archived::Until {
+            reach: (epoch, end.position),
+            time: format!("{} UTC", utc(end.committed_ms)),
+        });
+    Ok((archived, reach.epoch))
+}

@@ -1,0 +1,94 @@
+//! `tidegate recover`: brings a managed cluster back after a majority of its members is lost for good.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use serde_json::{Value, json};
+
+use super::address::{Address, CLIENT_DEFAULT};
+use super::{Exit, Failure, Output, roles};
+
+/// A survivor that catches up from the archive restores the whole database.
+const WAIT_MAX: Duration = Duration::from_secs(600);
+/// A node that is starting takes connections before it answers.
+const ANSWER_MAX: Duration = Duration::from_secs(2);
+const PERIOD: Duration = Duration::from_millis(200);
+
+/// Which survivor, and what may be lost.
+#[derive(Args)]
+pub struct RecoverArgs {
+    #[command(flatten)]
+    address: Address,
+    /// Goes on although commits that only the lost members had are, or may be, lost
+    #[arg(long, value_name = "any", num_args = 0..=1, default_missing_value = "any", value_parser = ["any"])]
+    accept_loss: Option<String>,
+    /// Shows the survivors, the archive and the loss, and changes nothing
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Exit code 1 when it is refused or needs a decision, and 2 when it is still under way after ten minutes.
+pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
+    let node = args.address.node(CLIENT_DEFAULT)?;
+    let order = json!({"accept_loss": args.accept_loss.is_some(), "dry_run": args.dry_run});
+    let (status, mut answer) = node.order("recover", &order).await?;
+    if status != 200 || args.dry_run {
+        return Ok(roles::tell(status, &answer, output));
+    }
+    if output == Output::Text {
+        eprintln!("{}", answer["message"].as_str().unwrap_or_default());
+    }
+    let get = async |path: &str| {
+        let got = tokio::time::timeout(ANSWER_MAX, node.get_json(path)).await;
+        got.ok().and_then(Result::ok).unwrap_or_default()
+    };
+    let began = Instant::now();
+    let (exit, result) = loop {
+        tokio::time::sleep(PERIOD).await;
+        let history = get("/admin/v1/history").await;
+        let mut epochs = history["epochs"].as_array().into_iter().flatten();
+        if let Some(first) =
+            epochs.find(|epoch| epoch["epoch"].as_u64() >= answer["epoch"].as_u64())
+        {
+            break (Exit::Success, recovered(first, &answer));
+        }
+        let status = get("/status").await;
+        let waits = status["control"]["joining"].as_str();
+        // What an earlier attempt has left is shown until the node has started again.
+        let is_new = status["uptime_seconds"].as_f64() < Some(began.elapsed().as_secs_f64());
+        match waits {
+            Some(why) if is_new && why.contains("--accept-loss") => {
+                break (Exit::Failure, why.to_owned());
+            }
+            _ if began.elapsed() > WAIT_MAX => {
+                let why = waits.unwrap_or("a survivor may still be catching up");
+                break (
+                    Exit::Inconclusive,
+                    format!("the recovery is not finished: {why}. See `tidegate status`"),
+                );
+            }
+            _ => {}
+        }
+    };
+    answer["result"] = json!(result);
+    match output {
+        Output::Json => println!("{answer}"),
+        Output::Text => eprintln!("{result}"),
+    }
+    Ok(exit)
+}
+
+/// What has come of it, and what is left to do.
+fn recovered(first: &Value, answer: &Value) -> String {
+    let primary = first["node"].as_str().unwrap_or_default();
+    let mut text = format!(
+        "recovered: {primary} is the primary in epoch {}",
+        first["epoch"]
+    );
+    let members = answer["survivors"].as_array().map_or(0, Vec::len);
+    if members < 3 {
+        text += "\nThe cluster tolerates no failure, and rejects writes while it has fewer replicas than cluster.ack. \
+                 Start empty nodes, and run `tidegate members add` and `tidegate members promote` for each";
+    }
+    text
+}
