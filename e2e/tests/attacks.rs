@@ -5,6 +5,8 @@
 mod clients;
 #[path = "attacks/memory.rs"]
 mod memory;
+#[path = "attacks/stops.rs"]
+mod stops;
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};

@@ -3,9 +3,8 @@
 //! The engine does not export its JSON code. Its own function is called on an empty database in memory, whose dialect
 //! does not send the name back here.
 
-use std::cell::RefCell;
 use std::num::NonZero;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tc::Value;
 use turso_core as tc;
@@ -15,9 +14,9 @@ use crate::supervision::may_allocate;
 /// The engine's indent where none is given.
 const INDENT_BYTES: usize = 4;
 
-thread_local! {
-    static PLAIN: RefCell<Option<Arc<tc::Connection>>> = const { RefCell::new(None) };
-}
+/// Connections that no thread uses at the moment. They cannot be thread-local: dropping one uses a thread-local of the
+/// engine, which a thread that ends may have destroyed already, and that aborts the process.
+static IDLE: Mutex<Vec<Arc<tc::Connection>>> = Mutex::new(Vec::new());
 
 /// `indent_bytes` is the length of `indent` as text.
 pub(super) fn pretty(document: &Value, indent: &Value, indent_bytes: usize) -> tc::Result<Value> {
@@ -55,7 +54,8 @@ fn indents(json: &str) -> usize {
 }
 
 fn select(sql: &str, values: &[&Value]) -> tc::Result<Value> {
-    let connection = match PLAIN.take() {
+    let kept = idle().pop();
+    let connection = match kept {
         Some(connection) => connection,
         None => {
             let options = tc::OpenOptions::new(Arc::new(tc::SqliteDialect));
@@ -63,7 +63,16 @@ fn select(sql: &str, values: &[&Value]) -> tc::Result<Value> {
             database.connect(tc::ConnectOpts::new())?
         }
     };
-    PLAIN.set(Some(connection.clone()));
+    let value = select_on(&connection, sql, values);
+    idle().push(connection);
+    value
+}
+
+fn idle() -> MutexGuard<'static, Vec<Arc<tc::Connection>>> {
+    IDLE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn select_on(connection: &Arc<tc::Connection>, sql: &str, values: &[&Value]) -> tc::Result<Value> {
     let mut statement = connection.prepare(sql)?;
     for (index, value) in values.iter().enumerate() {
         statement.bind_at(
