@@ -40,6 +40,40 @@ async fn changes_of_more_pages_than_a_cache_holds_come_back() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_plain_file_holds_nothing_but_live_data() -> Result<()> {
+    let dir = TempDir::new()?;
+    let (mut nodes, folder) = archiving(dir.path(), &["n1"], &[]).await?;
+    for sql in [
+        "CREATE TABLE dropped_secret (a)",
+        "INSERT INTO dropped_secret SELECT 'secret' || hex(zeroblob(9000)) || 'secret'",
+        "INSERT INTO t SELECT iif(value % 3, 'secret ', 'live-value ') || value FROM generate_series(1, 2000)",
+    ] {
+        run(&nodes[0], sql).await?;
+    }
+    wait_archived(&mut nodes[0]).await?;
+    run(&nodes[0], "DROP TABLE dropped_secret").await?;
+    let client = nodes[0].client().with_key("secret-key");
+    let delete = "DELETE FROM t WHERE a LIKE 'secret%' RETURNING a";
+    client.execute(delete, &[]).await.rows()?;
+    wait_archived(&mut nodes[0]).await?;
+    let (copied, restored) = (dir.path().join("copied.db"), dir.path().join("restored.db"));
+    answer(&["backup", &client.url(), "--file", text(&copied)?]).await?;
+    restore(&["restore", text(&folder)?, "--file", text(&restored)?]).await?;
+    for file in [copied, restored] {
+        let bytes = String::from_utf8_lossy(&std::fs::read(&file)?).into_owned();
+        for remains in ["secret", "_tidegate", "turso"] {
+            ensure!(!bytes.contains(remains), "{remains} in {file:?}");
+        }
+        ensure!(bytes.matches("live-value").count() == 666);
+        let check = "PRAGMA integrity_check";
+        let found: String =
+            rusqlite::Connection::open(&file)?.query_row(check, [], |row| row.get(0))?;
+        ensure!(found == "ok", "{found}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_whole_backup_that_differs_from_what_was_live_is_not_restored() -> Result<()> {
     let dir = TempDir::new()?;
     let pair = Pair::start(&setup(), &[]).await?;

@@ -9,6 +9,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use super::log::{self, Log};
+use super::scrub::FreePages;
 use super::{HEADER_BYTES, Header, be_u32, malformed};
 use crate::error::{Error, Result};
 
@@ -212,6 +213,25 @@ impl Pages {
     pub fn write_in_place(self) -> Result<()> {
         for (number, page) in &self.changed {
             self.file.write_all_at(page, self.place(*number))?;
+        }
+        Ok(self.file.sync_all()?)
+    }
+
+    /// Zeroes the free pages and the unused bytes of all others, in the file itself, and syncs it. For a file that a crash
+    /// makes garbage anyway.
+    pub fn scrub(mut self) -> Result<()> {
+        self.settle()?;
+        let free = FreePages::read(|number| self.read(number))?;
+        for number in 1..=self.page_count {
+            let page = self.read(number)?;
+            let mut clean = page.clone();
+            match free.is_leaf(number) {
+                true => clean.fill(0),
+                false => free.scrub(number, &mut clean),
+            }
+            if clean != page {
+                self.file.write_all_at(&clean, self.place(number))?;
+            }
         }
         Ok(self.file.sync_all()?)
     }

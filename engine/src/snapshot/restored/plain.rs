@@ -2,6 +2,7 @@
 //!
 //! Our tables go, and triggers wake. What the engine folded is spelled as it was declared: SQLite finds a counter
 //! of AUTOINCREMENT only under the name that its table has in the schema. The file needs no log beside it any more.
+//! What our tables and the deletes of the replayed log have left in its pages is zeroed.
 
 use std::path::Path;
 
@@ -50,6 +51,7 @@ impl Restoring {
             (&texts, &defaults),
             on_views,
         )?;
+        Pages::open(&staging.database_path())?.scrub()?;
         let taken = |error| Error::Io(format!("{}: {error}", path.display()));
         std::fs::hard_link(staging.database_path(), path).map_err(taken)?;
         match path.parent() {
@@ -201,6 +203,5 @@ fn spell(
     let mut first = pages.read(1)?;
     first[JOURNAL_AT..JOURNAL_AT + 2].fill(NO_LOG);
     pages.write(1, first);
-    pages.commit()?;
-    Pages::open(path)?.settle()
+    pages.commit()
 }
