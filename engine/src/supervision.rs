@@ -217,9 +217,7 @@ impl Run {
         let thread = ThreadUsage::now();
         let cpu = thread.cpu.saturating_sub(start.thread.cpu);
         let elapsed = now.saturating_duration_since(start.at);
-        let touched = thread
-            .touched_bytes
-            .saturating_sub(start.thread.touched_bytes);
+        let touched = thread.touched_since(&start.thread);
         if let Some(limit) = memory::limit().filter(|limit| touched > allowance(*limit)) {
             let resident = resident_bytes();
             start.resident = start.resident.min(resident);

@@ -1,9 +1,12 @@
 """Runs a command under the system call filter of the systemd unit. A call outside it kills the process.
 
-usage: confined.py PROGRAM [ARGUMENT...]
+usage: confined.py [--without=CALL] PROGRAM [ARGUMENT...]
+
+With --without, that call fails instead, and all others are allowed.
 """
 
 import ctypes
+import errno
 import os
 import re
 import subprocess
@@ -13,6 +16,7 @@ from pathlib import Path
 UNIT = Path(__file__).resolve().parents[3] / "deploy/systemd/tidegate.service"
 # From seccomp.h.
 KILL_PROCESS = ctypes.c_uint32(0x80000000)
+NOT_IMPLEMENTED = ctypes.c_uint32(0x00050000 | errno.ENOSYS)
 ALLOW = ctypes.c_uint32(0x7FFF0000)
 
 
@@ -36,17 +40,25 @@ def allowed() -> set[str]:
     return found
 
 
-def main() -> None:
+def confine(default: ctypes.c_uint32, action: ctypes.c_uint32, names: set[str]) -> None:
     seccomp = ctypes.CDLL("libseccomp.so.2")
     seccomp.seccomp_init.restype = ctypes.c_void_p
-    context = ctypes.c_void_p(seccomp.seccomp_init(KILL_PROCESS))
-    for name in allowed():
+    context = ctypes.c_void_p(seccomp.seccomp_init(default))
+    for name in names:
         # Calls of other architectures have negative numbers.
         if (number := seccomp.seccomp_syscall_resolve_name(name.encode())) >= 0:
-            seccomp.seccomp_rule_add(context, ALLOW, number, 0)
+            seccomp.seccomp_rule_add(context, action, number, 0)
     if seccomp.seccomp_load(context) != 0:
         sys.exit("cannot load the filter")
-    os.execvp(sys.argv[1], sys.argv[1:])
+
+
+def main() -> None:
+    command = sys.argv[1:]
+    if command[0].startswith("--without="):
+        confine(ALLOW, NOT_IMPLEMENTED, {command.pop(0).removeprefix("--without=")})
+    else:
+        confine(KILL_PROCESS, ALLOW, allowed())
+    os.execvp(command[0], command)
 
 
 if __name__ == "__main__":

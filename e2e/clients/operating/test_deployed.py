@@ -1,4 +1,4 @@
-"""Operations as a node is deployed: under the unit's system call filter, and with linked files."""
+"""Operations as a node is deployed: under the unit's system call filter, in a sandbox, and with linked files."""
 
 import os
 import signal
@@ -58,6 +58,15 @@ class Deployed(unittest.TestCase):
         for node in (replica, primary):
             node.stop()
             self.assertEqual(node.process.returncode, 0, node.log())
+
+    def test_a_statement_is_stopped_at_the_memory_limit_where_no_page_faults_are_counted(self):
+        node = Node("n1", "--role=primary", "--memory=256MiB")
+        node.command[:0] = [*CONFINED, "--without=getrusage"]
+        self.enterContext(node).wait_ready()
+        joined = "SELECT length(group_concat(printf('%.1000c', 'x'))) FROM generate_series(1, {})"
+        code, said = run(DAEMON, "sql", node.url, "-c", joined.format(400_000))
+        self.assertEqual((code, "node.memory" in said), (1, True), said)
+        self.assertIn("4003999", self.succeed(DAEMON, "sql", node.url, "-c", joined.format(4000)))
 
     def test_a_compaction_never_moves_linked_data_to_another_volume(self):
         (volume := self.directory / "volume").mkdir()

@@ -18,6 +18,17 @@ static FAULT_BYTES_MAX: LazyLock<usize> = LazyLock::new(|| {
         .unwrap_or(*PAGE_BYTES)
 });
 
+/// Some sandboxes count none, though no process starts without any.
+static COUNTS_FAULTS: LazyLock<bool> = LazyLock::new(|| {
+    let counts = getrusage(UsageWho::RUSAGE_SELF).is_ok_and(|usage| usage.minor_page_faults() > 0);
+    if !counts {
+        tracing::info!(
+            "this system counts no page faults: a statement is charged with all that the process grows while it runs"
+        );
+    }
+    counts
+});
+
 static PAGE_BYTES: LazyLock<usize> = LazyLock::new(|| {
     /// The key of the page size in the auxiliary vector, which is made of pairs of words.
     const AT_PAGESZ: usize = 6;
@@ -32,8 +43,7 @@ static PAGE_BYTES: LazyLock<usize> = LazyLock::new(|| {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct ThreadUsage {
     pub(crate) cpu: Duration,
-    /// No more memory than this became resident because of it. What it has freed is not taken off.
-    pub(crate) touched_bytes: usize,
+    touched_bytes: usize,
 }
 
 impl ThreadUsage {
@@ -46,6 +56,14 @@ impl ThreadUsage {
         Self {
             cpu: Duration::from_micros(micros.unsigned_abs()),
             touched_bytes: faults.saturating_mul(*FAULT_BYTES_MAX),
+        }
+    }
+
+    /// No more memory than this has become resident because of the thread. What it has freed is not taken off.
+    pub(crate) fn touched_since(&self, earlier: &Self) -> usize {
+        match *COUNTS_FAULTS {
+            true => self.touched_bytes.saturating_sub(earlier.touched_bytes),
+            false => usize::MAX,
         }
     }
 }
