@@ -11,9 +11,9 @@
 x-node: &node
   image: tidegate:latest
   restart: unless-stopped
-  # The node writes only to its volume and to /tmp, where large sorts and joins spill.
+  # The node writes only to its data directory and to /tmp, where large sorts and joins spill. Both are volumes:
+  # files in a tmpfs would count against the memory limit.
   read_only: true
-  tmpfs: /tmp:size=256m
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   # The node sizes its caches and threads from these limits.
@@ -47,7 +47,7 @@ services:
       TIDEGATE_ROLE: primary
       TIDEGATE_PEER: n2=http://n2:9070
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:7071:7071"]
-    volumes: ["n1:/var/lib/tidegate"]
+    volumes: ["n1:/var/lib/tidegate", "/tmp"]
 
   n2:
     <<: *node
@@ -58,7 +58,7 @@ services:
       TIDEGATE_ROLE: replica
       TIDEGATE_PEER: n1=http://n1:9070
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:7072:7071"]
-    volumes: ["n2:/var/lib/tidegate"]
+    volumes: ["n2:/var/lib/tidegate", "/tmp"]
 
   # Runs once when both are healthy, and shows them; `up` waits for it. An application depends on the
   # nodes in the same way.

@@ -185,6 +185,20 @@ fn the_systemd_unit_can_write_the_paths_that_the_examples_use() -> Result<()> {
     Ok(())
 }
 
+/// A node takes the container's limit for its own, and does not see the files that are charged to it.
+#[test]
+fn no_container_keeps_temporary_files_in_its_limited_memory() -> Result<()> {
+    for file in ["compose.yaml", "k8s/base/statefulset.yaml"] {
+        let text = shipped(file)?;
+        let settings = || text.lines().filter(|line| !line.trim().starts_with('#'));
+        let in_memory = |line: &&str| line.contains("tmpfs") || line.contains("medium: Memory");
+        ensure!(settings().find(in_memory).is_none(), "{file}");
+        let mounts = |path| settings().filter(|line| line.contains(path)).count();
+        ensure!(mounts("/tmp") == mounts("/var/lib/tidegate"), "{file}");
+    }
+    Ok(())
+}
+
 #[test]
 fn cert_manager_keeps_the_key_of_the_ca_and_names_each_pod() -> Result<()> {
     let all = shipped("k8s/components/cert-manager/certificates.yaml")?;
