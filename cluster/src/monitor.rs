@@ -65,7 +65,7 @@ fn note(
     data_dir: &Path,
     (read, write): (Option<Probe>, Option<Probe>),
 ) {
-    let space = disk::space(data_dir).ok();
+    let space = disk::room(data_dir).ok();
     let set_aside = quarantine::list(data_dir).unwrap_or_default();
     status.send_modify(|status| {
         if let Some(probe) = read {

@@ -28,12 +28,13 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 /// Most memory the node may ever have taken.
 const MEMORY_KIB_MAX: u64 = 1_024 * 1_024;
 /// What a data directory may hold.
-const KNOWN_FILES: [&str; 5] = [
+const KNOWN_FILES: [&str; 6] = [
     "LOCK",
     "high-water",
     "local.sock",
     "tidegate.db",
     "tidegate.db-wal",
+    "tidegate.db.reserve",
 ];
 
 /// What makes a connection a WebSocket.

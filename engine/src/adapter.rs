@@ -16,6 +16,7 @@ mod cursor;
 pub(crate) mod data_file;
 mod dialect;
 pub(crate) mod functions;
+mod growth;
 mod held_frames;
 mod interrupt;
 mod kept_queries;

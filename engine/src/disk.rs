@@ -1,19 +1,20 @@
 //! What we ask of the file system beside reading and writing.
 
-use std::fs::{File, OpenOptions, TryLockError};
+use std::fs::{File, Metadata, OpenOptions, TryLockError};
 use std::io::{Read, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
 use crate::error::{Error, Result};
+use crate::reserve::Reserve;
 
 /// Name of the database file inside a data directory.
 pub const DATABASE_FILE: &str = "tidegate.db";
 /// Bytes that stay free beside what a copy needs, so that a snapshot never takes the space
 /// in which the write-ahead log grows.
-const RESERVE_BYTES: u64 = 64 << 20;
+const MARGIN_BYTES: u64 = 64 << 20;
 
 /// Space of the file system that holds a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +37,24 @@ pub fn space(path: &Path) -> Result<Space> {
         free_bytes: found.f_bavail.saturating_mul(found.f_frsize),
         total_bytes: found.f_blocks.saturating_mul(found.f_frsize),
     })
+}
+
+/// The same for a data directory, whose reserve counts as free: the node can use it.
+pub fn room(dir: &Path) -> Result<Space> {
+    let mut space = space(dir)?;
+    let held = Reserve::of(&dir.join(DATABASE_FILE)).held_bytes();
+    space.free_bytes = space.free_bytes.saturating_add(held);
+    Ok(space)
+}
+
+/// Gives a file the owner of the one that it is to replace. Makes no such call if they have the same: a system call
+/// filter may kill whoever tries.
+pub fn keep_owner(file: &File, replaced: &Metadata) -> std::io::Result<()> {
+    let own = file.metadata()?;
+    match (own.uid(), own.gid()) == (replaced.uid(), replaced.gid()) {
+        true => Ok(()),
+        false => fchown(file, Some(replaced.uid()), Some(replaced.gid())),
+    }
 }
 
 /// A file in `dir` that goes away with its last handle.
@@ -84,16 +103,16 @@ impl EarlySync {
     }
 }
 
-/// Fails when a file of this size would not fit beside the reserve.
+/// Fails when a file of this size would not fit with a margin.
 pub fn require_space(dir: &Path, bytes: u64) -> Result<()> {
-    let free = space(dir)?.free_bytes;
-    if free >= bytes.saturating_add(RESERVE_BYTES) {
+    let free = room(dir)?.free_bytes;
+    if free >= bytes.saturating_add(MARGIN_BYTES) {
         return Ok(());
     }
     Err(Error::NoSpace(format!(
         "a copy of {} MiB needs {} MiB free at {}, but only {} MiB are",
         bytes >> 20,
-        bytes.saturating_add(RESERVE_BYTES) >> 20,
+        bytes.saturating_add(MARGIN_BYTES) >> 20,
         dir.display(),
         free >> 20
     )))
@@ -150,6 +169,7 @@ pub fn lock_dir(dir: &Path) -> Result<File> {
             return Err(Error::Io(format!("cannot lock {}: {e}", path.display())));
         }
     }
+    Reserve::of(&dir.join(DATABASE_FILE)).release_for_start();
     // Over what was there, which takes no disk space: reads go on after a restart on a full disk.
     let line = format!("{:<10}\n", std::process::id());
     if let Err(error) = file.write_all(line.as_bytes()) {

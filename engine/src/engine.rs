@@ -79,6 +79,7 @@ impl Engine {
             );
         }
         let store = Store::open_with(&options.data_dir, options.synchronous, options.cache_kib)?;
+        store.database().reserve().keep();
         let mut connection = store.reader()?;
         let facts = CurrentFacts::read(&mut connection)?;
         if table_exists(&mut connection, names::STATISTICS_TABLE)? {

@@ -22,7 +22,7 @@
 //! | `snapshot`, `sqlite_file`, `progress` | snapshots, import and restore of whole databases |
 //! | `bulk` | schema statements that write more than fits into memory |
 //! | `compaction` | returning the space of deleted data while the node serves |
-//! | `store`, `gate`, `disk` | a data directory, its files, and the one factory of connections |
+//! | `store`, `gate`, `disk`, `reserve` | a data directory, its files, the space kept for a full disk, and the one factory of connections |
 //! | `adapter` | the embedded engine; nothing else names its types |
 //! | `names`, `known_names`, `stored_text`, `collation`, `value`, `clock`, `lease` | basic types and helpers |
 
@@ -53,6 +53,7 @@ pub mod options;
 pub mod preflight;
 pub mod progress;
 mod renewal;
+mod reserve;
 pub mod result;
 pub mod rights;
 pub mod schema;

@@ -6,6 +6,7 @@
 //!   LOCK              held by flock while a process uses the directory; holds its pid
 //!   tidegate.db       the database
 //!   tidegate.db-wal   its write-ahead log
+//!   tidegate.db.reserve  disk space for when the volume is full, see `reserve`
 //!   high-water        highest durable position, see `high_water`
 //!   control/          in a managed cluster, what this member has promised; the crate `cluster` keeps it
 //!   quarantine/       what only this copy held, see `quarantine`

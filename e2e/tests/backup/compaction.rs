@@ -152,8 +152,8 @@ fn after_a_kill(data: &Path) -> Result<(Connection, TempDir)> {
     for file in files(data)? {
         let copy = left.path().join(file.strip_prefix(data)?);
         std::fs::create_dir_all(copy.parent().context("a directory")?)?;
-        // The high-water mark is renamed at any time.
-        if !text(&file)?.contains("high-water") {
+        // The high-water mark is renamed at any time, and the reserve holds nothing.
+        if !text(&file)?.contains("high-water") && !file.ends_with("tidegate.db.reserve") {
             std::fs::copy(file, copy)?;
         }
     }

@@ -11,6 +11,8 @@
 //! A transaction that begins in between waits at its first page, and sees only the new file.
 
 use std::collections::BTreeSet;
+use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock, Weak};
@@ -18,15 +20,20 @@ use std::thread::{self, ThreadId};
 use std::time::Duration;
 
 use rustix::fs::{FallocateFlags, fallocate};
+use rustix::io::Errno;
 use turso_core as tc;
 
+use super::growth;
 use super::translate::contain;
 use crate::error::{Error, Result};
+use crate::reserve::Reserve;
 
 /// A read that is blocked for longer fails, so that no lock of the engine can make a deadlock of it.
 const BLOCKED_MAX: Duration = Duration::from_secs(30);
 /// A replaced file is shortened in steps: freeing all at once stalls the file system's journal, and every commit with it.
 const RELEASE_STEP_BYTES: u64 = 32 << 20;
+/// The page of SQLite's lock bytes is never written, and does not count as a hole.
+const PAGE_BYTES_MAX: u64 = 64 << 10;
 const LOG_HEADER_BYTES: u64 = 32;
 /// Before each page in the write-ahead log.
 pub(crate) const FRAME_HEADER_BYTES: u64 = 24;
@@ -53,14 +60,30 @@ struct Written {
     is_incomplete: bool,
 }
 
-struct DataFile {
+pub(super) struct DataFile {
     current: RwLock<File>,
     /// The engine finds an open database by the inode that it had at first. While this handle is open, no other file gets
     /// that inode.
     _first: File,
     /// Closing it would drop the lock on `current`, so it stays until that is replaced.
-    for_holes: Mutex<Option<std::fs::File>>,
+    own: Mutex<Option<OwnHandle>>,
     hooks: Arc<Hooks>,
+    reserve: Arc<Reserve>,
+}
+
+/// The current file, for what the engine's handle cannot do.
+struct OwnHandle {
+    file: std::fs::File,
+    blocks: Blocks,
+}
+
+/// Where the file is known to have disk space.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Blocks {
+    /// Up to here, which may lie beyond its length.
+    pub end: u64,
+    /// Except where free pages were returned to the file system.
+    pub has_holes: bool,
 }
 
 /// Collects the numbers of the pages that are written to the write-ahead log, until it is dropped.
@@ -77,15 +100,20 @@ pub(crate) struct Replaced(File);
 
 impl Hooks {
     /// Makes a database file replaceable.
-    pub(super) fn around(self: &Arc<Self>, file: File) -> File {
+    pub(super) fn around(self: &Arc<Self>, file: File, reserve: Arc<Reserve>) -> File {
         let file = Arc::new(DataFile {
             current: RwLock::new(file.clone()),
             _first: file,
-            for_holes: Mutex::default(),
+            own: Mutex::default(),
             hooks: self.clone(),
+            reserve,
         });
         *lock(&self.file) = Arc::downgrade(&file);
         file
+    }
+
+    pub(super) fn data_file(&self) -> Result<Arc<DataFile>> {
+        lock(&self.file).upgrade().ok_or(Error::Closed)
     }
 
     /// Before each read of either file.
@@ -128,18 +156,14 @@ impl Hooks {
 
     /// Returns the blocks of these parts of the file, each an offset and a length, to the file system.
     pub(crate) fn punch_holes(&self, path: &Path, parts: &[(u64, u64)]) -> Result<()> {
-        let file = lock(&self.file).upgrade().ok_or(Error::Closed)?;
-        let mut kept = lock(&file.for_holes);
-        let handle = match kept.take() {
-            Some(handle) => handle,
-            None => std::fs::OpenOptions::new().write(true).open(path)?,
-        };
-        let handle = &*kept.insert(handle);
         let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
-        for (at, bytes) in parts {
-            fallocate(handle, mode, *at, *bytes).map_err(std::io::Error::from)?;
-        }
-        Ok(())
+        Ok(self.data_file()?.with_own(path, |own| {
+            for (at, bytes) in parts {
+                fallocate(&own.file, mode, *at, *bytes)?;
+                own.blocks.has_holes = true;
+            }
+            Ok(())
+        })?)
     }
 
     /// Makes other threads wait at their next read of a page.
@@ -204,10 +228,10 @@ impl Replacement {
 impl Blocked {
     /// From now on the engine reads and writes this file. The write-ahead log must be empty.
     pub(crate) fn replace(&self, next: Replacement) -> Result<Replaced> {
-        let file = lock(&self.0.file).upgrade().ok_or(Error::Closed)?;
+        let file = self.0.data_file()?;
         let mut current = file.current.write().unwrap_or_else(PoisonError::into_inner);
         let previous = std::mem::replace(&mut *current, next.0);
-        drop((current, lock(&file.for_holes).take()));
+        drop((current, lock(&file.own).take()));
         Ok(Replaced(previous))
     }
 }
@@ -235,6 +259,46 @@ impl Replaced {
 }
 
 impl DataFile {
+    /// Asks the file system only if `end` lies beyond what is known.
+    pub(super) fn blocks(&self, path: &Path, end: u64) -> io::Result<Blocks> {
+        self.with_own(path, |own| {
+            if end > own.blocks.end {
+                let file = own.file.metadata()?;
+                own.blocks.end = own.blocks.end.max(file.len());
+                own.blocks.has_holes |= file.blocks() * 512 + PAGE_BYTES_MAX < file.len();
+            }
+            Ok(own.blocks)
+        })
+    }
+
+    /// Gives so many bytes from this place on their blocks. The file keeps its length.
+    pub(super) fn allocate(&self, path: &Path, at: u64, bytes: u64) -> io::Result<()> {
+        self.with_own(path, |own| {
+            match fallocate(&own.file, FallocateFlags::KEEP_SIZE, at, bytes) {
+                // It is no use asking again for these.
+                Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => own.blocks.end = at + bytes,
+                Err(error) => return Err(error.into()),
+            }
+            Ok(())
+        })
+    }
+
+    fn with_own<T>(
+        &self,
+        path: &Path,
+        work: impl FnOnce(&mut OwnHandle) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let mut kept = lock(&self.own);
+        let own = match kept.take() {
+            Some(own) => own,
+            None => OwnHandle {
+                file: std::fs::OpenOptions::new().write(true).open(path)?,
+                blocks: Blocks::default(),
+            },
+        };
+        work(kept.insert(own))
+    }
+
     fn with<T>(&self, work: impl FnOnce(&File) -> T) -> T {
         work(&self.current.read().unwrap_or_else(PoisonError::into_inner))
     }
@@ -247,11 +311,13 @@ impl tc::File for DataFile {
     }
 
     fn pwrite(&self, pos: u64, buffer: Arc<tc::Buffer>, c: tc::Completion) -> Begun {
-        self.with(|file| file.pwrite(pos, buffer, c))
+        let write = || self.with(|file| file.pwrite(pos, buffer.clone(), c.clone()));
+        growth::covered(&self.reserve, std::slice::from_ref(&buffer), write)
     }
 
     fn pwritev(&self, pos: u64, buffers: Vec<Arc<tc::Buffer>>, c: tc::Completion) -> Begun {
-        self.with(|file| file.pwritev(pos, buffers, c))
+        let write = || self.with(|file| file.pwritev(pos, buffers.clone(), c.clone()));
+        growth::covered(&self.reserve, &buffers, write)
     }
 
     fn sync(&self, c: tc::Completion, kind: tc::io::FileSyncType) -> Begun {
@@ -259,6 +325,9 @@ impl tc::File for DataFile {
     }
 
     fn truncate(&self, len: u64, c: tc::Completion) -> Begun {
+        if let Some(own) = &mut *lock(&self.own) {
+            own.blocks.end = own.blocks.end.min(len);
+        }
         self.with(|file| file.truncate(len, c))
     }
 

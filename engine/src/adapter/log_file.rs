@@ -12,9 +12,11 @@
 //! It is synced by `fdatasync`, which covers its bytes and its length. The engine's `fsync` also writes when it was changed
 //! last, which no start reads.
 //!
-//! All other checkpoints cut the log, so that a database that was closed is one file.
+//! All other checkpoints cut the log, so that a database that was closed is one file. So do those on a disk that is
+//! nearly full.
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 
@@ -23,8 +25,9 @@ use turso_core as tc;
 use super::data_file::Hooks;
 use super::held_frames::HeldFrames;
 use super::translate::contain;
-use super::{Connection, Database, recording, spared};
+use super::{Connection, Database, growth, recording, spared};
 use crate::error::Result;
+use crate::reserve::Reserve;
 
 /// A longer log gives its place back.
 const KEPT_BYTES_MAX: u64 = 32 << 20;
@@ -43,6 +46,7 @@ pub(super) struct Log {
     is_kept: AtomicBool,
     held: HeldFrames,
     hooks: Arc<Hooks>,
+    pub(super) reserve: Arc<Reserve>,
 }
 
 impl Log {
@@ -59,10 +63,16 @@ impl Log {
         logs.retain(|_, log| log.strong_count() > 0);
         let log = Arc::new(Self {
             path: path.to_owned(),
+            reserve: Arc::new(Reserve::of(Path::new(database_of(path)))),
             ..Self::default()
         });
         logs.insert(path.to_owned(), Arc::downgrade(&log));
         log
+    }
+
+    /// The file that it belongs to.
+    pub(super) fn database_path(&self) -> &str {
+        database_of(&self.path)
     }
 
     /// Its length.
@@ -72,6 +82,10 @@ impl Log {
             false => std::fs::metadata(&self.path).map_or(0, |found| found.len()),
         }
     }
+}
+
+fn database_of(log: &str) -> &str {
+    log.strip_suffix("-wal").unwrap_or(log)
 }
 
 impl Database {
@@ -88,9 +102,13 @@ impl Database {
     /// Moves the write-ahead log into the file, as [`Connection::checkpoint_truncate`] does, but leaves its place on the disk
     /// to the next one.
     pub fn checkpoint(&self, connection: &mut Connection) -> Result<bool> {
-        self.log.is_kept.store(true, Ordering::Release);
+        let is_short = self.log.reserve.is_short();
+        self.log.is_kept.store(!is_short, Ordering::Release);
         let done = connection.checkpoint_truncate();
         self.log.is_kept.store(false, Ordering::Release);
+        if is_short && self.log.reserve.bytes() > 0 {
+            self.log.reserve.keep();
+        }
         done
     }
 
@@ -133,7 +151,8 @@ impl tc::IO for Disk {
     ) -> tc::Result<Arc<dyn tc::File>> {
         let mut file = self.0.open_file(path, flags, direct)?;
         if path == self.1 {
-            file = Log::of(path).hooks.around(file);
+            let log = Log::of(path);
+            file = log.hooks.around(file, log.reserve.clone());
         }
         let file = spared::around(file);
         if !path.ends_with("-wal") {
@@ -201,11 +220,11 @@ impl tc::File for LogFile {
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
         self.log.held.write()?;
-        self.log
-            .hooks
-            .note_frames(pos, std::slice::from_ref(&buffer));
+        let buffers = std::slice::from_ref(&buffer);
+        self.log.hooks.note_frames(pos, buffers);
         let end = pos + buffer.len() as u64;
-        let written = self.file.pwrite(pos, buffer, c)?;
+        let write = || self.file.pwrite(pos, buffer.clone(), c.clone());
+        let written = growth::covered_in_log(&self.log.reserve, buffers, write)?;
         self.note_written(end);
         Ok(written)
     }
@@ -223,7 +242,10 @@ impl tc::File for LogFile {
                 c.complete(i32::try_from(length).unwrap_or(i32::MAX));
                 c
             }
-            false => self.file.pwritev(pos, buffers, c)?,
+            false => {
+                let write = || self.file.pwritev(pos, buffers.clone(), c.clone());
+                growth::covered_in_log(&self.log.reserve, &buffers, write)?
+            }
         };
         self.note_written(pos + length as u64);
         Ok(written)

@@ -6,6 +6,7 @@ use tidegate_sql::forms;
 use turso_core as tc;
 
 use crate::error::{Error, Result};
+use crate::reserve;
 use crate::value::ValueRef;
 
 /// Runs a call of the engine; a panic becomes an error.
@@ -125,7 +126,9 @@ fn from_io_error(message: &str) -> Error {
     let lower = message.to_ascii_lowercase();
     let full = ["no storage space", "no space", "quota", "storagefull"];
     let of_fsync = lower.contains("(sync)");
-    if !of_fsync && full.iter().any(|word| lower.contains(word)) {
+    if message.contains(reserve::TOO_LARGE) {
+        Error::NoSpace(reserve::TOO_LARGE.to_owned())
+    } else if !of_fsync && full.iter().any(|word| lower.contains(word)) {
         Error::NoSpace(message.to_owned())
     } else {
         Error::Io(message.to_owned())

@@ -16,6 +16,7 @@ use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::tail;
 use crate::log::view::read_head;
+use crate::reserve::Claim;
 use crate::schema::objects::Objects;
 use crate::schema::triggers;
 use crate::store::Store;
@@ -164,7 +165,10 @@ impl Applier {
                     header.from
                 )));
             }
-            Apply::new(connection, header)?.run(&mut reader)
+            let counts = Apply::new(connection, header)?.run(&mut reader)?;
+            let is_deletion = |_: &mut Connection| Ok(counts.is_deletion());
+            (self.database).admit(connection, Claim::Batch, batch.filed_bytes(), is_deletion)?;
+            Ok(counts.rows)
         };
         let rows = match self.shared {
             Some(_) => work(&mut self.connection)?,
@@ -214,7 +218,7 @@ pub(crate) fn exchange_tail(
         tail::cut_log(connection, fork)?;
         let mut apply = Apply::new(connection, header)?;
         apply.tail = Some(own);
-        let rows = apply.run(&mut reader)?;
+        let rows = apply.run(&mut reader)?.rows;
         let head = read_head(connection)?;
         if head != header.to {
             return Err(Error::Diverging(format!(

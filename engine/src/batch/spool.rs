@@ -124,6 +124,11 @@ impl Spool {
         }
     }
 
+    /// The disk space that it takes.
+    pub(crate) fn filed_bytes(&self) -> u64 {
+        self.filed
+    }
+
     /// Fills the buffer from `offset` on; what it asks for must be there.
     pub(crate) fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> Result<()> {
         let in_file = self.filed.saturating_sub(offset).min(buffer.len() as u64);

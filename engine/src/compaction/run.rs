@@ -59,7 +59,8 @@ pub(super) fn run(engine: &Engine, limits: Limits, reporter: &Reporter<'_>) -> R
     require_no_link(&shared.store.database_path())?;
     let mut reader = shared.store.reader()?;
     let header = read_header(shared, &mut reader)?;
-    let usage = space::require(engine)?;
+    let loan = shared.store.database().reserve().lend();
+    let usage = space::require(engine, &loan)?;
     let staging = Staging::unchecked(shared.store.dir())?;
     let mut run = Run {
         engine,
@@ -140,7 +141,7 @@ impl Reporter<'_> {
     fn check(&self) -> Result<()> {
         match self.shared.role() {
             Role::Closed => Err(Error::Closed),
-            _ => space::check_left(self.shared.store.dir()),
+            _ => space::check_left(&self.shared.store),
         }
     }
 

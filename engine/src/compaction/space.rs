@@ -1,7 +1,6 @@
 //! The disk space that a compaction needs, and how it gets it on a full disk.
 
 use std::fs::File;
-use std::path::Path;
 
 use super::Usage;
 use super::swap::Pause;
@@ -9,27 +8,31 @@ use crate::disk;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::log::view::ReadView;
+use crate::reserve::Loan;
+use crate::store::Store;
 
-/// Free beside the copy, for the write-ahead log, which grows while a pass reads.
-const RESERVE_BYTES: u64 = 16 << 20;
-/// A compaction gives up, and removes its copy, rather than leave the clients' writes less than this.
-const LEFT_BYTES_MIN: u64 = 4 << 20;
+/// Free beside the copy, for the write-ahead log, which grows while a pass reads. On a small volume, the size of the reserve.
+const MARGIN_BYTES: u64 = 16 << 20;
 /// Free pages that are returned to the file system in one pause.
 const PUNCHED_BYTES_MAX: u64 = 64 << 20;
 
-/// Fails unless the copy fits on the disk. If it does not, the blocks of free pages are returned to the file system first.
-pub(super) fn require(engine: &Engine) -> Result<Usage> {
+/// Fails unless the copy fits on the disk. If it does not, the blocks of free pages are returned to the file system first,
+/// and then those of the reserve.
+pub(super) fn require(engine: &Engine, loan: &Loan<'_>) -> Result<Usage> {
     let (usage, dir) = (engine.usage()?, engine.store().dir());
-    let needed = usage.used_bytes() + RESERVE_BYTES;
-    let free = || disk::space(dir).map(|space| space.free_bytes);
+    let needed = usage.used_bytes() + margin(engine.store());
+    let free = || disk::room(dir).map(|space| space.free_bytes);
     let mut next = Some(1).filter(|_| free().is_ok_and(|free| free + usage.free_bytes >= needed));
     while let Some(from) = next
-        && free()? < needed
+        && disk::space(dir)?.free_bytes < needed
     {
         next = punch_free_pages(engine, from)?;
     }
     match free()? {
-        free if free >= needed => Ok(usage),
+        free if free >= needed => {
+            loan.take(needed.saturating_sub(disk::space(dir)?.free_bytes));
+            Ok(usage)
+        }
         free => Err(Error::NoSpace(format!(
             "the compacted copy needs up to {} MiB at {}, but only {} MiB are free; delete data, or enlarge the volume",
             needed.div_ceil(1 << 20),
@@ -39,9 +42,18 @@ pub(super) fn require(engine: &Engine) -> Result<Usage> {
     }
 }
 
-/// Fails when the disk has filled up meanwhile.
-pub(super) fn check_left(dir: &Path) -> Result<()> {
-    match disk::space(dir)?.free_bytes >= LEFT_BYTES_MIN {
+fn margin(store: &Store) -> u64 {
+    match store.database().reserve().bytes() {
+        0 => MARGIN_BYTES,
+        reserve => reserve.min(MARGIN_BYTES),
+    }
+}
+
+/// Fails when the disk has filled up meanwhile: a compaction gives up, and removes its copy, rather than leave the clients'
+/// writes less than a quarter of the margin.
+pub(super) fn check_left(store: &Store) -> Result<()> {
+    let dir = store.dir();
+    match disk::room(dir)?.free_bytes >= margin(store) / 4 {
         true => Ok(()),
         false => Err(Error::NoSpace(format!(
             "{} filled up during the compaction",

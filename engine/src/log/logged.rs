@@ -30,6 +30,7 @@ use crate::bulk;
 use crate::change::Seq;
 use crate::ddl::{self, DdlEffect};
 use crate::error::{Error, Result};
+use crate::log::{DELETE_RECORD, INSERT_RECORD};
 use crate::names;
 use crate::schema::texts::Change;
 use crate::stored_text::print;
@@ -61,6 +62,21 @@ impl Sealed {
     /// True when the transaction changes something that is replicated.
     pub fn moved(&self) -> bool {
         self.head > self.before
+    }
+
+    /// True when the open transaction deletes more rows and schema objects than it adds. Our own rows do not count.
+    pub(crate) fn is_deletion(&self, connection: &mut Connection) -> Result<bool> {
+        let sql = "SELECT change_type, table_name FROM turso_cdc WHERE change_id > ? AND table_name IS NOT NULL";
+        let mut added = 0_i64;
+        connection.query(sql, &[self.before.to_sql().into()], |row| {
+            let table = row.text(1)?;
+            if table != names::DDL_TABLE && table != names::ANSWERS_TABLE {
+                let kind = row.integer(0)?;
+                added += i64::from(kind == INSERT_RECORD) - i64::from(kind == DELETE_RECORD);
+            }
+            Ok(())
+        })?;
+        Ok(added < 0)
     }
 }
 

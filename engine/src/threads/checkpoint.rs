@@ -48,7 +48,7 @@ impl Checkpointer {
         seen_max.fetch_max(bytes, Ordering::Relaxed);
         let options = &shared.options;
         let too_large = bytes >= options.wal_bytes_max;
-        if bytes < options.wal_checkpoint_bytes || (!too_large && self.must_wait()) {
+        if bytes < due_bytes(shared) || (!too_large && self.must_wait()) {
             return;
         }
         self.note(shared, |this| {
@@ -160,6 +160,18 @@ impl Checkpointer {
             self.connection = Some(connection);
         }
         outcome
+    }
+}
+
+/// The size from which the log is checkpointed. On a disk that is nearly full, the next transaction needs its space.
+pub(crate) fn due_bytes(shared: &Shared) -> u64 {
+    let (usual, reserve) = (
+        shared.options.wal_checkpoint_bytes,
+        shared.store.database().reserve(),
+    );
+    match reserve.is_short() {
+        true => usual.min(reserve.bytes() / 32),
+        false => usual,
     }
 }
 

@@ -11,8 +11,9 @@ use std::time::Instant;
 
 use crate::adapter::Connection;
 use crate::change::Seq;
-use crate::error::Error;
-use crate::log::logged::{self, Ledger};
+use crate::error::{Error, Result};
+use crate::log::logged::{self, Ledger, Sealed};
+use crate::reserve::Claim;
 use crate::threads::shared::Shared;
 
 /// Why a transaction was not committed.
@@ -62,6 +63,7 @@ pub(crate) fn commit(
         .map_err(CommitFailure::NotTried)?;
     let sealed = ledger
         .seal(connection)
+        .and_then(|sealed| admit(connection, sealed, shared))
         .map_err(|error| sort_seal_failure(error, shared))?;
     let started = Instant::now();
     let committed = {
@@ -85,6 +87,15 @@ pub(crate) fn commit(
             "committed, but its position cannot be read: {error}"
         )))),
     }
+}
+
+/// Fails when the disk has no room for the transaction.
+fn admit(connection: &mut Connection, sealed: Sealed, shared: &Shared) -> Result<Sealed> {
+    if sealed.moved() {
+        let is_deletion = |connection: &mut Connection| sealed.is_deletion(connection);
+        (shared.store.database()).admit(connection, Claim::Client, 0, is_deletion)?;
+    }
+    Ok(sealed)
 }
 
 /// Lets others see for how long a COMMIT or a checkpoint has been running: a disk that hangs reports

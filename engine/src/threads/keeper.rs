@@ -1,4 +1,4 @@
-//! Looks after the files of an open engine: that they are still there, and the high-water mark.
+//! Looks after the files of an open engine: that they are still there, the reserve, and the high-water mark.
 //!
 //! A thread of its own writes the mark, at most once a second, so that no commit ever waits
 //! for it; the last position is written when the engine closes. Where another database stands in the
@@ -55,6 +55,7 @@ fn keep(shared: &Shared, last: bool) {
     if shared.files.look().is_some() {
         return;
     }
+    shared.store.database().reserve().keep();
     let head = shared.head.borrow().seq;
     let mut mark = shared
         .high_water

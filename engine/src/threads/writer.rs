@@ -34,7 +34,7 @@ use crate::activity::describe_write_lock_holder;
 use crate::adapter::{Connection, at_disk};
 use crate::error::{Error, Result};
 use crate::statement_gate::Kind;
-use crate::threads::checkpoint::Checkpointer;
+use crate::threads::checkpoint::{self, Checkpointer};
 use crate::threads::commit_group;
 use crate::threads::group::Groups;
 use crate::threads::jobs::{LendJob, Task, WriteJob, WriteLock, WriterJob};
@@ -111,7 +111,7 @@ impl Writer {
         let write = || self.contained(|_| turn.take(WriterJob::Write(job), false));
         at_disk(runtime.metrics().num_workers() - 1, write);
         drop(turn);
-        if self.shared.wal_bytes() >= self.shared.options.wal_checkpoint_bytes {
+        if self.shared.wal_bytes() >= checkpoint::due_bytes(&self.shared) {
             // The thread looks after the log behind each job, this one too.
             let nothing = WriterJob::Task(Box::new(|_| ()));
             self.shared.writes.push(nothing, 0).ok();

@@ -60,6 +60,21 @@ impl Final {
     }
 }
 
+/// What a batch did.
+pub(super) struct Counts {
+    /// Rows put.
+    pub rows: u64,
+    /// Rows that it names: those that were put, and those that are gone.
+    keys: u64,
+}
+
+impl Counts {
+    /// True when it deletes more rows than it puts, or puts none, as a DROP.
+    pub(super) fn is_deletion(&self) -> bool {
+        self.rows == 0 || self.keys > 2 * self.rows
+    }
+}
+
 pub(super) struct Apply<'c> {
     connection: &'c mut Connection,
     /// Read again behind the schema statements.
@@ -89,16 +104,16 @@ impl<'c> Apply<'c> {
         })
     }
 
-    pub(super) fn run(mut self, reader: &mut BatchReader<'_>) -> Result<u64> {
+    pub(super) fn run(mut self, reader: &mut BatchReader<'_>) -> Result<Counts> {
         self.sequences_before = finals::read_sequences(self.connection)?;
         let mut last = Final::default();
-        let mut in_log = true;
+        let (mut in_log, mut keys) = (true, 0);
         let batch = reader.spool();
         loop {
             let record = reader.read()?;
             if in_log && !matches!(record, Record::Item(_)) {
                 in_log = false;
-                self.begin_rows(batch)?;
+                keys = self.begin_rows(batch)?;
             }
             match record {
                 Record::Item(item) => self.items.push(item),
@@ -112,7 +127,7 @@ impl<'c> Apply<'c> {
                 Record::Triggers(triggers) => last.triggers = Some(triggers),
                 Record::End { rows } => {
                     self.end(last)?;
-                    return Ok(rows);
+                    return Ok(Counts { rows, keys });
                 }
             }
         }
@@ -130,8 +145,8 @@ impl<'c> Apply<'c> {
         check_open(self.connection)
     }
 
-    /// The log is read: delete the touched rows and change the schema.
-    fn begin_rows(&mut self, batch: &Spool) -> Result<()> {
+    /// The log is read: delete the touched rows and change the schema. Gives the number of those rows.
+    fn begin_rows(&mut self, batch: &Spool) -> Result<u64> {
         check_items(&self.items, self.header)?;
         self.plan = plan::plan(&self.items)?;
         if let Some(tail) = &self.tail {
@@ -140,7 +155,9 @@ impl<'c> Apply<'c> {
         if !self.plan.has_ddl {
             self.settled = in_place::settle(self.connection, batch, &self.plan)?;
         }
+        let mut touched = 0;
         for (table, mut keys) in std::mem::take(&mut self.plan.deletes) {
+            touched += keys.len() as u64;
             if let Some(settled) = self.settled.get(&table) {
                 keys.retain(|key| settled.binary_search(key).is_err());
             }
@@ -150,7 +167,7 @@ impl<'c> Apply<'c> {
         if self.plan.has_ddl {
             self.run_statements()?;
         }
-        Ok(())
+        Ok(touched)
     }
 
     /// Prepared statements do not outlive a change of what they refer to.
