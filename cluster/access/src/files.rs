@@ -2,8 +2,10 @@
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+
+use tidegate_engine::disk::keep_owner;
 
 use crate::owner;
 pub use crate::owner::directory_of;
@@ -36,16 +38,12 @@ fn stage(path: &Path, text: &str, mode: u32, before: Option<Metadata>) -> io::Re
     let mut options = File::options();
     let mut file = options.write(true).create_new(true).mode(mode).open(path)?;
     if let Some(before) = before {
-        let new = file.metadata()?;
-        // A system call filter may kill whoever tries.
-        if (new.uid(), new.gid()) != (before.uid(), before.gid()) {
-            fchown(&file, Some(before.uid()), Some(before.gid())).map_err(|error| {
-                let why = format!(
-                    "cannot keep its owner ({error}): run the command as that user, or as root"
-                );
-                io::Error::new(error.kind(), why)
-            })?;
-        }
+        keep_owner(&file, &before).map_err(|error| {
+            let why = format!(
+                "cannot keep its owner ({error}): run the command as that user, or as root"
+            );
+            io::Error::new(error.kind(), why)
+        })?;
         file.set_permissions(before.permissions())?;
     }
     file.write_all(text.as_bytes())?;

@@ -72,14 +72,11 @@ pub(super) fn swap(
     empty_log(shared, &mut connection, tracker)?;
     on_point();
     finish()?;
-    let next = Replacement::open(copy)?;
     let old = std::fs::metadata(&path)?;
     std::fs::set_permissions(copy, old.permissions())?;
-    // Only root may, and only root can have another owner's database. A system call filter may kill whoever tries.
-    let new = std::fs::metadata(copy)?;
-    if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
-        std::os::unix::fs::chown(copy, Some(old.uid()), Some(old.gid())).ok();
-    }
+    // Only root may, and only root can have another owner's database.
+    disk::keep_owner(&std::fs::File::open(copy)?, &old).ok();
+    let next = Replacement::open(copy)?;
     on_point();
     shared.files.replace_database(copy)?;
     on_point();
