@@ -8,6 +8,8 @@ use tidegate_e2e::scenario::{Setup, run};
 
 /// Disk space for the data, and for what a node wants to keep free beside it.
 const DISK_MIB: u32 = 160;
+/// Needs more than the pages that are already allocated.
+const LARGE: &str = "CREATE TABLE IF NOT EXISTS large AS SELECT zeroblob(1000000) AS a";
 
 fn setup(name: &'static str) -> Setup {
     Setup {
@@ -22,6 +24,7 @@ fn a_replica_whose_disk_is_full_says_so_and_goes_on_when_there_is_space() -> Res
     run(setup("replica's disk full"), async |scene| {
         scene.fault_begins();
         scene.disks[1].fill()?;
+        scene.client(0).execute(LARGE, &[]).await.rows()?;
         scene.wait_status(1, "state", "no_space").await?;
         ensure!(!scene.client(1).is_ready().await);
         scene.hold().await?;
@@ -36,13 +39,12 @@ fn a_primary_whose_disk_is_full_refuses_writes_and_goes_on_when_there_is_space()
         scene.fault_begins();
         scene.disks[0].fill()?;
         let client = scene.client(0);
-        let sql = "UPDATE registers SET writes = writes";
         scene.nodes[0]
             .wait_for(
                 "to refuse a write",
                 tidegate_e2e::scenario::LIMIT,
                 async || {
-                    let outcome = client.execute(sql, &[]).await;
+                    let outcome = client.execute(LARGE, &[]).await;
                     matches!(outcome, Outcome::Failed(code, _) if code == "SQLITE_FULL")
                 },
             )
