@@ -42,7 +42,11 @@ impl Database {
     }
 
     fn allocate(&self, bytes: u64, claim: Claim) -> Result<()> {
-        let (reserve, file) = (self.reserve(), self.hooks().data_file()?);
+        // The engine may have opened the file with other I/O than ours.
+        let Ok(file) = self.hooks().data_file() else {
+            return Ok(());
+        };
+        let reserve = self.reserve();
         let path = Path::new(self.log.database_path());
         let blocks = file.blocks(path, bytes)?;
         // Any page in the log may belong into a hole.
