@@ -80,7 +80,7 @@ async fn fill_and_recover(dir: &Path, names: &[&str], filler: Filler) -> Result<
     // These free no page, and the change log grows.
     write(nodes, "DELETE FROM t WHERE rowid % 40 = 0").await?;
     let rows = settle(nodes).await?;
-    for node in nodes.iter_mut().rev() {
+    for node in nodes.iter_mut() {
         ensure!(node.stop()? == Some(0), "{}", node.log_tail());
     }
     take_the_rest()?;
