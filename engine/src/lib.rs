@@ -24,7 +24,7 @@
 //! | `compaction` | returning the space of deleted data while the node serves |
 //! | `store`, `gate`, `disk`, `reserve` | a data directory, its files, the space kept for a full disk, and the one factory of connections |
 //! | `adapter` | the embedded engine; nothing else names its types |
-//! | `names`, `known_names`, `stored_text`, `collation`, `value`, `clock`, `lease` | basic types and helpers |
+//! | `names`, `known_names`, `stored_text`, `collation`, `value`, `reals`, `clock`, `lease` | basic types and helpers |
 
 pub mod activity;
 pub mod adapter;
@@ -52,6 +52,7 @@ mod opaque;
 pub mod options;
 pub mod preflight;
 pub mod progress;
+pub mod reals;
 mod renewal;
 mod reserve;
 pub mod result;

@@ -280,9 +280,7 @@ fn push_literal(line: &mut String, value: ValueRef<'_>) {
         ValueRef::Null => line.push_str("NULL"),
         ValueRef::Integer(i64::MIN) => line.push_str("(-9223372036854775807 - 1)"),
         ValueRef::Integer(number) => line.push_str(&number.to_string()),
-        ValueRef::Real(number) if number == f64::INFINITY => line.push_str("9e999"),
-        ValueRef::Real(number) if number == f64::NEG_INFINITY => line.push_str("-9e999"),
-        ValueRef::Real(number) => line.push_str(&format!("{number:?}")),
+        ValueRef::Real(number) => line.push_str(&crate::reals::exact_sql(number)),
         ValueRef::Text(bytes) => match std::str::from_utf8(bytes) {
             // One line for each row, whatever is in it.
             Ok(text) if !text.contains(['\0', '\n', '\r']) => line.push_str(&names::literal(text)),

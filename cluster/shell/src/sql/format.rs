@@ -6,7 +6,7 @@ use tidegate_engine::Value;
 use tidegate_engine::names::quote;
 
 use super::client::Answer;
-use super::values::{hex, literal, literals, plain};
+use super::values::{hex, literals, plain};
 use super::{csv, spreadsheet};
 use crate::terminal;
 
@@ -89,7 +89,7 @@ fn cell(value: &Value) -> String {
             let start = hex(&bytes[..BLOB_SHOWN_MAX]);
             format!("{}…' {} bytes", start.trim_end_matches('\''), bytes.len())
         }
-        value => literal(value),
+        value => plain(value),
     }
 }
 

@@ -1,13 +1,14 @@
 //! A value as text: as a literal for SQL, or for reading.
 
 use tidegate_engine::Value;
+use tidegate_engine::reals::exact_sql;
 
-/// A value as an SQL literal that reads back as the same bytes.
+/// A value as SQL that reads back as the same bytes.
 pub fn literal(value: &Value) -> String {
     match value {
         Value::Null => "NULL".to_owned(),
         Value::Integer(i) => i.to_string(),
-        Value::Real(r) => real_literal(*r),
+        Value::Real(r) => exact_sql(*r),
         Value::Text(t) => text_literal(t),
         Value::Blob(b) => hex(b),
     }
@@ -24,6 +25,8 @@ pub fn plain(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::Text(t) => t.clone(),
+        // The shortest text that a correct parser reads back; it keeps the point.
+        Value::Real(r) if r.is_finite() => format!("{r:?}"),
         other => literal(other),
     }
 }
@@ -42,17 +45,6 @@ fn text_literal(text: &str) -> String {
     }
 }
 
-fn real_literal(real: f64) -> String {
-    if real == f64::INFINITY {
-        "9e999".to_owned()
-    } else if real == f64::NEG_INFINITY {
-        "-9e999".to_owned()
-    } else {
-        // `{:?}` is the shortest text that reads back, and keeps the point.
-        format!("{real:?}")
-    }
-}
-
 /// Bytes as a literal.
 pub fn hex(bytes: &[u8]) -> String {
     format!("x'{}'", hex::encode(bytes))
@@ -64,7 +56,9 @@ mod tests {
 
     #[test]
     fn literals_read_back_as_the_same_bytes() {
-        let cases: [(Value, &str); 7] = [
+        let cases: [(Value, &str); 9] = [
+            (Value::Real(1e23), "9.999999999999999161e22"),
+            (Value::Real(2f64.powi(186)), "2.1267647932558654e37*(1<<62)"),
             (Value::Real(1.0), "1.0"),
             (Value::Real(-0.0), "-0.0"),
             (Value::Real(f64::NEG_INFINITY), "-9e999"),
