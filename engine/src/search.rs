@@ -17,4 +17,4 @@ pub(crate) mod function;
 pub(crate) mod queue;
 pub(crate) mod schema;
 mod shadows;
-mod words;
+pub(crate) mod words;

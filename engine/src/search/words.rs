@@ -11,7 +11,7 @@ use crate::statement_gate::SchemaFacts;
 use crate::statement_gate::search::{SearchTable, WORDS_PREFIX, words_declaration};
 
 /// Drops the tables whose key has gone or changed. With `may_create`, builds those that are missing.
-pub(super) fn settle(connection: &mut Connection, run: Run, may_create: bool) -> Result<()> {
+pub(crate) fn settle(connection: &mut Connection, run: Run, may_create: bool) -> Result<()> {
     let facts = SchemaFacts::read(connection)?;
     let mut wanted = Vec::new();
     for index in texts::objects(connection, None)? {

@@ -58,7 +58,7 @@ pub(super) fn objections(texts: &[(String, String)]) -> Vec<Objection> {
     tables.filter_map(objection).collect()
 }
 
-/// Adds what else an FTS5 table is stored as.
+/// Adds what else an FTS5 table is stored as, and builds the indexes of MySQL's FULLTEXT keys.
 pub(super) fn complete(connection: &mut Connection, report: &mut Report) -> Result<()> {
     let facts = SchemaFacts::read(connection)?;
     for table in facts.search_tables() {
@@ -66,10 +66,13 @@ pub(super) fn complete(connection: &mut Connection, report: &mut Report) -> Resu
             report.objections.push(objection(&table.name, error)?);
         }
     }
-    if facts.search_tables().next().is_some()
-        && let Err(error) =
-            connection.in_transaction(|c| search::schema::adopt(c, &facts, texts::run))
-    {
+    let adopt = |connection: &mut Connection| {
+        if facts.search_tables().next().is_some() {
+            search::schema::adopt(connection, &facts, texts::run)?;
+        }
+        search::words::settle(connection, texts::run, true)
+    };
+    if let Err(error) = connection.in_transaction(adopt) {
         report.objections.push(objection("the schema", error)?);
     }
     Ok(())
