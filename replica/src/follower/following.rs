@@ -35,6 +35,11 @@ pub struct Following {
     /// Comparisons that met a changed schema since something was applied.
     spoiled: u32,
     pass_asked: Option<Instant>,
+    /// A pass of this stream has ended with a proof. A source knows only the passes that it has run itself, and it may
+    /// be another node or process than the one that an earlier proof was made with.
+    has_proven: bool,
+    /// The source leads a later epoch than this node knew.
+    is_source_new: bool,
     /// The head at the handshake: what must be applied before the node has caught up.
     goal: Seq,
     applied: Seq,
@@ -49,9 +54,16 @@ impl Following {
             asked_again: None,
             spoiled: 0,
             pass_asked: None,
+            has_proven: false,
+            is_source_new: false,
             goal,
             applied,
         }
+    }
+
+    /// The source has taken over from another node, and counts no replica as ready until it has run a pass.
+    pub fn note_new_source(&mut self) {
+        self.is_source_new = true;
     }
 
     /// Position after the newest batch that is wholly here.
@@ -154,6 +166,7 @@ impl Following {
                     declared: compared.declared.clone(),
                 };
                 verdict = Some(prover.end(&closing, now)?);
+                self.has_proven |= verdict == Some(Verdict::Equal);
             }
         }
         Ok((answer(compared, pass, number), verdict))
@@ -173,7 +186,16 @@ impl Following {
         if asked_lately || !self.has_caught_up() {
             return None;
         }
-        pass_due(proof, settings, now)
+        let for_source = || {
+            let failed_lately = proof.last.as_ref().is_some_and(|last| {
+                last.verdict != Verdict::Equal
+                    && now.duration_since(last.ended) < settings.pass_retry
+            });
+            let is_idle = proof.running.is_none() && proof.diverged.is_none();
+            (!self.has_proven && is_idle && !failed_lately)
+                .then_some(("new stream", !self.is_source_new))
+        };
+        pass_due(proof, settings, now).or_else(for_source)
     }
 
     /// The source is asked for a pass.

@@ -143,7 +143,10 @@ fn greeting_of(first: FromSource) -> Result<Accepted, Ended> {
 
 impl Sink<'_> {
     /// Takes note of the source's first word.
-    pub async fn accept(self, ours: &Standing, accepted: &Accepted) -> Result<Self, Ended> {
+    pub async fn accept(mut self, ours: &Standing, accepted: &Accepted) -> Result<Self, Ended> {
+        if ours.history.epoch() != accepted.history.epoch() {
+            self.following.note_new_source();
+        }
         let (follower, engine) = (&mut *self.follower, self.engine);
         follower
             .accepted(engine, ours, accepted, self.opened)

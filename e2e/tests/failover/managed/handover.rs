@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::client::{Client, as_integer};
-use tidegate_e2e::listed::{run, run_soon, wait_count};
+use tidegate_e2e::listed::{LIMIT, run, run_soon, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
 use tokio::task::JoinSet;
@@ -46,6 +46,19 @@ async fn move_on(client: Client, stop: Arc<AtomicBool>) -> Result<i64> {
     Ok(0)
 }
 
+/// One of them has kept its role and its proof, and has never followed this primary before.
+async fn counts_its_replicas_as_ready(cluster: &mut Managed) -> Result<()> {
+    let primary = cluster.primary().await?;
+    let client = cluster.nodes[primary].client();
+    let are_ready = async || {
+        let status = client.health_json("/status").await.unwrap_or_default();
+        (0..2).all(|at| status["replicas"][at]["state"] == "ready")
+    };
+    cluster.nodes[primary]
+        .wait_for("to count both replicas as ready", LIMIT, are_ready)
+        .await
+}
+
 #[tokio::test]
 async fn no_statement_fails_or_runs_twice_in_a_switchover_and_no_transaction_is_split() -> Result<()>
 {
@@ -61,7 +74,7 @@ async fn no_statement_fails_or_runs_twice_in_a_switchover_and_no_transaction_is_
         clients.spawn(count_on(node.client(), true, stop.clone()));
         clients.spawn(move_on(node.client(), stop.clone()));
     }
-    for _ in 0..SWITCHOVERS {
+    for round in 0..SWITCHOVERS {
         let primary = cluster.primary().await?;
         cluster.wait_in_sync(primary, NAMES.len()).await?;
         let url = cluster.nodes[primary].client().url();
@@ -74,6 +87,9 @@ async fn no_statement_fails_or_runs_twice_in_a_switchover_and_no_transaction_is_
         let (code, said) = tidegate(&words, Duration::from_secs(60)).await?;
         ensure!(code == 0, "{said}");
         cluster.wait_ready().await?;
+        if round == 0 {
+            counts_its_replicas_as_ready(&mut cluster).await?;
+        }
     }
     stop.store(true, Ordering::Release);
     let counted: i64 = clients.join_all().await.into_iter().sum::<Result<_>>()?;
