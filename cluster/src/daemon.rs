@@ -566,6 +566,9 @@ impl Node {
         self.tasks.spawn("client listener", serve);
         self.tasks.spawn("stream expiry", expire(frontend.clone()));
         self.tasks.spawn("TEMP tables", sweep(frontend.clone()));
+        if let Some(way) = frontend.forwarder.clone() {
+            self.tasks.spawn("membership", way.watch_membership());
+        }
         // Outlives the others: closing the engine waits until nobody holds it.
         let release = release(frontend.clone(), self.slot.clone(), self.probes.stopping());
         self.probes.spawn("stream release", release);

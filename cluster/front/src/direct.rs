@@ -18,22 +18,26 @@ use super::listener::Routes;
 
 /// A router for this frontend, with the fast path around it.
 pub fn around(router: Router, frontend: Arc<Frontend>, auth: Option<Authentication>) -> Routes {
-    Routes::from(router).behind(move |request, place| {
-        let dialect = dialect(request)?;
-        let request = std::mem::take(request);
-        let address = place.address();
-        let who = match &auth {
-            Some(auth) => auth.sender_at(&request, address),
-            None => Ok(Who::ANYBODY),
-        };
-        let frontend = frontend.clone();
-        Some(Box::pin(async move {
-            Ok(match who {
-                Ok(who) => pipeline::answer_for(&frontend, (&who, address), request, dialect).await,
-                Err(error) => authentication::denied(&error),
-            })
-        }))
-    })
+    Routes::from(router)
+        .closed_by(frontend.clone())
+        .behind(move |request, place| {
+            let dialect = dialect(request)?;
+            let request = std::mem::take(request);
+            let address = place.address();
+            let who = match &auth {
+                Some(auth) => auth.sender_at(&request, address),
+                None => Ok(Who::ANYBODY),
+            };
+            let frontend = frontend.clone();
+            Some(Box::pin(async move {
+                Ok(match who {
+                    Ok(who) => {
+                        pipeline::answer_for(&frontend, (&who, address), request, dialect).await
+                    }
+                    Err(error) => authentication::denied(&error),
+                })
+            }))
+        })
 }
 
 fn dialect(request: &Request) -> Option<Dialect> {

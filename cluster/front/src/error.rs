@@ -108,7 +108,7 @@ pub const CODES: &[Code] = &[
         "TIDEGATE_NOT_READY",
         503,
         true,
-        "The node is starting or stopping, or has no data yet.",
+        "The node is starting or stopping, has no data yet, or was removed from the cluster.",
     ),
     code(
         "STREAM_EXPIRED",

@@ -196,6 +196,12 @@ impl Frontend {
         Ok(stream)
     }
 
+    /// See [`Forwarder::removal`].
+    pub fn removal(&self) -> CancellationToken {
+        let forwarder = self.forwarder.as_ref();
+        forwarder.map_or_else(CancellationToken::new, |way| way.removal())
+    }
+
     /// What new sessions begin with.
     pub fn transactions(&self) -> Transactions {
         let forwarder = self.forwarder.as_ref();

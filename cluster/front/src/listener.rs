@@ -34,6 +34,7 @@ use super::reply::error_reply;
 use super::results::Watched;
 use super::shares::Share;
 use super::unread::Unread;
+use crate::Frontend;
 use crate::guards::Guards;
 
 pub use tidegate_access::sockets::bind;
@@ -79,6 +80,7 @@ pub struct Limits {
 pub struct Routes {
     router: Router,
     first: Option<Arc<First>>,
+    frontend: Option<Arc<Frontend>>,
 }
 
 type First = dyn Fn(&mut Request, &Place) -> Option<Answer> + Send + Sync;
@@ -89,6 +91,7 @@ impl From<Router> for Routes {
         Self {
             router,
             first: None,
+            frontend: None,
         }
     }
 }
@@ -101,6 +104,14 @@ impl Routes {
     ) -> Self {
         let first: Option<Arc<First>> = Some(Arc::new(first));
         Self { first, ..self }
+    }
+
+    /// Connections also end as at a shutdown when this node is removed from its cluster.
+    pub(crate) fn closed_by(self, frontend: Arc<Frontend>) -> Self {
+        Self {
+            frontend: Some(frontend),
+            ..self
+        }
     }
 
     fn answer(&self, mut request: Request, place: &Place) -> Answer {
@@ -359,6 +370,8 @@ where
 {
     // One of its own: it is asked under a lock whenever the connection wakes.
     let stopping = place.tasks.stopping().child_token();
+    let removal = routes.frontend.as_ref().map(|frontend| frontend.removal());
+    let removal = removal.unwrap_or_default();
     let was_used = Arc::new(AtomicBool::new(false));
     let used = was_used.clone();
     let is_endless = Arc::new(AtomicBool::new(false));
@@ -388,6 +401,7 @@ where
     let mut ended = tokio::select! {
         ended = eagerly(connection.as_mut()) => Some(ended),
         () = stopping.cancelled() => None,
+        () = removal.cancelled() => None,
     };
     // The first request may have arrived and not been read yet: asked to shut down now, the
     // connection would close without an answer to it.

@@ -20,6 +20,7 @@ mod forwarder;
 mod handover;
 mod local;
 mod locks;
+mod membership;
 mod place;
 mod schema;
 mod switches;
@@ -192,6 +193,7 @@ impl Session {
         wants_rows: bool,
     ) -> Result<ResultSet, WireError> {
         let key = self.key.take();
+        self.require_database()?;
         let marked = self.marked(sql);
         let sql = marked.as_deref().unwrap_or(sql);
         if matches!(self.forwarded, Forwarded::Lost) {
@@ -267,6 +269,7 @@ impl Session {
     }
 
     async fn run_script(&mut self, sql: &str) -> Result<(), WireError> {
+        self.require_database()?;
         if matches!(self.forwarded, Forwarded::Lost) {
             return self.after_loss(sql).map(drop);
         }
@@ -311,6 +314,7 @@ impl Session {
 
     /// Tells a statement's columns and parameters without running it.
     pub async fn describe(&mut self, sql: &str) -> Result<Described, WireError> {
+        self.require_database()?;
         let resolved = self
             .may_name_temporary(sql)
             .then(|| self.resolved(sql))

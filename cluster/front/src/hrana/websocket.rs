@@ -143,11 +143,16 @@ impl Connection {
         let (replies, mut answered) = mpsc::channel(REPLIES_MAX);
         self.replies = replies;
         let stopping = self.frontend.stopping.clone();
+        let removal = self.frontend.removal();
         let (mut outstanding, mut is_stopping) = (0, false);
         let mut too_late = std::pin::pin!(tokio::time::sleep(HELLO_MAX));
         let close = loop {
             if is_stopping && outstanding == 0 {
-                break (GOING_AWAY, "the node is shutting down".into());
+                let why = match removal.is_cancelled() {
+                    true => "the node is not a member of the cluster",
+                    false => "the node is shutting down",
+                };
+                break (GOING_AWAY, why.into());
             }
             tokio::select! {
                 message = socket.next(), if outstanding < OUTSTANDING_MAX && !is_stopping => {
@@ -176,6 +181,7 @@ impl Connection {
                 }
                 // What is under way is answered still.
                 () = stopping.cancelled(), if !is_stopping => is_stopping = true,
+                () = removal.cancelled(), if !is_stopping => is_stopping = true,
             }
         };
         let (code, reason) = close;

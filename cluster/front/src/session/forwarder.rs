@@ -69,6 +69,8 @@ pub struct Forwarder {
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
+    /// See [`Self::removal`].
+    pub(super) removal: Mutex<CancellationToken>,
     client: tokio::sync::Mutex<Option<(Destination, ReplicationClient<Channel>)>>,
     /// See [`Self::leave_alone`].
     closing: Mutex<Option<(String, Instant)>>,
@@ -99,6 +101,7 @@ impl Forwarder {
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
             gap: Mutex::default(),
+            removal: Mutex::default(),
             closing: Mutex::default(),
         }
     }

@@ -12,6 +12,7 @@ use tidegate_engine::activity::Outcome;
 use tidegate_engine::result::{Params, ResultSet};
 
 use super::local::Local;
+use super::membership::is_removed;
 use super::{Forwarder, Session};
 use crate::error::WireError;
 use tidegate_node::seen::IN_A_MOMENT;
@@ -41,10 +42,10 @@ impl Gap {
 }
 
 impl Forwarder {
-    /// Its cluster finds another primary by itself, and this node has rows.
+    /// Its cluster finds another primary by itself, and this node is a member that has rows.
     pub fn is_patient(&self) -> bool {
         let status = self.status.borrow();
-        status.control.is_some() && status.role != Role::Witness
+        status.control.is_some() && status.role != Role::Witness && !is_removed(&status)
     }
 
     /// The open engine, waited for. Do not keep it.

@@ -2,7 +2,8 @@
 //!
 //! While a statement runs the socket is watched: a client that closes its connection stops its statement, and with
 //! it what others would wait for. While nothing runs, the connection lets go of the engine when that has to
-//! close, and of itself when the node stops. Clients find that out with their next statement, as error 2006.
+//! close, and of itself when the node stops or is removed. Clients find that out with their next statement, as error
+//! 2006.
 
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -86,10 +87,14 @@ impl Connection {
             self.session.activity.clone(),
             self.server.front.stopping.clone(),
         );
+        // A client that connects to a removed node is told so by its first statement.
+        let removal = self.server.front.removal();
+        let is_member = !removal.is_cancelled();
         let mut ended = pin!(async {
             tokio::select! {
                 () = activity.terminated() => {}
                 () = stopping.cancelled() => {}
+                () = removal.cancelled(), if is_member => {}
             }
         });
         let mut late = pin!(tokio::time::sleep(Duration::ZERO));

@@ -39,8 +39,11 @@ impl Session {
     pub(super) async fn local_schema(&mut self) -> Result<Schema, MysqlError> {
         let mut patience = Patience::default();
         loop {
-            let read = match self.server.front.engine.get() {
-                Some(engine) => {
+            let way = self.server.front.forwarder.as_ref();
+            let usable = way.map_or(Ok(()), |way| way.require_database());
+            let read = match usable.and_then(|()| self.server.front.engine.get().ok_or_else(closed))
+            {
+                Ok(engine) => {
                     // Asked first: what is read afterwards is at least as new.
                     let read_at = Some(engine.schema_position());
                     let read = self.server.plans.definitions(&engine).await;
@@ -49,7 +52,7 @@ impl Session {
                         read_at,
                     })
                 }
-                None => Err(closed()),
+                Err(error) => Err(error),
             };
             let error = match read {
                 Ok(schema) => return Ok(schema),
@@ -65,6 +68,9 @@ impl Session {
     /// After an error: true when nothing was run, and it may be tried again now.
     pub(super) async fn may_try_again(&mut self, patience: &mut Patience) -> bool {
         if !self.nobody_could || self.has_engine_transaction() || self.holds_locks() {
+            return false;
+        }
+        if (self.server.front.forwarder.as_ref()).is_some_and(|way| way.is_removed()) {
             return false;
         }
         let state = self.rows.as_ref().map(|rows| rows.state());

@@ -1,0 +1,92 @@
+//! A node outside its cluster runs no statement. One that has not joined yet would answer from an empty database, and
+//! one that was removed from frozen rows.
+
+use std::convert::Infallible;
+use std::sync::{Arc, MutexGuard, PoisonError};
+
+use tidegate_node::status::NodeStatus;
+use tokio_util::sync::CancellationToken;
+
+use super::{Forwarder, Session, not_ready};
+use crate::error::WireError;
+
+impl Forwarder {
+    /// True on a node that its managed cluster does not list: it was removed, or is not added yet.
+    pub fn is_removed(&self) -> bool {
+        is_removed(&self.status.borrow())
+    }
+
+    /// An error on a node that must not answer from its database.
+    pub fn require_database(&self) -> Result<(), WireError> {
+        let refusal = {
+            let status = self.status.borrow();
+            if is_removed(&status) {
+                WireError::new(
+                    "TIDEGATE_NOT_READY",
+                    format!(
+                        "{} is not a member of the cluster: it was removed, or has not been added yet. Nothing was \
+                         run; connect to another node",
+                        status.node
+                    ),
+                )
+            } else if status.cluster_id.is_empty() {
+                not_ready("this node has not copied the primary's data yet")
+            } else {
+                return Ok(());
+            }
+        };
+        // The status of a node that has just become the primary may be behind.
+        if self.is_needed() {
+            Err(refusal)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Cancelled when this node is removed, and from the start while it is. Connections then close, so that their clients
+    /// go to another node.
+    pub fn removal(&self) -> CancellationToken {
+        self.lock_removal().child_token()
+    }
+
+    /// Keeps [`Self::removal`] until the node stops. Connections do not watch the status, which changes with each batch.
+    pub async fn watch_membership(self: Arc<Self>) -> Result<(), Infallible> {
+        let mut status = self.status.clone();
+        let watching = async {
+            while status.wait_for(is_removed).await.is_ok() {
+                self.lock_removal().cancel();
+                if status.wait_for(|status| !is_removed(status)).await.is_err() {
+                    break;
+                }
+                *self.lock_removal() = CancellationToken::new();
+            }
+            std::future::pending::<()>().await;
+        };
+        self.stopping.run_until_cancelled(watching).await;
+        Ok(())
+    }
+
+    fn lock_removal(&self) -> MutexGuard<'_, CancellationToken> {
+        self.removal.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Session {
+    /// [`Forwarder::require_database`], except that an open transaction may end.
+    pub(super) fn require_database(&self) -> Result<(), WireError> {
+        match &self.forwarder {
+            Some(way) if self.is_autocommit() => way.require_database(),
+            _ => Ok(()),
+        }
+    }
+}
+
+pub(super) fn is_removed(status: &NodeStatus) -> bool {
+    status.control.as_ref().is_some_and(|control| {
+        !control.members.is_empty()
+            && control
+                .members
+                .iter()
+                .all(|member| member.node != status.node)
+    })
+}
