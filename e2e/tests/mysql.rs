@@ -5,6 +5,8 @@
 mod activity;
 #[path = "mysql/altering.rs"]
 mod altering;
+#[path = "mysql/copies.rs"]
+mod copies;
 #[path = "mysql/definitions.rs"]
 mod definitions;
 #[path = "mysql/limits.rs"]

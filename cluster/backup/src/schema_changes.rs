@@ -2,6 +2,8 @@
 //!
 //! They are records of the batches, so log segments are read, the newest first and within a budget.
 
+mod folding;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -111,17 +113,19 @@ fn read_segment(
     for state in states.iter().take_while(|state| state.position <= end) {
         let batch = stored.next_batch(state, scratch)?;
         let (mut reader, header) = BatchReader::open(&batch).map_err(Error::failed)?;
+        let mut logged = Vec::new();
         while let Record::Item(item) = reader.read().map_err(Error::failed)? {
             if let LogItem::Ddl(ddl) = item {
-                let change = SchemaChange {
+                logged.push(SchemaChange {
                     position: ddl.seq.get(),
                     committed_ms: state.committed_ms,
                     before: header.from.get(),
                     sql: tidegate_engine::declared_sql(&ddl.sql).into_owned(),
-                };
-                changes.insert(change.position, change);
+                });
             }
         }
+        let folded = folding::fold(&logged).into_iter();
+        changes.extend(folded.map(|change| (change.position, change)));
     }
     Ok(())
 }

@@ -1,0 +1,112 @@
+//! From the statements that were logged to those that clients sent.
+//!
+//! One statement of a client may be logged as several, some about objects that clients do not see. A transaction is
+//! never split between batches, so the statements of one batch are folded together.
+
+use tidegate_engine::ddl::DdlEffect;
+use tidegate_engine::names;
+
+use super::SchemaChange;
+
+/// The new table while a MySQL client's ALTER TABLE copies rows.
+const MYSQL_COPY: &str = "mysql_rebuilt";
+/// The same while the engine drops a column. Underscores may follow.
+const ENGINE_COPY: &str = "tidegate_rebuild";
+/// The MySQL listener's table of definitions.
+const DEFINITIONS: &str = "mysql_schema";
+/// The index that it creates and drops to announce a change of them.
+const ANNOUNCEMENT: &str = "mysql_schema_moved";
+/// Begins the stored names of its temporary tables.
+const MYSQL_TEMPORARY: &str = "mysql_temporary_";
+/// `CREATE UNIQUE INDEX IF NOT EXISTS name ON table` has so many.
+const HEAD_WORDS: usize = 9;
+
+/// Drops what is about internal objects, and makes one ALTER TABLE of the steps that copy a table.
+pub(super) fn fold(logged: &[SchemaChange]) -> Vec<SchemaChange> {
+    let mut logged = logged.iter().peekable();
+    let mut folded = Vec::new();
+    while let Some(first) = logged.next() {
+        let copied = copied_table(first, logged.clone());
+        let Some((table, steps)) = copied else {
+            folded.extend(
+                Some(first)
+                    .filter(|change| !is_internal(&change.sql))
+                    .cloned(),
+            );
+            continue;
+        };
+        logged.nth(steps);
+        while logged
+            .next_if(|next| is_index_of(&next.sql, &table) || is_of_engine(&next.sql))
+            .is_some()
+        {}
+        // The engine's copy is followed by the client's own statement.
+        if head(&first.sql).any(|name| name == MYSQL_COPY) {
+            folded.push(SchemaChange {
+                sql: format!("ALTER TABLE {}", names::quote(&table)),
+                ..*first
+            });
+        }
+    }
+    folded
+}
+
+/// If `first` begins a copy: the table, and where among the rest the copy takes its name.
+fn copied_table<'a>(
+    first: &SchemaChange,
+    rest: impl Iterator<Item = &'a SchemaChange>,
+) -> Option<(String, usize)> {
+    let Ok(DdlEffect::CreateTable(copy)) = DdlEffect::of(&first.sql) else {
+        return None;
+    };
+    if copy != MYSQL_COPY && copy.trim_end_matches('_') != ENGINE_COPY {
+        return None;
+    }
+    let mut dropped = None;
+    for (at, step) in rest.enumerate() {
+        match DdlEffect::of(&step.sql).ok()? {
+            _ if is_of_engine(&step.sql) => {}
+            DdlEffect::DropTable(table) if dropped.is_none() => dropped = Some(table),
+            DdlEffect::RenameTable { from, to }
+                if from == copy && dropped.as_ref() == Some(&to) =>
+            {
+                return Some((to, at));
+            }
+            _ => return None,
+        }
+    }
+    None
+}
+
+/// The first words of a statement, without quotes: its kind, and the names of its object and of an index's table.
+fn head(sql: &str) -> impl Iterator<Item = &str> {
+    let words = sql.split('(').next().unwrap_or_default().split_whitespace();
+    let ends = |word: &&str| {
+        ["AS", "ADD", "RENAME"]
+            .iter()
+            .any(|end| names::same(word, end))
+    };
+    let words = words.take_while(move |word| !ends(word)).take(HEAD_WORDS);
+    words.map(|word| word.trim_matches(['"', '`', '\'', ';']))
+}
+
+fn is_of_engine(sql: &str) -> bool {
+    head(sql).any(names::is_internal)
+}
+
+fn is_internal(sql: &str) -> bool {
+    // Only a client drops or alters the table of definitions.
+    let creates = sql.starts_with("CREATE");
+    head(sql).any(|name| {
+        names::is_internal(name)
+            || names::is_temporary(name)
+            || name.starts_with(MYSQL_TEMPORARY)
+            || name == ANNOUNCEMENT
+            || creates && name == DEFINITIONS
+    })
+}
+
+fn is_index_of(sql: &str, table: &str) -> bool {
+    let words: Vec<&str> = head(sql).collect();
+    matches!(words.as_slice(), ["CREATE", .., "ON", name] if names::same(name, table))
+}
