@@ -172,6 +172,11 @@ async fn is_upgraded_in_either_order(commit: &'static str) -> Result<()> {
         if replica_first {
             update(&mut replica).await?;
             shows_both_versions(&mut replica, &release).await?;
+            if commit != THIRD {
+                let (code, said) =
+                    tidegate(&["compact", &primary.client().url()], READY_LIMIT).await?;
+                ensure!(code == 1 && said.contains("older version"), "{said}");
+            }
             is_equal_after_many_schema_statements(&primary).await?;
             update(&mut primary).await?;
         } else {

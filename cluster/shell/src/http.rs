@@ -82,7 +82,7 @@ enum To {
     Tls(Uri, TlsConnector, ServerName<'static>),
 }
 
-/// Status, body, and the connection that they came over.
+/// A response, and the connection that it came over.
 type Exchanged = (Response<Incoming>, SendRequest<Full<Bytes>>);
 
 /// Why there is no answer.

@@ -3,7 +3,7 @@
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::address::{Access, CLIENT_DEFAULT, Node};
+use super::address::{Address, CLIENT_DEFAULT, Node};
 use super::{Exit, Failure, Output, terminal};
 
 /// Which session, and on which node.
@@ -14,16 +14,13 @@ pub struct KillArgs {
     /// Also roll back its transaction, release its locks, and close its connection if it is a MySQL one
     #[arg(long)]
     session: bool,
-    /// Client address of the node
-    #[arg(long, value_name = "URL", env = "TIDEGATE_URL")]
-    url: Option<String>,
     #[command(flatten)]
-    access: Access,
+    address: Address,
 }
 
 /// Kills. Exit code 1 when nothing was stopped, and 2 when the kill has not taken effect yet.
 pub async fn run(args: KillArgs, output: Output) -> Result<Exit, Failure> {
-    let node = args.access.node(args.url.as_deref(), CLIENT_DEFAULT)?;
+    let node = args.address.node(CLIENT_DEFAULT)?;
     let answer = ask(&node, args.id, args.session, None).await?;
     let outcome = answer["outcome"].as_str();
     if output == Output::Json {

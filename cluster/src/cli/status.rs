@@ -94,7 +94,7 @@ fn show(status: &Value) -> String {
         };
         table.add_row(vec![
             Cell::new(word(&peer["node"])),
-            Cell::new(word(&peer["role"])),
+            Cell::new(role(status, peer)),
             says,
             Cell::new(word(&peer["head_seq"])),
             Cell::new("–"),
@@ -107,7 +107,7 @@ fn show(status: &Value) -> String {
             Cell::new("replica"),
             replica_state(status, replica),
             Cell::new(&replica["applied_seq"]),
-            Cell::new(lag(&replica["lag"])),
+            Cell::new(lag(status, replica)),
             Cell::new(proof(&replica["proof"])),
         ]);
     }
@@ -200,6 +200,18 @@ fn others(status: &Value) -> impl Iterator<Item = &Value> {
     })
 }
 
+/// A node that was removed from a managed cluster still calls itself a replica.
+fn role(status: &Value, peer: &Value) -> String {
+    let members = status["control"]["members"].as_array();
+    let lacks = |members: &Vec<Value>| {
+        !members.is_empty() && members.iter().all(|member| member["node"] != peer["node"])
+    };
+    match peer["node"].is_string() && members.is_some_and(lacks) {
+        true => "not a member".to_owned(),
+        false => word(&peer["role"]),
+    }
+}
+
 /// Nothing is called ready while a check fails.
 fn own_state(status: &Value) -> Cell {
     let fails = status["failing"]
@@ -250,7 +262,12 @@ fn state(state: &Value, reason: &Value) -> Cell {
     Cell::new(text).fg(color).add_attribute(Attribute::Bold)
 }
 
-fn lag(lag: &Value) -> String {
+/// A replica that does not know its lag has zeros in its own row.
+fn lag(status: &Value, replica: &Value) -> String {
+    if replica["node"] == status["node"] && status["lag"].is_null() {
+        return "not known".to_owned();
+    }
+    let lag = &replica["lag"];
     let seconds = lag["seconds"].as_f64().unwrap_or_default();
     format!("{} changes, {:.0} ms", lag["changes"], seconds * 1e3)
 }
