@@ -11,7 +11,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::{Response, StatusCode};
+use axum::http::{Response, StatusCode, Uri};
 use axum::response::IntoResponse;
 use axum::routing::{get, post};
 use serde::Deserialize;
@@ -246,10 +246,14 @@ async fn history_of(State(admin): State<Arc<Admin>>) -> Response<Body> {
     }
 }
 
-/// The database as it is now, for a backup. 503 when it cannot be taken.
-async fn copy(State(admin): State<Arc<Admin>>) -> Response<Body> {
+/// The database as it is now, for a backup. 503 when it cannot be taken; with `?unready` the node need not be ready.
+async fn copy(State(admin): State<Arc<Admin>>, uri: Uri) -> Response<Body> {
     let status = admin.status.borrow().clone();
-    match copy::stream(&admin.engine, status).await {
+    let streamed = match uri.query() {
+        Some("unready") => copy::stream_unready(&admin.engine, status).await,
+        _ => copy::stream(&admin.engine, status).await,
+    };
+    match streamed {
         Ok(answer) => answer,
         Err(error) => told(StatusCode::SERVICE_UNAVAILABLE, error.into()),
     }

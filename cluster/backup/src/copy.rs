@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Response, header};
+use serde::Serialize;
 use serde_json::{Value, json};
 use tidegate_engine::snapshot::CHUNK_BYTES;
 use tidegate_node::mounted::EngineSlot;
-use tidegate_node::status::{NodeStatus, State};
+use tidegate_node::status::{NodeStatus, State, Verdict};
 use tidegate_replica::archive::reading::{Reader, Reading};
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
@@ -41,13 +42,54 @@ pub enum Refused {
 
 /// Takes a backup, and streams it as the response.
 pub async fn stream(slot: &EngineSlot, status: NodeStatus) -> Result<Response<Body>, Error> {
-    let (permit, reading) = take(slot, &status).await?;
-    let base = Base::new(&Maker::of(&status), &reading, "").map_err(Error::Failed)?;
+    require_ready(&status)?;
+    stream_with(slot, &status, None).await
+}
+
+/// The same, also on a node that is not ready, which may have the only copy, unless its rows are known to be wrong. The
+/// first line then has a `warning`.
+pub async fn stream_unready(
+    slot: &EngineSlot,
+    status: NodeStatus,
+) -> Result<Response<Body>, Error> {
+    let is_suspect = matches!(
+        status.state,
+        State::Diverged | State::Stalled | State::IoError | State::Snapshotting
+    ) || status.stalled.is_some()
+        || status
+            .proof
+            .as_ref()
+            .is_some_and(|proof| proof.verdict == Verdict::Diverged);
+    if status.state == State::Ready || is_suspect || status.cluster_id.is_empty() {
+        return stream(slot, status).await;
+    }
+    let warning = format!(
+        "{} is not ready ({}): the file has this node's rows, which may differ from the cluster's latest state",
+        status.node,
+        status.state.as_str()
+    );
+    stream_with(slot, &status, Some(warning)).await
+}
+
+async fn stream_with(
+    slot: &EngineSlot,
+    status: &NodeStatus,
+    warning: Option<String>,
+) -> Result<Response<Body>, Error> {
+    #[derive(Serialize)]
+    struct Head {
+        #[serde(flatten)]
+        base: Base,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        warning: Option<String>,
+    }
+    let (permit, reading) = take(slot).await?;
+    let base = Base::new(&Maker::of(status), &reading, "").map_err(Error::Failed)?;
     let snapshot = reading
         .copy
         .ok_or_else(|| Error::failed("no pages were read"))?;
     let content = snapshot.content();
-    let mut first = serde_json::to_vec(&base).map_err(Error::failed)?;
+    let mut first = serde_json::to_vec(&Head { base, warning }).map_err(Error::failed)?;
     first.push(b'\n');
     let length = first.len() as u64 + content.bytes;
     let (chunks, body) = mpsc::channel::<std::io::Result<Bytes>>(CHUNKS_MAX);
@@ -101,7 +143,8 @@ pub async fn put(
         let folder = opening
             .await
             .map_err(|error| Refused::ByPlace(error.into()))?;
-        let (permit, reading) = take(&slot, &status)
+        require_ready(&status).map_err(|error| Refused::Now(error.into()))?;
+        let (permit, reading) = take(&slot)
             .await
             .map_err(|error| Refused::Now(error.into()))?;
         let writing = off_thread(move || {
@@ -142,11 +185,7 @@ pub fn told(base: &Base, place: Option<String>) -> Value {
     })
 }
 
-/// Reads pages and rows of what is committed now.
-async fn take(
-    slot: &EngineSlot,
-    status: &NodeStatus,
-) -> Result<(SemaphorePermit<'static>, Reading), Error> {
+fn require_ready(status: &NodeStatus) -> Result<(), Error> {
     if status.state != State::Ready {
         return Err(Error::Unavailable(format!(
             "{} is {}: take the backup of a node that is ready",
@@ -154,6 +193,11 @@ async fn take(
             status.state.as_str()
         )));
     }
+    Ok(())
+}
+
+/// Reads pages and rows of what is committed now.
+async fn take(slot: &EngineSlot) -> Result<(SemaphorePermit<'static>, Reading), Error> {
     let unavailable = |why: &str| Error::Unavailable(why.to_owned());
     let permit = ONE_AT_A_TIME.try_acquire();
     let permit = permit

@@ -10,7 +10,7 @@
 //! | `archive`, `archiver`, `turn` | continuous archiving, its task, and which node does it |
 //! | `clock`, `stall`, `sharing` | alarms for wrong commit times, and for an archive that does not advance or is not shared |
 //! | `renewal`, `copy` | requests for a new base backup; on-demand backups |
-//! | `plan`, `restore` | choosing the objects for a recovery target, and restoring them |
+//! | `plan`, `restore`, `scratch` | choosing the objects for a recovery target; restoring them; temporary copies |
 //! | `verification`, `survey` | restore verification; listing and checking a destination |
 //! | `schema_changes` | the schema statements in an archive, with their times |
 //! | `latest` | restoring at startup, without an operator to choose a cluster |
@@ -48,6 +48,7 @@ pub mod renewal;
 pub mod restore;
 pub mod retention;
 pub mod schema_changes;
+pub mod scratch;
 pub mod segment;
 mod sharing;
 mod stall;

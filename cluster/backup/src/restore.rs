@@ -12,9 +12,10 @@ use tidegate_node::autosize::Limits;
 use tidegate_replica::archive::replay::Replay;
 
 use super::base::{Base, Holds};
-use super::destination::{PIECES, fresh, read_ahead};
+use super::destination::{PIECES, read_ahead};
 use super::folder::Folder;
 use super::plan::{Plan, Point, Stage};
+use super::scratch::Scratch;
 use super::segment::{State, Stored};
 use crate::Error;
 
@@ -52,21 +53,12 @@ pub struct Export {
     _scratch: Scratch,
 }
 
-/// A directory that is removed with this.
-struct Scratch(PathBuf);
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        std::fs::remove_dir_all(&self.0).ok();
-    }
-}
-
 impl Export {
     /// Fails when it would not fit beside the file.
     pub fn begin(base: &Base, file: &Path) -> Result<Self, Error> {
-        let scratch = Scratch(beside(file)?);
+        let scratch = Scratch::beside(file)?;
         Ok(Self {
-            installer: Installer::begin(&scratch.0, base.bytes).map_err(of_engine)?,
+            installer: Installer::begin(scratch.dir(), base.bytes).map_err(of_engine)?,
             file: file.to_owned(),
             _scratch: scratch,
         })
@@ -94,11 +86,15 @@ impl Export {
 
 /// Goes it, and says what was proven last.
 pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, Error> {
-    let scratch = match into {
-        Becomes::Node(dir) | Becomes::Replica(dir) => dir.clone(),
-        Becomes::File(file) => beside(file)?,
+    let scratch;
+    let dir = match into {
+        Becomes::Node(dir) | Becomes::Replica(dir) => dir.as_path(),
+        Becomes::File(file) => {
+            scratch = Scratch::beside(file)?;
+            scratch.dir()
+        }
     };
-    let done = fetch_base(plan, &scratch)
+    fetch_base(plan, dir)
         .map(Restoring::hurried)
         .and_then(|restoring| {
             let proven = follow_segments(folder, plan, &restoring)?;
@@ -110,11 +106,7 @@ pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, E
                 Becomes::File(file) => restoring.into_file(file),
             };
             installed.map(|()| proven).map_err(of_engine)
-        });
-    if let Becomes::File(_) = into {
-        std::fs::remove_dir_all(&scratch).ok();
-    }
-    done
+        })
 }
 
 /// Goes it in a directory of its own, up to where a caller can make something of it.
@@ -203,14 +195,6 @@ fn last_proof(plan: &Plan) -> Option<u64> {
     let mut states = states.flat_map(|stage| stage.link.states[..stage.states].iter().rev());
     let proven = states.find(|state: &&State| state.holds.is_some());
     proven.map(|state| state.position)
-}
-
-/// Where a file is made ready. The name is unique, because the directory is removed with all that it contains.
-fn beside(file: &Path) -> Result<PathBuf, Error> {
-    let mut name = file.as_os_str().to_owned();
-    name.push(".restoring-");
-    name.push(fresh().map_err(Error::Failed)?);
-    Ok(name.into())
 }
 
 fn of_engine(error: tidegate_engine::Error) -> Error {

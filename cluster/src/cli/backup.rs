@@ -1,13 +1,15 @@
 //! `tidegate backup`: a copy now, and what an archive has.
 
+use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
 
 use super::address::{Address, CLIENT_DEFAULT, Chunks};
+use super::interrupt::Interrupt;
 use super::store::StoreArgs;
-use super::{Exit, Failure, Output, compact, counted, restore, terminal};
+use super::{Exit, Failure, Output, clusters, compact, counted, restore, terminal};
 use crate::backup::base::Base;
 use crate::backup::clock::utc;
 use crate::backup::copy::told as told_of;
@@ -16,6 +18,7 @@ use crate::backup::folder::{BASES, COPIES, Folder};
 use crate::backup::found::Writer;
 use crate::backup::restore::{Becomes, Export};
 use crate::backup::schema_changes::{self, Budget, SchemaChanges};
+use crate::backup::scratch::Scratch;
 use crate::backup::survey::{Survey, inspect};
 use crate::backup::verification;
 
@@ -48,7 +51,7 @@ pub struct BackupArgs {
     /// node's own destination (backup.to)
     #[arg(long, value_name = "DESTINATION", env = "TIDEGATE_BACKUP_TO")]
     to: Option<String>,
-    /// Writes the database into a plain SQLite file instead, which `tidegate import` accepts
+    /// Writes the database into a plain SQLite file instead, which `tidegate import` accepts; `-` is standard output
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
     #[command(flatten)]
@@ -145,13 +148,15 @@ async fn order(address: &Address, what: &str, output: Output) -> Result<Exit, Fa
 /// A node's answer to the request for a backup, behind its first line.
 struct Download {
     base: Base,
+    /// Of a node that is not ready.
+    warning: Option<String>,
     first: Vec<u8>,
     rest: Chunks,
 }
 
-async fn download(address: &Address) -> Result<Download, Failure> {
+async fn download(address: &Address, path: &str) -> Result<Download, Failure> {
     let node = address.node(CLIENT_DEFAULT)?;
-    let mut copy = node.stream("/admin/v1/copy").await?;
+    let mut copy = node.stream(path).await?;
     let mut head = Vec::new();
     let rest = loop {
         let Some(chunk) = copy.next().await? else {
@@ -166,7 +171,9 @@ async fn download(address: &Address) -> Result<Download, Failure> {
             None => return Err(Failure::failed("unexpected response from the node")),
         }
     };
+    let told: serde_json::Value = serde_json::from_slice(&head).map_err(Failure::failed)?;
     Ok(Download {
+        warning: told["warning"].as_str().map(str::to_owned),
         base: serde_json::from_slice(&head).map_err(Failure::failed)?,
         first: rest.to_vec(),
         rest: copy,
@@ -195,27 +202,71 @@ impl Download {
 }
 
 async fn export(address: &Address, file: &Path, output: Output) -> Result<Exit, Failure> {
+    Interrupt::listen()?;
+    if file.as_os_str() == "-" {
+        return export_to_standard_output(address, output).await;
+    }
     restore::require_room(&Becomes::File(file.to_owned()))?;
-    let download = download(address).await?;
-    let base = download.base.clone();
+    let report = write_file(address, file, &file.display().to_string(), output).await?;
+    println!("{report}");
+    Ok(Exit::Success)
+}
+
+/// Nothing is written before the whole file is verified.
+async fn export_to_standard_output(address: &Address, output: Output) -> Result<Exit, Failure> {
+    if std::io::stdout().is_terminal() {
+        return Err(Failure::usage(
+            "--file - writes a database to standard output: redirect it to a file or a pipe",
+        ));
+    }
+    let scratch = Scratch::temporary().map_err(Failure::failed)?;
+    let file = scratch.dir().join("plain.db");
+    let report = write_file(address, &file, "standard output", output).await?;
+    let mut out = std::io::stdout().lock();
+    let copied = std::fs::File::open(&file).and_then(|mut file| std::io::copy(&mut file, &mut out));
+    copied
+        .and_then(|_| out.flush())
+        .map_err(|error| Failure::failed(format!("standard output: {error}")))?;
+    eprintln!("{report}");
+    Ok(Exit::Success)
+}
+
+/// Downloads and verifies the database. Gives the report, which calls the file `place`.
+async fn write_file(
+    address: &Address,
+    file: &Path,
+    place: &str,
+    output: Output,
+) -> Result<String, Failure> {
+    let download = download(address, "/admin/v1/copy?unready").await?;
+    let (base, warning) = (download.base.clone(), download.warning.clone());
     let mut export = Export::begin(&base, file).map_err(Failure::failed)?;
     download
         .pour(|chunk| export.append(chunk).map_err(Failure::failed))
         .await?;
     export.finish(&base).map_err(Failure::failed)?;
-    let text = format!(
-        "wrote {} ({}), proven equal to the live database at position {}: {}",
-        file.display(),
+    if output == Output::Json {
+        let mut report = told_of(&base, Some(place.to_owned()));
+        report["warnings"] = json!(warning.as_slice());
+        return Ok(report.to_string());
+    }
+    if let Some(warning) = &warning {
+        eprintln!(
+            "tidegate: warning: {}",
+            terminal::inert(warning, &std::io::stderr())
+        );
+    }
+    Ok(format!(
+        "wrote {place} ({}), proven equal to the {} database at position {}: {}",
         compact::size(std::fs::metadata(file).map_err(Failure::failed)?.len()),
+        if warning.is_some() { "node's" } else { "live" },
         base.position,
         counted(base.holds.tables.len(), base.holds.rows()),
-    );
-    tell(output, &base, Some(file.display().to_string()), &text);
-    Ok(Exit::Success)
+    ))
 }
 
 async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exit, Failure> {
-    let download = download(address).await?;
+    let download = download(address, "/admin/v1/copy").await?;
     let base = download.base.clone();
     let begun = Writer::start(to, COPIES, base.clone()).map_err(Failure::failed)?;
     let Some(mut writer) = begun else {
@@ -254,9 +305,16 @@ fn look(
     output: Output,
 ) -> Result<Exit, Failure> {
     let destination = at.store.open(&at.at)?;
-    let temporary = std::env::temp_dir();
+    let restored = (closely == Closely::Rows).then(|| {
+        Interrupt::listen()?;
+        Scratch::temporary().map_err(Failure::failed)
+    });
+    let restored = restored.transpose()?;
+    let temporary =
+        (restored.as_ref()).map_or_else(std::env::temp_dir, |scratch| scratch.dir().to_owned());
     let scratch = (closely >= Closely::Everything).then_some(temporary.as_path());
-    let clusters = Folder::find_all(&destination).map_err(Failure::usage)?;
+    let clusters = clusters::by_time(Folder::find_all(&destination).map_err(Failure::usage)?);
+    let clusters: Vec<Folder> = clusters.into_iter().map(|dated| dated.folder).collect();
     let surveys = clusters.iter().map(|cluster| inspect(cluster, scratch));
     let surveys: Result<Vec<Survey>, _> = surveys.collect();
     let mut surveys = surveys.map_err(Failure::failed)?;

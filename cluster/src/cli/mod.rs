@@ -8,6 +8,7 @@ mod backup;
 mod certs;
 mod changes;
 mod check;
+mod clusters;
 mod compact;
 mod config;
 mod converge;
@@ -16,6 +17,7 @@ mod forget;
 mod health;
 mod history;
 mod import;
+mod interrupt;
 mod kill;
 mod members;
 mod pages;
@@ -172,6 +174,7 @@ pub fn main() -> ExitCode {
         Err(failure) => {
             let message = terminal::inert(&failure.message, &std::io::stderr());
             eprintln!("tidegate: {message}");
+            interrupt::exit_if_interrupted();
             failure.exit.into()
         }
     }

@@ -9,20 +9,21 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use tidegate_engine::disk::DATABASE_FILE;
-use tidegate_engine::store::staging::Staging;
 use tidegate_replica::dial;
 use tidegate_replica::ids::ClusterId;
 use tidegate_replica::settings::Settings;
 use tidegate_replica::wire::Asking;
 
+use super::interrupt::Interrupt;
 use super::store::StoreArgs;
-use super::{Exit, Failure, Output, counted};
+use super::{Exit, Failure, Output, clusters, counted};
 use crate::backup::Error;
 use crate::backup::destination::GLIMPSE;
 use crate::backup::folder::{self, Folder};
 use crate::backup::found::{BASE, Found};
 use crate::backup::plan::{Plan, Target};
 use crate::backup::restore::{self, Becomes, Proven};
+use crate::backup::scratch::Scratch;
 use crate::config::{Config, ConfigFlags};
 use crate::guards::Guards;
 use at::{At, described};
@@ -55,7 +56,7 @@ pub struct RestoreArgs {
     /// Stops at the last state, at or before the target, that the archive has digests to verify
     #[arg(long)]
     prove: bool,
-    /// Id of the cluster to restore, if the destination holds backups of several
+    /// Id of the cluster to restore, if the destination holds backups of several and --at does not decide
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
     /// Configuration file of the node to restore. Supplies the data directory; the restore is refused while one of
@@ -87,9 +88,9 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
     });
     let config = config.transpose()?;
     let transfer = args.tables.transfer().await?;
-    let scratch = transfer
-        .as_ref()
-        .map(|_| Staging::begin(&std::env::temp_dir(), 0));
+    let interrupt = (transfer.is_some() || args.file.is_some()).then(Interrupt::listen);
+    let interrupt = interrupt.transpose()?;
+    let scratch = transfer.as_ref().map(|_| Scratch::temporary());
     let scratch = scratch.transpose().map_err(Failure::failed)?;
     let data_dir = match (&scratch, &config) {
         (Some(scratch), _) => &scratch.dir().to_owned(),
@@ -97,6 +98,11 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         (None, None) => &args.data_dir,
     };
     let into = match &args.file {
+        Some(file) if file.as_os_str() == "-" => {
+            return Err(Failure::usage(
+                "restore cannot write to standard output: pass a file name, such as ./- for a file named -",
+            ));
+        }
         Some(file) => Becomes::File(file.clone()),
         None if args.as_replica => Becomes::Replica(data_dir.clone()),
         None => Becomes::Node(data_dir.clone()),
@@ -104,11 +110,10 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
     require_room(&into)?;
     let fills = args.file.is_none() && !args.dry_run && transfer.is_none();
     let _unfinished = fills.then(|| Unfinished::mark(data_dir));
-    let (folder, mut plan) = plan(&args)?;
+    let mut warnings = Vec::new();
+    let (folder, mut plan) = plan(&args, &mut warnings)?;
     let unreadable = plan.unreadable().iter();
-    let mut warnings: Vec<String> = unreadable
-        .map(|why| format!("a backup was skipped: {why}"))
-        .collect();
+    warnings.extend(unreadable.map(|why| format!("a backup was skipped: {why}")));
     if let Some(at) = &args.at {
         at.require_no_time(&plan).map_err(Failure::usage)?;
         warnings.extend(at.warnings(&plan));
@@ -132,8 +137,8 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
     }
     let proven = follow(&folder, &plan, &into, &mut warnings).map_err(Failure::failed)?;
     let mut tables = None;
-    if let Some(transfer) = &transfer {
-        let arrived = tables.insert(table::run(transfer, data_dir).await?);
+    if let Some((transfer, interrupt)) = transfer.as_ref().zip(interrupt) {
+        let arrived = tables.insert(table::run(transfer, data_dir, &interrupt).await?);
         warnings.extend(arrived.iter().flat_map(table::warnings));
     }
     let is_proven = proven.at == plan.reached();
@@ -211,7 +216,7 @@ pub(super) fn require_room(into: &Becomes) -> Result<(), Failure> {
     }
 }
 
-fn plan(args: &RestoreArgs) -> Result<(Folder, Plan), Failure> {
+fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan), Failure> {
     let (root, name) = folder::single(&args.from).unwrap_or((&args.from, BASE.to_owned()));
     let destination = args.store.open(root)?;
     let single = destination
@@ -219,7 +224,11 @@ fn plan(args: &RestoreArgs) -> Result<(Folder, Plan), Failure> {
         .map_err(Failure::usage)?;
     if single.is_some() {
         let found = Found::open(&destination, &name).map_err(Failure::failed)?;
-        let folder = cluster(args, vec![Folder::new(&destination, &found.base.cluster)])?;
+        let folder = cluster(
+            args,
+            vec![Folder::new(&destination, &found.base.cluster)],
+            warnings,
+        )?;
         let plan = Plan::of_base(found);
         if let Some(at) = &args.at {
             at.require_not_before(plan.reached())
@@ -230,6 +239,7 @@ fn plan(args: &RestoreArgs) -> Result<(Folder, Plan), Failure> {
     let folder = cluster(
         args,
         Folder::find_all(&destination).map_err(Failure::usage)?,
+        warnings,
     )?;
     let target = args.at.as_ref().map_or(Target::End, |at| at.target);
     let plan = Plan::to(&folder, target).map_err(Failure::failed)?;
@@ -237,7 +247,11 @@ fn plan(args: &RestoreArgs) -> Result<(Folder, Plan), Failure> {
 }
 
 /// The one of these that `--cluster` and `--at` leave.
-fn cluster(args: &RestoreArgs, mut all: Vec<Folder>) -> Result<Folder, Failure> {
+fn cluster(
+    args: &RestoreArgs,
+    mut all: Vec<Folder>,
+    warnings: &mut Vec<String>,
+) -> Result<Folder, Failure> {
     let of_position = args.at.as_ref().and_then(At::cluster);
     let named: Vec<&str> = args
         .cluster
@@ -246,8 +260,7 @@ fn cluster(args: &RestoreArgs, mut all: Vec<Folder>) -> Result<Folder, Failure> 
         .chain(of_position)
         .collect();
     all.retain(|folder| named.iter().all(|id| *id == folder.cluster()));
-    let ids: Vec<&str> = all.iter().map(Folder::cluster).collect();
-    let why = match (ids.len(), named.is_empty()) {
+    let why = match (all.len(), named.is_empty()) {
         (1, _) => return Ok(all.swap_remove(0)),
         (0, true) => format!("{} holds no backup", args.from),
         (0, false) => format!(
@@ -255,10 +268,23 @@ fn cluster(args: &RestoreArgs, mut all: Vec<Folder>) -> Result<Folder, Failure> 
             args.from,
             named.join(" and ")
         ),
-        _ => format!(
-            "there are backups of several clusters: choose one with --cluster: {}",
-            ids.join(", ")
-        ),
+        _ => {
+            let all = clusters::by_time(all);
+            if let Some(Target::Second(second)) = args.at.as_ref().map(|at| at.target)
+                && let Some(live) = clusters::live_at(&all, second)
+            {
+                warnings.push(format!(
+                    "there are backups of several clusters, and only those of {} cover the requested time; --cluster chooses another",
+                    live.described()
+                ));
+                return Ok(live.folder.clone());
+            }
+            let all: Vec<String> = all.iter().map(clusters::Dated::described).collect();
+            format!(
+                "there are backups of several clusters: choose one with --cluster: {}",
+                all.join(", ")
+            )
+        }
     };
     Err(Failure::usage(why))
 }
@@ -338,9 +364,16 @@ fn tell(
         ),
     }
     match tables {
-        Some(tables) => tables
-            .iter()
-            .for_each(|arrived| println!("{}", table::describe(arrived))),
+        Some(tables) => {
+            for arrived in tables {
+                println!("{}", table::describe(arrived));
+            }
+            if proven.at != reached {
+                println!(
+                    "the restore is committed and need not be repeated; exit code 2 only means that this state has no digests"
+                );
+            }
+        }
         None => tell_next(into),
     }
 }

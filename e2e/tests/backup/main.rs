@@ -3,6 +3,7 @@
 mod beside;
 mod compaction;
 mod contents;
+mod exact;
 mod faults;
 mod repairs;
 mod starts;

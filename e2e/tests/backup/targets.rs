@@ -1,10 +1,15 @@
 //! A restore gives what was asked for, or says that it did not.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use serde_json::Value;
 use tempfile::TempDir;
+use tidegate_e2e::listed::run;
 use tidegate_e2e::node::tidegate;
+use tidegate_e2e::pair::READY_LIMIT;
+use tidegate_e2e::{Node, NodeOptions};
 
 use super::repairs::{insert, piece, restored_rows};
 use super::{COMMAND_LIMIT, add_base, answer, archiving, now, text};
@@ -106,6 +111,42 @@ async fn one_backup_that_is_later_than_asked_or_of_another_cluster_is_refused() 
     ensure!(code == 1 && said.contains("later than --at"), "{said}");
     let words = ["restore", &copy, "--dry-run", "--cluster", &"0".repeat(32)];
     ensure!(tidegate(&words, COMMAND_LIMIT).await?.0 == 3);
+    Ok(())
+}
+
+#[tokio::test]
+async fn several_clusters_are_listed_by_time_and_a_time_chooses_among_them() -> Result<()> {
+    let dir = TempDir::new()?;
+    let folder = dir.path().join("backups");
+    let (place, mut made) = (text(&folder)?, Vec::<Value>::new());
+    for name in ["a", "b", "c"] {
+        let mut node = Node::start(NodeOptions::primary(name, &dir.path().join(name))?)?;
+        node.wait_ready(READY_LIMIT).await?;
+        // Each in a second of its own.
+        let second = |told: &Value| told["committed_ms"].as_i64().map(|ms| ms / 1000);
+        while now().ok() <= made.last().and_then(second) {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        run(&node, "CREATE TABLE t (a)").await?;
+        made.push(answer(&["backup", &node.client().url(), "--to", place]).await?);
+    }
+    let listed = answer(&["backup", "list", place]).await?;
+    ensure!(
+        (0..3).all(|at| listed[at]["cluster"] == made[at]["cluster"]),
+        "{listed}"
+    );
+    let at = format!(
+        "@{}",
+        made[1]["committed_ms"].as_u64().context("a time")? / 1000
+    );
+    let chosen = answer(&["restore", place, "--dry-run", "--at", &at]).await?;
+    ensure!(chosen["cluster"] == made[1]["cluster"], "{chosen}");
+    let (code, said) = plan(place, "2020-01-01T00:00:00Z").await?;
+    let places = made.iter().map(|told| said.find(told["cluster"].as_str()?));
+    ensure!(
+        code == 3 && said.contains("--cluster") && places.is_sorted(),
+        "{said}"
+    );
     Ok(())
 }
 

@@ -5,6 +5,7 @@
 //! ```
 
 mod handover;
+mod outside;
 
 use std::process::Command;
 use std::time::{Duration, Instant};

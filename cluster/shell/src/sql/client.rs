@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use serde_json::json;
 use tidegate_engine::{Params, Session, Value};
+use tokio::sync::watch;
 
 use super::literals;
 use crate::Failure;
@@ -17,6 +18,8 @@ pub struct Client {
     in_transaction: bool,
     /// Answers in the place of the node.
     copy: Option<Box<Session>>,
+    /// Once this is true, [`Self::execute`] runs nothing.
+    interrupted: Option<watch::Receiver<bool>>,
 }
 
 /// A statement with its arguments.
@@ -62,6 +65,13 @@ pub enum Refusal {
     Node(Failure),
 }
 
+impl Refusal {
+    /// True if the statement or its result exceeds a limit.
+    pub fn is_too_large(&self) -> bool {
+        matches!(self, Self::Sql { code, .. } if code == "TIDEGATE_TOO_LARGE")
+    }
+}
+
 impl Client {
     /// A stream that is opened with the first statement.
     pub fn new(node: Node) -> Self {
@@ -70,6 +80,7 @@ impl Client {
             baton: None,
             in_transaction: false,
             copy: None,
+            interrupted: None,
         }
     }
 
@@ -77,6 +88,23 @@ impl Client {
     pub fn on_copy(self, session: Session) -> Self {
         let copy = Some(Box::new(session));
         Self { copy, ..self }
+    }
+
+    /// The same, but it fails once this is true. A request to the node is not abandoned: only its answer has the baton
+    /// that closes the stream.
+    pub fn until(self, interrupted: &watch::Receiver<bool>) -> Self {
+        Self {
+            interrupted: Some(interrupted.clone()),
+            ..self
+        }
+    }
+
+    /// An error once it is interrupted.
+    pub fn require_uninterrupted(&self) -> Result<(), Failure> {
+        match self.interrupted.as_ref().is_some_and(|is| *is.borrow()) {
+            true => Err(interruption()),
+            false => Ok(()),
+        }
     }
 
     /// Another stream of the same node.
@@ -96,8 +124,20 @@ impl Client {
 
     /// Runs one statement.
     pub async fn execute(&mut self, sql: &str) -> Result<Answer, Refusal> {
+        self.require_uninterrupted().map_err(Refusal::Node)?;
         if let Some(session) = &mut self.copy {
-            let result = session.execute(sql, Params::default(), true).await;
+            let interrupted = async {
+                self.interrupted
+                    .as_mut()?
+                    .wait_for(|is| *is)
+                    .await
+                    .ok()
+                    .map(drop)
+            };
+            let result = tokio::select! {
+                result = session.execute(sql, Params::default(), true) => result,
+                Some(()) = interrupted => return Err(Refusal::Node(interruption())),
+            };
             let result = result.map_err(|error| Refusal::Sql {
                 code: error.code().to_owned(),
                 message: error.to_string(),
@@ -193,6 +233,10 @@ impl Client {
         let message = format!("{} sent an invalid response: {what}", self.base());
         Refusal::Node(Failure::failed(message))
     }
+}
+
+fn interruption() -> Failure {
+    Failure::failed("interrupted")
 }
 
 impl Answers {

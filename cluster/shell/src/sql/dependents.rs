@@ -1,4 +1,5 @@
-//! What else changes when a table is restored: the objects declared on it, and the FTS5 tables that index it.
+//! What else changes when a table is restored: the objects declared on it, the FTS5 tables that index it, and the
+//! tables that refer to it.
 
 use tidegate_engine::names::same;
 
@@ -18,8 +19,30 @@ pub async fn definitions(client: &mut Client, table: &str) -> Result<Vec<String>
     Ok(texts.map(str::to_owned).collect())
 }
 
-/// The other FTS5 tables whose external content is one of these tables, or a view that names one.
-pub async fn search_tables(client: &mut Client, tables: &[String]) -> Result<Vec<String>, Failure> {
+/// The tables with a foreign key to this one.
+pub async fn children(client: &mut Client, table: &str) -> Result<Vec<String>, Failure> {
+    let sql =
+        "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND sql LIKE '%REFERENCES%'";
+    let rows = ask(client, sql).await?.rows;
+    let refers = |sql: &str| {
+        let words = words(sql);
+        (words.windows(2)).any(|two| same(&two[0], "REFERENCES") && same(&two[1], table))
+    };
+    let found = rows
+        .iter()
+        .filter(|row| row[1].as_text().is_some_and(refers));
+    Ok(found
+        .filter_map(|row| row[0].as_text().map(str::to_owned))
+        .collect())
+}
+
+/// The FTS5 tables with external content, and the name of that content, that may be out of step after these tables
+/// were restored: those that are among them without their content, and the others whose content is one of them or a
+/// view that names one.
+pub async fn search_tables(
+    client: &mut Client,
+    tables: &[String],
+) -> Result<Vec<(String, String)>, Failure> {
     let sql = "SELECT name, sql, type FROM sqlite_schema WHERE type = 'view' OR sql LIKE 'CREATE VIRTUAL%'";
     let rows = ask(client, sql).await?.rows;
     let (views, searches): (Vec<_>, Vec<_>) = rows
@@ -33,10 +56,15 @@ pub async fn search_tables(client: &mut Client, tables: &[String]) -> Result<Vec
     }) {
         changed.push((*name).to_owned());
     }
-    let stale = searches.iter().filter(|[name, sql, _]| {
-        !has(tables, name) && content(sql).is_some_and(|content| has(&changed, &content))
+    let stale = searches.iter().filter_map(|[name, sql, _]| {
+        let content = content(sql).filter(|content| !content.is_empty())?;
+        let is_stale = match has(tables, name) {
+            true => !has(tables, &content),
+            false => has(&changed, &content),
+        };
+        is_stale.then(|| ((*name).to_owned(), content))
     });
-    Ok(stale.map(|[name, ..]| (*name).to_owned()).collect())
+    Ok(stale.collect())
 }
 
 /// The value of the FTS5 option `content`, whose name may be abbreviated.

@@ -18,7 +18,9 @@ const PAGE_ROWS: usize = 500;
 const INSERT_BYTES: usize = 64 << 10;
 
 /// How a table's rows are read and written.
-struct Rows {
+pub struct Rows {
+    /// The quoted name.
+    table: String,
     /// A name of the row id that no column has taken.
     rowid: String,
     /// The columns that take a value: all but the generated ones.
@@ -27,6 +29,14 @@ struct Rows {
     target: String,
     /// The row id is written down.
     with_rowid: bool,
+}
+
+/// Reads a table in pages, by row id: OFFSET would read everything again for each page.
+pub struct Pages<'a> {
+    how: &'a Rows,
+    after: String,
+    page_rows: usize,
+    is_over: bool,
 }
 
 /// Prints the schema and rows of one table or of all.
@@ -83,35 +93,65 @@ async fn dump_inside(client: &mut Client, table: Option<&str>) -> Result<(), Fai
     print("COMMIT;\n").await
 }
 
-/// Pages by row id: OFFSET would read everything again for each page.
 async fn rows(client: &mut Client, table: &str) -> Result<(), Failure> {
-    let quoted = quote(table);
     let how = Rows::of(client, table).await?;
-    let (mut after, mut page_rows) = (String::new(), PAGE_ROWS);
-    loop {
-        let Rows { rowid, columns, .. } = &how;
-        let sql = format!(
-            "SELECT {rowid} AS \"\u{1}key\", {columns} FROM {quoted}{after} ORDER BY {rowid} LIMIT {page_rows}"
-        );
-        let page = match client.execute(&sql).await {
-            Err(Refusal::Sql { code, .. }) if code == "TIDEGATE_TOO_LARGE" && page_rows > 1 => {
-                page_rows /= 2;
-                continue;
-            }
-            page => page.map_err(failure)?,
-        };
-        print(&how.inserts(&page.rows)).await?;
-        match page.rows.last() {
-            Some(last) if page.rows.len() == page_rows => {
-                after = format!(" WHERE {rowid} > {}", literal(&last[0]));
-            }
-            _ => return Ok(()),
+    let mut pages = Pages::of(&how);
+    while let Some(page) = pages.next(client).await.map_err(failure)? {
+        print(&how.inserts(&page)).await?;
+    }
+    Ok(())
+}
+
+impl<'a> Pages<'a> {
+    /// From the first row on.
+    pub fn of(how: &'a Rows) -> Self {
+        Self {
+            how,
+            after: String::new(),
+            page_rows: PAGE_ROWS,
+            is_over: false,
         }
+    }
+
+    /// The next rows, as many as fit into a result.
+    pub async fn next(&mut self, client: &mut Client) -> Result<Option<Vec<Vec<Value>>>, Refusal> {
+        while !self.is_over {
+            match self.take(client, self.page_rows).await {
+                Err(refusal) if refusal.is_too_large() && self.page_rows > 1 => self.page_rows /= 2,
+                page => return page.map(Some),
+            }
+        }
+        Ok(None)
+    }
+
+    /// The next rows, at most `count`. Each begins with its row id.
+    pub async fn take(
+        &mut self,
+        client: &mut Client,
+        count: usize,
+    ) -> Result<Vec<Vec<Value>>, Refusal> {
+        let Rows {
+            table,
+            rowid,
+            columns,
+            ..
+        } = self.how;
+        let sql = format!(
+            "SELECT {rowid} AS \"\u{1}key\", {columns} FROM {table}{} ORDER BY {rowid} LIMIT {count}",
+            self.after
+        );
+        let rows = client.execute(&sql).await?.rows;
+        if let Some(last) = rows.last() {
+            self.after = format!(" WHERE {rowid} > {}", literal(&last[0]));
+        }
+        self.is_over = rows.len() < count;
+        Ok(rows)
     }
 }
 
 impl Rows {
-    async fn of(client: &mut Client, table: &str) -> Result<Self, Failure> {
+    /// Of an existing table.
+    pub async fn of(client: &mut Client, table: &str) -> Result<Self, Failure> {
         let quoted = quote(table);
         let columns = ask(client, &format!("PRAGMA table_xinfo({quoted})")).await?;
         let text = |row: &[Value], at: usize| row[at].as_text().unwrap_or_default().to_owned();
@@ -152,9 +192,10 @@ impl Rows {
         let columns = columns.join(",");
         let target = match with_rowid {
             true => format!("{quoted}({rowid},{columns})"),
-            false => quoted,
+            false => quoted.clone(),
         };
         Ok(Self {
+            table: quoted,
             rowid,
             columns,
             target,
@@ -162,11 +203,16 @@ impl Rows {
         })
     }
 
+    /// The values of a row that a dump writes.
+    pub fn written<'a>(&self, row: &'a [Value]) -> &'a [Value] {
+        &row[usize::from(!self.with_rowid)..]
+    }
+
     /// Several rows for each statement, one a line.
     fn inserts(&self, rows: &[Vec<Value>]) -> String {
         let (mut text, mut begun) = (String::new(), 0);
         for (index, row) in rows.iter().enumerate() {
-            let values = literals(&row[usize::from(!self.with_rowid)..]);
+            let values = literals(self.written(row));
             let fits = index > 0 && text.len() - begun + values.len() < INSERT_BYTES;
             if fits {
                 text += ",\n";
@@ -224,6 +270,7 @@ mod tests {
     #[test]
     fn rows_share_statements_up_to_a_size() {
         let how = Rows {
+            table: "\"t\"".into(),
             rowid: "rowid".into(),
             columns: String::new(),
             target: "\"t\"".into(),

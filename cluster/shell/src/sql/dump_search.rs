@@ -34,6 +34,15 @@ impl Shadows {
         self.0.iter().any(|shadow| same(shadow, table))
     }
 
+    /// The table whose rows a dump has for this one: itself, or the blocks of its index.
+    pub fn dumped_for(&self, table: &str) -> String {
+        let blocks = format!("{table}_data");
+        match self.has(&blocks) && !self.has(&format!("{table}_content")) {
+            true => blocks,
+            false => table.to_owned(),
+        }
+    }
+
     /// Prints the settings of an FTS5 table, and its index unless its rows rebuild that. True if they do.
     pub async fn dump(&self, client: &mut Client, table: &str) -> Result<bool, Failure> {
         let (quoted, config) = (quote(table), quote(&format!("{table}_config")));

@@ -2,6 +2,7 @@
 
 mod client;
 mod columns;
+mod comparison;
 mod completion;
 mod csv;
 mod dependents;

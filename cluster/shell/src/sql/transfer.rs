@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use tidegate_engine::names::quote;
+use tidegate_engine::names::{quote, same};
 use tidegate_engine::{Engine, Value};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 use super::client::{Answer, Client, Refusal};
 use super::values::{literal, literals};
-use super::{Failure, REDIRECTED, ask, begins_with, dependents, dump, failure, split};
+use super::{Failure, REDIRECTED, ask, begins_with, comparison, dependents, dump, failure, split};
 use crate::address::Node;
 
 /// Where the MySQL server keeps its table definitions.
@@ -19,6 +19,7 @@ const FRAME: [&str; 3] = ["PRAGMA foreign_keys=OFF", "BEGIN TRANSACTION", "COMMI
 const COMMIT_BYTES: usize = 1 << 20;
 
 /// Which tables go where.
+#[derive(Clone)]
 pub struct Transfer {
     /// Any node of the cluster.
     pub node: Node,
@@ -47,6 +48,11 @@ pub struct Arrived {
     pub orphans: Option<u64>,
     /// The SQL of the replaced table, indexes and triggers that the restored table lacks or defines differently.
     pub dropped: Vec<String>,
+    /// Its rows were read back from the cluster, and equal those of the copy.
+    pub verified: bool,
+    /// What else the user must know.
+    #[serde(skip)]
+    pub warnings: Vec<String>,
 }
 
 /// The connection to the cluster.
@@ -80,24 +86,27 @@ impl Transfer {
         outcome
     }
 
-    /// Copies the tables from this database.
-    pub async fn run(&self, copy: &Arc<Engine>) -> Result<Vec<Arrived>, Failure> {
-        let mut source = Client::new(self.node.clone()).on_copy(copy.session());
-        for table in &self.tables {
-            if count(&mut source, "table", table).await? == 0 {
-                return Err(Failure::failed(format!(
-                    "that state has no table {table}; `tidegate backup list` shows when tables were created and dropped, and --at chooses the state"
-                )));
-            }
-        }
+    /// Copies the tables from this database. Once `interrupted` is true, it rolls back and fails.
+    pub async fn run(
+        &self,
+        copy: &Arc<Engine>,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Vec<Arrived>, Failure> {
+        let client = || Client::new(self.node.clone()).until(interrupted);
+        let mut source = client().on_copy(copy.session());
+        let transfer = Self {
+            tables: tables_named(&mut source, &self.tables).await?,
+            ..self.clone()
+        };
+        transfer.check().await?;
         let mut loader = Loader {
-            client: Client::new(self.node.clone()),
+            client: client(),
             in_steps: self.in_steps,
             uncommitted_bytes: 0,
             has_committed: false,
             dropped: Vec::new(),
         };
-        let arrived = self.load(&mut source, &mut loader).await;
+        let arrived = transfer.load(&mut source, &mut loader).await;
         loader.client.close().await;
         let dropped = match loader.dropped.is_empty() {
             true => String::new(),
@@ -127,24 +136,73 @@ impl Transfer {
         for table in &self.tables {
             all.push(self.load_table(source, loader, table).await?);
         }
-        for search in dependents::search_tables(&mut loader.client, &self.tables).await? {
-            let search = quote(&search);
-            loader
-                .run(&format!(
-                    "INSERT INTO {search}({search}) VALUES ('rebuild')"
-                ))
-                .await?;
+        if self.in_steps {
+            // Reading all rows back would outlast a transaction too.
+            loader.commit().await?;
         }
+        for arrived in &mut all {
+            loader.verify(source, arrived).await?;
+        }
+        if self.in_steps {
+            loader.run("BEGIN IMMEDIATE").await?;
+        }
+        self.rebuild_search_tables(loader, &mut all).await?;
         loader.commit().await?;
         for arrived in &mut all {
-            let check = format!("PRAGMA foreign_key_check({})", quote(&arrived.table));
-            arrived.orphans = loader
-                .run(&check)
-                .await
-                .ok()
-                .map(|found| found.rows.len() as u64);
+            self.check_foreign_keys(loader, arrived).await;
         }
         Ok(all)
+    }
+
+    async fn rebuild_search_tables(
+        &self,
+        loader: &mut Loader,
+        all: &mut [Arrived],
+    ) -> Result<(), Failure> {
+        for (search, content) in dependents::search_tables(&mut loader.client, &self.tables).await?
+        {
+            let has_content = count(&mut loader.client, "table", &content).await?
+                + count(&mut loader.client, "view", &content).await?
+                > 0;
+            let name = quote(&search);
+            let rebuild = format!("INSERT INTO {name}({name}) VALUES ('rebuild')");
+            match all.iter_mut().find(|arrived| same(&arrived.table, &search)) {
+                Some(arrived) if !has_content => arrived.warnings.push(format!(
+                    "the cluster lacks {content}, the content of {search}: restore or create it, then run `{rebuild}`"
+                )),
+                _ => drop(loader.run(&rebuild).await?),
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the rows without a parent: its own, and those that refer to it.
+    async fn check_foreign_keys(&self, loader: &mut Loader, arrived: &mut Arrived) {
+        let table = &arrived.table;
+        let check = |table: &str| format!("PRAGMA foreign_key_check({})", quote(table));
+        let own = loader.run(&check(table)).await;
+        arrived.orphans = own.ok().map(|found| found.rows.len() as u64);
+        let Ok(mut children) = dependents::children(&mut loader.client, table).await else {
+            let warning = format!("the foreign keys that refer to {table} could not be checked");
+            arrived.warnings.push(warning);
+            return;
+        };
+        children.retain(|child| !self.tables.iter().any(|restored| same(restored, child)));
+        for child in children {
+            let is_ours =
+                |row: &&Vec<Value>| row[2].as_text().is_some_and(|parent| same(parent, table));
+            let found = loader.run(&check(&child)).await;
+            let found = match found.map(|found| found.rows.iter().filter(is_ours).count()) {
+                Ok(0) => continue,
+                Ok(orphans) => format!(
+                    "rows of {child} refer to rows that the restored table {table} does not have ({orphans} in all)"
+                ),
+                Err(_) => format!("the foreign keys of {child} could not be checked"),
+            };
+            arrived
+                .warnings
+                .push(format!("{found}; see `{}`", check(&child)));
+        }
     }
 
     async fn load_table(
@@ -173,9 +231,11 @@ impl Transfer {
                 .run(&format!("DROP TABLE IF EXISTS {}", quote(table)))
                 .await?;
         }
-        let (sender, mut dumped) = mpsc::channel(1);
+        let (sender, dumped) = mpsc::channel(1);
         let dumping = REDIRECTED.scope(sender, dump::dump(source, Some(table)));
         let loading = async {
+            // Dropped with a failure, which ends the dump.
+            let mut dumped = dumped;
             while let Some(text) = dumped.recv().await {
                 for item in split::items(&text) {
                     loader.take(item.text, table, counter).await?;
@@ -183,7 +243,9 @@ impl Transfer {
             }
             Ok(())
         };
-        tokio::try_join!(dumping, loading)?;
+        // Neither is abandoned: the stream could not be closed after a request without an answer.
+        let (dumping, loading) = tokio::join!(dumping, loading);
+        loading.and(dumping)?;
         copy_definition(source, loader, table).await?;
         let rows = format!("SELECT count(*) FROM {}", quote(table));
         Ok(Arrived {
@@ -196,6 +258,8 @@ impl Transfer {
             counter,
             orphans: None,
             dropped,
+            verified: false,
+            warnings: Vec::new(),
         })
     }
 }
@@ -237,21 +301,83 @@ impl Loader {
         Ok(())
     }
 
+    /// Reads a table back. What is committed stays, and clients may have written to it.
+    async fn verify(&mut self, source: &mut Client, arrived: &mut Arrived) -> Result<(), Failure> {
+        let table = &arrived.table;
+        match comparison::difference(source, &mut self.client, table).await {
+            Ok(None) => arrived.verified = true,
+            Ok(Some(difference)) if self.in_steps => arrived.warnings.push(format!(
+                "{difference}: a client wrote to the table, or a value was not restored exactly"
+            )),
+            Ok(Some(difference)) => {
+                return Err(Failure::failed(format!(
+                    "after it was written, {difference}; --in-steps restores the table nevertheless"
+                )));
+            }
+            Err(refusal) if refusal.is_too_large() => arrived.warnings.push(format!(
+                "{table} could not be read back to verify it: {}",
+                failure(refusal).message
+            )),
+            Err(refusal) => return Err(self.failure(refusal)),
+        }
+        Ok(())
+    }
+
     async fn commit(&mut self) -> Result<(), Failure> {
+        self.client.require_uninterrupted()?;
         // Also when the answer is lost.
         (self.has_committed, self.uncommitted_bytes) = (true, 0);
         self.run("COMMIT").await.map(drop)
     }
 
     async fn run(&mut self, sql: &str) -> Result<Answer, Failure> {
+        let answer = self.client.execute(sql).await;
+        answer.map_err(|refusal| self.failure(refusal))
+    }
+
+    fn failure(&self, refusal: Refusal) -> Failure {
         let is_limit = |code: &str| ["TIDEGATE_TXN_TIMEOUT", "TIDEGATE_TOO_LARGE"].contains(&code);
-        self.client.execute(sql).await.map_err(|refusal| match refusal {
+        match refusal {
             Refusal::Sql { code, message } if is_limit(&code) && !self.in_steps => {
-                Failure::failed(format!("{message} [{code}]; for a table that is too large for one transaction, add --in-steps"))
+                Failure::failed(format!(
+                    "{message} [{code}]; for a table that is too large for one transaction, add --in-steps"
+                ))
             }
             refusal => failure(refusal),
-        })
+        }
     }
+}
+
+/// The tables of the copy that these arguments name, each once. One that is not a table's name may be a list.
+async fn tables_named(source: &mut Client, given: &[String]) -> Result<Vec<String>, Failure> {
+    let mut tables: Vec<String> = Vec::new();
+    for argument in given {
+        let names = match count(source, "table", argument).await? {
+            0 => argument.split(',').map(str::trim).collect(),
+            _ => vec![argument.as_str()],
+        };
+        for name in names {
+            if count(source, "table", name).await? == 0 {
+                return Err(Failure::failed(no_table(source, name).await?));
+            }
+            if !tables.iter().any(|known| same(known, name)) {
+                tables.push(name.to_owned());
+            }
+        }
+    }
+    Ok(tables)
+}
+
+async fn no_table(source: &mut Client, name: &str) -> Result<String, Failure> {
+    Ok(match count(source, "view", name).await? {
+        0 => format!(
+            "that state has no table {name}; `tidegate backup list` shows when tables were created and dropped, and --at chooses the state"
+        ),
+        _ => format!(
+            "{name} is a view, which has no rows to restore. To create it again, run: {}",
+            dependents::definitions(source, name).await?.join("; ")
+        ),
+    })
 }
 
 /// Makes the table's MySQL definition that of the copy, which may have none.

@@ -9,6 +9,7 @@ use tidegate_shell::sql::transfer::{Arrived, Transfer};
 
 use crate::cli::Failure;
 use crate::cli::address::{Access, Node};
+use crate::cli::interrupt::Interrupt;
 
 /// The copy is read at the pace of the cluster's writes.
 const READ_MAX: Duration = Duration::from_secs(7 * 86_400);
@@ -16,7 +17,7 @@ const READ_MAX: Duration = Duration::from_secs(7 * 86_400);
 /// Which tables, and into which cluster.
 #[derive(Args)]
 pub struct TableArgs {
-    /// Restores only this table, with its indexes, triggers and counter, into a running cluster; can be repeated
+    /// Restores only this table, with its indexes, triggers and counter, into a running cluster; can be repeated, or be a list such as a,b
     #[arg(long, value_name = "NAME", requires = "into", conflicts_with_all = ["file", "config", "as_replica"])]
     table: Vec<String>,
     /// Client address of any node of the cluster that receives the tables
@@ -38,15 +39,9 @@ impl TableArgs {
         let Some(url) = &self.into else {
             return Ok(None);
         };
-        let mut tables: Vec<String> = Vec::new();
-        for table in &self.table {
-            if !tables.iter().any(|known| names::same(known, table)) {
-                tables.push(table.clone());
-            }
-        }
         let transfer = Transfer {
             node: Node::open(url, &self.access)?,
-            tables,
+            tables: self.table.clone(),
             replaces: self.replace,
             in_steps: self.in_steps,
         };
@@ -56,7 +51,11 @@ impl TableArgs {
 }
 
 /// Copies the tables from a data directory that was just restored.
-pub async fn run(transfer: &Transfer, restored: &Path) -> Result<Vec<Arrived>, Failure> {
+pub async fn run(
+    transfer: &Transfer,
+    restored: &Path,
+    interrupt: &Interrupt,
+) -> Result<Vec<Arrived>, Failure> {
     let mut options = Options::new(restored);
     (options.transaction_idle_max, options.transaction_time_max) = (READ_MAX, READ_MAX);
     options.statement_time_max = READ_MAX;
@@ -64,7 +63,7 @@ pub async fn run(transfer: &Transfer, restored: &Path) -> Result<Vec<Arrived>, F
     engine
         .start_primary("restore", "restore --table")
         .map_err(Failure::failed)?;
-    let arrived = transfer.run(&engine).await;
+    let arrived = transfer.run(&engine, &interrupt.subscribe()).await;
     engine.shutdown();
     arrived
 }
@@ -87,13 +86,17 @@ pub fn describe(arrived: &Arrived) -> String {
     )
 }
 
-/// The definitions that were dropped with the replaced table, and what is wrong with its foreign keys.
+/// The definitions that were dropped with the replaced table, and what is wrong with it.
 pub fn warnings(arrived: &Arrived) -> Vec<String> {
     let table = &arrived.table;
     let dropped = arrived.dropped.iter().map(|sql| {
         format!("the restored table {table} lacks this definition, or has a different one: {sql}")
     });
-    dropped.chain(foreign_key_warning(arrived)).collect()
+    let others = arrived.warnings.iter().cloned();
+    dropped
+        .chain(foreign_key_warning(arrived))
+        .chain(others)
+        .collect()
 }
 
 fn foreign_key_warning(arrived: &Arrived) -> Option<String> {
