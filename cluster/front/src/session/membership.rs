@@ -29,7 +29,7 @@ impl Forwarder {
                         status.node
                     ),
                 )
-            } else if status.cluster_id.is_empty() {
+            } else if status.cluster_id.is_empty() || self.awaits_first_batch(&status) {
                 not_ready("this node has not copied the primary's data yet")
             } else {
                 return Ok(());
@@ -64,6 +64,13 @@ impl Forwarder {
         };
         self.stopping.run_until_cancelled(watching).await;
         Ok(())
+    }
+
+    /// A new replica takes over the cluster's id before it has any of its rows. The status may be behind the engine.
+    fn awaits_first_batch(&self, status: &NodeStatus) -> bool {
+        status.head.seq == 0
+            && status.primary_head.is_some_and(|head| head.seq > 0)
+            && (self.engine.get()).is_some_and(|engine| engine.head().borrow().seq.get() == 0)
     }
 
     fn lock_removal(&self) -> MutexGuard<'_, CancellationToken> {
