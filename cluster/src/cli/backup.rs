@@ -1,4 +1,7 @@
-//! `tidegate backup`: a copy now, and what an archive has.
+//! `tidegate backup`: a copy now, and the subcommands for backups that are there.
+
+mod expire;
+mod look;
 
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -9,35 +12,18 @@ use serde_json::json;
 use super::address::{Address, CLIENT_DEFAULT, Chunks};
 use super::interrupt::Interrupt;
 use super::store::StoreArgs;
-use super::{Exit, Failure, Output, clusters, compact, counted, restore, terminal};
+use super::{Exit, Failure, Output, compact, counted, restore, terminal};
 use crate::backup::base::Base;
-use crate::backup::clock::utc;
 use crate::backup::copy::told as told_of;
 use crate::backup::destination::Destination;
-use crate::backup::folder::{BASES, COPIES, Folder};
+use crate::backup::folder::COPIES;
 use crate::backup::found::Writer;
 use crate::backup::restore::{Becomes, Export};
-use crate::backup::schema_changes::{self, Budget, SchemaChanges};
 use crate::backup::scratch::Scratch;
-use crate::backup::survey::{Survey, inspect};
-use crate::backup::verification;
+use look::{ALL, Closely, Looked, RECENT, look};
 
 /// The first line of a copy is shorter than this: some 100,000 tables.
 const HEAD_BYTES_MAX: usize = 16 << 20;
-
-/// What `list` reads for schema changes: about a day of a database that is written all the time, or less if it is large.
-const RECENT: Budget = Budget {
-    changes: 20,
-    segments: 10_000,
-    bytes: 256 << 20,
-};
-const ALL: Budget = Budget {
-    changes: usize::MAX,
-    segments: usize::MAX,
-    bytes: u64::MAX,
-};
-/// Characters of a statement in the list.
-const STATEMENT_CHARS_MAX: usize = 60;
 
 /// What to copy, and where to; or what to look at.
 #[derive(Args)]
@@ -71,6 +57,8 @@ enum BackupCommand {
         #[arg(long, help_heading = None)]
         all_changes: bool,
     },
+    /// Removes the backups of earlier clusters, which retention never does
+    Expire(expire::ExpireArgs),
     /// Reads all backups, and reports missing or damaged objects
     Verify {
         #[command(flatten)]
@@ -82,31 +70,11 @@ enum BackupCommand {
     },
 }
 
-/// Backups that are there.
-#[derive(Args)]
-struct Looked {
-    /// Backup destination: a directory, or s3://bucket/prefix
-    #[arg(value_name = "DESTINATION", env = "TIDEGATE_BACKUP_TO")]
-    at: String,
-    #[command(flatten)]
-    store: StoreArgs,
-}
-
-/// How closely backups are looked at.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd)]
-enum Closely {
-    /// What each part says of itself.
-    Heads,
-    /// Every byte.
-    Everything,
-    /// What comes out of them.
-    Rows,
-}
-
 /// Makes a backup, or looks at those that are there. Exit code 1 when it could not be made, or something is wrong.
 pub async fn backup(args: BackupArgs, output: Output) -> Result<Exit, Failure> {
     match args.command {
         Some(BackupCommand::Base(address)) => order(&address, "base-backup", output).await,
+        Some(BackupCommand::Expire(args)) => expire::run(&args, output),
         Some(BackupCommand::List { at, all_changes }) => look(
             &at,
             Closely::Heads,
@@ -296,132 +264,4 @@ fn tell(output: Output, base: &Base, place: Option<String>, text: &str) {
         Output::Text => println!("{text}"),
         Output::Json => println!("{}", told_of(base, place)),
     }
-}
-
-fn look(
-    at: &Looked,
-    closely: Closely,
-    budget: Option<Budget>,
-    output: Output,
-) -> Result<Exit, Failure> {
-    let destination = at.store.open(&at.at)?;
-    let restored = (closely == Closely::Rows).then(|| {
-        Interrupt::listen()?;
-        Scratch::temporary().map_err(Failure::failed)
-    });
-    let restored = restored.transpose()?;
-    let temporary =
-        (restored.as_ref()).map_or_else(std::env::temp_dir, |scratch| scratch.dir().to_owned());
-    let scratch = (closely >= Closely::Everything).then_some(temporary.as_path());
-    let clusters = clusters::by_time(Folder::find_all(&destination).map_err(Failure::usage)?);
-    let clusters: Vec<Folder> = clusters.into_iter().map(|dated| dated.folder).collect();
-    let surveys = clusters.iter().map(|cluster| inspect(cluster, scratch));
-    let surveys: Result<Vec<Survey>, _> = surveys.collect();
-    let mut surveys = surveys.map_err(Failure::failed)?;
-    if closely == Closely::Rows {
-        for (cluster, survey) in clusters.iter().zip(&mut surveys) {
-            for base in cluster.list_bases(BASES).map_err(Failure::failed)? {
-                survey.problems.extend(
-                    verification::verify_base(cluster, base, &temporary)
-                        .err()
-                        .map(String::from),
-                );
-            }
-            let end = verification::verify_latest(cluster, &temporary).map_err(String::from);
-            survey.problems.extend(end.err());
-        }
-    }
-    let (mut text, mut listed) = (String::new(), Vec::new());
-    for (cluster, survey) in clusters.iter().zip(&surveys) {
-        let mut one = json!(survey);
-        text += &told(survey, closely);
-        if let Some(budget) = budget {
-            let found =
-                schema_changes::read(cluster, budget, &temporary).map_err(Failure::failed)?;
-            text += &changes_text(&found);
-            one["schema_changes"] = json!(found.changes);
-            one["schema_changes_complete"] = json!(!found.is_partial && found.unreadable.is_none());
-        }
-        listed.push(one);
-    }
-    match output {
-        Output::Json => println!("{}", json!(listed)),
-        Output::Text if surveys.is_empty() => println!("{} holds no backup", at.at),
-        Output::Text => print!("{text}"),
-    }
-    Ok(
-        match surveys.iter().all(|survey| survey.problems.is_empty()) {
-            true => Exit::Success,
-            false => Exit::Failure,
-        },
-    )
-}
-
-fn changes_text(found: &SchemaChanges) -> String {
-    let mut text = String::new();
-    if !found.changes.is_empty() {
-        text += "  schema changes (`restore --at POSITION` gives the state before each):\n";
-    }
-    let width = found
-        .changes
-        .last()
-        .map_or(0, |last| last.before.to_string().len());
-    for change in &found.changes {
-        let mut sql = change.sql.split_whitespace().collect::<Vec<_>>().join(" ");
-        if let Some((end, _)) = sql.char_indices().nth(STATEMENT_CHARS_MAX) {
-            sql.replace_range(end.., "…");
-        }
-        let sql = terminal::inert(&sql, &std::io::stdout());
-        text += &format!(
-            "    {} UTC  --at {:<width$}  {sql}\n",
-            utc(change.committed_ms),
-            change.before
-        );
-    }
-    if found.is_partial {
-        text += "  for earlier schema changes, add --all-changes\n";
-    }
-    if let Some(why) = &found.unreadable {
-        text += &format!("  schema changes may be missing: {why}\n");
-    }
-    text
-}
-
-fn told(survey: &Survey, closely: Closely) -> String {
-    let mut text = format!("{} ({})\n", survey.name, survey.cluster);
-    for stretch in &survey.stretches {
-        text += &format!(
-            "  point-in-time recovery from {} UTC to {} UTC, positions {} to {}\n",
-            utc(stretch.from.committed_ms),
-            utc(stretch.to.committed_ms),
-            stretch.from.position,
-            stretch.to.position,
-        );
-    }
-    for copy in &survey.copies {
-        text += &format!(
-            "  on-demand backup of {} UTC, position {}\n",
-            utc(copy.committed_ms),
-            copy.position
-        );
-    }
-    let (bases, segments) = survey.parts;
-    text += &format!(
-        "  {bases} base backups, {segments} log segments, {} digests, {:.1} MB uncompressed\n",
-        survey.proofs,
-        survey.bytes as f64 / 1e6
-    );
-    for problem in &survey.problems {
-        text += &format!("  {problem}\n");
-    }
-    if survey.problems.is_empty() {
-        text += match closely {
-            Closely::Heads => "",
-            Closely::Everything => "  all objects are present and intact\n",
-            Closely::Rows => {
-                "  all objects are present and intact, and the restored rows match the live database's digests\n"
-            }
-        };
-    }
-    text
 }

@@ -45,6 +45,11 @@ pub fn live_at(all: &[Dated], second: i64) -> Option<&Dated> {
 }
 
 impl Dated {
+    /// When its last state was committed, in milliseconds; `None` if it has none, or that cannot be read.
+    pub fn last_ms(&self) -> Option<i64> {
+        Some(*self.span.as_ref().ok()?.as_ref()?.end())
+    }
+
     /// Its id and times, for people.
     pub fn described(&self) -> String {
         let id = self.folder.cluster();

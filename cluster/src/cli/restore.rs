@@ -53,6 +53,9 @@ pub struct RestoreArgs {
     /// The last state at or before it is restored. Default: the latest state
     #[arg(long, value_name = "TIME|POSITION", value_parser = At::parse)]
     at: Option<At>,
+    /// Ignores what later epochs wrote, to reach the states of this epoch that a failover or recovery has abandoned
+    #[arg(long, value_name = "N", conflicts_with = "as_replica")]
+    epoch: Option<u64>,
     /// Stops at the last state, at or before the target, that the archive has digests to verify
     #[arg(long)]
     prove: bool,
@@ -230,6 +233,16 @@ fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan)
             warnings,
         )?;
         let plan = Plan::of_base(found);
+        if args
+            .epoch
+            .is_some_and(|epoch| epoch < plan.end().epoch.get())
+        {
+            let why = format!(
+                "this backup is of epoch {}, later than --epoch: pass the whole archive",
+                plan.end().epoch
+            );
+            return Err(Failure::failed(why));
+        }
         if let Some(at) = &args.at {
             at.require_not_before(plan.reached())
                 .map_err(Failure::failed)?;
@@ -242,7 +255,14 @@ fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan)
         warnings,
     )?;
     let target = args.at.as_ref().map_or(Target::End, |at| at.target);
-    let plan = Plan::to(&folder, target).map_err(Failure::failed)?;
+    let plan =
+        Plan::within(&folder, target, args.epoch.unwrap_or(u64::MAX)).map_err(Failure::failed)?;
+    if let Some(epoch) = plan.abandoned_by() {
+        warnings.push(format!(
+            "this state was live at that time, but epoch {epoch} went on from an earlier one: the cluster may lack its \
+             last commits"
+        ));
+    }
     Ok((folder, plan))
 }
 

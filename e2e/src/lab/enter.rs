@@ -39,7 +39,24 @@ pub fn enter(test: impl FnOnce(&Path) -> Result<()>) -> Result<Entered> {
     enter_with(&["--exact", name, "--nocapture"], test)
 }
 
-/// The same for any program, which must get here again when it is started with these arguments.
+/// The same for a test that is listed as skipped where it cannot run, with a runtime.
+pub fn run(test: impl AsyncFnOnce(&Path) -> Result<()>) -> Result<()> {
+    let entered = enter(|dir| {
+        // The test itself may wait for a process; its clients go on meanwhile.
+        let mut runtime = tokio::runtime::Builder::new_multi_thread();
+        runtime
+            .worker_threads(2)
+            .enable_all()
+            .build()?
+            .block_on(test(dir))
+    })?;
+    if let Entered::Skipped(why) = entered {
+        crate::skipped::skip(&why);
+    }
+    Ok(())
+}
+
+/// The same as [`enter`] for any program, which must get here again when it is started with these arguments.
 pub fn enter_with(arguments: &[&str], test: impl FnOnce(&Path) -> Result<()>) -> Result<Entered> {
     if let Some(dir) = std::env::var_os(INSIDE) {
         let dir = PathBuf::from(dir);

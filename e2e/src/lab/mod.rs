@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 pub use disk::Disk;
-pub use enter::{Entered, enter, enter_with};
+pub use enter::{Entered, enter, enter_with, run};
 
 use crate::place::{Place, network};
 use tool::tool;

@@ -5,6 +5,7 @@ mod compaction;
 mod contents;
 mod exact;
 mod faults;
+mod losses;
 mod repairs;
 mod starts;
 mod stores;

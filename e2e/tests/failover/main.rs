@@ -2,6 +2,8 @@
 
 mod forward;
 mod managed;
+mod reach;
+mod recovery;
 mod roles;
 mod split_brain;
 mod takeover;

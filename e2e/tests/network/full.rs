@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
-use tidegate_e2e::lab::{self, Disk, Entered};
+use tidegate_e2e::lab::{self, Disk};
 use tidegate_e2e::listed::{LIMIT, listed, run, stop_and_compare};
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::{Node, Outcome};
@@ -39,16 +39,10 @@ fn a_managed_cluster_whose_disks_another_program_has_filled_restarts_deletes_and
 }
 
 fn play(names: &[&str], filler: Filler) -> Result<()> {
-    let entered = lab::enter(|dir| {
+    lab::run(async |dir| {
         let _loopback = lab::Lab::new(dir, lab::Family::V4)?;
-        let mut runtime = tokio::runtime::Builder::new_current_thread();
-        let runtime = runtime.enable_all().build()?;
-        runtime.block_on(fill_and_recover(dir, names, filler))
-    })?;
-    if let Entered::Skipped(why) = entered {
-        tidegate_e2e::skipped::skip(&why);
-    }
-    Ok(())
+        fill_and_recover(dir, names, filler).await
+    })
 }
 
 async fn fill_and_recover(dir: &Path, names: &[&str], filler: Filler) -> Result<()> {

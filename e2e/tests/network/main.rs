@@ -5,6 +5,7 @@ mod away;
 mod clocks;
 mod cuts;
 mod disks;
+mod drill;
 mod full;
 mod managed;
 mod names;

@@ -116,8 +116,10 @@ impl At {
                          time: restore by position";
                     warnings.push(why.to_owned());
                 }
-                (reached.committed_ms.div_euclid(1000) < second)
-                    .then(|| format!("the requested time ({time} UTC)"))
+                // More commits of the last second may follow.
+                let is_within = reached.committed_ms.div_euclid(1000) == second;
+                let end = if is_within { "the end of " } else { "" };
+                Some(format!("{end}the requested time ({time} UTC)"))
             }
             Target::Position(at) => {
                 (reached.position < at).then(|| format!("the requested position ({at})"))
@@ -141,7 +143,7 @@ impl At {
         {
             warnings.push(format!(
                 "the requested position is of epoch {epoch}, the restored one of epoch {}: a failover has replaced \
-                 it",
+                 it. --epoch {epoch} restores it",
                 plan.end().epoch
             ));
         }
