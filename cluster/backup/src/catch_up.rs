@@ -50,9 +50,9 @@ pub fn standing(data_dir: &Path) -> Result<Standing, Error> {
     Ok(own)
 }
 
-/// Replaces the database by the archive's latest state if that is further, and gives the state. Commits that only the
+/// Replaces the database by the archive's latest state if that is further, and gives its epoch and point. Commits that only the
 /// database had, which a failover has cut off, are quarantined first. After an error the database is unchanged.
-pub fn catch_up(folder: &Folder, data_dir: &Path) -> Result<Option<Point>, Error> {
+pub fn catch_up(folder: &Folder, data_dir: &Path) -> Result<Option<(u64, Point)>, Error> {
     let store = Store::open(data_dir).map_err(Error::failed)?;
     let (own, _) = reading::standing(&store).map_err(Error::failed)?;
     let is_further =
@@ -69,7 +69,7 @@ pub fn catch_up(folder: &Folder, data_dir: &Path) -> Result<Option<Point>, Error
         checked.install()
     };
     exchange().map_err(Error::failed)?;
-    Ok(Some(plan.reached()))
+    Ok(Some((plan.end().epoch.get(), plan.reached())))
 }
 
 fn latest(folder: &Folder) -> Result<Option<Plan>, Error> {

@@ -75,14 +75,14 @@ pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Rest
     }
     let proven =
         restore::restore(folder, plan, &Becomes::Node(data_dir.to_owned())).map_err(by_hand)?;
+    if let Err(why) = notes::note_restore(folder, reached.position) {
+        tracing::warn!(%why, "the restore could not be noted in the archive, so a node that still runs will not notice");
+    }
     for (other, left) in all
         .iter()
         .filter(|(_, other)| other.cluster() != folder.cluster())
     {
-        warn_if_lost(left, other.reached(), reached)?;
-    }
-    if let Err(why) = notes::note_restore(folder, reached.position) {
-        tracing::warn!(%why, "the restore could not be noted in the archive, so a node that still runs will not notice");
+        warn_if_lost(left, other.reached(), reached);
     }
     Ok(Some(Restored {
         cluster: folder.cluster().to_owned(),
@@ -92,11 +92,14 @@ pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Rest
 }
 
 /// Warns if a cluster that ends at `end` holds commits that the restored state does not.
-fn warn_if_lost(folder: &Folder, end: Point, restored: Point) -> Result<(), Error> {
+fn warn_if_lost(folder: &Folder, end: Point, restored: Point) {
     let cluster = folder.cluster();
     let how = format!("`tidegate restore --cluster {cluster} --file FILE` has them");
-    match notes::restored_at(folder)? {
-        Some(at) if at < end.position => {
+    match notes::restored_at(folder) {
+        Err(why) => {
+            tracing::warn!(%why, "cluster {cluster} may hold commits that were not restored")
+        }
+        Ok(Some(at)) if at < end.position => {
             tracing::warn!("{}; {how}", succession::left_behind(cluster, at))
         }
         // Each restore adds a jump to the positions.
@@ -107,5 +110,4 @@ fn warn_if_lost(folder: &Folder, end: Point, restored: Point) -> Result<(), Erro
         }
         _ => {}
     }
-    Ok(())
 }

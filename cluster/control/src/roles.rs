@@ -260,11 +260,7 @@ impl RoleKeeper {
         let findings = peer_conflicts::judge(&own, &seen);
         self.tell_peers(&seen, &findings);
         match self.duty {
-            _ if !is_open => {}
-            Task::Leading if self.holds_lease() => {
-                self.object(peer_conflicts::rivalry(&own, &seen))
-            }
-            _ if self.is_managed() => {}
+            _ if !is_open || self.is_managed() => {}
             Task::Following => self.note_leader(&findings),
             Task::Leading | Task::Standing => self.object(findings.verdict),
             Task::None => {}
@@ -388,16 +384,6 @@ impl RoleKeeper {
     /// The members decide who leads.
     fn is_managed(&self) -> bool {
         self.parts.cluster.mode == Mode::Managed
-    }
-
-    /// This node is the primary of a managed cluster, and no other of its Raft group can be.
-    fn holds_lease(&self) -> bool {
-        let status = self.parts.status.borrow();
-        let lease = status
-            .control
-            .as_ref()
-            .and_then(|control| control.lease.as_ref());
-        lease.is_some_and(|lease| lease.is_valid())
     }
 
     /// There is nobody to follow, and nobody will be found.

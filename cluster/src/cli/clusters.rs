@@ -45,9 +45,9 @@ pub fn live_at(all: &[Dated], second: i64) -> Option<&Dated> {
 }
 
 impl Dated {
-    /// When its last state was committed, in milliseconds; `None` if it has none, or that cannot be read.
-    pub fn last_ms(&self) -> Option<i64> {
-        Some(*self.span.as_ref().ok()?.as_ref()?.end())
+    /// When its last state was committed, in milliseconds; `None` if it has none.
+    pub fn last_ms(&self) -> Result<Option<i64>, Error> {
+        Ok(self.span.clone()?.map(|span| *span.end()))
     }
 
     /// Its id and times, for people.

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tidegate_engine::disk::DATABASE_FILE;
+use tidegate_replica::history::Standing;
 use tokio::task::spawn_blocking;
 
 use super::{Error, Node};
@@ -23,13 +24,72 @@ impl Node {
         if self.config.cluster.mode != Mode::Managed {
             return Ok(Outset::default());
         }
-        let (dir, backup) = (
+        let (dir, node) = (
             self.config.node.data_dir.clone(),
-            self.config.backup.clone(),
+            self.config.node.id.clone(),
         );
-        let (node, status) = (self.config.node.id.clone(), self.status.clone());
-        let prepared = spawn_blocking(move || prepare(&node, &dir, backup.as_ref(), &status)).await;
-        prepared.map_err(|error| Error::Task("recovery", error.to_string()))?
+        let Some((mut outset, own)) = off_thread(move || read(&dir)).await?? else {
+            return Ok(Outset::default());
+        };
+        let last = own
+            .as_ref()
+            .map(|own| own.as_ref().and_then(|own| own.history.last()));
+        let reason = last.ok().flatten().map_or("", |last| &last.why);
+        if !outset.catches_up(&node, reason) {
+            return Ok(outset);
+        }
+        let own = match own {
+            Ok(Some(own)) => own,
+            missing => {
+                outset.caught_up(
+                    &node,
+                    Err(missing.err().unwrap_or("it has no database".to_owned())),
+                );
+                return Ok(outset);
+            }
+        };
+        let reach = (own.history.epoch().get(), own.seq.get());
+        outset.outrank(reach.0);
+        let (Some(backup), Some(cluster)) = (self.config.backup.clone(), own.cluster) else {
+            outset.caught_up(&node, Ok(reach));
+            return Ok(outset);
+        };
+        outset
+            .look_for_group(&self.links, &node, &self.config.cluster.peers)
+            .await;
+        if outset.expects_group() {
+            return Ok(outset);
+        }
+        self.status.send_modify(|status| {
+            status.state = State::Recovering;
+            status.detail = format!(
+                "comparing the database with {}, and catching up from it",
+                backup.to
+            );
+        });
+        let dir = self.config.node.data_dir.clone();
+        off_thread(move || {
+            let caught_up = folder(&backup, &cluster.to_string()).and_then(|folder| {
+                outset.outrank(catch_up::latest_epoch(&folder)?);
+                catch_up::catch_up(&folder, &dir)
+            });
+            match &caught_up {
+                Ok(None) => tracing::info!("the archive has nothing that this node lacks"),
+                Ok(Some((_, end))) => {
+                    let (position, time) = (end.position, utc(end.committed_ms));
+                    tracing::warn!(
+                        position,
+                        "caught up from the archive, to the state of {time} UTC"
+                    );
+                }
+                Err(_) => {}
+            }
+            let reached =
+                caught_up.map(|end| end.map_or(reach, |(epoch, end)| (epoch, end.position)));
+            outset.caught_up(&node, reached.map_err(String::from));
+            outset
+        })
+        .await
     }
 
     /// Looks for a later recovery than this member's, among the peers and in the archive.
@@ -49,57 +109,26 @@ impl Node {
     }
 }
 
-fn prepare(
-    node: &str,
-    dir: &Path,
-    backup: Option<&BackupConfig>,
-    status: &StatusSender,
-) -> Result<Outset, Error> {
-    let Some(mut outset) = Outset::prepare(dir)? else {
-        return Ok(Outset::default());
+/// Where the database stands, if there is one. One that does not open is reported by the role that opens it next.
+type Own = Result<Option<Standing>, String>;
+
+/// `None` for a member that has seen an election.
+fn read(dir: &Path) -> Result<Option<(Outset, Own)>, Error> {
+    let own = || {
+        dir.join(DATABASE_FILE)
+            .exists()
+            .then(|| catch_up::standing(dir))
+            .transpose()
     };
-    // A database that does not open is reported by the role that opens it next.
-    let own = dir
-        .join(DATABASE_FILE)
-        .exists()
-        .then(|| catch_up::standing(dir).ok())
-        .flatten();
-    let Some((cluster, last)) = own
-        .as_ref()
-        .and_then(|own| Some((own.cluster?, own.history.last()?)))
-    else {
-        return Ok(outset);
-    };
-    if !outset.catches_up(node, &last.why) {
-        return Ok(outset);
-    }
-    outset.outrank(last.epoch.get());
-    let Some(backup) = backup else {
-        return Ok(outset);
-    };
-    status.send_modify(|status| {
-        status.state = State::Recovering;
-        status.detail = format!(
-            "comparing the database with {}, and catching up from it",
-            backup.to
-        );
-    });
-    let caught_up = folder(backup, &cluster.to_string()).and_then(|folder| {
-        outset.outrank(catch_up::latest_epoch(&folder)?);
-        catch_up::catch_up(&folder, dir)
-    });
-    match caught_up {
-        Ok(None) => tracing::info!("the archive has nothing that this node lacks"),
-        Ok(Some(reached)) => {
-            let (position, time) = (reached.position, utc(reached.committed_ms));
-            tracing::warn!(
-                position,
-                "caught up from the archive, to the state of {time} UTC"
-            );
-        }
-        Err(why) => outset.fell_short(node, &why.to_string()),
-    }
-    Ok(outset)
+    Ok(Outset::prepare(dir)?.map(|outset| (outset, own().map_err(String::from))))
+}
+
+async fn off_thread<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Error> {
+    spawn_blocking(work)
+        .await
+        .map_err(|error| Error::Task("recovery", error.to_string()))
 }
 
 /// Once in each interval of the archive, and at once when this member's generation changes.
@@ -111,15 +140,12 @@ async fn exchange_notes(control: Arc<Control>, backup: BackupConfig, status: Sta
             control.generation(),
         );
         if let Some(own) = own.filter(|_| !cluster.is_empty()) {
-            let (backup, cluster, node) = (
-                backup.clone(),
-                cluster.clone(),
-                status.borrow().node.clone(),
-            );
+            let (backup, cluster) = (backup.clone(), cluster.clone());
             let exchange = move || {
                 let folder = folder(&backup, &cluster)?;
                 let noted = notes::recovered_in(&folder)?.unwrap_or(0);
-                if noted < own && backup.uploader.is_none_or(|only| only == node) {
+                // Every node does, also where only one uploads: that one may be lost.
+                if noted < own {
                     notes::note_recovery(&folder, own)?;
                 }
                 Ok::<u64, backup::Error>(noted)

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
-use tidegate_e2e::listed::{LIMIT, count, order, run, run_soon, status, wait_count};
+use tidegate_e2e::listed::{LIMIT, count, order, run, run_soon, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
 use tidegate_e2e::paths::{files, text};
@@ -233,7 +233,12 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
     let mut disaster = Disaster::strike().await?;
     disaster.survivor.spawn()?;
     let client = disaster.survivor.client();
-    let is_open = async || !status(&client, "cluster_id").await.is_empty();
+    let is_open = async || {
+        let status = client.health_json("/status").await.unwrap_or_default();
+        status["cluster_id"]
+            .as_str()
+            .is_some_and(|id| !id.is_empty())
+    };
     disaster
         .survivor
         .wait_for("to open its database", LIMIT, is_open)
@@ -255,7 +260,7 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
     flip_base(&disaster.archive)?;
     let (code, said) = order(&disaster.survivor, "recover", &["--accept-loss", "any"]).await?;
     ensure!(
-        code == 0 && said.contains("n3 is the primary in epoch 1000000"),
+        code == 0 && said.contains("n3 is the primary in epoch"),
         "{said}"
     );
     wait_count(&mut disaster.survivor, 5).await?;

@@ -62,7 +62,7 @@ impl Control {
             members: records.into_keys().collect(),
             cluster: self.cluster(),
             recovery: recovery.map(|intention| intention.id),
-            held: recovery.and(self.outset.held.clone()),
+            held: self.outset.held.clone().filter(|_| !introduction.is_member),
             introduction,
         }
     }
@@ -108,15 +108,37 @@ impl Control {
         let (founders, intention) = (self.founders(), self.outset.intention.as_ref());
         let mut greetings = self.greet(&founders).await;
         // The nodes of a recovery go only with each other, and never back to the former group.
+        let has_stayed = |node: &&Greeting| {
+            intention.is_some_and(|i| i.former_ids.contains(&node.introduction.id))
+        };
+        if let Some(node) = greetings.values().find(has_stayed) {
+            return Err(format!(
+                "{} has not left the former members for the recovery: repeat `tidegate recover`. If they have a quorum \
+                 again, stop this node, delete control/ from its data directory, and start it",
+                node.introduction.name
+            ));
+        }
         let recovery = intention.map(|intention| intention.id);
+        let is_member = |greeting: &Greeting| greeting.introduction.is_member;
         greetings.retain(|_, greeting| {
-            greeting.recovery == recovery || recovery.is_none() && greeting.introduction.is_member
+            greeting.recovery == recovery || recovery.is_none() && is_member(greeting)
         });
-        let mut held = greetings
-            .values()
-            .filter_map(|greeting| greeting.held.as_ref());
-        if let Some(why) = self.outset.held.as_ref().or(held.next()) {
-            return Err(why.clone());
+        if !greetings.values().any(is_member) {
+            let has_met_all = greetings.len() == founders.len();
+            if self.outset.expects_group && has_met_all {
+                self.has_left.send_replace(true);
+            }
+            let own = self
+                .outset
+                .held
+                .as_ref()
+                .filter(|_| has_met_all || intention.is_some());
+            if let Some(why) = own.or(greetings
+                .values()
+                .find_map(|greeting| greeting.held.as_ref()))
+            {
+                return Err(why.clone());
+            }
         }
         let answers = greetings.iter();
         let answers = answers.map(|(name, greeting)| (name.clone(), greeting.introduction.clone()));

@@ -9,7 +9,8 @@
 //! ```
 //!
 //! A **generation** is a million epochs. Only a first election leaves one, so a member that sees an epoch of a later
-//! generation than its own group has granted knows that it was left behind (`outranking`).
+//! generation than its own group has granted knows that it was left behind (`outranking`). A recovery takes the Unix
+//! time as the number of its generation, so that of two which know nothing of each other the later one wins.
 
 mod outranking;
 mod plan;
@@ -19,13 +20,15 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use tidegate_engine::clock;
 use tidegate_node::error::Error;
 
 pub use plan::Archived;
 
 use super::files::Files;
 use super::quorum::MemberId;
-use super::{Identity, control_error, store};
+use super::wire::{Greeting, Question};
+use super::{ANSWER_MAX, Identity, Links, control_error, store};
 
 /// Epochs in a generation.
 const GENERATION: u64 = 1_000_000;
@@ -52,8 +55,8 @@ pub(crate) struct Intention {
     pub first_epoch: u64,
     /// The founder that catches up from the archive.
     pub catches_up: Option<String>,
-    /// The operator has not accepted that this may fail.
-    pub must_catch_up: bool,
+    /// The epoch and position that it must reach, unless the operator has accepted that it may not.
+    pub must_reach: Option<(u64, u64)>,
 }
 
 /// What a member that has seen no election yet must know for the first one.
@@ -64,6 +67,8 @@ pub struct Outset {
     pub(super) first_epoch: Option<u64>,
     /// Why it must not go on before an operator decides.
     pub(super) held: Option<String>,
+    /// It has not caught up, because there was a group to join. If there is none after all, it must start again.
+    pub(super) expects_group: bool,
 }
 
 impl Outset {
@@ -86,7 +91,7 @@ impl Outset {
             Ok(is_new.then(|| Self {
                 first_epoch: intention.as_ref().map(|intention| intention.first_epoch),
                 intention,
-                held: None,
+                ..Self::default()
             }))
         };
         prepare().map_err(control_error)
@@ -106,18 +111,49 @@ impl Outset {
         self.first_epoch = self.first_epoch.max(Some(next_generation(epoch)));
     }
 
-    /// The node could not catch up. Unless that was accepted, or the recovery is by hand, it waits for the operator.
-    pub fn fell_short(&mut self, node: &str, why: &str) {
-        let what = format!("{node} could not catch up from the archive: {why}");
-        match self
+    /// Asks the listed peers, unless a recovery was ordered. A node that finds a Raft group joins it, and needs no archive.
+    pub async fn look_for_group(&mut self, links: &Links, node: &str, peers: &[(String, String)]) {
+        for (_, url) in peers.iter().filter(|_| self.intention.is_none()) {
+            let question = Question::Meet {
+                name: node.to_owned(),
+            };
+            let greeting: Result<Greeting, _> = links.ask(url, &question, ANSWER_MAX).await;
+            if greeting.is_ok_and(|greeting| greeting.introduction.is_member) {
+                self.expects_group = true;
+                self.held = Some(format!(
+                    "{node} has not compared its data with the archive yet"
+                ));
+                return;
+            }
+        }
+    }
+
+    /// True if it has found one.
+    pub fn expects_group(&self) -> bool {
+        self.expects_group
+    }
+
+    /// Takes the epoch and position where the node's data ends now, or why it could not catch up. If that is short of what
+    /// the operator was told, the node waits for a decision. A recovery by hand only warns.
+    pub fn caught_up(&mut self, node: &str, reached: Result<(u64, u64), String>) {
+        let intention = self
             .intention
             .as_ref()
-            .is_some_and(|intention| intention.must_catch_up)
-        {
-            false => tracing::warn!(
+            .filter(|intention| intention.catches_up.as_deref() == Some(node));
+        let promised = intention.and_then(|intention| intention.must_reach);
+        let why = match (reached, promised) {
+            (Err(why), _) => why,
+            (Ok(reached), Some((epoch, position))) if reached < (epoch, position) => {
+                format!("its backup.to does not reach position {position}")
+            }
+            (Ok(_), _) => return,
+        };
+        let what = format!("{node} could not catch up from the archive: {why}");
+        match promised {
+            None => tracing::warn!(
                 "{what}. If it becomes the primary, commits that only the archive has are abandoned"
             ),
-            true => {
+            Some(_) => {
                 self.held = Some(format!(
                     "{what}. Correct that and restart it, or give up what only the archive has with `tidegate recover \
                      --accept-loss`"
@@ -132,8 +168,12 @@ pub fn generation(epoch: u64) -> u64 {
     epoch - epoch % GENERATION
 }
 
+/// That of the present second, or the next one if the clock is behind.
 fn next_generation(epoch: u64) -> u64 {
-    generation(epoch).saturating_add(GENERATION)
+    let seconds = clock::unsigned(clock::now_ms()) / 1000;
+    seconds
+        .saturating_mul(GENERATION)
+        .max(generation(epoch).saturating_add(GENERATION))
 }
 
 /// The reason in the record of `epoch`, for a primary whose data reaches to this epoch and position.

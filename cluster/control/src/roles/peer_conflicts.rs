@@ -89,31 +89,6 @@ pub fn judge(own: &Own, seen: &Sightings) -> Findings {
     findings
 }
 
-/// For a primary that holds a lease: whether another Raft group of its cluster has a primary too, as after two
-/// recoveries that knew nothing of each other. The one in the earlier epoch stops, or both if the epochs are equal.
-pub(super) fn rivalry(own: &Own, seen: &Sightings) -> Verdict {
-    let verdicts = seen.peers.values().filter_map(|sighting| {
-        let peer = sighting.described.as_ref()?;
-        let is_new = sighting.error.is_none() && sighting.asked > Some(own.leads_since?);
-        let is_rival = peer.boot != Some(own.boot) && leads(&peer.role, &peer.state);
-        let (ours, theirs) = (own.standing.history.last()?, peer.history.last()?);
-        let is_kin = peer.cluster == own.standing.cluster && copies::kin(own, sighting, peer).is_none();
-        (is_new && is_rival && is_kin && theirs.epoch >= ours.epoch).then(|| {
-            Verdict::Conflict(Objection {
-                epoch: theirs.epoch,
-                leader: peer.node.to_string(),
-                text: format!(
-                    "split brain: {} at {} is the primary of other members of this cluster, in epoch {}. Decide which \
-                     side to keep; stop the other and move its data directories away; then restart the primary that \
-                     you kept (this is {}, in epoch {})",
-                    peer.node, sighting.url, theirs.epoch, own.node, ours.epoch
-                ),
-            })
-        })
-    });
-    verdicts.fold(Verdict::Free, graver)
-}
-
 /// What is wrong with a peer itself.
 fn problem_of(own: &Own, sighting: &Sighting) -> Option<String> {
     let peer = sighting.described.as_ref()?;

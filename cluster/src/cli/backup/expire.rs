@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use serde_json::json;
+use tidegate_engine::Seq;
 use tidegate_engine::clock::now_ms;
 
 use super::look::Looked;
-use crate::backup::folder::{COPIES, Folder};
-use crate::backup::plan::{Plan, Target};
-use crate::backup::removal;
+use crate::backup::folder::{BASES, COPIES, Folder};
+use crate::backup::{Error, removal};
 use crate::cli::clusters::{self, Dated};
 use crate::cli::{Exit, Failure, Output};
 use crate::config::units;
@@ -74,38 +74,69 @@ pub(super) fn run(args: &ExpireArgs, output: Output) -> Result<Exit, Failure> {
 }
 
 fn chosen<'a>(args: &ExpireArgs, all: &'a [Dated]) -> Result<Vec<&'a Dated>, Failure> {
-    let latest = all.iter().filter_map(Dated::last_ms).max();
-    // A cluster that was started empty by mistake has the latest commit, and not the data.
-    let position = |one: &Dated| Some(Plan::to(&one.folder, Target::End).ok()?.reached().position);
-    let furthest = all
+    let known = all
         .iter()
-        .filter_map(|one| Some((position(one)?, one.folder.cluster())))
-        .max();
-    let is_furthest = |one: &Dated| furthest.is_some_and(|(_, id)| id == one.folder.cluster());
+        .map(Known::of)
+        .collect::<Result<Vec<_>, _>>()
+        .map_err(Failure::failed)?;
+    let latest = known.iter().filter_map(|one| one.last_ms).max();
+    // A cluster that was started empty by mistake has the latest commit, and not the data.
+    let furthest = known.iter().filter_map(|one| one.position).max();
     if let Some(age) = args.older_than {
         let before = now_ms().saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
-        let is_old = |one: &&Dated| {
-            one.last_ms()
+        let is_old = |one: &&Known| {
+            one.last_ms
                 .is_some_and(|ms| ms < before && Some(ms) < latest)
         };
-        return Ok(all
+        let earlier = known
             .iter()
             .filter(is_old)
-            .filter(|one| !is_furthest(one))
-            .collect());
+            .filter(|one| one.position < furthest);
+        return Ok(earlier.map(|one| one.dated).collect());
     }
     let named = |id: &String| {
-        let one = all.iter().find(|one| one.folder.cluster() == id);
+        let one = known.iter().find(|one| one.dated.folder.cluster() == id);
         let one = one.ok_or_else(|| {
             Failure::usage(format!("{} holds no backup of cluster {id}", args.at.at))
         })?;
-        let has_latest = latest.is_some() && one.last_ms() == latest;
-        match has_latest && (is_furthest(one) || furthest.is_none()) {
-            false => Ok(one),
+        // If its times are damaged, it may be the latest.
+        let is_latest = one.last_ms.is_none_or(|ms| Some(ms) == latest);
+        match is_latest && one.position.is_some() && one.position == furthest {
+            false => Ok(one.dated),
             true => Err(Failure::failed(format!(
                 "{id} has the latest commit and the highest position, so it is no earlier cluster: nothing was removed"
             ))),
         }
     };
     args.cluster.iter().map(named).collect()
+}
+
+/// What decides whether a cluster is an earlier one.
+struct Known<'a> {
+    dated: &'a Dated,
+    /// The time of its last commit; `None` if it has no state, or a damaged one.
+    last_ms: Option<i64>,
+    /// The highest position that an object is named after, which damage does not hide.
+    position: Option<Seq>,
+}
+
+impl<'a> Known<'a> {
+    /// A destination that fails to answer is an error: a cluster must not look old for that.
+    fn of(dated: &'a Dated) -> Result<Self, Error> {
+        let folder = &dated.folder;
+        let marks = [
+            folder.list_segments(Seq::ZERO)?,
+            folder.list_bases(BASES)?,
+            folder.list_bases(COPIES)?,
+        ];
+        let last_ms = match dated.last_ms() {
+            Err(error) if !error.is_unreadable() => return Err(error),
+            last_ms => last_ms.ok().flatten(),
+        };
+        Ok(Self {
+            dated,
+            last_ms,
+            position: marks.iter().flatten().map(|mark| mark.at).max(),
+        })
+    }
 }

@@ -83,6 +83,16 @@ impl Drill {
             lost.remove(self.rng.below(lost.len() as u64) as usize);
         }
         self.step(format!("lost for good: {}", lost.join(", ")));
+        // Releases without the command have the steps by hand.
+        let (way, returns) = (self.rng.below(10), self.rng.percent(65));
+        let by_command = way < 6
+            && crate::node::tidegate(&["help", "recover"], MEETING_MAX)
+                .await?
+                .0
+                == 0;
+        if by_command && way < 2 {
+            return self.lose_quorum_of_disks(&lost, &keeps).await;
+        }
         for node in &lost {
             self.kill(node)?;
             self.checker.given_up(node, self.now());
@@ -95,9 +105,7 @@ impl Drill {
         for node in &lost {
             spares.push(self.site.new_machine(self.site.is_witness(node))?);
         }
-        let (by_command, returns) = (self.rng.percent(60), self.rng.percent(65));
-        // Releases without the command have the steps by hand.
-        if by_command && self.command(&["help", "recover"]).await?.0 == 0 {
+        if by_command {
             self.recover(&keeps).await?;
             for new in spares {
                 self.add_voter(&new, &keeps).await?;
@@ -110,6 +118,36 @@ impl Drill {
             self.let_return(&lost, &keeps).await?;
         }
         lost.iter().for_each(|node| self.site.retire(node));
+        Ok(())
+    }
+
+    /// The machines come back at once with empty disks, as pods do.
+    async fn lose_quorum_of_disks(&mut self, lost: &[String], survivor: &str) -> Result<()> {
+        lost.iter().try_for_each(|node| self.lose_disk(node))?;
+        self.checker.destroyed(self.calm..Duration::MAX, false);
+        self.note_archived().await?;
+        self.end_faults()?;
+        for node in self.site.members.clone() {
+            let client = self.site.client(&node);
+            let process = self.site.machine(&node).node.as_mut().context("it runs")?;
+            process
+                .wait_for("to listen", MEETING_MAX * 2, async || {
+                    client.get("/version").await.is_ok()
+                })
+                .await?;
+        }
+        self.recover(survivor).await?;
+        // One that was down at that moment has joined without a vote.
+        for node in lost {
+            let promote = [
+                "members",
+                "promote",
+                node,
+                "--url",
+                &self.site.url(survivor),
+            ];
+            self.insist_calmly(&promote, &[]).await?;
+        }
         Ok(())
     }
 
@@ -310,7 +348,7 @@ impl Drill {
         let kind = if self.rng.percent(50) { "log" } else { "base" };
         let mut all = files(&self.site.store.folder().join(cluster).join(kind))?;
         all.sort_by_cached_key(|file| file.metadata().and_then(|found| found.modified()).ok());
-        let Some(file) = all.iter().rev().take(3).nth_back(0) else {
+        let Some(file) = all.iter().rev().take(3).next_back() else {
             return Ok(());
         };
         self.step(format!("the store loses {}", file.display()));

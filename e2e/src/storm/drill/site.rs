@@ -204,7 +204,17 @@ impl Site {
     pub fn start(&mut self, name: &str) -> Result<()> {
         if !self.is_up(name) {
             let others = self.members.iter().filter(|other| *other != name);
-            self.machine(name).peers = others.cloned().collect();
+            let mut peers: Vec<String> = others.cloned().collect();
+            // A member lists two at least. After a recovery those are the replacements that are to come.
+            let newest = (1..=self.machines.len())
+                .rev()
+                .map(|number| format!("n{number}"));
+            for other in newest.filter(|other| other != name && self.shape.is_managed()) {
+                if peers.len() < 2 && !peers.contains(&other) {
+                    peers.push(other);
+                }
+            }
+            self.machine(name).peers = peers;
         }
         self.start_unchanged(name)
     }

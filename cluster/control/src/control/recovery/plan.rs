@@ -24,6 +24,8 @@ pub(crate) struct Survivor {
     pub has_heard_primary: bool,
     /// The cluster of its data, and the epoch and position where that ends.
     pub data: Option<(String, (u64, u64))>,
+    /// That data was rolled back or has diverged, so no first election would count it.
+    pub is_unsound: bool,
     /// The highest position that it knows a primary to have had.
     pub heard_of: u64,
     /// Why an earlier attempt waits.
@@ -115,7 +117,9 @@ impl Findings {
             ),
         };
         account += &line;
-        let is_unreadable = matches!(self.archived, Archived::Unreadable(_));
+        // The lost members were a majority, and may have gone on by themselves. Only an archive would show that.
+        let is_confirmed =
+            matches!(self.archived, Archived::Until { .. }) && self.archived_epoch <= reach.0;
         let heard_of = survivors
             .values()
             .map(|survivor| survivor.heard_of)
@@ -131,7 +135,7 @@ impl Findings {
             Some(format!(
                 "{later} are lost: the primary had reached position {heard_of} at least"
             ))
-        } else if is_unreadable || end.0 > reach.0 || !hold_every_write(&survivors) {
+        } else if !is_confirmed || !hold_every_write(&survivors) {
             Some(format!(
                 "{later}, if any, are lost: the survivors cannot know whether there were some"
             ))
@@ -146,7 +150,7 @@ impl Findings {
             former_ids: survivors.values().map(|survivor| survivor.id).collect(),
             first_epoch: next_generation(known),
             catches_up: catches_up.then(|| best.to_owned()),
-            must_catch_up: held.is_none() && !is_unreadable,
+            must_reach: (held.is_none() && end > reach).then_some(end),
         };
         Ok(Plan {
             intention,
@@ -202,6 +206,13 @@ impl Findings {
 fn furthest<'a>(
     survivors: &BTreeMap<&'a String, &Survivor>,
 ) -> Result<(&'a str, (u64, u64)), String> {
+    if let Some(node) = survivors.values().find(|node| node.is_unsound) {
+        return Err(format!(
+            "the data of {} was rolled back, or differs from its primary's: stop it and move its data directory away. \
+             If it is the only survivor, replace the cluster from the archive with `tidegate restore`",
+            node.name
+        ));
+    }
     let with_data = || {
         survivors
             .iter()
@@ -218,9 +229,11 @@ fn furthest<'a>(
         ));
     }
     let best = with_data().min_by_key(|(_, (_, reach))| std::cmp::Reverse(*reach));
-    best.map(|(name, (_, reach))| (name, *reach)).ok_or_else(|| {
-        "no survivor holds intact data: replace the cluster from the archive with `tidegate restore`".to_owned()
-    })
+    best.map(|(name, (_, reach))| (name, *reach))
+        .ok_or_else(|| {
+            "no survivor holds data: replace the cluster from the archive with `tidegate restore`"
+                .to_owned()
+        })
 }
 
 /// By the last state that the survivors know, and have heard the primary of, one of them holds each acknowledged write.
@@ -312,8 +325,12 @@ mod tests {
         let plan = findings(&[(2, 50)], Some(60)).plan(7).unwrap();
         assert!(plan.loss.unwrap().contains("after position 60, if any"));
         assert_eq!(plan.intention.catches_up.as_deref(), Some("n2"));
-        assert_eq!(plan.intention.first_epoch, 1_000_000);
-        let mut restarted = findings(&[(1, 50)], None);
+        assert_eq!(plan.intention.must_reach, Some((4, 60)));
+        assert!(
+            findings(&[(1, 50)], None).plan(7).unwrap().loss.is_some(),
+            "nothing confirms its epoch"
+        );
+        let mut restarted = findings(&[(1, 50)], Some(40));
         restarted.answers.get_mut("n1").unwrap().has_heard_primary = false;
         assert!(
             restarted.plan(7).unwrap().loss.is_some(),
@@ -327,9 +344,10 @@ mod tests {
         assert!(found.plan(7).is_err_and(|why| why.contains("has a quorum")));
         let replaced = found.answers.get_mut("n3").unwrap();
         (replaced.id, replaced.is_member, replaced.data) = (9, false, None);
-        found.archived_epoch = 2_000_000;
+        // A recovery whose clock was ahead.
+        found.archived_epoch = 9_000_000_000_000_007;
         let intention = found.plan(7).unwrap().intention;
         assert_eq!(Vec::from_iter(intention.founders.keys()), ["n2", "n3"]);
-        assert_eq!(intention.first_epoch, 3_000_000);
+        assert_eq!(intention.first_epoch, 9_000_000_001_000_000);
     }
 }

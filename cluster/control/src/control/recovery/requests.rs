@@ -144,16 +144,13 @@ impl Control {
     /// What a recovery would find on this node.
     pub(in crate::control) async fn survivor(&self) -> Result<Survivor, String> {
         let busy = || format!("{} is opening its database: try again", self.name);
-        let mut data = None;
+        let (mut data, mut is_rolled_back) = (None, false);
         if !self.is_witness() {
             let engine = self.parts.engine.get().ok_or_else(busy)?;
-            let is_sound = engine.rolled_back().is_none();
+            is_rolled_back = engine.rolled_back().is_some();
             let own = identity::standing(engine).await.map_err(|_| busy())?;
             let reach = (own.history.epoch().get(), own.seq.get());
-            data = own
-                .cluster
-                .filter(|_| is_sound)
-                .map(|id| (id.to_string(), reach));
+            data = own.cluster.map(|id| (id.to_string(), reach));
         }
         let (status, state) = (self.parts.status.borrow().clone(), self.agreed());
         let is_member = !self.records().is_empty();
@@ -166,9 +163,14 @@ impl Control {
             has_heard_primary: self.local_voter.silence(state.epoch).is_some()
                 && self.outranked().is_none(),
             state,
-            data: data.filter(|_| status.state != State::Diverged),
+            data,
+            is_unsound: is_rolled_back || status.state == State::Diverged,
             heard_of: status.primary_head.map_or(0, |head| head.seq),
-            held: self.outset.held.clone().filter(|_| !is_member),
+            held: self
+                .outset
+                .held
+                .clone()
+                .filter(|_| !is_member && !self.outset.expects_group),
         })
     }
 
