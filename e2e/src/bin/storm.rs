@@ -61,7 +61,7 @@ struct DrillArguments {
     /// Begins further seeds for so long.
     #[arg(long, default_value_t = 0)]
     minutes: u64,
-    /// Keeps the logs and the archive of each failed seed in this directory.
+    /// Keeps the steps of each seed, and the logs and the archive of failed ones, in this directory.
     #[arg(long)]
     keep_in: Option<String>,
 }

@@ -24,6 +24,8 @@ pub struct Write {
     pub via: String,
     /// Where the response placed it, if it did.
     pub position: Option<Position>,
+    /// The error that it got, if any.
+    pub error: String,
 }
 
 /// The value of a `tidegate-position` header.
@@ -384,6 +386,7 @@ mod tests {
         let write = Write {
             key: key as i64,
             via: via.to_owned(),
+            error: String::new(),
             position: Position::parse(&format!("c:{epoch}:{key}")),
         };
         record(write, Fate::Acknowledged, key)

@@ -91,7 +91,10 @@ async fn the_times_that_commands_print_are_accepted() -> Result<()> {
     let end = end.context("a time")?;
     let (code, said) = plan(place, end).await?;
     ensure!(
-        code == 0 && said.contains(end) && !said.contains("warning"),
+        code == 0
+            && said.contains(end)
+            && !said.contains("is taken as")
+            && said.contains("before the end of"),
         "{end}: {said}"
     );
     let (code, said) = plan(place, end.trim_end_matches(" UTC")).await?;

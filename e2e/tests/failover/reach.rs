@@ -73,19 +73,29 @@ async fn a_member_that_no_majority_can_dial_neither_coordinates_nor_leads() -> R
     cluster.wait_ready().await?;
     run_soon(&cluster.nodes[0], "CREATE TABLE probe (a)").await?;
     ensure!(cluster.primary().await? == 0);
+    cluster.wait_in_sync(0, 5).await?;
     move_peer_port(&mut cluster.nodes[1])?;
     // No election could ask it what it holds, so none may depend on it.
-    let left = tokio::time::timeout(LIMIT / 3, cluster.wait_in_sync(0, 4)).await;
+    let has_left = async {
+        while !members(&cluster.nodes[1], &[])
+            .await?
+            .1
+            .contains("no majority can dial n2")
+        {
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+        // It may have joined again before it knew, and needs a probe to say so.
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        cluster.wait_in_sync(0, 4).await
+    };
+    let left = tokio::time::timeout(LIMIT / 2, has_left).await;
     ensure!(
         seen(&cluster.nodes[2], "n2").await?["coordinates"] == false,
         "n2 coordinates"
     );
     left??;
     cluster.nodes[0].kill()?;
-    cluster.first_write(&[2], Instant::now()).await?;
-    let (_, said) = members(&cluster.nodes[1], &[]).await?;
-    ensure!(said.contains("no majority can dial n2"), "{said}");
-    Ok(())
+    cluster.first_write(&[2], Instant::now()).await.map(drop)
 }
 
 #[tokio::test]

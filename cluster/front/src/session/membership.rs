@@ -4,7 +4,7 @@
 use std::convert::Infallible;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
-use tidegate_node::status::NodeStatus;
+use tidegate_node::status::{NodeStatus, State};
 use tokio_util::sync::CancellationToken;
 
 use super::{Forwarder, Session, not_ready};
@@ -29,7 +29,7 @@ impl Forwarder {
                         status.node
                     ),
                 )
-            } else if status.cluster_id.is_empty() || self.awaits_first_batch(&status) {
+            } else if has_no_data(&status) || self.awaits_first_batch(&status) {
                 not_ready("this node has not copied the primary's data yet")
             } else {
                 return Ok(());
@@ -96,4 +96,9 @@ pub(super) fn is_removed(status: &NodeStatus) -> bool {
                 .iter()
                 .all(|member| member.node != status.node)
     })
+}
+
+/// A restored or imported database belongs to no cluster either, but its rows are its own, and conflict with a primary's.
+fn has_no_data(status: &NodeStatus) -> bool {
+    status.cluster_id.is_empty() && status.head.seq == 0 && status.state != State::ConfigConflict
 }

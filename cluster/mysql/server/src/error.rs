@@ -104,6 +104,10 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError
                 format!("Check constraint '{name}' is violated."),
             )
         }
+        // The word is all that tells it from a failure with the same number.
+        "TIDEGATE_INDETERMINATE" if !ours.contains("indeterminate") => {
+            MysqlError::new(1105, "HY000", format!("indeterminate: {ours}"))
+        }
         "SQLITE_BUSY_SNAPSHOT"
         | "TIDEGATE_DEADLOCK"
         | "TIDEGATE_TXN_TIMEOUT"
@@ -267,7 +271,7 @@ mod tests {
                 "TIDEGATE_INDETERMINATE",
                 "nobody knows",
                 1105,
-                "nobody knows",
+                "indeterminate: nobody knows",
             ),
             (
                 "TIDEGATE_NOT_READY",

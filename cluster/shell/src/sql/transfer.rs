@@ -136,7 +136,6 @@ impl Transfer {
         for table in &self.tables {
             all.push(self.load_table(source, loader, table).await?);
         }
-        self.rebuild_search_tables(loader, &mut all).await?;
         if self.in_steps {
             // Reading all rows back would outlast a transaction too.
             loader.commit().await?;
@@ -144,9 +143,11 @@ impl Transfer {
         for arrived in &mut all {
             loader.verify(source, arrived).await?;
         }
-        if !self.in_steps {
-            loader.commit().await?;
+        if self.in_steps {
+            loader.run("BEGIN IMMEDIATE").await?;
         }
+        self.rebuild_search_tables(loader, &mut all).await?;
+        loader.commit().await?;
         for arrived in &mut all {
             self.check_foreign_keys(loader, arrived).await;
         }

@@ -9,7 +9,7 @@ use tokio::sync::{OwnedRwLockWriteGuard, RwLock};
 use super::consumer::Consumer;
 use super::site::{MYSQL_PORT, Targets};
 use crate::checker::guarantees::{Position, Write};
-use crate::client::{Client, as_integer};
+use crate::client::{Client, Outcome, as_integer};
 use crate::history::{Fate, History};
 use crate::rng::Rng;
 use crate::wire::Wire;
@@ -67,8 +67,23 @@ impl Load {
                 let (writes, rng) = (writes.clone(), Rng::new(rng.next_u64()));
                 tokio::spawn(async move {
                     let started = Instant::now();
-                    let (fate, position) = write(key, &via, &client, rng).await;
-                    writes.note(Write { key, via, position }, fate, started);
+                    let (outcome, position) = write(key, &via, &client, rng).await;
+                    let fate = Fate::from(&outcome);
+                    let error = outcome
+                        .rows()
+                        .err()
+                        .map(|error| error.to_string())
+                        .unwrap_or_default();
+                    writes.note(
+                        Write {
+                            key,
+                            via,
+                            position,
+                            error,
+                        },
+                        fate,
+                        started,
+                    );
                     drop(turn);
                 });
             }
@@ -81,7 +96,7 @@ impl Load {
     }
 }
 
-async fn write(key: i64, via: &str, client: &Client, mut rng: Rng) -> (Fate, Option<Position>) {
+async fn write(key: i64, via: &str, client: &Client, mut rng: Rng) -> (Outcome, Option<Position>) {
     let source = rng.integer_below(ACCOUNTS);
     let transfer = Transfer {
         id: key,
@@ -90,31 +105,28 @@ async fn write(key: i64, via: &str, client: &Client, mut rng: Rng) -> (Fate, Opt
         amount: 1 + rng.integer_below(100),
     };
     match rng.below(6) {
-        0 => (
-            Fate::from(&client.transaction(&bank::statements(&transfer)).await),
-            None,
-        ),
+        0 => (client.transaction(&bank::statements(&transfer)).await, None),
         1 => (over_mysql(via, &transfer).await, None),
         _ => {
             let (outcome, at) = client
                 .execute_at(&format!("INSERT INTO ledger VALUES ({key})"))
                 .await;
-            (
-                Fate::from(&outcome),
-                at.as_deref().and_then(Position::parse),
-            )
+            (outcome, at.as_deref().and_then(Position::parse))
         }
     }
 }
 
-async fn over_mysql(host: &str, transfer: &Transfer) -> Fate {
+async fn over_mysql(host: &str, transfer: &Transfer) -> Outcome {
     let Ok(Ok(mut wire)) = tokio::time::timeout(MYSQL_PATIENCE, begin(host, transfer)).await else {
-        return Fate::Failed;
+        return Outcome::Failed("MySQL".to_owned(), "no COMMIT was sent".to_owned());
     };
-    match tokio::time::timeout(MYSQL_PATIENCE, wire.ask("COMMIT")).await {
-        Ok(Ok(answer)) if answer[0] == 0 => Fate::Acknowledged,
-        Ok(Ok(error)) if !String::from_utf8_lossy(&error).contains("indeterminate") => Fate::Failed,
-        _ => Fate::Indeterminate,
+    let Ok(Ok(answer)) = tokio::time::timeout(MYSQL_PATIENCE, wire.ask("COMMIT")).await else {
+        return Outcome::Indeterminate("no answer".to_owned());
+    };
+    match String::from_utf8_lossy(&answer).into_owned() {
+        _ if answer[0] == 0 => Outcome::Acknowledged(Vec::new()),
+        error if error.contains("indeterminate") => Outcome::Indeterminate(error),
+        error => Outcome::Failed("MySQL".to_owned(), error),
     }
 }
 

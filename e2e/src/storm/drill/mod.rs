@@ -57,7 +57,7 @@ struct Drill {
 }
 
 /// Plays one seed inside a [lab](crate::lab::enter). The error of a failed one has its steps and its violations.
-/// `keep_in` then gets its logs and its archive.
+/// `keep_in` gets the steps of any, and the logs and the archive of a failed one.
 pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(2).enable_all().build()?;
@@ -77,6 +77,13 @@ pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
         drill.now().as_secs(),
         writes.acknowledged
     );
+    if let Some(keep_in) = keep_in {
+        std::fs::create_dir_all(keep_in)?;
+        std::fs::write(
+            keep_in.join(format!("{seed}.steps")),
+            drill.steps.join("\n"),
+        )?;
+    }
     if drill.checker.is_content() {
         println!("{summary}");
         return Ok(());
