@@ -138,9 +138,11 @@ impl Coordinator {
                 moved
             }
         };
-        if self.next_try == tried {
-            self.next_try = Instant::now() + PAUSE;
+        if self.next_try != tried {
+            // Only the epoch was too low, which is nothing to report.
+            return;
         }
+        self.next_try = Instant::now() + PAUSE;
         let why = elected.as_ref().err().filter(|_| is_due);
         self.control.no_primary.send_replace(why.cloned());
         if let Err(why) = elected

@@ -13,8 +13,8 @@ use crate::control::state::State;
 pub(crate) struct Survivor {
     pub id: MemberId,
     pub name: String,
-    /// It belongs to a Raft group.
-    pub is_member: bool,
+    /// The members of its Raft group; none if it belongs to no group.
+    pub group: BTreeSet<MemberId>,
     /// The epoch of a recovery that has left it behind.
     pub outranked_by: Option<u64>,
     pub holds_lease: bool,
@@ -53,8 +53,10 @@ pub enum Archived {
 pub(super) struct Findings {
     /// That node.
     pub own: String,
-    /// The members that it knows: addresses, and ids where it knows them.
-    pub roster: BTreeMap<String, (String, Option<MemberId>)>,
+    /// The members that it knows, with their addresses.
+    pub roster: BTreeMap<String, String>,
+    /// The ids of the group that has lost its quorum.
+    pub group: BTreeSet<MemberId>,
     pub quorum: Quorum,
     /// Those that answered, and other peers that did.
     pub answers: BTreeMap<String, Survivor>,
@@ -85,11 +87,9 @@ impl Findings {
             .chain([reach.0, self.archived_epoch])
             .max()
             .unwrap_or(0);
-        let (founders, lost): (BTreeMap<_, _>, BTreeMap<_, _>) = self
-            .roster
-            .iter()
-            .map(|(name, (url, _))| (name.clone(), url.clone()))
-            .partition(|(name, _)| survivors.contains_key(name));
+        let roster = self.roster.clone().into_iter();
+        let (founders, lost): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            roster.partition(|(name, _)| survivors.contains_key(name));
         let mut account = format!(
             "survivors: {}\nlost: {}\n",
             described(&survivors),
@@ -162,10 +162,9 @@ impl Findings {
     /// The members that answer, and nodes that have replaced one and belong to no group.
     fn survivors(&self) -> BTreeMap<&String, &Survivor> {
         let is_ours = |(name, node): &(&String, &Survivor)| {
-            let known = self.roster.get(*name);
-            known.is_some_and(|(_, id)| {
-                node.name == **name && (!node.is_member || *id == Some(node.id))
-            })
+            // It may have joined after this node last heard, so its own id need not be known here.
+            let is_stranger = !node.group.is_empty() && node.group.is_disjoint(&self.group);
+            self.roster.contains_key(*name) && node.name == **name && !is_stranger
         };
         self.answers.iter().filter(is_ours).collect()
     }
@@ -293,7 +292,7 @@ mod tests {
         let survivor = |&(id, position): &(MemberId, u64)| Survivor {
             id,
             name: format!("n{id}"),
-            is_member: true,
+            group: [1, 2, 3].into(),
             state: state.clone(),
             has_heard_primary: true,
             data: Some(("c".to_owned(), (4, position))),
@@ -306,8 +305,9 @@ mod tests {
         Findings {
             own: format!("n{}", survivors[0].0),
             roster: (1..=3)
-                .map(|id| (format!("n{id}"), (format!("http://n{id}"), Some(id))))
+                .map(|id| (format!("n{id}"), format!("http://n{id}")))
                 .collect(),
+            group: [1, 2, 3].into(),
             quorum: Quorum::new(vec![[1, 2, 3].into()]),
             answers: survivors
                 .iter()
@@ -343,7 +343,8 @@ mod tests {
         let mut found = findings(&[(2, 50), (3, 50)], None);
         assert!(found.plan(7).is_err_and(|why| why.contains("has a quorum")));
         let replaced = found.answers.get_mut("n3").unwrap();
-        (replaced.id, replaced.is_member, replaced.data) = (9, false, None);
+        // The old group has begun to admit it.
+        (replaced.id, replaced.group, replaced.data) = (9, [1, 2, 3, 9].into(), None);
         // A recovery whose clock was ahead.
         found.archived_epoch = 9_000_000_000_000_007;
         let intention = found.plan(7).unwrap().intention;

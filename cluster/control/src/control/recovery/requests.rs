@@ -1,6 +1,6 @@
 //! The order to recover: asks the survivors, and has each leave its Raft group.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::json;
@@ -30,12 +30,13 @@ impl Control {
         is_dry_run: bool,
     ) -> Told {
         let planned = async {
-            let roster = self.roster()?;
+            let (roster, group) = self.roster()?;
             let findings = Findings {
                 answers: self.survey(&roster).await?,
                 own: self.name.clone(),
                 quorum: self.quorum(),
                 roster,
+                group,
                 archived,
                 archived_epoch,
             };
@@ -81,40 +82,43 @@ impl Control {
         }
     }
 
-    /// The members that this node knows: from its group, or from a recovery that has formed none yet.
-    fn roster(&self) -> Result<BTreeMap<String, (String, Option<MemberId>)>, String> {
-        let records = self.records().into_iter();
-        let mut roster: BTreeMap<_, _> = records
-            .map(|(id, r)| (r.member.name.clone(), (self.url(&r.member), Some(id))))
-            .collect();
-        if let Some(intention) = self.outset.intention.as_ref().filter(|_| roster.is_empty()) {
-            let all = intention.founders.iter().chain(&intention.lost);
-            roster.extend(all.map(|(name, url)| (name.clone(), (url.clone(), None))));
+    /// The addresses and the ids of the members that this node knows: from its group, or from a recovery that has formed
+    /// none yet.
+    fn roster(&self) -> Result<(BTreeMap<String, String>, BTreeSet<MemberId>), String> {
+        let records = self.records();
+        if !records.is_empty() {
+            let all = records
+                .values()
+                .map(|r| (r.member.name.clone(), self.url(&r.member)));
+            let roster: BTreeMap<_, _> = all.collect();
+            if roster.contains_key(&self.name) {
+                return Ok((roster, records.into_keys().collect()));
+            }
+        } else if let Some(Intention {
+            founders,
+            lost,
+            former_ids,
+            ..
+        }) = self.outset.intention.clone()
+        {
+            return Ok((
+                founders.into_iter().chain(lost).collect(),
+                former_ids.into_iter().collect(),
+            ));
         }
-        // While it takes the place of its former self, its name stands twice.
-        let own = roster
-            .get_mut(&self.name)
-            .map(|(_, id)| *id = Some(self.id));
-        own.ok_or_else(|| {
-            format!(
-                "{} has not been a member of a cluster: send the command to one that has",
-                self.name
-            )
-        })?;
-        Ok(roster)
+        Err(format!(
+            "{} is not a member of a cluster: send the command to a survivor that is",
+            self.name
+        ))
     }
 
     /// Asks the members, and the other listed peers, of which one may be a primary.
     async fn survey(
         &self,
-        roster: &BTreeMap<String, (String, Option<MemberId>)>,
+        roster: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, Survivor>, String> {
         let mut nodes: BTreeMap<_, _> = self.addresses.listed().iter().cloned().collect();
-        nodes.extend(
-            roster
-                .iter()
-                .map(|(name, (url, _))| (name.clone(), url.clone())),
-        );
+        nodes.extend(roster.clone());
         nodes.remove(&self.name);
         let mut asking = JoinSet::new();
         for (name, url) in nodes {
@@ -153,11 +157,12 @@ impl Control {
             data = own.cluster.map(|id| (id.to_string(), reach));
         }
         let (status, state) = (self.parts.status.borrow().clone(), self.agreed());
-        let is_member = !self.records().is_empty();
+        let group: BTreeSet<MemberId> = self.records().into_keys().collect();
+        let is_member = !group.is_empty();
         Ok(Survivor {
             id: self.id,
             name: self.name.clone(),
-            is_member,
+            group,
             outranked_by: *self.outranked_by.borrow(),
             holds_lease: self.parts.lease.is_valid(),
             has_heard_primary: self.local_voter.silence(state.epoch).is_some()
