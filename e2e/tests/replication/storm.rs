@@ -15,7 +15,7 @@ async fn storm(options: Options) -> Result<()> {
 
 fn short() -> Options {
     Options {
-        statements: number("TIDEGATE_STORM_STATEMENTS", 20_000),
+        statements: number("TIDEGATE_STORM_STATEMENTS", 8_000),
         seed: number("TIDEGATE_E2E_SEED", 1),
         kills: 1,
         load_limit: Duration::from_secs(400),

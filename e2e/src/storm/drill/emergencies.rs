@@ -158,7 +158,7 @@ impl Drill {
             .iter()
             .try_for_each(|member| self.site.start_unchanged(member))?;
         let url = self.site.url(survivor);
-        let (recovered, asks) = ("has a quorum", "--accept-loss");
+        let (recovered, asks) = ("needs no recovery", "--accept-loss");
         // The store must stay well, because the checker counts on the archive.
         if self.rng.percent(30) {
             let command = ["recover", &url, asks];

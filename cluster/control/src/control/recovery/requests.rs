@@ -31,8 +31,14 @@ impl Control {
     ) -> Told {
         let planned = async {
             let (roster, group) = self.roster()?;
+            let mut answers = self.survey(&roster).await?;
+            if answers.values().any(|node| node.holds_lease) {
+                // A lease outlasts the members that granted it.
+                tokio::time::sleep(self.terms.lease).await;
+                answers = self.survey(&roster).await?;
+            }
             let findings = Findings {
-                answers: self.survey(&roster).await?,
+                answers,
                 own: self.name.clone(),
                 quorum: self.quorum(),
                 roster,
