@@ -35,7 +35,6 @@ use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::wire::{self, login};
 use tidegate_e2e::{Node, NodeOptions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 /// A login may take ten seconds, and tests share the machine.
 const SLOW_LOGIN_MAX: Duration = Duration::from_secs(40);
