@@ -17,20 +17,20 @@ use super::{notes, restore};
 use crate::Error;
 
 /// How far a cluster's archive reaches.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Reach {
-    /// Its latest state, with the epoch; `None` before the first base backup.
-    pub end: Option<(u64, Point)>,
+    /// Its latest state, with the epoch.
+    pub end: (u64, Point),
     /// The latest epoch that it names, also in a note.
     pub epoch: u64,
 }
 
 /// Reads only names and heads.
 pub fn reach(folder: &Folder) -> Result<Reach, Error> {
-    let end = latest(folder)?.map(|plan| (plan.end().epoch.get(), plan.reached()));
+    let plan = latest(folder)?;
     Ok(Reach {
-        end,
+        end: (plan.end().epoch.get(), plan.reached()),
         epoch: latest_epoch(folder)?,
     })
 }
@@ -55,11 +55,10 @@ pub fn standing(data_dir: &Path) -> Result<Standing, Error> {
 pub fn catch_up(folder: &Folder, data_dir: &Path) -> Result<Option<(u64, Point)>, Error> {
     let store = Store::open(data_dir).map_err(Error::failed)?;
     let (own, _) = reading::standing(&store).map_err(Error::failed)?;
-    let is_further =
-        |plan: &Plan| (plan.end().epoch, plan.end().at) > (own.history.epoch(), own.seq);
-    let Some(plan) = latest(folder)?.filter(is_further) else {
+    let plan = latest(folder)?;
+    if (plan.end().epoch, plan.end().at) <= (own.history.epoch(), own.seq) {
         return store.close().map(|()| None).map_err(Error::failed);
-    };
+    }
     let (restoring, _) = restore::stage(folder, &plan, data_dir)?;
     let exchange = || {
         let (archived, _) = reading::standing(restoring.store())?;
@@ -72,11 +71,14 @@ pub fn catch_up(folder: &Folder, data_dir: &Path) -> Result<Option<(u64, Point)>
     Ok(Some((plan.end().epoch.get(), plan.reached())))
 }
 
-fn latest(folder: &Folder) -> Result<Option<Plan>, Error> {
-    match folder.is_unfinished()? {
-        true => Ok(None),
-        false => Plan::to(folder, Target::End).map(Some),
+fn latest(folder: &Folder) -> Result<Plan, Error> {
+    if folder.is_unfinished()? {
+        let place = folder.site().place(folder.cluster());
+        return Err(Error::Unavailable(format!(
+            "{place} holds no backup; is the destination mounted?"
+        )));
     }
+    Plan::to(folder, Target::End)
 }
 
 fn set_aside(store: &Store, fork: Seq) -> Result<(), tidegate_engine::Error> {

@@ -46,7 +46,7 @@ pub(super) async fn recover(
     };
     let cluster = admin.status.borrow().cluster_id.clone();
     if cluster.is_empty() {
-        let why = "this node holds no data, or is still opening it: send the command to a survivor that does. If \
+        let why = "this node is a witness, is empty, or is still opening its database: send the command to a survivor that does. If \
                    there is none, replace the cluster from the archive with `tidegate restore`";
         return told(StatusCode::CONFLICT, why);
     }
@@ -74,11 +74,10 @@ pub(super) async fn recover(
 fn look(backup: &BackupConfig, cluster: &str) -> Result<(Archived, u64), Error> {
     let folder = Folder::new(&destination::connect(&backup.to, &backup.access)?, cluster);
     let reach = catch_up::reach(&folder)?;
-    let archived = reach
-        .end
-        .map_or(Archived::Nothing, |(epoch, end)| Archived::Until {
-            reach: (epoch, end.position),
-            time: format!("{} UTC", utc(end.committed_ms)),
-        });
+    let (epoch, end) = reach.end;
+    let archived = Archived::Until {
+        reach: (epoch, end.position),
+        time: format!("{} UTC", utc(end.committed_ms)),
+    };
     Ok((archived, reach.epoch))
 }

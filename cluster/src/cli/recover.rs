@@ -12,6 +12,8 @@ use super::{Exit, Failure, Output, roles};
 const WAIT_MAX: Duration = Duration::from_secs(600);
 /// A node that is starting takes connections before it answers.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
+/// The other survivors have stopped and started again by then, unless one catches up.
+const RESTART_MAX: Duration = Duration::from_secs(30);
 const PERIOD: Duration = Duration::from_millis(200);
 
 /// Which survivor, and what may be lost.
@@ -19,7 +21,7 @@ const PERIOD: Duration = Duration::from_millis(200);
 pub struct RecoverArgs {
     #[command(flatten)]
     address: Address,
-    /// Goes on although commits that only the lost members had are, or may be, lost
+    /// Gives up the commits that only the lost members had. Without it the command only reports
     #[arg(long, value_name = "any", num_args = 0..=1, default_missing_value = "any", value_parser = ["any"])]
     accept_loss: Option<String>,
     /// Shows the survivors, the archive and the loss, and changes nothing
@@ -42,7 +44,7 @@ pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
         let got = tokio::time::timeout(ANSWER_MAX, node.get_json(path)).await;
         got.ok().and_then(Result::ok).unwrap_or_default()
     };
-    let began = Instant::now();
+    let (began, mut has_told) = (Instant::now(), false);
     let (exit, result) = loop {
         tokio::time::sleep(PERIOD).await;
         let history = get("/admin/v1/history").await;
@@ -66,6 +68,11 @@ pub async fn run(args: RecoverArgs, output: Output) -> Result<Exit, Failure> {
                     Exit::Inconclusive,
                     format!("the recovery is not finished: {why}. See `tidegate status`"),
                 );
+            }
+            Some(why)
+                if began.elapsed() > RESTART_MAX && !std::mem::replace(&mut has_told, true) =>
+            {
+                eprintln!("{why}")
             }
             _ => {}
         }

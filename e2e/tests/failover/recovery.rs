@@ -1,14 +1,14 @@
 //! Recovery from a lost quorum, by the command and by hand, and the members that return afterwards.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use tempfile::TempDir;
 use tidegate_e2e::listed::{LIMIT, count, order, run, run_soon, wait_count};
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::node::tidegate;
-use tidegate_e2e::paths::{files, text};
+use tidegate_e2e::paths::text;
 use tidegate_e2e::{Node, NodeOptions};
 
 /// A trio whose n1 and n2 are lost, with five rows that they had archived. n3 is stopped, and has none of them.
@@ -143,20 +143,6 @@ async fn members(via: &Node, words: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Makes the newest base backup unreadable, or readable again.
-fn flip_base(archive: &Path) -> Result<()> {
-    let is_piece =
-        |file: &PathBuf| file.to_string_lossy().contains("/base/") && file.extension().is_none();
-    let piece = files(archive)?
-        .into_iter()
-        .filter(is_piece)
-        .max()
-        .context("a piece")?;
-    let mut bytes = std::fs::read(&piece)?;
-    *bytes.last_mut().context("bytes")? ^= 1;
-    Ok(std::fs::write(piece, bytes)?)
-}
-
 #[tokio::test]
 async fn a_recovery_by_hand_catches_up_from_the_archive_and_records_the_loss() -> Result<()> {
     let mut disaster = Disaster::strike().await?;
@@ -254,10 +240,14 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
     }
 
     // The loss that was accepted does not include what the archive has.
-    flip_base(&disaster.archive)?;
+    let unmounted = disaster.archive.with_extension("away");
+    std::fs::rename(&disaster.archive, &unmounted)?;
     let (code, said) = order(&disaster.survivor, "recover", &["--accept-loss"]).await?;
-    ensure!(code == 1 && said.contains("could not catch up"), "{said}");
-    flip_base(&disaster.archive)?;
+    ensure!(
+        code == 1 && said.contains("could not catch up") && said.contains("mounted"),
+        "{said}"
+    );
+    std::fs::rename(&unmounted, &disaster.archive)?;
     let (code, said) = order(&disaster.survivor, "recover", &["--accept-loss", "any"]).await?;
     ensure!(
         code == 0 && said.contains("n3 is the primary in epoch"),
@@ -268,6 +258,12 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
     ensure!(code == 1 && said.contains("has a quorum"), "{said}");
 
     disaster.let_return().await?;
+    let (url, peer_url) = (
+        disaster.survivor.client().url(),
+        disaster.lost[0].options().peer_url(),
+    );
+    let (code, said) = tidegate(&["members", "add", "n1", &peer_url, "--url", &url], LIMIT).await?;
+    ensure!(code == 1 && said.contains("delete only control/"), "{said}");
     for old in &mut disaster.lost {
         old.stop_in_order()?;
         std::fs::remove_dir_all(old.options().data_dir.join("control"))?;
@@ -283,4 +279,23 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
     )
     .await?;
     wait_count(&mut disaster.lost[1], 6).await
+}
+
+#[tokio::test]
+async fn two_orders_at_once_to_two_survivors_of_five_are_one_recovery() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut cluster =
+        Managed::start(dir.path(), &["n1", "n2", "n3", "n4", "n5"], &["--ack=1"]).await?;
+    cluster.wait_ready().await?;
+    run_soon(&cluster.nodes[3], "CREATE TABLE t AS SELECT 1 AS a").await?;
+    cluster.nodes[..3].iter_mut().try_for_each(Node::kill)?;
+    let recover = |node| order(node, "recover", &["--accept-loss"]);
+    let (first, second) = tokio::try_join!(recover(&cluster.nodes[3]), recover(&cluster.nodes[4]))?;
+    // One may find the other's node restarting. If both do, the manual says to repeat it.
+    if first.0 != 0 && second.0 != 0 {
+        cluster.nodes[3].wait_ready(LIMIT / 12).await.ok();
+        order(&cluster.nodes[3], "recover", &["--accept-loss"]).await?;
+    }
+    run_soon(&cluster.nodes[4], "INSERT INTO t VALUES (2)").await?;
+    wait_count(&mut cluster.nodes[3], 2).await
 }

@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::founding::{self, Beginning, Introduction, Member};
 use super::membership::{LEVEL, Record, Records};
+use super::recovery::Intention;
 use super::wire::{Answer, Greeting, NOT_COORDINATOR, Question, RECOVERY_ADVICE};
 use super::{ANSWER_MAX, Control};
 
@@ -61,7 +62,7 @@ impl Control {
             coordinator: coordinator.map(|record| self.url(&record.member)),
             members: records.into_keys().collect(),
             cluster: self.cluster(),
-            recovery: recovery.map(|intention| intention.id),
+            recovery: recovery.map(Intention::id),
             held: self.outset.held.clone().filter(|_| !introduction.is_member),
             introduction,
         }
@@ -108,31 +109,26 @@ impl Control {
         let (founders, intention) = (self.founders(), self.outset.intention.as_ref());
         let mut greetings = self.greet(&founders).await;
         // The nodes of a recovery go only with each other, and never back to the former group.
-        let has_stayed = |node: &&Greeting| {
-            intention.is_some_and(|i| i.former_ids.contains(&node.introduction.id))
-        };
-        if let Some(node) = greetings.values().find(has_stayed) {
-            return Err(format!(
-                "{} has not left the former members for the recovery: repeat `tidegate recover`. If they have a quorum \
-                 again, stop this node, delete control/ from its data directory, and start it",
-                node.introduction.name
-            ));
-        }
-        let recovery = intention.map(|intention| intention.id);
+        let recovery = intention.map(Intention::id);
         let is_member = |greeting: &Greeting| greeting.introduction.is_member;
         greetings.retain(|_, greeting| {
             greeting.recovery == recovery || recovery.is_none() && is_member(greeting)
         });
+        let mut missing = founders
+            .iter()
+            .filter(|(name, _)| !greetings.contains_key(name));
+        if let Some((name, _)) = missing.next().filter(|_| intention.is_some()) {
+            return Err(format!(
+                "the recovery waits for {name}. If that lasts, repeat `tidegate recover`; if the former members have a \
+                 quorum again, stop this node, delete control/ from its data directory, and start it"
+            ));
+        }
         if !greetings.values().any(is_member) {
             let has_met_all = greetings.len() == founders.len();
             if self.outset.expects_group && has_met_all {
                 self.has_left.send_replace(true);
             }
-            let own = self
-                .outset
-                .held
-                .as_ref()
-                .filter(|_| has_met_all || intention.is_some());
+            let own = self.outset.held.as_ref().filter(|_| has_met_all);
             if let Some(why) = own.or(greetings
                 .values()
                 .find_map(|greeting| greeting.held.as_ref()))

@@ -167,6 +167,15 @@ impl Control {
         self.require_own_data(&greeting)
             .await
             .map_err(Progress::Refused)?;
+        let (records, members) = (self.records(), &greeting.members);
+        let is_left_behind =
+            !members.is_empty() && !members.iter().any(|id| records.contains_key(id));
+        if is_left_behind && greeting.cluster.is_some() {
+            return Err(Progress::Refused(format!(
+                "{node} still belongs to this cluster's former members: stop it, delete only control/ from its data \
+                 directory, and start it. It then quarantines the writes that only it has"
+            )));
+        }
         Ok(greeting)
     }
 

@@ -157,6 +157,8 @@ pub struct Control {
     outset: Outset,
     /// This member has left its Raft group for a recovery: the node must start again.
     has_left: watch::Sender<bool>,
+    /// One order to leave is stored at a time.
+    leaving: tokio::sync::Mutex<()>,
     /// The latest epoch for which an operator has accepted a loss.
     loss_accepted: watch::Sender<u64>,
     /// On the coordinator: why its last attempt to replace a missing primary failed.
@@ -260,6 +262,7 @@ impl Control {
             cut_off: Mutex::default(),
             outset,
             has_left: watch::Sender::new(false),
+            leaving: tokio::sync::Mutex::default(),
             loss_accepted: watch::Sender::new(0),
             no_primary: watch::Sender::new(None),
             parts,

@@ -41,8 +41,6 @@ pub(super) const OUTRANKED: &str = "outranked";
 /// A recovery that an operator has ordered, as each of its nodes stores it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Intention {
-    /// Tells it from an earlier attempt.
-    pub id: u64,
     /// The node that took the order.
     pub by: String,
     /// The new members: names and peer addresses.
@@ -69,6 +67,13 @@ pub struct Outset {
     pub(super) held: Option<String>,
     /// It has not caught up, because there was a group to join. If there is none after all, it must start again.
     pub(super) expects_group: bool,
+}
+
+impl Intention {
+    /// Tells it from an earlier attempt. Two orders at once, to the same survivors, are one attempt.
+    pub(super) fn id(&self) -> u64 {
+        self.former_ids.iter().fold(0, |id, former| id ^ former)
+    }
 }
 
 impl Outset {

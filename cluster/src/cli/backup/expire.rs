@@ -8,7 +8,7 @@ use tidegate_engine::Seq;
 use tidegate_engine::clock::now_ms;
 
 use super::look::Looked;
-use crate::backup::folder::{BASES, COPIES, Folder};
+use crate::backup::folder::{BASES, COPIES, EXAMS, Folder};
 use crate::backup::{Error, removal};
 use crate::cli::clusters::{self, Dated};
 use crate::cli::{Exit, Failure, Output};
@@ -21,7 +21,7 @@ pub(super) struct ExpireArgs {
     /// Id of a cluster whose backups are removed; may be repeated
     #[arg(long, value_name = "ID", group = "which")]
     cluster: Vec<String>,
-    /// Removes the backups of every earlier cluster whose last commit is older than this
+    /// Removes the backups of every earlier cluster whose last commit and last restore verification are older than this
     #[arg(long, value_name = "DURATION", group = "which", value_parser = units::duration)]
     older_than: Option<Duration>,
     /// Removes their on-demand backups too
@@ -84,9 +84,10 @@ fn chosen<'a>(args: &ExpireArgs, all: &'a [Dated]) -> Result<Vec<&'a Dated>, Fai
     let furthest = known.iter().filter_map(|one| one.position).max();
     if let Some(age) = args.older_than {
         let before = now_ms().saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
+        // An idle cluster commits nothing, but goes on verifying its archive.
         let is_old = |one: &&Known| {
             one.last_ms
-                .is_some_and(|ms| ms < before && Some(ms) < latest)
+                .is_some_and(|ms| ms.max(one.verified_ms) < before && Some(ms) < latest)
         };
         let earlier = known
             .iter()
@@ -116,6 +117,8 @@ struct Known<'a> {
     dated: &'a Dated,
     /// The time of its last commit; `None` if it has no state, or a damaged one.
     last_ms: Option<i64>,
+    /// The time of its last restore verification.
+    verified_ms: i64,
     /// The highest position that an object is named after, which damage does not hide.
     position: Option<Seq>,
 }
@@ -133,7 +136,13 @@ impl<'a> Known<'a> {
             Err(error) if !error.is_unreadable() => return Err(error),
             last_ms => last_ms.ok().flatten(),
         };
+        let verifications = folder.site().names(&folder.below(EXAMS))?;
         Ok(Self {
+            verified_ms: verifications
+                .iter()
+                .filter_map(|name| name.parse().ok())
+                .max()
+                .unwrap_or(0),
             dated,
             last_ms,
             position: marks.iter().flatten().map(|mark| mark.at).max(),

@@ -97,7 +97,8 @@ pub(super) fn look(
     }
     if let Some((_, earlier @ [_, ..])) = surveys.split_last() {
         text += &format!(
-            "Retention leaves the backups of the {} earlier {} ({} uncompressed); `tidegate backup expire` removes them\n",
+            "Retention leaves the backups of the {} earlier {} ({} uncompressed); if none runs any more, \
+             `tidegate backup expire` removes them\n",
             earlier.len(),
             if earlier.len() == 1 {
                 "cluster"

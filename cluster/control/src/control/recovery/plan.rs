@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{Intention, next_generation};
 use crate::control::quorum::{MemberId, Quorum};
-use crate::control::state::State;
 
 /// What a node says of itself to the one that plans a recovery.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,10 +17,8 @@ pub(crate) struct Survivor {
     /// The epoch of a recovery that has left it behind.
     pub outranked_by: Option<u64>,
     pub holds_lease: bool,
-    /// What its group had agreed on when it last heard.
-    pub state: State,
-    /// This run of its process has heard that state's primary.
-    pub has_heard_primary: bool,
+    /// The latest epoch that it knows its group to have granted.
+    pub epoch: u64,
     /// The cluster of its data, and the epoch and position where that ends.
     pub data: Option<(String, (u64, u64))>,
     /// That data was rolled back or has diverged, so no first election would count it.
@@ -36,7 +33,7 @@ pub(crate) struct Survivor {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Archived {
-    /// No destination is set, or it has no base backup.
+    /// No destination is set.
     Nothing,
     /// Why it cannot be read.
     Unreadable(String),
@@ -70,19 +67,19 @@ pub(super) struct Plan {
     pub intention: Intention,
     /// What it does, for people.
     pub account: String,
-    /// What it loses or may lose, if anything is known to speak for that.
-    pub loss: Option<String>,
+    /// What it loses or may lose. The lost members were a majority, and may have gone on by themselves, so no survivor can
+    /// know that this is nothing.
+    pub loss: String,
 }
 
 impl Findings {
-    /// `id`: of this attempt.
-    pub fn plan(&self, id: u64) -> Result<Plan, String> {
+    pub fn plan(&self) -> Result<Plan, String> {
         let survivors = self.survivors();
         self.require_emergency(&survivors)?;
         let (best, reach) = furthest(&survivors)?;
         let epochs = survivors
             .values()
-            .map(|s| s.state.epoch.max(s.outranked_by.unwrap_or(0)));
+            .map(|s| s.epoch.max(s.outranked_by.unwrap_or(0)));
         let known = epochs
             .chain([reach.0, self.archived_epoch])
             .max()
@@ -117,40 +114,32 @@ impl Findings {
             ),
         };
         account += &line;
-        // The lost members were a majority, and may have gone on by themselves. Only an archive would show that.
-        let is_confirmed =
-            matches!(self.archived, Archived::Until { .. }) && self.archived_epoch <= reach.0;
         let heard_of = survivors
             .values()
             .map(|survivor| survivor.heard_of)
             .max()
             .unwrap_or(0);
         let later = format!("commits after position {}", end.1);
-        let loss = if let Some(why) = held {
-            Some(format!(
+        let loss = match held {
+            Some(why) => format!(
                 "{why}. Commits after position {} would then be lost",
                 reach.1
-            ))
-        } else if heard_of > end.1 {
-            Some(format!(
-                "{later} are lost: the primary had reached position {heard_of} at least"
-            ))
-        } else if !is_confirmed || !hold_every_write(&survivors) {
-            Some(format!(
+            ),
+            None if heard_of > end.1 => {
+                format!("{later} are lost: the primary had reached position {heard_of} at least")
+            }
+            None => format!(
                 "{later}, if any, are lost: the survivors cannot know whether there were some"
-            ))
-        } else {
-            None
+            ),
         };
         let intention = Intention {
-            id,
             by: self.own.clone(),
             founders,
             lost,
             former_ids: survivors.values().map(|survivor| survivor.id).collect(),
             first_epoch: next_generation(known),
             catches_up: catches_up.then(|| best.to_owned()),
-            must_reach: (held.is_none() && end > reach).then_some(end),
+            must_reach: (held.is_none() && catches_up).then_some(end),
         };
         Ok(Plan {
             intention,
@@ -235,30 +224,6 @@ fn furthest<'a>(
         })
 }
 
-/// By the last state that the survivors know, and have heard the primary of, one of them holds each acknowledged write.
-fn hold_every_write(survivors: &BTreeMap<&String, &Survivor>) -> bool {
-    let Some(last) = survivors
-        .values()
-        .max_by_key(|node| (node.state.epoch, node.state.revision))
-    else {
-        return false;
-    };
-    let state = &last.state;
-    let holds = |id: &MemberId| {
-        survivors
-            .values()
-            .any(|node| node.id == *id && node.data.is_some())
-    };
-    let has_heard = survivors
-        .values()
-        .any(|node| node.state.epoch == state.epoch && node.has_heard_primary);
-    let is_enough = state.holders().iter().any(|holders| {
-        holders.ack > 0
-            && holders.members.iter().filter(|id| holds(id)).count() >= holders.seals_needed()
-    });
-    has_heard && (is_enough || state.primary.as_ref().is_some_and(holds))
-}
-
 fn described(survivors: &BTreeMap<&String, &Survivor>) -> String {
     let each = survivors.iter().map(|(name, node)| match &node.data {
         Some((_, (_, position))) => format!("{name} at position {position}"),
@@ -280,21 +245,13 @@ fn names<'a>(all: impl Iterator<Item = &'a String>) -> String {
 mod tests {
     use super::*;
 
-    /// Three voters with `ack = 1` whose primary was n1; these survive, at these positions.
+    /// Three voters in epoch 4, of which these survive, at these positions.
     fn findings(survivors: &[(MemberId, u64)], archived: Option<u64>) -> Findings {
-        let state = State {
-            epoch: 4,
-            primary: Some(1),
-            in_sync: [1, 2, 3].into(),
-            ack: 1,
-            ..State::default()
-        };
         let survivor = |&(id, position): &(MemberId, u64)| Survivor {
             id,
             name: format!("n{id}"),
             group: [1, 2, 3].into(),
-            state: state.clone(),
-            has_heard_primary: true,
+            epoch: 4,
             data: Some(("c".to_owned(), (4, position))),
             ..Survivor::default()
         };
@@ -320,34 +277,32 @@ mod tests {
     }
 
     #[test]
-    fn only_the_last_primary_alone_knows_that_nothing_is_lost() {
-        assert_eq!(findings(&[(1, 50)], Some(40)).plan(7).unwrap().loss, None);
-        let plan = findings(&[(2, 50)], Some(60)).plan(7).unwrap();
-        assert!(plan.loss.unwrap().contains("after position 60, if any"));
+    fn a_survivor_must_reach_the_archive_unless_it_has_failed_to_before() {
+        let plan = findings(&[(1, 50)], Some(40)).plan().unwrap();
+        assert!(
+            plan.loss.contains("after position 50, if any") && plan.intention.catches_up.is_none()
+        );
+        let mut behind = findings(&[(2, 50)], Some(60));
+        let plan = behind.plan().unwrap();
+        assert!(plan.loss.contains("after position 60, if any"));
         assert_eq!(plan.intention.catches_up.as_deref(), Some("n2"));
         assert_eq!(plan.intention.must_reach, Some((4, 60)));
-        assert!(
-            findings(&[(1, 50)], None).plan(7).unwrap().loss.is_some(),
-            "nothing confirms its epoch"
-        );
-        let mut restarted = findings(&[(1, 50)], Some(40));
-        restarted.answers.get_mut("n1").unwrap().has_heard_primary = false;
-        assert!(
-            restarted.plan(7).unwrap().loss.is_some(),
-            "it may have been replaced"
-        );
+        behind.archived = Archived::Unreadable("not mounted".to_owned());
+        assert_eq!(behind.plan().unwrap().intention.must_reach, Some((4, 50)));
+        behind.answers.get_mut("n2").unwrap().held = Some("it could not".to_owned());
+        assert_eq!(behind.plan().unwrap().intention.must_reach, None);
     }
 
     #[test]
     fn a_quorum_is_not_recovered_but_empty_replacements_take_part() {
         let mut found = findings(&[(2, 50), (3, 50)], None);
-        assert!(found.plan(7).is_err_and(|why| why.contains("has a quorum")));
+        assert!(found.plan().is_err_and(|why| why.contains("has a quorum")));
         let replaced = found.answers.get_mut("n3").unwrap();
         // The old group has begun to admit it.
         (replaced.id, replaced.group, replaced.data) = (9, [1, 2, 3, 9].into(), None);
         // A recovery whose clock was ahead.
         found.archived_epoch = 9_000_000_000_000_007;
-        let intention = found.plan(7).unwrap().intention;
+        let intention = found.plan().unwrap().intention;
         assert_eq!(Vec::from_iter(intention.founders.keys()), ["n2", "n3"]);
         assert_eq!(intention.first_epoch, 9_000_000_001_000_000);
     }

@@ -20,7 +20,7 @@ const SURVEY_MAX: Duration = Duration::from_secs(3);
 const SHUTDOWN_MAX: Duration = Duration::from_secs(5);
 
 impl Control {
-    /// Plans a recovery, and begins it unless it loses what was not accepted, or is a dry run. `archived_epoch`: the
+    /// Plans a recovery, and begins it if its loss is accepted and it is no dry run. `archived_epoch`: the
     /// latest epoch that the archive names.
     pub async fn recover(
         &self,
@@ -46,21 +46,17 @@ impl Control {
                 archived,
                 archived_epoch,
             };
-            findings.plan(getrandom::u64().map_err(|error| error.to_string())?)
+            findings.plan()
         };
         let plan = match planned.await {
             Ok(plan) => plan,
             Err(why) => return Told::new(Outcome::Refused, why),
         };
         let (intention, loss) = (plan.intention, plan.loss);
-        let account = format!(
-            "{}\n{}",
-            plan.account,
-            loss.as_deref().unwrap_or("no loss is known")
-        );
+        let account = format!("{}\n{loss}", plan.account);
         let (outcome, message) = if is_dry_run {
             (Outcome::Done, account)
-        } else if loss.is_some() && !accepts_loss {
+        } else if !accepts_loss {
             let advice = "Nothing was changed. Start a lost member, or repeat the command with --accept-loss";
             (Outcome::Refused, format!("{account}\n{advice}"))
         } else {
@@ -162,7 +158,7 @@ impl Control {
             let reach = (own.history.epoch().get(), own.seq.get());
             data = own.cluster.map(|id| (id.to_string(), reach));
         }
-        let (status, state) = (self.parts.status.borrow().clone(), self.agreed());
+        let status = self.parts.status.borrow().clone();
         let group: BTreeSet<MemberId> = self.records().into_keys().collect();
         let is_member = !group.is_empty();
         Ok(Survivor {
@@ -171,9 +167,7 @@ impl Control {
             group,
             outranked_by: *self.outranked_by.borrow(),
             holds_lease: self.parts.lease.is_valid(),
-            has_heard_primary: self.local_voter.silence(state.epoch).is_some()
-                && self.outranked().is_none(),
-            state,
+            epoch: self.agreed().epoch,
             data,
             is_unsound: is_rolled_back || status.state == State::Diverged,
             heard_of: status.primary_head.map_or(0, |head| head.seq),
@@ -204,7 +198,7 @@ impl Control {
         if !intention.former_ids.contains(&self.id) {
             return Err(format!("{} has changed since it was asked", self.name));
         }
-        let files = self.files.clone();
+        let (files, _one) = (self.files.clone(), self.leaving.lock().await);
         let stored =
             tokio::task::spawn_blocking(move || files.replace(INTENTION, &intention)).await;
         let stored = stored.map_err(std::io::Error::other).flatten();
