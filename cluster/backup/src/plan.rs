@@ -166,7 +166,7 @@ impl Plan {
         target: Target,
     ) -> Result<Self, Error> {
         let begun = self.end().epoch.get();
-        let Some(next) = self.next_epoch.filter(|next| *next > begun) else {
+        let Some(next) = self.next_epoch() else {
             return Ok(self);
         };
         for epoch in listing.epochs().range(begun..next).rev() {
@@ -313,6 +313,12 @@ impl Plan {
     /// The epoch that went on from an earlier state than the one that is reached, if one did.
     pub fn abandoned_by(&self) -> Option<u64> {
         self.abandoned_by
+    }
+
+    /// The epoch of the next state, if that is a later one. The former primary may upload more of its own at any time.
+    pub fn next_epoch(&self) -> Option<u64> {
+        self.next_epoch
+            .filter(|next| *next > self.end().epoch.get())
     }
 
     /// Why backups that might have been closer to the target cannot be read.

@@ -257,12 +257,6 @@ fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan)
     let target = args.at.as_ref().map_or(Target::End, |at| at.target);
     let plan =
         Plan::within(&folder, target, args.epoch.unwrap_or(u64::MAX)).map_err(Failure::failed)?;
-    if let Some(epoch) = plan.abandoned_by() {
-        warnings.push(format!(
-            "this state was live at that time, but epoch {epoch} went on from an earlier one: the cluster may lack its \
-             last commits"
-        ));
-    }
     Ok((folder, plan))
 }
 

@@ -21,8 +21,13 @@ const PERIOD: Duration = Duration::from_millis(250);
 pub(super) async fn run(control: Arc<Control>, stop: CancellationToken) -> Result<(), Infallible> {
     let begun = async {
         let mut told = String::new();
-        while !control.raft.is_initialized().await.unwrap_or(false) {
-            if let Err(why) = control.try_to_begin().await
+        while !control.is_admitted().await {
+            let tried = control.try_to_begin().await;
+            if tried.is_ok() {
+                control.joining.send_replace(None);
+                told.clear();
+            }
+            if let Err(why) = tried
                 && why != told
             {
                 tracing::info!("not in a cluster yet: {why}");
@@ -104,8 +109,39 @@ impl Control {
         }
     }
 
+    /// True once a committed list names this member. One that is only in its log can still be discarded.
+    async fn is_admitted(&self) -> bool {
+        let id = self.id;
+        let named = self.raft.with_raft_state(move |state| {
+            state.membership_state.committed().get_node(&id).is_some()
+        });
+        named.await.unwrap_or(false)
+    }
+
+    /// Asks again if the coordinator that admitted this member was replaced before that was committed.
+    async fn confirm_admission(&self, own: &Introduction) -> Result<(), String> {
+        let records = self
+            .records()
+            .into_values()
+            .filter(|record| record.member.name != self.name);
+        let known: Vec<_> = records
+            .map(|record| (record.member.name.clone(), self.url(&record.member)))
+            .collect();
+        let mut greetings = self.greet(&known).await;
+        greetings.retain(|_, greeting| {
+            greeting.introduction.is_member && !greeting.members.contains(&self.id)
+        });
+        match greetings.is_empty() {
+            true => Ok(()),
+            false => self.ask_to_join(own, &known, &greetings).await,
+        }
+    }
+
     async fn try_to_begin(&self) -> Result<(), String> {
         let own = self.introduction("").await;
+        if own.is_member {
+            return self.confirm_admission(&own).await;
+        }
         let (founders, intention) = (self.founders(), self.outset.intention.as_ref());
         let mut greetings = self.greet(&founders).await;
         // The nodes of a recovery go only with each other, and never back to the former group.
@@ -172,7 +208,7 @@ impl Control {
                 let founded = self.raft.initialize(records.collect::<Records>()).await;
                 founded.map_err(|error| error.to_string())
             }
-            Beginning::Join => self.ask_to_join(&own, &greetings).await,
+            Beginning::Join => self.ask_to_join(&own, &founders, &greetings).await,
         }
     }
 
@@ -197,6 +233,7 @@ impl Control {
     async fn ask_to_join(
         &self,
         own: &Introduction,
+        greeted: &[(String, String)],
         greetings: &BTreeMap<String, Greeting>,
     ) -> Result<(), String> {
         let members = || {
@@ -204,7 +241,10 @@ impl Control {
                 .iter()
                 .filter(|(_, greeting)| greeting.introduction.is_member)
         };
-        let listed = members().filter_map(|(name, _)| self.addresses.listed_at(name));
+        let listed = greeted
+            .iter()
+            .filter(|(name, _)| members().any(|(member, _)| member == name));
+        let listed = listed.map(|(_, url)| url.clone());
         let mut urls: Vec<String> = listed
             .chain(members().filter_map(|(_, g)| g.coordinator.clone()))
             .collect();

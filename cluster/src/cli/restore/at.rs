@@ -111,6 +111,17 @@ impl At {
                 if self.is_zoneless {
                     warnings.push(format!("--at has no time zone, and is taken as {time} UTC"));
                 }
+                match (plan.abandoned_by(), plan.next_epoch()) {
+                    (Some(epoch), _) => warnings.push(format!(
+                        "this state was live at that time, but epoch {epoch} went on from an earlier one: the cluster \
+                         may lack its last commits"
+                    )),
+                    (None, Some(epoch)) => warnings.push(format!(
+                        "the archive goes on in epoch {epoch}: commits of the former primary that were not archived, if \
+                         any, are missing"
+                    )),
+                    (None, None) => {}
+                }
                 if plan.meets_wrong_clock() {
                     let why = "the next state is dated in the future, so it may have been committed before the requested \
                          time: restore by position";

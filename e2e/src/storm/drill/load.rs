@@ -34,9 +34,12 @@ pub(super) fn setup() -> Vec<String> {
         "CREATE TABLE ledger (id INTEGER PRIMARY KEY)",
         "CREATE TABLE spare AS SELECT value AS id, random() / 7.0 AS v FROM generate_series(1, 50)",
     ];
+    // Last, so that whatever holds this row holds all tables.
+    let mark = "INSERT OR IGNORE INTO ledger VALUES (0)".to_owned();
     own.map(str::to_owned)
         .into_iter()
         .chain(bank::setup())
+        .chain([mark])
         .collect()
 }
 
