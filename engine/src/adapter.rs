@@ -12,6 +12,7 @@
 //! a connection runs one writing statement at a time.
 
 pub(crate) mod colliding;
+mod covering;
 mod cursor;
 pub(crate) mod data_file;
 mod dialect;

@@ -23,7 +23,7 @@ use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 use turso_core as tc;
 
-use super::growth;
+use super::covering;
 use super::translate::contain;
 use crate::error::{Error, Result};
 use crate::reserve::Reserve;
@@ -312,12 +312,12 @@ impl tc::File for DataFile {
 
     fn pwrite(&self, pos: u64, buffer: Arc<tc::Buffer>, c: tc::Completion) -> Begun {
         let write = || self.with(|file| file.pwrite(pos, buffer.clone(), c.clone()));
-        growth::covered(&self.reserve, std::slice::from_ref(&buffer), write)
+        covering::covered(&self.reserve, std::slice::from_ref(&buffer), write)
     }
 
     fn pwritev(&self, pos: u64, buffers: Vec<Arc<tc::Buffer>>, c: tc::Completion) -> Begun {
         let write = || self.with(|file| file.pwritev(pos, buffers.clone(), c.clone()));
-        growth::covered(&self.reserve, &buffers, write)
+        covering::covered(&self.reserve, &buffers, write)
     }
 
     fn sync(&self, c: tc::Completion, kind: tc::io::FileSyncType) -> Begun {

@@ -25,7 +25,7 @@ use turso_core as tc;
 use super::data_file::Hooks;
 use super::held_frames::HeldFrames;
 use super::translate::contain;
-use super::{Connection, Database, growth, recording, spared};
+use super::{Connection, Database, covering, recording, spared};
 use crate::error::Result;
 use crate::reserve::Reserve;
 
@@ -224,7 +224,7 @@ impl tc::File for LogFile {
         self.log.hooks.note_frames(pos, buffers);
         let end = pos + buffer.len() as u64;
         let write = || self.file.pwrite(pos, buffer.clone(), c.clone());
-        let written = growth::covered_in_log(&self.log.reserve, buffers, write)?;
+        let written = covering::covered_in_log(&self.log.reserve, buffers, write)?;
         self.note_written(end);
         Ok(written)
     }
@@ -244,7 +244,7 @@ impl tc::File for LogFile {
             }
             false => {
                 let write = || self.file.pwritev(pos, buffers.clone(), c.clone());
-                growth::covered_in_log(&self.log.reserve, &buffers, write)?
+                covering::covered_in_log(&self.log.reserve, &buffers, write)?
             }
         };
         self.note_written(pos + length as u64);
