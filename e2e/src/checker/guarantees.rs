@@ -183,7 +183,7 @@ impl Checker {
         let missing: Vec<_> = missing.collect();
         let wrongly = missing
             .iter()
-            .filter(|write| !self.may_be_lost(write, &new));
+            .filter(|write| !self.may_be_lost(write, history, &new));
         let wrongly: Vec<_> = wrongly.collect();
         if let Some(first) = wrongly.first() {
             let kind = match self.kept.contains(&first.op.key) {
@@ -295,10 +295,15 @@ impl Checker {
         }
     }
 
-    fn may_be_lost(&self, write: &Record<Write>, new: &[&Epoch]) -> bool {
+    fn may_be_lost(&self, write: &Record<Write>, history: &[Epoch], new: &[&Epoch]) -> bool {
         let cuts_off = |epoch: &&&Epoch| {
             let position = write.op.position.as_ref();
-            position.is_none_or(|position| epoch.first_seq <= position.seq)
+            position.is_none_or(|at| {
+                // An epoch that the history lacks is lost as a whole.
+                let is_skipped =
+                    at.epoch < epoch.epoch && history.iter().all(|known| known.epoch != at.epoch);
+                epoch.first_seq <= at.seq || is_skipped
+            })
         };
         let mut cutting = new.iter().filter(cuts_off);
         let is_recorded = cutting.clone().any(|epoch| epoch.why.contains("los"));
@@ -422,7 +427,12 @@ mod tests {
             if is_archived {
                 checker.archived(&writes, &[1, 2].into());
             }
-            checker.live(&writes, &[1].into(), std::slice::from_ref(&epoch));
+            let first = Epoch {
+                epoch: 1,
+                first_seq: 1,
+                why: String::new(),
+            };
+            checker.live(&writes, &[1].into(), &[first, epoch.clone()]);
             assert_eq!(checker.is_content(), is_allowed, "{epoch:?}: {checker}");
         }
     }

@@ -184,7 +184,7 @@ fn next_generation(epoch: u64) -> u64 {
 /// The reason in the record of `epoch`, for a primary whose data reaches to this epoch and position.
 /// `loss_accepted`: the latest epoch for which an operator has accepted a loss.
 pub(crate) fn reason((held, position): (u64, u64), epoch: u64, loss_accepted: u64) -> String {
-    let lost = format!("commits after position {position}, if any, are lost");
+    let lost = format!("{}, if any, are lost", beyond((held, position)));
     if generation(epoch) > generation(held) {
         format!("{ELECTED} of a recovery from a lost quorum: {lost}")
     } else if loss_accepted > held {
@@ -192,4 +192,9 @@ pub(crate) fn reason((held, position): (u64, u64), epoch: u64, loss_accepted: u6
     } else {
         ELECTED.to_owned()
     }
+}
+
+/// What data lacks that ends at this epoch and position. An epoch that it has not seen may have lower positions.
+fn beyond((epoch, position): (u64, u64)) -> String {
+    format!("commits after position {position} or after epoch {epoch}")
 }

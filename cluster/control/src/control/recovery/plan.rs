@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Intention, next_generation};
+use super::{Intention, beyond, next_generation};
 use crate::control::quorum::{MemberId, Quorum};
 
 /// What a node says of itself to the one that plans a recovery.
@@ -119,7 +119,7 @@ impl Findings {
             .map(|survivor| survivor.heard_of)
             .max()
             .unwrap_or(0);
-        let later = format!("commits after position {}", end.1);
+        let later = beyond(end);
         let loss = match held {
             Some(why) => format!(
                 "{why}. Commits after position {} would then be lost",
@@ -280,11 +280,16 @@ mod tests {
     fn a_survivor_must_reach_the_archive_unless_it_has_failed_to_before() {
         let plan = findings(&[(1, 50)], Some(40)).plan().unwrap();
         assert!(
-            plan.loss.contains("after position 50, if any") && plan.intention.catches_up.is_none()
+            plan.loss
+                .contains("after position 50 or after epoch 4, if any")
+                && plan.intention.catches_up.is_none()
         );
         let mut behind = findings(&[(2, 50)], Some(60));
         let plan = behind.plan().unwrap();
-        assert!(plan.loss.contains("after position 60, if any"));
+        assert!(
+            plan.loss
+                .contains("after position 60 or after epoch 4, if any")
+        );
         assert_eq!(plan.intention.catches_up.as_deref(), Some("n2"));
         assert_eq!(plan.intention.must_reach, Some((4, 60)));
         behind.archived = Archived::Unreadable("not mounted".to_owned());

@@ -71,6 +71,11 @@ impl Extra {
     }
 
     pub(super) fn read(read: &mut Reader<'_>) -> Self {
+        // A wrong role is reported with the cluster's settings.
+        let mut quiet = Reader {
+            low: read.low,
+            problems: Vec::new(),
+        };
         Self {
             dashboard: read.flag("http.dashboard"),
             changes_retention: read.duration("changes.retention"),
@@ -79,7 +84,7 @@ impl Extra {
             query_rewrites: read.flag("sql.query_rewrites"),
             transactions: Transactions::parse(&read.text("sql.transactions")).unwrap_or_default(),
             mysql_socket_mode: file_mode(read, "listen.mysql_socket_mode"),
-            is_ordinal: read.text("cluster.role") == "ordinal",
+            is_ordinal: quiet.text("cluster.role") == "ordinal",
             restore_if_empty: read.flag("backup.restore_if_empty"),
         }
     }
