@@ -329,11 +329,7 @@ async fn start(options: &[NodeOptions], pods: bool) -> Result<Vec<Node>> {
         let known = options.iter().filter(|other| pods || other.id != own.id);
         let mut own = own.clone();
         own.know(&known.collect::<Vec<_>>());
-        let mut node = Node::start(own)?;
-        if pods {
-            node.wait_ready(LIMIT).await?;
-        }
-        nodes.push(node);
+        nodes.push(Node::start(own)?);
     }
     nodes[0].wait_ready(LIMIT).await?;
     let clock = freshness::SETUP.map(str::to_owned);

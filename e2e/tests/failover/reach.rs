@@ -123,7 +123,10 @@ async fn a_moved_member_gets_its_new_address_although_the_others_list_the_old_on
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     run_soon(&cluster.nodes[1], "INSERT INTO t VALUES (2)").await?;
-    ensure!(seen(&cluster.nodes[1], "n3").await?["url"] == url);
+    while seen(&cluster.nodes[1], "n3").await?["url"] != url {
+        ensure!(Instant::now() < deadline, "{}", cluster.account().await);
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
     Ok(())
 }
 

@@ -2,8 +2,8 @@
 //!
 //! A replica has the archive go on, by the production functions and with a clock of this test. The node that writes is
 //! killed at any step, primaries are replaced and lose what nobody else had. What was live is noted after each state
-//! that is read; a restored second must be exactly the last of these that the archive had been given. In every other
-//! round two write at a time.
+//! that is read; a restored second must be exactly the last of these that the archive had been given, even one that a
+//! failover abandoned later. In every other round two write at a time.
 
 pub mod damaged;
 pub mod forged;
@@ -51,6 +51,7 @@ struct Live {
     position: u64,
     second: i64,
     dump: String,
+    is_abandoned: bool,
 }
 
 /// What came of one seed.
@@ -196,15 +197,13 @@ impl World {
         }
         let (now, head) = (self.now(), self.writer.applier.position());
         read_next(&mut self.archive, &self.writer, now)?;
-        if self
-            .live
-            .last()
-            .is_none_or(|last| last.position < head.get())
-        {
+        let last = self.live.iter().rfind(|live| !live.is_abandoned);
+        if last.is_none_or(|last| last.position < head.get()) {
             self.live.push(Live {
                 position: head.get(),
                 second: committed(&self.writer.store)?,
                 dump: dump(&self.writer.store)?,
+                is_abandoned: false,
             });
         }
         let is_killed = self.generator.percent(3);
@@ -246,7 +245,8 @@ impl World {
             .look(&own, floor, self.now())
             .map_err(anyhow::Error::msg)?;
         let end = archive.tip().map_or(0, |tip| tip.mark.at.get());
-        self.live.retain(|live| live.position <= end);
+        self.live
+            .retain(|live| live.is_abandoned || live.position <= end);
         Ok(())
     }
 
@@ -259,7 +259,12 @@ impl World {
         let other = self.other.1.take().context("another one")?;
         let shared = other.applier.position().get();
         drop(other);
-        self.live.retain(|live| live.position <= shared);
+        wait_made(&self.archive);
+        self.rival.iter().for_each(wait_made);
+        self.forget_unwritten()?;
+        for live in &mut self.live {
+            live.is_abandoned |= live.position > shared;
+        }
         self.primary = Some(Served::promote(&self.other.0)?);
         let mut new = || {
             self.nodes += 1;
@@ -276,10 +281,8 @@ impl World {
             replica.follow(primary.store())?;
         }
         self.look_at_schema()?;
-        wait_made(&self.archive);
         self.archive = self.new_archive()?;
-        if let Some(rival) = &self.rival {
-            wait_made(rival);
+        if self.rival.is_some() {
             self.rival = Some(self.new_archive()?);
         }
         self.forget_unwritten()
@@ -314,6 +317,11 @@ impl World {
                 "second {second}: {reached:?} instead of position {}, second {}",
                 expected.position,
                 expected.second
+            );
+            ensure!(
+                plan.abandoned_by().is_some() == expected.is_abandoned,
+                "second {second}: abandoned by {:?}",
+                plan.abandoned_by()
             );
             let (dump, is_proven) = self.restored(&plan)?;
             ensure!(
