@@ -159,8 +159,13 @@ impl Drill {
             return Ok(());
         }
         self.step("the faults end");
+        // A start that the store has failed already may end at any moment, when the fault no longer excuses it.
+        let may_be_ending = self.site.shape.nodes == 1 && self.may_exit();
         for member in self.site.members.clone() {
-            self.require_alive(&member)?;
+            match may_be_ending {
+                true => self.kill(&member)?,
+                false => self.require_alive(&member)?,
+            }
         }
         self.site.free_disks();
         self.site.lab.heal()?;
