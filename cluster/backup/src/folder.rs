@@ -156,6 +156,12 @@ impl Folder {
         Ok(names.iter().filter_map(|name| name.parse().ok()).collect())
     }
 
+    /// Removes these, several at a time and so in no particular order.
+    pub(crate) fn remove_all(&self, names: &[String]) -> Result<(), Error> {
+        let remove = |name: &String| self.site().remove(name);
+        read_ahead(HEADS, names, remove, |done| Ok(done?))
+    }
+
     /// What says that a base is there.
     pub fn base_name(&self, kind: &str, mark: Mark) -> String {
         format!("{}/{kind}/{mark}/{BASE}", self.cluster)

@@ -1,6 +1,5 @@
 //! Removes the backups of a cluster that no longer runs. Retention cannot: only a cluster's own nodes apply it.
 
-use super::destination::{HEADS, read_ahead};
 use super::folder::{BASES, COPIES, EXAMS, Folder, KEPT, LINKS, NOTES, RENEW};
 use super::found::BASE;
 use crate::Error;
@@ -30,12 +29,7 @@ pub fn remove(folder: &Folder, copies: bool) -> Result<usize, Error> {
     for name in &ordered {
         folder.site().remove(name)?;
     }
-    read_ahead(
-        HEADS,
-        &rest,
-        |name| folder.site().remove(name),
-        |done| Ok(done?),
-    )?;
+    folder.remove_all(&rest)?;
     // Removing a name also removes its directory, if that is empty now.
     for below in [
         folder.below(BASES),

@@ -16,7 +16,6 @@ use tidegate_engine::{Seq, clock};
 use tidegate_replica::archive::line::Mark;
 
 use super::clock::TimeOrder;
-use super::destination::{HEADS, read_ahead};
 use super::folder::{BASES, Folder, KEPT, LINKS, RENEW};
 use super::found::BASE;
 use crate::Error;
@@ -108,12 +107,7 @@ pub fn expire(folder: &Folder, keep: Duration, now_ms: i64) -> Result<usize, Err
             break;
         }
         if is_intact(folder, mark)? {
-            read_ahead(
-                HEADS,
-                &old,
-                |name| folder.site().remove(name),
-                |done| Ok(done?),
-            )?;
+            folder.remove_all(&old)?;
             return Ok(old.len());
         }
     }
