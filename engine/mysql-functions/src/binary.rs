@@ -5,7 +5,8 @@
 //! blobs, so that those which are UTF-8 count in bytes too. Results have the stored form again.
 
 use super::convert::{bytes, from_bytes, integer, text};
-use super::{Function, MANY, Outcome, TEXT_MAX, error_text, function, too_large, unless_null};
+use super::{Function, MANY, Outcome, TEXT_MAX, function, too_large, unless_null};
+use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -49,10 +50,7 @@ pub(super) fn on_strings(args: &[Value], run: impl FnOnce(&[Value]) -> Outcome) 
 /// A value as text, for results that cannot hold other bytes.
 pub(super) fn utf8(value: &Value) -> Result<std::borrow::Cow<'_, str>, String> {
     match value {
-        Value::Blob(bytes) if std::str::from_utf8(bytes).is_err() => Err(error_text::build(
-            3144,
-            "22032",
-            "Cannot create a JSON value from bytes that are not UTF-8; use HEX() or TO_BASE64()",
+        Value::Blob(bytes) if std::str::from_utf8(bytes).is_err() => Err(errors::INVALID_JSON_CHARSET.text("Cannot create a JSON value from bytes that are not UTF-8; use HEX() or TO_BASE64()",
         )),
         other => Ok(text(other).unwrap_or_default()),
     }

@@ -7,7 +7,8 @@ use num_bigint::{BigInt, Sign};
 
 use super::convert::text;
 use super::exact::{DOUBLE_DIGITS, Exact};
-use super::{Function, Outcome, error_text, function, unless_null};
+use super::{Function, Outcome, function, unless_null};
+use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -59,11 +60,7 @@ impl Decimal {
     fn of_exact(exact: Exact) -> Result<Self, String> {
         let exact = exact.rounded(DIGITS_MAX);
         if exact.is_wider_than(DIGITS_MAX) {
-            return Err(error_text::build(
-                1690,
-                "22003",
-                "DECIMAL value is out of range",
-            ));
+            return Err(errors::DATA_OUT_OF_RANGE.text("DECIMAL value is out of range"));
         }
         let scale = exact.scale();
         let units = exact.print(scale).replace('.', "").parse();
@@ -229,11 +226,7 @@ fn compute(args: &[Value]) -> Outcome {
             a.shortened(places, how == "round")
         }
         _ => {
-            return Err(error_text::build(
-                1105,
-                "HY000",
-                "mysql_decimal is not for clients",
-            ));
+            return Err(errors::UNKNOWN_ERROR.text("mysql_decimal is not for clients"));
         }
     };
     Ok(Value::Text(result.print()))

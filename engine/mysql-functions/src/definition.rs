@@ -1,6 +1,6 @@
 //! What a function is, and the limit on its result.
 
-use crate::error_text;
+use crate::errors;
 use crate::value::Value;
 
 /// A failed call: its [text](error_text) names MySQL's number and SQLSTATE.
@@ -27,20 +27,16 @@ pub(crate) const TEXT_MAX: usize = 64 << 20;
 
 /// The error for a result beyond that.
 pub(crate) fn too_large() -> String {
-    error_text::build(
-        1301,
-        "HY000",
-        &format!(
-            "The result of a function is larger than {} MiB",
-            TEXT_MAX >> 20
-        ),
-    )
+    errors::WARN_ALLOWED_PACKET_OVERFLOWED.text(&format!(
+        "The result of a function is larger than {} MiB",
+        TEXT_MAX >> 20
+    ))
 }
 
 impl Function {
     /// Runs it. Calls in each other could double a string with each level, so none grows past a limit.
     pub fn call(&self, args: &[Value]) -> Outcome {
-        let result = (self.run)(args)?;
+        let result = crate::warnings::checked(|| (self.run)(args))?;
         let largest = args.iter().map(Value::size_bytes).max().unwrap_or(0);
         match result.size_bytes() > largest.max(TEXT_MAX + 64) {
             true => Err(too_large()),

@@ -2,14 +2,10 @@
 //!
 //! The engine passes on only a message from a failed function, so the error number and SQLSTATE travel inside it.
 
-/// The SQLSTATEs that functions raise.
-const STATES: [&str; 10] = [
-    "01000", "21000", "22001", "22003", "22007", "22012", "22032", "23000", "42000", "HY000",
-];
+use crate::errors;
 
 /// The text of an error.
 pub fn build(number: u16, state: &str, message: &str) -> String {
-    debug_assert!(STATES.contains(&state), "add {state} to STATES");
     format!("MySQL {number} {state}: {message}")
 }
 
@@ -18,7 +14,7 @@ pub fn parse(error: &str) -> Option<(u16, &'static str, &str)> {
     let (_, rest) = error.split_once("MySQL ")?;
     let (number, rest) = rest.split_once(' ')?;
     let (state, message) = rest.split_once(": ")?;
-    let state = STATES.into_iter().find(|known| *known == state)?;
+    let state = errors::known_state(state)?;
     Some((number.parse().ok()?, state, message))
 }
 

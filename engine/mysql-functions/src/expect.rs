@@ -1,7 +1,8 @@
 //! Functions that return their argument, or stop the statement at a value with which it must not go on.
 
 use super::fit::Fit;
-use super::{Function, error_text, function};
+use super::{Function, function};
+use crate::errors;
 use crate::value::Value;
 
 /// The message of the error of `mysql_expect`, whose number is 1235.
@@ -18,26 +19,22 @@ pub(super) const FUNCTIONS: &[Function] = &[
         let least = args[1].as_integer().unwrap_or(0);
         match &args[0] {
             Value::Text(text) if text.contains('\0') || (text.len() as i64) < least => {
-                Err(error_text::build(1235, "42000", UNEXPECTED))
+                Err(errors::NOT_SUPPORTED_YET.text(UNEXPECTED))
             }
             value => Ok(value.clone()),
         }
     }),
     function("mysql_expect_row", (1, 1), |args| match &args[0] {
-        Value::Real(f64::NEG_INFINITY) => Err(error_text::build(
-            1242,
-            "21000",
-            "Subquery returns more than 1 row",
-        )),
+        Value::Real(f64::NEG_INFINITY) => {
+            Err(errors::SUBQUERY_NO_1_ROW.text("Subquery returns more than 1 row"))
+        }
         value => Ok(value.clone()),
     }),
     // The engine goes on in doubles where a sum or a product leaves 64 bits.
     function("mysql_expect_unsigned", (1, 1), |args| match &args[0] {
-        Value::Integer(..0) | Value::Real(_) => Err(error_text::build(
-            1690,
-            "22003",
-            "BIGINT UNSIGNED value is out of range",
-        )),
+        Value::Integer(..0) | Value::Real(_) => {
+            Err(errors::DATA_OUT_OF_RANGE.text("BIGINT UNSIGNED value is out of range"))
+        }
         value => Ok(value.clone()),
     }),
     // A string as a number in a strict write. With a second argument it is only checked.
@@ -55,7 +52,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         (1, 1),
         |args| match super::convert::bytes(&args[0]).is_none_or(|bytes| bytes.is_ascii()) {
             true => Ok(args[0].clone()),
-            false => Err(error_text::build(1235, "42000", FOREIGN_BYTES)),
+            false => Err(errors::NOT_SUPPORTED_YET.text(FOREIGN_BYTES)),
         },
     ),
 ];

@@ -9,13 +9,13 @@ use super::fit_numbers::OPERAND;
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
 use super::{Function, error_text, function, read_date};
+use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[function("mysql_fit", (2, 2), |args| {
     let printed = text(&args[1]).unwrap_or_default();
     let rule = Fit::parse(&printed);
-    let rule =
-        rule.ok_or_else(|| error_text::build(1105, "HY000", "mysql_fit is not for clients"))?;
+    let rule = rule.ok_or_else(|| errors::UNKNOWN_ERROR.text("mysql_fit is not for clients"))?;
     let fitted = match (Bounds::parse(&printed), printed.as_bytes().get(FLAGS)) {
         (Some(bounds), _) => rule.apply_within(&args[0], bounds),
         (None, Some(b'1')) => rule.apply_to_double(args[0].clone()),
@@ -134,15 +134,14 @@ impl Fit {
             ColumnLimit::JsonText(most) => {
                 if Json::parse(&text(&value).unwrap_or_default()).is_none() {
                     let message = format!("Check constraint '{}' is violated.", self.column);
-                    return Err(misfit(3819, "HY000", message));
+                    return Err(misfit(errors::CHECK_CONSTRAINT_VIOLATED, message));
                 }
                 self.text(value, *most)
             }
             ColumnLimit::Json => match Json::parse(&text(&value).unwrap_or_default()) {
                 Some(json) => Ok(Value::Text(json.to_string())),
                 None => Err(misfit(
-                    3140,
-                    "22032",
+                    errors::INVALID_JSON_TEXT,
                     format!(
                         "Invalid JSON text: \"Invalid value.\" at position 0 in value for column '{}'.",
                         self.column
@@ -166,13 +165,13 @@ impl Fit {
             return Ok(otherwise());
         }
         let given = text(value).unwrap_or_default();
-        let (number, state) = if matches!(kind, "datetime" | "date" | "time") {
-            (1292, "22007")
+        let code = if matches!(kind, "datetime" | "date" | "time") {
+            errors::TRUNCATED_WRONG_VALUE
         } else {
-            (1366, "HY000")
+            errors::TRUNCATED_WRONG_VALUE_FOR_FIELD
         };
         let message = format!("Incorrect {kind} value: '{given}' {}", self.at_column());
-        Err(misfit(number, state, message))
+        Err(misfit(code, message))
     }
 
     pub(super) fn truncated(&self, otherwise: Value) -> Result<Value, Misfit> {
@@ -180,8 +179,7 @@ impl Fit {
             return Ok(otherwise);
         }
         Err(misfit(
-            1265,
-            "01000",
+            errors::DATA_TRUNCATED,
             format!("Data truncated {}", self.at_column()),
         ))
     }
@@ -191,8 +189,7 @@ impl Fit {
             return Ok(otherwise);
         }
         Err(misfit(
-            1264,
-            "22003",
+            errors::WARN_DATA_OUT_OF_RANGE,
             format!("Out of range value {}", self.at_column()),
         ))
     }
@@ -214,7 +211,7 @@ impl Fit {
                 shown.concat(),
                 self.at_column()
             );
-            return Err(misfit(1366, "HY000", message));
+            return Err(misfit(errors::TRUNCATED_WRONG_VALUE_FOR_FIELD, message));
         }
         Ok(())
     }
@@ -247,7 +244,10 @@ impl Fit {
     }
 
     pub(super) fn too_long(&self) -> Misfit {
-        misfit(1406, "22001", format!("Data too long {}", self.at_column()))
+        misfit(
+            errors::DATA_TOO_LONG,
+            format!("Data too long {}", self.at_column()),
+        )
     }
 
     fn text(&self, value: Value, most: u64) -> Result<Value, Misfit> {
@@ -478,10 +478,10 @@ fn place_among(members: &[String], name: &str) -> Option<usize> {
     })
 }
 
-fn misfit(number: u16, state: &'static str, message: String) -> Misfit {
+pub(super) fn misfit(code: errors::Code, message: String) -> Misfit {
     Misfit {
-        number,
-        state,
+        number: code.number(),
+        state: code.state(),
         message,
     }
 }

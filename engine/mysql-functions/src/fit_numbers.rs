@@ -7,6 +7,7 @@ use super::convert::{bytes, leading_number, number, text};
 use super::exact::{DOUBLE_DIGITS, Exact, WHOLE_DOUBLE_MAX};
 use super::fit::{ColumnLimit, Fit, Misfit};
 use super::wide;
+use crate::errors;
 use crate::value::Value;
 
 /// The limit of a YEAR. No other type has this range, and earlier versions read it as any other.
@@ -73,11 +74,10 @@ impl Fit {
         let given = text(&value).unwrap_or_default();
         match leading_number(&given) {
             (number, is_whole) if is_whole || given.trim_ascii().is_empty() => Ok(number),
-            _ => Err(Misfit {
-                number: 1292,
-                state: "22007",
-                message: format!("Truncated incorrect DOUBLE value: '{given:.128}'"),
-            }),
+            _ => Err(super::fit::misfit(
+                errors::TRUNCATED_WRONG_VALUE,
+                format!("Truncated incorrect DOUBLE value: '{given:.128}'"),
+            )),
         }
     }
 
@@ -299,10 +299,9 @@ impl Fit {
     }
 
     fn inexact(&self, why: &str) -> Misfit {
-        Misfit {
-            number: 1264,
-            state: "22003",
-            message: format!("Out of range value {} ({why})", self.at_column()),
-        }
+        super::fit::misfit(
+            errors::WARN_DATA_OUT_OF_RANGE,
+            format!("Out of range value {} ({why})", self.at_column()),
+        )
     }
 }

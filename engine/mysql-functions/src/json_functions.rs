@@ -3,7 +3,8 @@
 use super::binary::utf8;
 use super::convert::{integer, print_double, text};
 use super::json::{Json, Step, parse_path, quote};
-use super::{Function, MANY, Outcome, TEXT_MAX, error_text, function, too_large, unless_null};
+use super::{Function, MANY, Outcome, TEXT_MAX, function, too_large, unless_null};
+use crate::errors;
 use crate::value::Value;
 
 /// A value that is JSON already, when a call makes JSON of others: `mysql_json_array(1, '[2]', 0, 'x')`.
@@ -102,11 +103,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         let pairs = a.chunks_exact(3).map(|pair| {
             utf8(&pair[0])?;
             let key = text(&pair[0]).ok_or_else(|| {
-                error_text::build(
-                    3158,
-                    "22032",
-                    "JSON documents may not contain NULL member names.",
-                )
+                errors::JSON_DOCUMENT_NULL_KEY
+                    .text("JSON documents may not contain NULL member names.")
             })?;
             Ok((key.into_owned(), made(&pair[1], &pair[2])?))
         });
@@ -135,9 +133,7 @@ fn flag(on: bool) -> Value {
 fn document(value: &Value) -> Result<Json, String> {
     let text = utf8(value)?;
     Json::parse(&text).ok_or_else(|| {
-        error_text::build(
-            3141,
-            "22032",
+        errors::INVALID_JSON_TEXT_IN_PARAM.text(
             "Invalid JSON text in argument 1 to function json: \"Invalid value.\" at position 0.",
         )
     })
@@ -145,7 +141,7 @@ fn document(value: &Value) -> Result<Json, String> {
 
 fn path(value: &Value) -> Result<Vec<Step>, String> {
     parse_path(&utf8(value)?)
-        .ok_or_else(|| error_text::build(3143, "42000", "Invalid JSON path expression."))
+        .ok_or_else(|| errors::INVALID_JSON_PATH.text("Invalid JSON path expression."))
 }
 
 fn one(args: &[Value], of: impl FnOnce(&Json) -> Value) -> Outcome {

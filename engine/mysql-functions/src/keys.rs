@@ -4,7 +4,8 @@ use tidegate_sql::forms::DECIMAL;
 
 use super::collation::Collation;
 use super::convert::text;
-use super::{Function, Outcome, error_text, function, unless_null, wide};
+use super::{Function, Outcome, function, unless_null, wide};
+use crate::errors;
 use crate::value::{Value, ValueRef};
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -44,7 +45,7 @@ pub fn key(value: ValueRef<'_>, mark: &str) -> Option<Vec<u8>> {
 fn key_of(args: &[Value]) -> Result<Option<Vec<u8>>, String> {
     let key = key(args[0].as_ref(), args[1].as_text().unwrap_or_default());
     match key.is_none() && args[0] != Value::Null {
-        true => Err(error_text::build(1105, "HY000", "unknown stored form")),
+        true => Err(errors::UNKNOWN_ERROR.text("unknown stored form")),
         false => Ok(key),
     }
 }

@@ -17,6 +17,7 @@ mod decimals;
 mod definition;
 mod digests;
 pub mod error_text;
+pub mod errors;
 pub mod exact;
 pub mod expect;
 pub mod fit;
@@ -38,6 +39,7 @@ mod statistics;
 mod texts;
 pub mod upserts;
 mod variables;
+pub mod warnings;
 pub mod wide;
 pub mod zones;
 

@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 
 use super::convert::{bytes, from_bytes, integer, number, print_fixed, round_to, text};
-use super::{Function, Outcome, error_text, function, unless_null, wide};
+use super::{Function, Outcome, function, unless_null, wide};
+use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -22,11 +23,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     function("mysql_unsigned", (1, 1), |a| {
         unless_null(a, |a| match integer(&a[0]) {
-            Some(negative) if negative < 0 => Err(error_text::build(
-                1690,
-                "22003",
-                "BIGINT UNSIGNED value is out of range",
-            )),
+            Some(negative) if negative < 0 => {
+                Err(errors::DATA_OUT_OF_RANGE.text("BIGINT UNSIGNED value is out of range"))
+            }
             found => Ok(found.map_or(Value::Null, Value::Integer)),
         })
     }),
@@ -66,7 +65,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     // mysql_divisor(number): the same, unless it is zero.
     function("mysql_divisor", (1, 1), |a| match number(&a[0]) {
-        Some(0.0) => Err(error_text::build(1365, "22012", "Division by 0")),
+        Some(0.0) => Err(errors::DIVISION_BY_ZERO.text("Division by 0")),
         _ => Ok(a[0].clone()),
     }),
     // mysql_fixed(number, digits): as DECIMAL prints.

@@ -2,7 +2,8 @@
 
 use super::convert::integer;
 use super::dates::{Moment, civil, days_in_month, days_of, print_span};
-use super::{Function, Outcome, error_text, function, read_date, unless_null};
+use super::{Function, Outcome, function, read_date, unless_null};
+use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -188,11 +189,8 @@ fn whole(args: &[Value]) -> Outcome {
                 read_date::compared(&args[0]),
                 super::convert::text(&args[0]),
             ) {
-                (None, Some(text)) if is_refused(&text) => Err(error_text::build(
-                    1292,
-                    "22007",
-                    &format!("Incorrect datetime value: '{text:.128}'"),
-                )),
+                (None, Some(text)) if is_refused(&text) => Err(errors::TRUNCATED_WRONG_VALUE
+                    .text(&format!("Incorrect datetime value: '{text:.128}'"))),
                 (found, _) => Ok(Value::Text(found.unwrap_or_default().whole(6))),
             }
         });

@@ -9,7 +9,8 @@ use regex::{Captures, Regex, RegexBuilder};
 use super::binary::on_strings;
 use super::collation::{Collation, Matcher};
 use super::convert::{integer, text};
-use super::{Function, Outcome, TEXT_MAX, error_text, function, too_large};
+use super::{Function, Outcome, TEXT_MAX, function, too_large};
+use crate::errors;
 use crate::value::Value;
 
 /// Memory that a pattern may take when it is compiled.
@@ -40,7 +41,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
                     'm' | 'n' | 'u' => {}
                     _ => {
                         let message = "Incorrect arguments to regexp_like";
-                        return Err(error_text::build(1210, "HY000", message));
+                        return Err(errors::WRONG_ARGUMENTS.text(message));
                     }
                 }
             }
@@ -103,11 +104,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
             let [mut given, pattern, escape] =
                 [&a[0], &a[1], &a[2]].map(|v| text(v).unwrap_or_default());
             if pattern.matches(['%', '_']).nth(WILDCARDS_MAX).is_some() {
-                return Err(error_text::build(
-                    3170,
-                    "HY000",
-                    &format!("A LIKE pattern may have {WILDCARDS_MAX} wildcards"),
-                ));
+                return Err(errors::CAPACITY_EXCEEDED.text(&format!(
+                    "A LIKE pattern may have {WILDCARDS_MAX} wildcards"
+                )));
             }
             let mut pattern = compile(&pattern, escape.chars().next());
             let mark = a.get(3).and_then(Value::as_text);
@@ -146,7 +145,8 @@ fn with_pattern(args: &[Value], run: impl FnOnce(&Regex) -> Value) -> Outcome {
                 .size_limit(PATTERN_BYTES_MAX)
                 .build()
                 .map_err(|_| {
-                    error_text::build(3685, "HY000", "Illegal argument to a regular expression.")
+                    errors::REGEXP_ILLEGAL_ARGUMENT
+                        .text("Illegal argument to a regular expression.")
                 })?;
             *last = Some((pattern.into_owned(), counts_case, built));
         }

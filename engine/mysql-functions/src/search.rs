@@ -7,7 +7,8 @@
 use std::cell::RefCell;
 
 use super::convert::{integer, text};
-use super::{Function, MANY, Outcome, error_text, function};
+use super::{Function, MANY, Outcome, function};
+use crate::errors;
 use crate::value::Value;
 
 /// Shorter words are not found, nor are longer ones.
@@ -71,7 +72,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         let weighs = text(&a[1]).is_some_and(|wanted| wanted.contains(['<', '>', '~']));
         if weighs && integer(&a[2]) == Some(1) {
             let message = "This version of MySQL doesn't yet support 'the relevance of a search with <, > or ~'";
-            return Err(error_text::build(1235, "42000", message));
+            return Err(errors::NOT_SUPPORTED_YET.text(message));
         }
         let counts = text(&a[0]).unwrap_or_default();
         let counts = Vec::from_iter(counts.split(' ').filter_map(|count| count.parse().ok()));
@@ -131,7 +132,7 @@ fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<String>]) -> Valu
         if !is_same {
             let search = match has_operators {
                 true => with_operators(&wanted)
-                    .ok_or_else(|| error_text::build(1064, "42000", "syntax error in a search"))?,
+                    .ok_or_else(|| errors::PARSE_ERROR.text("syntax error in a search"))?,
                 false => plain(&wanted),
             };
             *last = Some((wanted.into_owned(), has_operators, search));

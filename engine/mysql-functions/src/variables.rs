@@ -7,7 +7,8 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
-use super::{Function, MANY, Outcome, error_text, function};
+use super::{Function, MANY, Outcome, function};
+use crate::errors;
 use crate::value::Value;
 
 /// Of one thread. A query that fails leaves its variables behind, until later ones push them out.
@@ -46,7 +47,7 @@ thread_local! {
 fn check_size<'v>(values: impl Iterator<Item = &'v Value>) -> Outcome {
     if values.map(Value::size_bytes).sum::<usize>() > BYTES_MAX {
         let message = format!("the variables that a query assigns may hold {BYTES_MAX} bytes");
-        return Err(error_text::build(1231, "42000", &message));
+        return Err(errors::WRONG_VALUE_FOR_VAR.text(&message));
     }
     Ok(Value::Null)
 }
@@ -56,11 +57,10 @@ fn with_variable(args: &[Value], call: impl FnOnce(&mut [Value], usize) -> Outco
     RUNS.with_borrow_mut(
         |runs| match (runs.iter_mut().find(|(run, _)| *run == args[0]), at) {
             (Some((_, values)), Some(at)) if at < values.len() => call(values, at),
-            _ => Err(error_text::build(
-                1105,
-                "HY000",
-                "the variables of this query were lost: run it again",
-            )),
+            _ => {
+                Err(errors::UNKNOWN_ERROR
+                    .text("the variables of this query were lost: run it again"))
+            }
         },
     )
 }

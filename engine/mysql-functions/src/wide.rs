@@ -6,7 +6,8 @@
 
 use super::convert::text;
 use super::exact::{DOUBLE_DIGITS, Exact};
-use super::{Function, Outcome, decimals, error_text, function, unless_null};
+use super::{Function, Outcome, decimals, function, unless_null};
+use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -172,5 +173,5 @@ fn compute(args: &[Value]) -> Outcome {
     let message = "BIGINT UNSIGNED value is out of range";
     result
         .map(stored_whole)
-        .ok_or_else(|| error_text::build(1690, "22003", message))
+        .ok_or_else(|| errors::DATA_OUT_OF_RANGE.text(message))
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use super::dates::Moment;
-use super::{Function, Outcome, error_text, function, read_date};
+use super::{Function, Outcome, function, read_date};
+use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -131,7 +132,7 @@ fn moved(args: &[Value], to: impl FnOnce(&Zone, i64) -> Option<i64>) -> Outcome 
     };
     let Some(micros) = to(&zone, micros) else {
         let message = format!("Incorrect datetime value: '{given}' (the time zone skips it)");
-        return Err(error_text::build(1292, "22007", &message));
+        return Err(errors::TRUNCATED_WRONG_VALUE.text(&message));
     };
     let digits = given.split_once('.').map_or(0, |(_, digits)| digits.len());
     let moment = Moment::from_micros(micros).map(|moment| moment.whole(digits.min(6)));

@@ -1,6 +1,7 @@
 //! Statements about views, routines, triggers and events. They share a header that the parser reads only in part.
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::{Context, MysqlError, Plan};
 
 use super::parsing::is;
@@ -39,15 +40,17 @@ pub(super) fn plan(
         // A trigger in SQLite's language may have this name.
         ("DROP", "TRIGGER") if context.definitions.has_triggers() => Err(unsupported(object, name)),
         ("DROP", _) if is_conditional => Ok(Plan::Nothing),
-        ("DROP", "TRIGGER") => Err(MysqlError::new(1360, "HY000", "Trigger does not exist")),
-        ("DROP", "EVENT") => Err(MysqlError::new(
-            1539,
-            "HY000",
+        ("DROP", "TRIGGER") => Err(MysqlError::of(
+            errors::TRG_DOES_NOT_EXIST,
+            "Trigger does not exist",
+        )),
+        ("DROP", "EVENT") => Err(MysqlError::of(
+            errors::EVENT_DOES_NOT_EXIST,
             format!("Unknown event '{name}'"),
         )),
         ("DROP", _) => {
             let message = format!("{object} {}.{name} does not exist", context.database);
-            Err(MysqlError::new(1305, "42000", message))
+            Err(MysqlError::of(errors::SP_DOES_NOT_EXIST, message))
         }
         _ => Err(unsupported(object, name)),
     })

@@ -7,6 +7,8 @@ use sqlparser::ast::{
     BinaryLength, CharacterLength, DataType, EnumMember, ExactNumberInfo, TypeModifier,
 };
 
+use tidegate_mysql_functions::errors;
+
 use super::types::{ColumnKind, MysqlError, flags, wire};
 
 /// What a value is, for the rules of comparing and storing.
@@ -154,7 +156,7 @@ impl ColumnType {
         };
         if size > 65 || scale > 30 || scale > size {
             let message = format!("Too-big precision {size} specified. Maximum is 65.");
-            return Err(MysqlError::new(1426, "42000", message));
+            return Err(MysqlError::of(errors::TOO_BIG_PRECISION, message));
         }
         Ok(Self {
             unsigned,

@@ -16,6 +16,8 @@ use sqlparser::ast::{
     TableConstraint,
 };
 
+use tidegate_mysql_functions::errors;
+
 use super::column_type::{quote_name, quote_text};
 
 use super::keys::{Check, ForeignKey, Key, KeyKind, action, key_part};
@@ -239,9 +241,8 @@ impl Table {
         self.keys.sort_by_key(|key| key.kind != KeyKind::Primary);
         let primaries = self.keys.iter().filter(|key| key.kind == KeyKind::Primary);
         if primaries.count() > 1 {
-            return Err(MysqlError::new(
-                1068,
-                "42000",
+            return Err(MysqlError::of(
+                errors::MULTIPLE_PRI_KEY,
                 "Multiple primary key defined",
             ));
         }
@@ -250,7 +251,7 @@ impl Table {
             for (part, _) in &key.parts {
                 if self.find(part).is_none() {
                     let message = format!("Key column '{part}' doesn't exist in table");
-                    return Err(MysqlError::new(1072, "42000", message));
+                    return Err(MysqlError::of(errors::KEY_COLUMN_DOES_NOT_EXIST, message));
                 }
             }
             if key.kind == KeyKind::Primary {
@@ -277,7 +278,7 @@ impl Table {
         let checks: Vec<Check> = columns.flat_map(|column| column.checks.drain(..)).collect();
         if checks.len() > CHECKS_MAX {
             let message = format!("A table may have {CHECKS_MAX} CHECK constraints");
-            return Err(MysqlError::new(3170, "HY000", message));
+            return Err(MysqlError::of(errors::CAPACITY_EXCEEDED, message));
         }
         let prefix = format!("{}_chk_", called(&self.name));
         let number_of = |check: &Check| check.name.strip_prefix(&prefix)?.parse::<u32>().ok();
@@ -289,7 +290,7 @@ impl Table {
             }
             if self.checks().any(|known| same(&known.name, &check.name)) {
                 let message = format!("Duplicate check constraint name '{}'.", check.name);
-                return Err(MysqlError::new(3822, "HY000", message));
+                return Err(MysqlError::of(errors::CHECK_CONSTRAINT_DUP_NAME, message));
             }
             let words = check.words();
             let mut columns = self.columns.iter_mut();
@@ -298,7 +299,7 @@ impl Table {
                     "Check constraint '{}' refers to no column of its table",
                     check.name
                 );
-                return Err(MysqlError::new(1054, "42S22", message));
+                return Err(MysqlError::of(errors::BAD_FIELD, message));
             };
             first.checks.push(check);
         }
@@ -498,5 +499,8 @@ fn same(a: &str, b: &str) -> bool {
 }
 
 fn duplicate_column(name: &str) -> MysqlError {
-    MysqlError::new(1060, "42S21", format!("Duplicate column name '{name}'"))
+    MysqlError::of(
+        errors::DUP_FIELDNAME,
+        format!("Duplicate column name '{name}'"),
+    )
 }

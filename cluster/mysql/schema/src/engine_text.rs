@@ -1,5 +1,6 @@
 //! Columns and indexes in the engine's SQL.
 
+use tidegate_mysql_functions::errors;
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
@@ -118,7 +119,7 @@ pub fn drop_key(table: &mut Table, name: &str) -> Result<Option<Step>, MysqlErro
         .position(|key| names::same(&key.name, name));
     let Some(at) = at else {
         let message = format!("Can't DROP '{name}'; check that column/key exists");
-        return Err(MysqlError::new(1091, "42000", message));
+        return Err(MysqlError::of(errors::CANT_DROP_FIELD_OR_KEY, message));
     };
     Ok(table.keys.remove(at).index.as_deref().map(drop_index))
 }

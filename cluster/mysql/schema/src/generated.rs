@@ -4,6 +4,7 @@ use sqlparser::ast::{ColumnOption, Expr};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_functions::errors;
 use tidegate_sql::names::same;
 
 use crate::column_type::{quote_name, quote_text};
@@ -163,7 +164,7 @@ impl Table {
             if column.default.is_some() || column.on_update_now || column.auto_increment {
                 let message =
                     "Incorrect usage of DEFAULT, ON UPDATE or AUTO_INCREMENT and generated column";
-                return Err(MysqlError::new(1221, "HY000", message));
+                return Err(MysqlError::of(errors::WRONG_USAGE, message));
             }
             let tokens = generated.tokens();
             let is_foreign = |at: usize| match &tokens[at].token {
@@ -193,33 +194,29 @@ impl Table {
 
     fn check_input(&self, at: usize, input: &str, old: Option<&Table>) -> Result<(), MysqlError> {
         let mut columns = self.columns.iter().enumerate();
-        let (number, state, message) = match columns.find(|(_, it)| same(&it.name, input)) {
+        let (code, message) = match columns.find(|(_, it)| same(&it.name, input)) {
             None if old.is_some_and(|old| old.is_in_generation(input)) => (
-                3108,
-                "HY000",
+                errors::DEPENDENT_BY_GENERATED_COLUMN,
                 format!("Column '{input}' has a generated column dependency."),
             ),
             None => (
-                1054,
-                "42S22",
+                errors::BAD_FIELD,
                 format!("Unknown column '{input}' in 'generated column function'"),
             ),
             Some((_, read)) if read.auto_increment => (
-                3109,
-                "HY000",
+                errors::GENERATED_COLUMN_REF_AUTO_INC,
                 format!(
                     "Generated column '{}' cannot refer to auto-increment column.",
                     self.columns[at].name
                 ),
             ),
             Some((place, read)) if read.generated.is_some() && place >= at => (
-                3107,
-                "HY000",
+                errors::GENERATED_COLUMN_NON_PRIOR,
                 "Generated column can refer only to generated columns defined prior to it.".into(),
             ),
             Some(_) => return Ok(()),
         };
-        Err(MysqlError::new(number, state, message))
+        Err(MysqlError::of(code, message))
     }
 }
 
@@ -230,7 +227,7 @@ impl ColumnDefinition {
             "Expression of generated column '{}' contains a disallowed function.",
             self.name
         );
-        MysqlError::new(3102, "HY000", message)
+        MysqlError::of(errors::GENERATED_COLUMN_FUNCTION, message)
     }
 }
 

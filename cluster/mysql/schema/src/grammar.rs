@@ -14,6 +14,8 @@ use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
+use tidegate_mysql_functions::errors;
+
 use super::limits;
 use super::types::MysqlError;
 use crate::definition::{BINARY_ATTRIBUTE, Generated};
@@ -399,7 +401,7 @@ pub fn syntax(error: &ParserError) -> MysqlError {
     let message = format!(
         "You have an error in your SQL syntax; check the manual that corresponds to your MySQL server version for the right syntax to use ({why})"
     );
-    MysqlError::new(1064, "42000", message)
+    MysqlError::of(errors::PARSE_ERROR, message)
 }
 
 #[cfg(test)]

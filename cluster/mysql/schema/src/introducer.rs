@@ -1,5 +1,6 @@
 //! Character set introducers of string constants.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::latin1;
 
 use crate::types::MysqlError;
@@ -74,5 +75,8 @@ impl Introducer {
 
 /// The error for bytes that are not UTF-8.
 pub fn not_utf8() -> MysqlError {
-    MysqlError::new(1300, "HY000", "Invalid utf8mb4 character string")
+    MysqlError::of(
+        errors::INVALID_CHARACTER_STRING,
+        "Invalid utf8mb4 character string",
+    )
 }

@@ -27,6 +27,7 @@ pub mod ddl;
 pub mod definition;
 pub mod definitions;
 pub mod engine_text;
+mod error;
 mod following;
 mod generated;
 pub mod grammar;

@@ -7,6 +7,7 @@
 use sqlparser::ast::{BinaryOperator, Expr};
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_functions::errors;
 use tidegate_sql::STACK_BYTES;
 
 use super::types::MysqlError;
@@ -110,7 +111,7 @@ pub fn depth(tokens: &[TokenWithSpan]) -> Result<usize, MysqlError> {
         () => return Ok(depth + joins * JOIN_TOKENS),
     };
     let message = format!("Statement is too complex: it may have {what}");
-    Err(MysqlError::new(3170, "HY000", message))
+    Err(MysqlError::of(errors::CAPACITY_EXCEEDED, message))
 }
 
 fn is_long_definition(tokens: &[TokenWithSpan]) -> bool {
@@ -141,7 +142,7 @@ pub fn with_new_stack<T: Send>(
     std::thread::scope(|scope| {
         let running = thread.spawn_scoped(scope, run).map_err(|error| {
             let message = format!("Out of memory; no stack for so long an expression ({error})");
-            MysqlError::new(1041, "HY000", message)
+            MysqlError::of(errors::OUT_OF_RESOURCES, message)
         })?;
         let ran = running.join();
         ran.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
@@ -188,5 +189,5 @@ pub fn too_deep() -> MysqlError {
         "You have an error in your SQL syntax: the statement is too deep (it may nest {DEPTH_MAX} brackets, and \
          chain {DEPTH_MAX} operators other than AND and OR)"
     );
-    MysqlError::new(1064, "42000", message)
+    MysqlError::of(errors::PARSE_ERROR, message)
 }

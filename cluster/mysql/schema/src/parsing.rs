@@ -5,6 +5,8 @@ use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer, Whitespace};
 
+use tidegate_mysql_functions::errors;
+
 use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
 use crate::types::{Modes, MysqlError};
 use crate::{limits, rare_forms};
@@ -67,7 +69,7 @@ pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, 
     match <[Statement; 1]>::try_from(statements) {
         Ok([statement]) => Ok(statement),
         Err(several) if several.is_empty() => {
-            Err(MysqlError::new(1065, "42000", "Query was empty"))
+            Err(MysqlError::of(errors::EMPTY_QUERY, "Query was empty"))
         }
         Err(_) => Err(MysqlError::unsupported("several statements in one")),
     }

@@ -1,6 +1,7 @@
 //! What ALTER TABLE does to a definition, column by column.
 
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
+use tidegate_mysql_functions::errors;
 use tidegate_sql::names;
 
 use crate::column_type::Class;
@@ -157,7 +158,7 @@ impl Change {
             .position(|column| names::same(&column.name, name));
         at.ok_or_else(|| {
             let message = format!("Unknown column '{name}' in '{}'", self.new.name);
-            MysqlError::new(1054, "42S22", message)
+            MysqlError::of(errors::BAD_FIELD, message)
         })
     }
 
@@ -243,7 +244,7 @@ impl Change {
             .retain_checks(|check| !names::same(&check.name, name))
         {
             let message = format!("Check constraint '{name}' is not found in the table.");
-            return Err(MysqlError::new(3821, "HY000", message));
+            return Err(MysqlError::of(errors::CHECK_CONSTRAINT_NOT_FOUND, message));
         }
         self.rebuild = true;
         Ok(())
@@ -298,7 +299,7 @@ impl Change {
         }
         if old.generated.is_none() && column.generated.as_ref().is_some_and(|it| !it.is_stored) {
             let message = "'Changing the STORED status' is not supported for generated columns.";
-            return Err(MysqlError::new(3106, "HY000", message));
+            return Err(MysqlError::of(errors::ACTION_ON_GENERATED_COLUMN, message));
         }
         // Rows get the last default that the statement gives their new column.
         self.rebuild |= self.from[at].is_none() && old.default != column.default;
@@ -341,7 +342,7 @@ impl Change {
             .any(|(other, c)| other != at && names::same(&c.name, to))
         {
             let message = format!("Duplicate column name '{to}'");
-            return Err(MysqlError::new(1060, "42S21", message));
+            return Err(MysqlError::of(errors::DUP_FIELDNAME, message));
         }
         if let Some(check) = self.new.checks().find(|check| check.uses(from)) {
             return Err(used_by_check(check, from));
@@ -399,7 +400,7 @@ impl Change {
 /// 1091
 pub fn unknown_key(name: &str) -> MysqlError {
     let message = format!("Can't DROP '{name}'; check that column/key exists");
-    MysqlError::new(1091, "42000", message)
+    MysqlError::of(errors::CANT_DROP_FIELD_OR_KEY, message)
 }
 
 fn used_by_check(check: &Check, column: &str) -> MysqlError {
@@ -407,5 +408,5 @@ fn used_by_check(check: &Check, column: &str) -> MysqlError {
         "Check constraint '{}' uses column '{column}', hence column cannot be dropped or renamed.",
         check.name
     );
-    MysqlError::new(3959, "HY000", message)
+    MysqlError::of(errors::DEPENDENT_BY_CHECK_CONSTRAINT, message)
 }

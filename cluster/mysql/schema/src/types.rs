@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tidegate_mysql_functions::convert::{self, from_bytes, leading_number};
 use tidegate_mysql_functions::dates::Moment as Instant;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_functions::read_date;
 use tidegate_sql::value::Value;
@@ -11,6 +12,7 @@ use tidegate_sql::value::Value;
 use super::column_limits;
 use super::definition::Table;
 pub use super::definitions::Definitions;
+pub use super::error::MysqlError;
 
 /// What a session does for one statement.
 #[derive(Debug, Clone)]
@@ -297,17 +299,6 @@ pub mod flags {
     pub const NUMERIC: u16 = 32768;
 }
 
-/// Refused, or failed: MySQL's number, its SQLSTATE and the text.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MysqlError {
-    /// MySQL's number.
-    pub number: u16,
-    /// Five characters.
-    pub state: &'static str,
-    /// What the client shows.
-    pub message: String,
-}
-
 /// The flags of `sql_mode` that change what a statement means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Modes {
@@ -377,32 +368,6 @@ impl Modes {
             no_zero_in_date: traditional || has("NO_ZERO_IN_DATE"),
             division_errors: traditional || has("ERROR_FOR_DIVISION_BY_ZERO"),
         }
-    }
-}
-
-impl MysqlError {
-    /// With one of MySQL's numbers.
-    pub fn new(number: u16, state: &'static str, message: impl Into<String>) -> Self {
-        Self {
-            number,
-            state,
-            message: message.into(),
-        }
-    }
-
-    /// An error that one of our functions gave the engine, if it is one.
-    pub fn from_engine(message: &str) -> Option<Self> {
-        let (number, state, text) = tidegate_mysql_functions::error_text::parse(message)?;
-        Some(Self::new(number, state, text))
-    }
-
-    /// A feature of MySQL that is not supported.
-    pub fn unsupported(what: &str) -> Self {
-        Self::new(
-            1235,
-            "42000",
-            format!("This version of MySQL doesn't yet support '{what}'"),
-        )
     }
 }
 
@@ -504,9 +469,8 @@ fn as_moment(value: Value, digits: Option<u8>) -> Value {
 fn uuid() -> Result<String, MysqlError> {
     let mut bytes = [0_u8; 16];
     getrandom::fill(&mut bytes).map_err(|error| {
-        MysqlError::new(
-            1105,
-            "HY000",
+        MysqlError::of(
+            errors::UNKNOWN_ERROR,
             format!("cannot generate random numbers: {error}"),
         )
     })?;
@@ -525,13 +489,13 @@ fn uuid() -> Result<String, MysqlError> {
 
 /// 1049
 pub fn unknown_database(name: &str) -> MysqlError {
-    MysqlError::new(1049, "42000", format!("Unknown database '{name}'"))
+    MysqlError::of(errors::BAD_DB, format!("Unknown database '{name}'"))
 }
 
 /// 1146
 pub fn unknown_table(database: &str, name: &str) -> MysqlError {
     let message = format!("Table '{database}.{name}' doesn't exist");
-    MysqlError::new(1146, "42S02", message)
+    MysqlError::of(errors::NO_SUCH_TABLE, message)
 }
 
 /// How the step that calls a lock function begins.

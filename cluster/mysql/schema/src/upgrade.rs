@@ -3,7 +3,7 @@
 //! `CHECK TABLE t FOR UPGRADE` says whether a table needs it and lists the rows in its way. `ALTER TABLE t FORCE`
 //! converts it, or changes nothing.
 
-use tidegate_mysql_functions::error_text;
+use tidegate_mysql_functions::errors;
 use tidegate_sql::names;
 
 use crate::catalogue::Listing;
@@ -52,7 +52,7 @@ pub fn check_foreign_keys(table: &Table, definitions: &Definitions) -> Result<()
                 "Column '{column}' and the other column of its foreign key have different types or stored forms \
                  (convert both tables with ALTER TABLE … FORCE, then add the foreign key)"
             );
-            Err(MysqlError::new(3780, "HY000", message))
+            Err(MysqlError::of(errors::FK_INCOMPATIBLE_COLUMNS, message))
         }
         None => Ok(()),
     }
@@ -90,7 +90,7 @@ fn joined<'t>(
 pub fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
     let check = |(key, rows): (&Key, String)| {
         let (table, name) = (quote_name(&old.name), &key.name);
-        let head = names::literal(&error_text::build(1062, "23000", "Duplicate entries "));
+        let head = names::literal(&errors::DUP_ENTRY.text("Duplicate entries "));
         let tail = names::literal(&format!(
             " for key '{name}'. Nothing was changed: CHECK TABLE {table} FOR UPGRADE lists the rows to change first"
         ));

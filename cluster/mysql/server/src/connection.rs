@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use tidegate_engine::Value;
 use tidegate_engine::activity::Scope;
+use tidegate_mysql_functions::errors;
 
 use tidegate_engine::memory::Reservation;
 use tokio::time::{Instant, Sleep};
@@ -160,7 +161,7 @@ impl Connection {
                 let share = bodies.hold(bytes);
                 let full =
                     "Out of memory; this packet does not fit at the moment (http.request_memory)";
-                held.push(share.map_err(|_| MysqlError::new(1041, "HY000", full))?);
+                held.push(share.map_err(|_| MysqlError::of(errors::OUT_OF_RESOURCES, full))?);
             }
             Ok(())
         };
@@ -235,7 +236,7 @@ impl Connection {
             }
             Command::ChangeUser(body) => Box::pin(self.change_user(body)).await?,
             Command::Unknown(_) => {
-                return Err(MysqlError::new(1047, "08S01", "Unknown command").into());
+                return Err(MysqlError::of(errors::UNKNOWN_COM, "Unknown command").into());
             }
         }
         reply::ok(&mut self.packets, 0, 0, self.session.status());
@@ -269,7 +270,7 @@ impl Connection {
     }
 
     async fn log_in_again(&mut self, body: &[u8]) -> Result<(), Broken> {
-        let malformed = || MysqlError::new(1043, "08S01", "Bad handshake");
+        let malformed = || MysqlError::of(errors::HANDSHAKE, "Bad handshake");
         let before = &self.session.client;
         let login = read_change(body, before.can).ok_or_else(malformed)?;
         let ((nonce, is_secret), host) = &self.came;
@@ -325,11 +326,11 @@ impl Connection {
             let share = self.server.front.bodies.hold(values * VALUE_BYTES);
             let full = "Out of memory; this statement has more values than http.request_memory allows now: send \
                         fewer rows at once";
-            held.push(share.map_err(|_| MysqlError::new(1041, "HY000", full))?);
+            held.push(share.map_err(|_| MysqlError::of(errors::OUT_OF_RESOURCES, full))?);
             Ok(())
         })?;
         let statement =
-            statement.ok_or_else(|| MysqlError::new(1065, "42000", "Query was empty"))?;
+            statement.ok_or_else(|| MysqlError::of(errors::EMPTY_QUERY, "Query was empty"))?;
         bulk::check_size(&statement, || self.server.sql_bytes_max())?;
         Ok((statement, held))
     }
@@ -348,7 +349,7 @@ impl Connection {
                 );
                 let refusal = refusal_of_body(&statement.shape);
                 return Err(refusal
-                    .unwrap_or(MysqlError::new(1064, "42000", message))
+                    .unwrap_or(MysqlError::of(errors::PARSE_ERROR, message))
                     .into());
             }
             let answer = self
@@ -374,7 +375,7 @@ impl Connection {
             let message = "You have an error in your SQL syntax: only one statement can be prepared at a time";
             let refusal = refusal_of_body(&statement.shape);
             return Err(refusal
-                .unwrap_or(MysqlError::new(1064, "42000", message))
+                .unwrap_or(MysqlError::of(errors::PARSE_ERROR, message))
                 .into());
         }
         let first = bulk::first_piece(&statement);

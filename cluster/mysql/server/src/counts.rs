@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use tidegate_mysql_functions::errors;
+
 /// Commands by their [names](tidegate_mysql_wire::command::Command::name).
 pub const COMMANDS: [&str; 7] = [
     "query", "prepare", "execute", "ping", "reset", "other", "unknown",
@@ -56,7 +58,7 @@ impl Counts {
 
     /// A statement failed with this number.
     pub fn error(&self, number: u16) {
-        let counter = if number == 1235 {
+        let counter = if number == errors::NOT_SUPPORTED_YET.number() {
             &self.refused
         } else {
             &self.failed

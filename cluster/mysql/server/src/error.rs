@@ -9,6 +9,7 @@
 
 use tidegate_engine::activity::KILLED;
 use tidegate_engine::schema_position::SCHEMA_CHANGED;
+use tidegate_mysql_functions::errors;
 
 use tidegate_front::error::WireError;
 use tidegate_mysql_dialect::{MysqlError, called};
@@ -17,48 +18,50 @@ const READ_ONLY: &str = "Cannot execute statement in a READ ONLY transaction.";
 
 /// What an error means for the connection.
 pub fn ends_connection(refusal: &MysqlError) -> bool {
-    refusal.number == 1053
+    refusal.is(errors::SERVER_SHUTDOWN)
 }
 
 /// True for an error after which the transaction is gone.
 pub fn ends_transaction(refusal: &MysqlError) -> bool {
-    refusal.number == 1213
+    refusal.is(errors::LOCK_DEADLOCK)
 }
 
 /// True when nothing was run, because the statement was translated for an earlier schema.
 pub fn is_schema_changed(refusal: &MysqlError) -> bool {
-    refusal.number == 1412
+    refusal.is(errors::TABLE_DEF_CHANGED)
 }
 
 /// See [`is_schema_changed`].
 pub fn schema_changed() -> MysqlError {
     let message = "Table definition has changed, please retry transaction";
-    MysqlError::new(1412, "HY000", message)
+    MysqlError::of(errors::TABLE_DEF_CHANGED, message)
 }
 
 /// The statement was killed.
 pub fn interrupted(ours: &str) -> MysqlError {
-    MysqlError::new(
-        1317,
-        "70100",
+    MysqlError::of(
+        errors::QUERY_INTERRUPTED,
         format!("Query execution was interrupted ({ours})"),
     )
 }
 
 /// True for a statement that was killed, or stopped at a time limit.
 pub fn is_interrupted(refusal: &MysqlError) -> bool {
-    matches!(refusal.number, 1317 | 3024)
+    matches!(
+        refusal.code(),
+        errors::QUERY_INTERRUPTED | errors::QUERY_TIMEOUT
+    )
 }
 
 /// A write where the client has asked for none.
 pub fn read_only() -> MysqlError {
-    MysqlError::new(1792, "25006", READ_ONLY)
+    MysqlError::of(errors::CANT_EXECUTE_IN_READ_ONLY_TRANSACTION, READ_ONLY)
 }
 
 /// The session has said `FLUSH TABLES WITH READ LOCK`.
 pub fn conflicting_read_lock() -> MysqlError {
     let message = "Can't execute the query because you have a conflicting read lock";
-    MysqlError::new(1223, "HY000", message)
+    MysqlError::of(errors::CANT_UPDATE_WITH_READLOCK, message)
 }
 
 /// All connections together hold as much as they may.
@@ -66,7 +69,7 @@ pub fn out_of_memory(what: &str) -> MysqlError {
     let message = format!(
         "Out of memory; {what} does not fit at the moment (close prepared statements, or raise http.request_memory)"
     );
-    MysqlError::new(1041, "HY000", message)
+    MysqlError::of(errors::OUT_OF_RESOURCES, message)
 }
 
 /// The error of a statement that begins with this word.
@@ -75,75 +78,73 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError
     if let Some(own) = MysqlError::from_engine(ours) {
         return own;
     }
-    let said =
-        |number, state, text: &str| MysqlError::new(number, state, format!("{text} ({ours})"));
+    let said = |code: errors::Code, text: &str| MysqlError::of(code, format!("{text} ({ours})"));
     let deadlock = "Deadlock found when trying to get lock; try restarting transaction";
     let timeout = "Lock wait timeout exceeded; try restarting transaction";
     match error.code.as_ref() {
         "SQLITE_CONSTRAINT_UNIQUE" | "SQLITE_CONSTRAINT_PRIMARYKEY" | "SQLITE_CONSTRAINT_ROWID" => {
             let key = ours.rsplit(": ").next().unwrap_or(ours);
             said(
-                1062,
-                "23000",
+                errors::DUP_ENTRY,
                 &format!("Duplicate entry for key '{}'", one_key(key)),
             )
         }
         "SQLITE_CONSTRAINT_NOTNULL" => {
             let column = ours.rsplit('.').next().unwrap_or(ours);
-            MysqlError::new(1048, "23000", format!("Column '{column}' cannot be null"))
+            MysqlError::of(
+                errors::BAD_NULL,
+                format!("Column '{column}' cannot be null"),
+            )
         }
         "SQLITE_CONSTRAINT_FOREIGNKEY" if is_delete => said(
-            1451,
-            "23000",
+            errors::ROW_IS_REFERENCED,
             "Cannot delete or update a parent row: a foreign key constraint fails",
         ),
         "SQLITE_CONSTRAINT_FOREIGNKEY" => said(
-            1452,
-            "23000",
+            errors::NO_REFERENCED_ROW,
             "Cannot add or update a child row: a foreign key constraint fails",
         ),
         "SQLITE_CONSTRAINT_CHECK" => {
             let name = ours.split_once("failed: ").map_or(ours, |(_, name)| name);
-            MysqlError::new(
-                3819,
-                "HY000",
+            MysqlError::of(
+                errors::CHECK_CONSTRAINT_VIOLATED,
                 format!("Check constraint '{name}' is violated."),
             )
         }
         // The word is all that tells it from a failure with the same number.
         "TIDEGATE_INDETERMINATE" if !ours.contains("indeterminate") => {
-            MysqlError::new(1105, "HY000", format!("indeterminate: {ours}"))
+            MysqlError::of(errors::UNKNOWN_ERROR, format!("indeterminate: {ours}"))
         }
         "SQLITE_BUSY_SNAPSHOT"
         | "TIDEGATE_DEADLOCK"
         | "TIDEGATE_TXN_TIMEOUT"
         | "TIDEGATE_FENCED"
         | "STREAM_LOST"
-        | "STREAM_EXPIRED" => said(1213, "40001", deadlock),
+        | "STREAM_EXPIRED" => said(errors::LOCK_DEADLOCK, deadlock),
         "TIDEGATE_LOCK_TIMEOUT"
         | "TIDEGATE_LOCK_NOWAIT"
         | "TIDEGATE_OVERLOADED"
         | "TIDEGATE_NOT_ENOUGH_REPLICAS"
-        | "SQLITE_BUSY" => said(1205, "HY000", timeout),
-        "TIDEGATE_NOT_READY" => said(1053, "08S01", "Server shutdown in progress"),
-        "TIDEGATE_READ_ONLY" | "SQLITE_READONLY" => said(1792, "25006", READ_ONLY),
+        | "SQLITE_BUSY" => said(errors::LOCK_WAIT_TIMEOUT, timeout),
+        "TIDEGATE_NOT_READY" => said(errors::SERVER_SHUTDOWN, "Server shutdown in progress"),
+        "TIDEGATE_READ_ONLY" | "SQLITE_READONLY" => {
+            said(errors::CANT_EXECUTE_IN_READ_ONLY_TRANSACTION, READ_ONLY)
+        }
         SCHEMA_CHANGED => schema_changed(),
-        "TIDEGATE_FORBIDDEN" => said(1142, "42000", "command denied to user"),
-        "TIDEGATE_UNAUTHENTICATED" => said(1045, "28000", "Access denied"),
+        "TIDEGATE_FORBIDDEN" => said(errors::TABLEACCESS_DENIED, "command denied to user"),
+        "TIDEGATE_UNAUTHENTICATED" => said(errors::ACCESS_DENIED, "Access denied"),
         "TIDEGATE_REFUSED" => said(
-            1235,
-            "42000",
+            errors::NOT_SUPPORTED_YET,
             "This version of MySQL doesn't yet support this statement",
         ),
         "SQLITE_INTERRUPT" if ours.contains(KILLED) => interrupted(ours),
         "SQLITE_INTERRUPT" => said(
-            3024,
-            "HY000",
+            errors::QUERY_TIMEOUT,
             "Query execution was interrupted, maximum statement execution time exceeded",
         ),
-        "SQLITE_FULL" => said(1114, "HY000", "The table is full"),
+        "SQLITE_FULL" => said(errors::RECORD_FILE_FULL, "The table is full"),
         code if code.starts_with("SQLITE_") => of_statement(ours, database),
-        _ => MysqlError::new(1105, "HY000", ours),
+        _ => MysqlError::of(errors::UNKNOWN_ERROR, ours),
     }
 }
 
@@ -166,30 +167,26 @@ fn of_statement(ours: &str, database: &str) -> MysqlError {
     };
     if let Some(table) = behind("no such table: ") {
         let table = called(table.strip_prefix("main.").unwrap_or(table));
-        return MysqlError::new(
-            1146,
-            "42S02",
+        return MysqlError::of(
+            errors::NO_SUCH_TABLE,
             format!("Table '{database}.{table}' doesn't exist"),
         );
     }
     if let Some(column) = behind("no such column: ").or_else(|| behind("has no column named ")) {
-        return MysqlError::new(
-            1054,
-            "42S22",
+        return MysqlError::of(
+            errors::BAD_FIELD,
             format!("Unknown column '{column}' in 'field list'"),
         );
     }
     if let Some(column) = behind("ambiguous column name: ") {
-        return MysqlError::new(
-            1052,
-            "23000",
+        return MysqlError::of(
+            errors::NON_UNIQ,
             format!("Column '{column}' in field list is ambiguous"),
         );
     }
     if let Some(function) = behind("no such function: ") {
-        return MysqlError::new(
-            1305,
-            "42000",
+        return MysqlError::of(
+            errors::SP_DOES_NOT_EXIST,
             format!("FUNCTION {database}.{function} does not exist"),
         );
     }
@@ -199,23 +196,29 @@ fn of_statement(ours: &str, database: &str) -> MysqlError {
             .next()
             .unwrap_or(name)
             .trim_matches(['"', '`']);
-        let (number, state, text) = match ours.contains("index") {
-            true => (1061, "42000", format!("Duplicate key name '{name}'")),
-            false => (1050, "42S01", format!("Table '{name}' already exists")),
+        let (code, text) = match ours.contains("index") {
+            true => (errors::DUP_KEYNAME, format!("Duplicate key name '{name}'")),
+            false => (
+                errors::TABLE_EXISTS,
+                format!("Table '{name}' already exists"),
+            ),
         };
-        return MysqlError::new(number, state, text);
+        return MysqlError::of(code, text);
     }
     if ours.starts_with("misuse of aggregate") {
-        return MysqlError::new(1111, "HY000", "Invalid use of group function");
+        return MysqlError::of(
+            errors::INVALID_GROUP_FUNC_USE,
+            "Invalid use of group function",
+        );
     }
     if ours.contains("not supported") {
         return MysqlError::unsupported(&format!("this statement ({ours})"));
     }
     if ours.contains("syntax error") {
         let message = format!("You have an error in your SQL syntax ({ours})");
-        return MysqlError::new(1064, "42000", message);
+        return MysqlError::of(errors::PARSE_ERROR, message);
     }
-    MysqlError::new(1105, "HY000", ours)
+    MysqlError::of(errors::UNKNOWN_ERROR, ours)
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 
 use tidegate_engine::foreign_key_switch::with_foreign_keys;
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
 
 use super::session::Session;
 
@@ -35,8 +36,8 @@ impl Session {
     /// A write of the open transaction, with the switch.
     pub(super) async fn switched(&mut self, write: &str, on: bool) -> Result<String, MysqlError> {
         if !self.transaction.can_switch_foreign_keys {
-            self.run(PROBE).await.map_err(|error| match error.number {
-                1305 | 1235 => MysqlError::unsupported(
+            self.run(PROBE).await.map_err(|error| match error.code() {
+                errors::SP_DOES_NOT_EXIST | errors::NOT_SUPPORTED_YET => MysqlError::unsupported(
                     "a change of foreign_key_checks inside a transaction while the primary runs an earlier release",
                 ),
                 _ => error,

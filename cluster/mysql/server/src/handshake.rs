@@ -16,6 +16,7 @@ use tidegate_access::auth::{Unknown, Who};
 use tidegate_access::enforcement::Enforcement;
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::login::{self, Hello, Login, NONCE, PLUGIN, PROVEN, SAY_IT, proves};
 use tidegate_mysql_wire::packet::{HEAD, PIECE_MAX, Packets, read_head};
 use tidegate_mysql_wire::{charsets, reply};
@@ -158,7 +159,7 @@ async fn let_in(
     let tls = server.guards.door.filter(|_| host != "localhost");
     let greeting = |out: &mut Vec<u8>| login::greeting(out, number, &nonce, tls.is_some());
     wire.send(greeting).await?;
-    let malformed = || MysqlError::new(1043, "08S01", "Bad handshake");
+    let malformed = || MysqlError::of(errors::HANDSHAKE, "Bad handshake");
     let mut hello = login::read_hello(&wire.login_packet().await?);
     let mut is_secret = host == "localhost";
     if hello == Some(Hello::WantsTls) {
@@ -176,7 +177,7 @@ async fn let_in(
     if tls.is_some_and(|tls| tls.mode == Enforcement::Require) && !is_secret {
         let message = "Connections using insecure transport are prohibited while --require_secure_transport=ON. \
                        (this server requires TLS: tls.client_mode)";
-        return Err(MysqlError::new(3159, "HY000", message).into());
+        return Err(MysqlError::of(errors::SECURE_TRANSPORT_REQUIRED, message).into());
     }
     // PHP asks for it although it was not offered, and would compress everything behind the login.
     if login.can & login::can::COMPRESS != 0 {
@@ -224,7 +225,7 @@ impl Proof<'_> {
             let message = format!(
                 "Access denied for user '{user:.256}'@'{host}' (using password: {using}) ({why})"
             );
-            MysqlError::new(1045, "28000", message).into()
+            MysqlError::of(errors::ACCESS_DENIED, message).into()
         })
     }
 
@@ -278,7 +279,7 @@ impl Credential {
             (Some(authenticator), Self::Proven(hash)) => authenticator.identify_hash(hash),
         };
         let ended = "Access denied (this token has expired, or was revoked)";
-        known.map_err(|_| MysqlError::new(1045, "28000", ended))
+        known.map_err(|_| MysqlError::of(errors::ACCESS_DENIED, ended))
     }
 }
 
@@ -343,13 +344,17 @@ impl Wire {
         loop {
             let (length, number) = self.head().await?;
             if number != self.sequence {
-                return Err(MysqlError::new(1156, "08S01", "Got packets out of order").into());
+                return Err(MysqlError::of(
+                    errors::NET_PACKETS_OUT_OF_ORDER,
+                    "Got packets out of order",
+                )
+                .into());
             }
             self.sequence = self.sequence.wrapping_add(1);
             if packet.len() + length > max {
                 let message =
                     format!("Got a packet bigger than 'max_allowed_packet' bytes ({max})");
-                return Err(MysqlError::new(1153, "08S01", message).into());
+                return Err(MysqlError::of(errors::NET_PACKET_TOO_LARGE, message).into());
             }
             reserve(length)?;
             COUNTS

@@ -11,6 +11,7 @@ use std::time::Duration;
 use socket2::{SockRef, TcpKeepalive};
 use tidegate_access::sockets::accept;
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::packet::Packets;
 use tidegate_mysql_wire::reply;
 use tidegate_node::tasks::Tasks;
@@ -95,7 +96,7 @@ async fn from<'a, L, F: Future>(
 async fn turn_away(mut link: Box<dyn Link>, _told: OwnedSemaphorePermit) {
     let mut packets = Packets::from(0);
     let message = "Too many connections (mysql.connections_max)";
-    reply::failed(&mut packets, &MysqlError::new(1040, "08004", message));
+    reply::failed(&mut packets, &MysqlError::of(errors::CON_COUNT, message));
     let told = link.write_all(&packets.leave()).await;
     if told.is_ok() {
         link.shutdown().await.ok();

@@ -11,6 +11,7 @@ use tidegate_engine::{Rights, Value, names};
 use tidegate_front::error::WireError;
 use tidegate_front::session::ends_with_takeover;
 use tidegate_mysql_dialect::{Answers, Definitions, MysqlError, Plan, Step};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::words;
 
@@ -267,7 +268,7 @@ impl Session {
                 "Deadlock found when trying to get user-level lock ({})",
                 error.message
             );
-            return MysqlError::new(3058, "HY000", message);
+            return MysqlError::of(errors::USER_LOCK_DEADLOCK, message);
         }
         match is_unknown(error) {
             true => {
@@ -311,5 +312,5 @@ fn lock_name(value: &Value) -> Result<String, MysqlError> {
     let message = format!(
         "Incorrect user-level lock name '{name:.64}' (a name has 1 to {NAME_BYTES_MAX} bytes)"
     );
-    Err(MysqlError::new(3057, "42000", message))
+    Err(MysqlError::of(errors::USER_LOCK_WRONG_NAME, message))
 }

@@ -12,6 +12,7 @@ use tidegate_engine::Value;
 use tidegate_mysql_dialect::{
     Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, Variant, plan_variant,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::words;
@@ -86,7 +87,11 @@ impl Session {
     /// Error 1146 or 1049 unless all of these tables exist. The names are SQL.
     pub(super) async fn check_tables(&mut self, names: &[String]) -> Result<(), MysqlError> {
         let missing = |plan: Arc<Plan>| match &*plan {
-            Plan::Refuse(refusal) if matches!(refusal.number, 1146 | 1049) => Some(refusal.clone()),
+            Plan::Refuse(refusal)
+                if matches!(refusal.code(), errors::NO_SUCH_TABLE | errors::BAD_DB) =>
+            {
+                Some(refusal.clone())
+            }
             _ => None,
         };
         for name in names {
@@ -239,7 +244,8 @@ impl Session {
         plan: &Plan,
     ) -> Result<(), MysqlError> {
         let stands_alone = match plan {
-            Plan::Run(_) | Plan::Refuse(MysqlError { number: 1064, .. }) => return Ok(()),
+            Plan::Run(_) => return Ok(()),
+            Plan::Refuse(error) if error.is(errors::PARSE_ERROR) => return Ok(()),
             Plan::Temporary(Temporary::Drop { steps, .. }) if steps.is_empty() => return Ok(()),
             // Applications say CREATE TABLE IF NOT EXISTS as they start, and then may only read.
             Plan::Nothing => words(shape, 1).iter().any(|word| word.is("CREATE")),
@@ -320,7 +326,7 @@ impl Session {
         });
         made.await.unwrap_or_else(|error| {
             let message = format!("the statement could not be translated: {error}");
-            Arc::new(Plan::Refuse(MysqlError::new(1105, "HY000", message)))
+            Arc::new(Plan::Refuse(MysqlError::of(errors::UNKNOWN_ERROR, message)))
         })
     }
 }

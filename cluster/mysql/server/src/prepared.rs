@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use tidegate_engine::Value;
+use tidegate_mysql_functions::errors;
 
 use super::error::out_of_memory;
 use tidegate_front::retained::Retained;
@@ -77,12 +78,15 @@ impl Prepared {
                 "Can't create more than max_prepared_stmt_count statements (current value: {STATEMENTS_MAX}; \
                  a connection keeps {BYTES_MAX} bytes of them)"
             );
-            return Err(MysqlError::new(1461, "42000", message));
+            return Err(MysqlError::of(
+                errors::MAX_PREPARED_STMT_COUNT_REACHED,
+                message,
+            ));
         }
         let count = given(&statement);
         if count > PARAMETERS_MAX {
             let message = "Prepared statement contains too many placeholders";
-            return Err(MysqlError::new(1390, "HY000", message));
+            return Err(MysqlError::of(errors::PS_MANY_PARAM, message));
         }
         statement.slots.shrink_to_fit();
         let slots = size_of_val(statement.slots.as_slice()) + count * PARAMETER_BYTES;
@@ -141,7 +145,7 @@ impl Prepared {
             Some(_) => out_of_memory("this long parameter"),
             None => {
                 let message = "Result of a parameter was larger than max_allowed_packet, or there is no such parameter";
-                MysqlError::new(1301, "HY000", message)
+                MysqlError::of(errors::WARN_ALLOWED_PACKET_OVERFLOWED, message)
             }
         };
         one.refused = Some(refusal);
@@ -174,7 +178,7 @@ pub fn given(statement: &Statement) -> usize {
 
 fn unknown(id: u32) -> MysqlError {
     let message = format!("Unknown prepared statement handler ({id}) given to EXECUTE");
-    MysqlError::new(1243, "HY000", message)
+    MysqlError::of(errors::UNKNOWN_STMT_HANDLER, message)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use tidegate_engine::activity::{
 };
 use tidegate_front::kill::{KillError, killer, viewer};
 use tidegate_mysql_dialect::{MysqlError, ProcessList};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::words::words;
@@ -52,9 +53,15 @@ impl Session {
         let outcome = match answer {
             Ok(Answer::Rows { rows, .. }) => Outcome::Rows(rows.len() as u64),
             Ok(Answer::Done { changes, .. }) => Outcome::Rows(*changes),
-            Err(refusal) => match refusal.number {
-                1317 | 3024 => Outcome::of_error("SQLITE_INTERRUPT", &refusal.message),
-                1048 | 1062 | 1451 | 1452 | 3819 => Outcome::Constraint,
+            Err(refusal) => match refusal.code() {
+                errors::QUERY_INTERRUPTED | errors::QUERY_TIMEOUT => {
+                    Outcome::of_error("SQLITE_INTERRUPT", &refusal.message)
+                }
+                errors::BAD_NULL
+                | errors::DUP_ENTRY
+                | errors::ROW_IS_REFERENCED
+                | errors::NO_REFERENCED_ROW
+                | errors::CHECK_CONSTRAINT_VIOLATED => Outcome::Constraint,
                 _ => Outcome::Failed,
             },
         };
@@ -76,7 +83,8 @@ impl Session {
     /// `KILL [QUERY] id`.
     pub(super) async fn kill(&mut self, id: &Value, scope: Scope) -> Result<(), MysqlError> {
         let text = tidegate_mysql_wire::variables::text_of(id);
-        let unknown = || MysqlError::new(1094, "HY000", format!("Unknown thread id: {text}"));
+        let unknown =
+            || MysqlError::of(errors::NO_SUCH_THREAD, format!("Unknown thread id: {text}"));
         let id: u32 = text.parse().map_err(|_| unknown())?;
         let who = &self.client.who;
         if id == self.client.connection {
@@ -86,7 +94,7 @@ impl Session {
         match self.server.front.kill(who, id, scope, None).await {
             Ok(_) => Ok(()),
             Err(KillError::Unknown(_)) => Err(unknown()),
-            Err(error) => Err(MysqlError::new(1105, "HY000", error.to_string())),
+            Err(error) => Err(MysqlError::of(errors::UNKNOWN_ERROR, error.to_string())),
         }
     }
 

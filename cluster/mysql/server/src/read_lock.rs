@@ -6,6 +6,7 @@ use std::time::Instant;
 use tidegate_engine::locking::LockCommand;
 use tidegate_engine::{Params, ResultSet, Rights, Value};
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
 
 use super::session::Session;
 use super::shared_snapshots::{Offer, ReadLock, SharedSnapshot};
@@ -15,7 +16,7 @@ impl Session {
         let has_tables = self.rows.as_ref().is_some_and(|rows| rows.holds_tables());
         if self.read_lock.is_none() && (self.is_locked || has_tables) {
             let message = "Can't execute the given command because you have active locked tables or an active transaction";
-            return Err(MysqlError::new(1192, "HY000", message));
+            return Err(MysqlError::of(errors::LOCK_OR_ACTIVE_TRANSACTION, message));
         }
         self.commit_open().await?;
         if self.read_lock.is_some() {

@@ -13,6 +13,7 @@ use tidegate_engine::locking::Isolation;
 use tidegate_engine::{ResultSet, Value, names};
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use xxhash_rust::xxh3::Xxh3;
@@ -220,8 +221,9 @@ impl Session {
         for (sql, values, before) in reads {
             let again = self.execute(sql, values.clone(), true).await;
             // Their table or column may be gone.
-            let is_passing =
-                |refusal: &MysqlError| is_interrupted(refusal) || refusal.number == 1205;
+            let is_passing = |refusal: &MysqlError| {
+                is_interrupted(refusal) || refusal.is(errors::LOCK_WAIT_TIMEOUT)
+            };
             let again = again.map_err(|refusal| {
                 if is_passing(&refusal) {
                     refusal
@@ -269,5 +271,5 @@ fn changed() -> MysqlError {
     let message = "Deadlock found when trying to get lock; try restarting transaction (its snapshot could not be \
                    kept, and what it has read may have changed: commit sooner, use READ COMMITTED, or raise \
                    sql.transactions_max)";
-    MysqlError::new(1213, "40001", message)
+    MysqlError::of(errors::LOCK_DEADLOCK, message)
 }

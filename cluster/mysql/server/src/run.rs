@@ -12,6 +12,7 @@ use tidegate_engine::{ResultSet, Value};
 use tidegate_mysql_dialect::{
     Answers, Column, MysqlError, Place, Plan, ProcessList, Step, query_plan, wire,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::bulk::{Piece, pieces};
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
@@ -341,7 +342,7 @@ impl Session {
         for lock in locks_of_definition(shape, &self.server.plans.known()) {
             match self.run(&lock).await {
                 // Another client has dropped it.
-                Err(refusal) if refusal.number == 1146 => {}
+                Err(refusal) if refusal.is(errors::NO_SUCH_TABLE) => {}
                 locked => locked?,
             }
         }
@@ -478,7 +479,7 @@ impl Session {
         match ran {
             Err(refusal) if is_interrupted(&refusal) => Err(refusal),
             Err(_) if step.ignores_errors && self.lost.is_none() => Ok(()),
-            Err(refusal) if refusal.number == 1062 => {
+            Err(refusal) if refusal.is(errors::DUP_ENTRY) => {
                 let moment = self.moment(now_us, &outcome.kept);
                 let values = step.parameters.iter().map(|one| one.value(given, &moment));
                 let values = values.collect::<Result<Vec<_>, _>>()?;
@@ -489,7 +490,7 @@ impl Session {
                     ..refusal
                 })
             }
-            Err(refusal) if refusal.number == 1452 => {
+            Err(refusal) if refusal.is(errors::NO_REFERENCED_ROW) => {
                 let tables = self.server.plans.known();
                 let told = duplicate::child(&step.sql, &tables, &self.server.config.database);
                 Err(MysqlError {
@@ -504,7 +505,7 @@ impl Session {
                     Some(Value::Text(error)) => MysqlError::from_engine(error),
                     _ => None,
                 };
-                Err(named.unwrap_or_else(|| MysqlError::new(1452, "23000", message)))
+                Err(named.unwrap_or_else(|| MysqlError::of(errors::NO_REFERENCED_ROW, message)))
             }
             Ok(result) if step.chooses_id() => {
                 if let Some(row) = result.rows.first() {
@@ -592,7 +593,7 @@ fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), MysqlError
         let is_beyond = |row: &Vec<Value>| matches!(row.get(at), Some(Value::Real(real)) if real.abs() >= BEYOND);
         if rows.iter().any(is_beyond) {
             let message = format!("BIGINT value is out of range in '{}'", columns[at].name);
-            return Err(MysqlError::new(1690, "22003", message));
+            return Err(MysqlError::of(errors::DATA_OUT_OF_RANGE, message));
         }
     }
     Ok(())
@@ -623,7 +624,7 @@ fn before(steps: &[Step]) -> impl Iterator<Item = &str> {
 /// A definition commits what is open also when it has nothing to do, or cannot be done.
 fn commits_in_vain(plan: &Plan) -> bool {
     matches!(plan, Plan::Nothing | Plan::Refuse(_))
-        && !matches!(plan, Plan::Refuse(MysqlError { number: 1064, .. }))
+        && !matches!(plan, Plan::Refuse(error) if error.is(errors::PARSE_ERROR))
 }
 
 /// `SELECT 1` belongs to no transaction.

@@ -14,6 +14,7 @@ use tidegate_engine::activity::{Activity, Scope};
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Params, ResultSet, Seq, Value};
+use tidegate_mysql_functions::errors;
 
 use super::MysqlServer;
 use super::error::{self, ends_transaction};
@@ -293,7 +294,7 @@ impl Session {
             Slot::Variable(name) => self.variables.get(name),
             Slot::Given => given.next().cloned().ok_or_else(|| {
                 let message = "You have an error in your SQL syntax near '?'";
-                MysqlError::new(1064, "42000", message)
+                MysqlError::of(errors::PARSE_ERROR, message)
             }),
         });
         values.collect()
@@ -391,7 +392,7 @@ impl Session {
                 "Unknown database '{name}' (this server has one, '{}': mysql.database sets its name)",
                 self.server.config.database
             );
-            return Err(MysqlError::new(1049, "42000", message));
+            return Err(MysqlError::of(errors::BAD_DB, message));
         }
         self.database = Some(name.to_owned());
         Ok(())
@@ -427,7 +428,7 @@ impl Session {
     pub(super) fn rows(&mut self) -> Result<&mut RowSession, MysqlError> {
         if self.dropped_locks {
             let message = "Server shutdown in progress (this node closed its database, which ended this session's locks)";
-            return Err(MysqlError::new(1053, "08S01", message));
+            return Err(MysqlError::of(errors::SERVER_SHUTDOWN, message));
         }
         if self.rows.is_none() {
             let opened = self.server.front.open_session(&self.client.who);

@@ -3,6 +3,7 @@
 use tidegate_engine::Value;
 use tidegate_engine::functions::convert::{from_bytes, print_fixed};
 use tidegate_mysql_dialect::{ColumnKind, MysqlError, wire};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::{self, Rules, Slot, Statement};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand, syntax_error};
@@ -91,7 +92,7 @@ impl Session {
         }
         if assignments.iter().any(|assignment| assignment.is_global) {
             let message = "Access denied; you need SUPER privilege(s) for this operation (set it for the session)";
-            return Err(MysqlError::new(1227, "42000", message));
+            return Err(MysqlError::of(errors::SPECIFIC_ACCESS_DENIED, message));
         }
         let mut settings = Vec::new();
         for Assignment { name, value, .. } in assignments {
@@ -163,7 +164,10 @@ impl Session {
         if self.is_in_transaction() && !self.is_locked {
             let message =
                 "Transaction characteristics can't be changed while a transaction is in progress";
-            return Err(MysqlError::new(1568, "25001", message));
+            return Err(MysqlError::of(
+                errors::CANT_CHANGE_TX_CHARACTERISTICS,
+                message,
+            ));
         }
         let mut next = self.variables.clone();
         next.set(READ_ONLY[0], value)?;
@@ -265,9 +269,8 @@ fn first_value(answer: Answer) -> UserValue {
 /// For `SELECT … INTO` with so many variables. Empty when there is no row.
 fn only_row(answer: Answer, variables: usize) -> Result<Vec<UserValue>, MysqlError> {
     match answer {
-        Answer::Rows { rows, .. } if rows.len() > 1 => Err(MysqlError::new(
-            1172,
-            "42000",
+        Answer::Rows { rows, .. } if rows.len() > 1 => Err(MysqlError::of(
+            errors::TOO_MANY_ROWS,
             "Result consisted of more than one row",
         )),
         Answer::Rows { columns, rows } if columns.len() == variables => {
@@ -278,7 +281,10 @@ fn only_row(answer: Answer, variables: usize) -> Result<Vec<UserValue>, MysqlErr
         }
         _ => {
             let message = "The used SELECT statements have a different number of columns";
-            Err(MysqlError::new(1222, "21000", message))
+            Err(MysqlError::of(
+                errors::WRONG_NUMBER_OF_COLUMNS_IN_SELECT,
+                message,
+            ))
         }
     }
 }

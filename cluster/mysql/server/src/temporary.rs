@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tidegate_engine::{Params, Value};
+use tidegate_mysql_functions::errors;
 use tokio::sync::Notify;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -58,9 +59,8 @@ impl Claims {
 impl Claim {
     fn new(server: &Arc<MysqlServer>, name: &str) -> Result<Self, MysqlError> {
         let nonce = getrandom::u64().map_err(|error| {
-            MysqlError::new(
-                1105,
-                "HY000",
+            MysqlError::of(
+                errors::UNKNOWN_ERROR,
                 format!("cannot generate random numbers: {error}"),
             )
         })?;

@@ -16,6 +16,7 @@ use tidegate_engine::locking::Isolation;
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Rights, names};
 use tidegate_mysql_dialect::{Definitions, Mark, MysqlError, Plan};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
 
 use super::error::{conflicting_read_lock, ends_transaction, read_only};
@@ -84,7 +85,7 @@ impl Session {
 
     /// Error 1792 or 1223 for a plan that must not run now. Rows of temporary tables may be changed.
     pub(super) async fn check_access(&mut self, verb: Verb, plan: &Plan) -> Result<(), MysqlError> {
-        let is_unread = matches!(plan, Plan::Refuse(MysqlError { number: 1064, .. }));
+        let is_unread = matches!(plan, Plan::Refuse(error) if error.is(errors::PARSE_ERROR));
         let is_frozen =
             matches!(self.read_lock, Some(ReadLock::Held)) && verb != Verb::DefinesTemporary;
         if verb == Verb::Reads || is_unread || !(is_frozen || self.is_read_only()) {
@@ -386,12 +387,15 @@ impl Session {
 
 /// A name of a savepoint as the engine reads it.
 pub(super) fn no_savepoint(name: &str) -> MysqlError {
-    MysqlError::new(1305, "42000", format!("SAVEPOINT {name} does not exist"))
+    MysqlError::of(
+        errors::SP_DOES_NOT_EXIST,
+        format!("SAVEPOINT {name} does not exist"),
+    )
 }
 
 /// What it hears until it says ROLLBACK.
 pub(super) fn lost() -> MysqlError {
     let message = "Deadlock found when trying to get lock; try restarting transaction (the transaction was rolled \
                    back, after an earlier error, a time limit, or because this node closed its database)";
-    MysqlError::new(1213, "40001", message)
+    MysqlError::of(errors::LOCK_DEADLOCK, message)
 }

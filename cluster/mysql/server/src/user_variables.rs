@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use tidegate_engine::Value;
+use tidegate_mysql_functions::errors;
 
 use super::error::out_of_memory;
 use tidegate_front::retained::Retained;
@@ -83,7 +84,7 @@ impl UserVariables {
             let message = format!(
                 "a session has at most {COUNT_MAX} variables of its own, of {BYTES_MAX} bytes each"
             );
-            return Err(MysqlError::new(1231, "42000", message));
+            return Err(MysqlError::of(errors::WRONG_VALUE_FOR_VAR, message));
         }
         let replaced = self.staged.get(&name).map_or(0, |old| old.bytes(&name));
         let bytes = self.bytes + value.bytes(&name) - replaced;

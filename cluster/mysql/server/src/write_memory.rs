@@ -3,6 +3,7 @@
 use tidegate_engine::Value;
 use tidegate_engine::memory::Reservation;
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::{Slot, Statement};
 
 use super::planning::Verb;
@@ -29,6 +30,6 @@ pub(super) fn reserve(statement: &Statement, given: &[Value]) -> Result<Reservat
              at once, or raise --memory",
             (bytes * COPIES) >> 20
         );
-        MysqlError::new(1041, "HY000", message)
+        MysqlError::of(errors::OUT_OF_RESOURCES, message)
     })
 }

@@ -7,6 +7,7 @@
 use std::ops::Range;
 
 use tidegate_gate::Limits;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::grammar::VARIABLE;
 use tidegate_mysql_schema::quoting::{is_blank, is_word, outside_quotes};
 use tidegate_mysql_schema::types::MysqlError;
@@ -59,7 +60,7 @@ pub fn check_size(
         "Statement is too long: without its strings it may have {tokens_max} tokens and {bytes_max} bytes \
          (sql.sql_bytes_max); send long lists in several statements"
     );
-    Err(MysqlError::new(3170, "HY000", message))
+    Err(MysqlError::of(errors::CAPACITY_EXCEEDED, message))
 }
 
 /// Words, numbers and signs.

@@ -1,5 +1,6 @@
 //! Character sets of clients. Text is UTF-8 in both directions, unless a session sets latin1 or binary.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::FOREIGN_BYTES;
 use tidegate_mysql_functions::latin1;
 use tidegate_mysql_schema::introducer::Introducer;
@@ -19,7 +20,7 @@ pub fn check_name(name: &str) -> Result<(), MysqlError> {
         return Ok(());
     }
     let message = format!("Unknown character set: '{name:.64}' (this server uses utf8mb4)");
-    Err(MysqlError::new(1115, "42000", message))
+    Err(MysqlError::of(errors::UNKNOWN_CHARACTER_SET, message))
 }
 
 /// A string of a client in latin1, as a parameter: bytes, unless it is ASCII.
@@ -52,7 +53,9 @@ pub fn to_own_charsets(row: &mut [Value], columns: &[Column]) -> Result<(), Mysq
             Introducer::Latin1 => latin1::encode_all(text),
             Introducer::Ascii | Introducer::Foreign => None,
         };
-        *value = Value::Blob(encoded.ok_or_else(|| MysqlError::new(1235, "42000", FOREIGN_BYTES))?);
+        *value = Value::Blob(
+            encoded.ok_or_else(|| MysqlError::of(errors::NOT_SUPPORTED_YET, FOREIGN_BYTES))?,
+        );
     }
     Ok(())
 }
@@ -80,5 +83,5 @@ pub fn check_login(collation: u16) -> Result<(), MysqlError> {
     };
     let message =
         format!("Unknown character set: '{name}' (this server uses utf8mb4: connect with that)");
-    Err(MysqlError::new(1115, "42000", message))
+    Err(MysqlError::of(errors::UNKNOWN_CHARACTER_SET, message))
 }

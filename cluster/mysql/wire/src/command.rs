@@ -3,6 +3,7 @@
 //! A command that is not known is answered as such. Servers that say OK to it seem to work until a client
 //! relies on what it did not do.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::{MysqlError, wire};
 use tidegate_sql::Value;
 
@@ -228,7 +229,7 @@ fn time(fields: &mut Fields<'_>) -> Option<Value> {
 }
 
 fn malformed() -> MysqlError {
-    MysqlError::new(1835, "HY000", "Malformed communication packet.")
+    MysqlError::of(errors::MALFORMED_PACKET, "Malformed communication packet.")
 }
 
 #[cfg(test)]

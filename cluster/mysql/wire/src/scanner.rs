@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::literals::variable_key;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::latin1;
 use tidegate_mysql_schema::grammar::VARIABLE;
 use tidegate_mysql_schema::introducer::not_utf8;
@@ -609,6 +610,6 @@ impl<'a> Scanner<'a> {
         let message = format!(
             "You have an error in your SQL syntax: a {what} is unterminated or invalid, near '{near}'"
         );
-        MysqlError::new(1064, "42000", message)
+        MysqlError::of(errors::PARSE_ERROR, message)
     }
 }

@@ -3,6 +3,7 @@
 //! They are about the session and its transactions, never about tables. A question such as `SELECT
 //! @@version, DATABASE()` is one too: it is read here where nothing else stands in it.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::Value;
 
@@ -155,7 +156,7 @@ impl SessionCommand {
 pub fn syntax_error(rest: &str) -> MysqlError {
     let near: String = rest.chars().take(80).collect();
     let message = format!("You have an error in your SQL syntax near '{near}'");
-    MysqlError::new(1064, "42000", message)
+    MysqlError::of(errors::PARSE_ERROR, message)
 }
 
 /// MariaDB's HARD and SOFT make no difference: nothing is left half done either way.
@@ -199,7 +200,7 @@ fn show(sql: &str) -> Result<Option<SessionCommand>, MysqlError> {
 fn set(sql: &str) -> Result<SessionCommand, MysqlError> {
     let all = words(sql, WORDS_MAX);
     if all.len() == WORDS_MAX {
-        return Err(MysqlError::new(1064, "42000", "this SET is too long"));
+        return Err(MysqlError::of(errors::PARSE_ERROR, "this SET is too long"));
     }
     if let Some((scope, rest)) = transaction(&all[1..]) {
         return control::characteristics(sql, rest, scope).map(SessionCommand::Set);

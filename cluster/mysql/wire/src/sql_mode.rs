@@ -1,5 +1,6 @@
 //! The values of `sql_mode`. Each is honoured, has nothing to act on here, or is refused.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::{Modes, MysqlError};
 use tidegate_sql::Value;
 
@@ -58,7 +59,7 @@ impl SqlMode {
             let message = format!(
                 "Variable 'sql_mode' can't be set to the value of '{word:.64}' (this server does not have that mode)"
             );
-            return Err(MysqlError::new(1231, "42000", message));
+            return Err(MysqlError::of(errors::WRONG_VALUE_FOR_VAR, message));
         }
         let has = |name: &str| asked().any(|word| word.eq_ignore_ascii_case(name));
         let set = ACCEPTED.iter();

@@ -8,6 +8,7 @@
 
 use std::time::Duration;
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::types::{Modes, MysqlError};
 use tidegate_sql::Value;
@@ -334,7 +335,7 @@ impl Variables {
             _ if text == self.system[at].1 => return Ok(()),
             Rule::Fact => {
                 let message = format!("Variable '{name}' is a read only variable");
-                return Err(MysqlError::new(1238, "HY000", message));
+                return Err(MysqlError::of(errors::INCORRECT_GLOBAL_LOCAL_VAR, message));
             }
             Rule::Free => Some(text.clone()),
             Rule::Only(words) => {
@@ -436,7 +437,7 @@ pub fn check_length(name: &str, value: Option<&Value>) -> Result<(), MysqlError>
         let name = system_name(name);
         let message =
             format!("Variable '{name}' can't be set to a value of over {VALUE_BYTES_MAX} bytes");
-        return Err(MysqlError::new(1231, "42000", message));
+        return Err(MysqlError::of(errors::WRONG_VALUE_FOR_VAR, message));
     }
     Ok(())
 }
@@ -453,7 +454,10 @@ pub fn text_of(value: &Value) -> String {
 }
 
 fn unknown(name: &str) -> MysqlError {
-    MysqlError::new(1193, "HY000", format!("Unknown system variable '{name}'"))
+    MysqlError::of(
+        errors::UNKNOWN_SYSTEM_VARIABLE,
+        format!("Unknown system variable '{name}'"),
+    )
 }
 
 fn wrong(name: &str, text: &str, rule: Rule) -> MysqlError {
@@ -462,11 +466,11 @@ fn wrong(name: &str, text: &str, rule: Rule) -> MysqlError {
             let message = format!(
                 "Unknown or incorrect time zone: '{text}' (use a name such as 'Europe/Berlin', or an offset such as '+02:00')"
             );
-            MysqlError::new(1298, "HY000", message)
+            MysqlError::of(errors::UNKNOWN_TIME_ZONE, message)
         }
         _ => {
             let message = format!("Variable '{name}' can't be set to the value of '{text}'");
-            MysqlError::new(1231, "42000", message)
+            MysqlError::of(errors::WRONG_VALUE_FOR_VAR, message)
         }
     }
 }

@@ -7,6 +7,7 @@ use sqlparser::ast::{
     Expr, FunctionArg, FunctionArgExpr, FunctionArgumentClause, FunctionArgumentList, OrderByExpr,
     Value as Literal,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, flags, wire};
 use tidegate_sql::forms::DECIMAL;
@@ -192,7 +193,12 @@ impl Translator<'_> {
                             &[&set, &all],
                         )
                     }
-                    _ => return Err(MysqlError::new(1064, "42000", "COUNT takes one argument")),
+                    _ => {
+                        return Err(MysqlError::of(
+                            errors::PARSE_ERROR,
+                            "COUNT takes one argument",
+                        ));
+                    }
                 }
             }
         };

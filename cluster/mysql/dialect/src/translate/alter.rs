@@ -5,6 +5,7 @@
 //! make, copy, drop, rename, then indexes and triggers again.
 
 use sqlparser::ast::{AlterTableOperation as Op, RenameTableNameKind, TableConstraint};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::engine_text::{default_sql, drop_index, drop_key, next_id_steps};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
@@ -19,7 +20,9 @@ use crate::ddl::{Alteration, Clause};
 impl Translator<'_> {
     pub(super) fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, MysqlError> {
         let old = match self.table(&alter.table) {
-            Err(MysqlError { number: 1146, .. }) if alter.if_exists => return Ok(Plan::Nothing),
+            Err(error) if error.is(errors::NO_SUCH_TABLE) && alter.if_exists => {
+                return Ok(Plan::Nothing);
+            }
             table => table?.clone(),
         };
         let mut change = self.apply(alter, &old, true).or_else(|error| {
@@ -55,7 +58,7 @@ impl Translator<'_> {
         } = change;
         if new.columns.is_empty() {
             let message = "You can't delete all columns with ALTER TABLE; use DROP TABLE instead";
-            return Err(MysqlError::new(1090, "42000", message));
+            return Err(MysqlError::of(errors::CANT_REMOVE_ALL_FIELDS, message));
         }
         new.settle()?;
         check_names(&new)?;
@@ -151,9 +154,8 @@ impl Translator<'_> {
         let key = keys.find(|key| names::same(&key.name, from)).cloned();
         let key = key.ok_or_else(|| unknown_key(from))?;
         if key.kind == KeyKind::Primary || names::same(to, "PRIMARY") {
-            return Err(MysqlError::new(
-                1280,
-                "42000",
+            return Err(MysqlError::of(
+                errors::WRONG_NAME_FOR_INDEX,
                 "Incorrect index name 'PRIMARY'",
             ));
         }
@@ -310,7 +312,7 @@ impl Translator<'_> {
                     "Cannot drop index '{}': needed in a foreign key constraint",
                     key.name
                 );
-                return Err(MysqlError::new(1553, "HY000", message));
+                return Err(MysqlError::of(errors::DROP_INDEX_FK, message));
             }
         }
         Ok(())

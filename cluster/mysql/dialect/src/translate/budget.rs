@@ -3,6 +3,7 @@
 //! A short statement can stand for a long one: an alias, a `*` or an earlier assignment is written out wherever it
 //! is named, and some operands are needed twice. So bytes written and names searched are counted as they happen.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
@@ -61,7 +62,7 @@ impl Translator<'_> {
 pub(super) fn too_complex(why: &str) -> MysqlError {
     let message =
         format!("The statement is too complex: {why}. Split it, or nest fewer expressions");
-    MysqlError::new(3170, "HY000", message)
+    MysqlError::of(errors::CAPACITY_EXCEEDED, message)
 }
 
 #[cfg(test)]

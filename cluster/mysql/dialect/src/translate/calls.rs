@@ -14,6 +14,7 @@ use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_
 use super::typed::{Shape, Typed, not_as_wide};
 use super::value_calls::{counting_case, field};
 use super::value_type::{Collation, Type};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::call_table::{CALLS, OF_DAYS};
 
 use Class::{Decimal, Double, Integer, Json, Text};
@@ -374,7 +375,7 @@ impl Translator<'_> {
 /// 1582
 pub(super) fn wrong_count(name: &str) -> MysqlError {
     let message = format!("Incorrect parameter count in the call to native function '{name}'");
-    MysqlError::new(1582, "42000", message)
+    MysqlError::of(errors::WRONG_PARAMCOUNT_TO_NATIVE_FCT, message)
 }
 
 /// CEIL and FLOOR.

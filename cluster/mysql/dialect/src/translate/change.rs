@@ -3,7 +3,7 @@
 use sqlparser::ast::{
     Assignment, AssignmentTarget, Expr, OrderByExpr, TableFactor, TableWithJoins, Update,
 };
-use tidegate_mysql_functions::error_text;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::called;
@@ -45,9 +45,8 @@ impl Translator<'_> {
                     false => self.update_one(&table, alias, update),
                 }
             }
-            _ if update.limit.is_some() || !update.order_by.is_empty() => Err(MysqlError::new(
-                1221,
-                "HY000",
+            _ if update.limit.is_some() || !update.order_by.is_empty() => Err(MysqlError::of(
+                errors::WRONG_USAGE,
                 "Incorrect usage of UPDATE and LIMIT",
             )),
             _ => self.update_joined(update),
@@ -192,11 +191,7 @@ impl Translator<'_> {
             .iter()
             .map(|(name, _)| format!("{} IS NULL", names::quote(name)));
         let refusal = MysqlError::unsupported("UPDATE … ORDER BY with NULL in a primary key");
-        let refusal = self.bind_text(&error_text::build(
-            refusal.number,
-            "42000",
-            &refusal.message,
-        ));
+        let refusal = self.bind_text(&refusal.text());
         let check = compose(
             "SELECT {} FROM {} WHERE {} LIMIT 1",
             &[&refusal, &target, &Vec::from_iter(parts).join(" OR ")],

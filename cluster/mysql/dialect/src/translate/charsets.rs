@@ -3,6 +3,7 @@
 //! Text is UTF-8 here in every column. So bytes that meet such a column are decoded, as those of a dump with
 //! `--default-character-set=binary` are, and its text is encoded where its bytes are asked for.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::FOREIGN_BYTES;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::introducer::Introducer;
@@ -34,7 +35,9 @@ impl Translator<'_> {
             _ if !self.has_all_functions() => return Ok(value),
             Introducer::Latin1 => "mysql_from_latin1({})",
             Introducer::Ascii => "mysql_expect_ascii({})",
-            Introducer::Foreign => return Err(MysqlError::new(1235, "42000", FOREIGN_BYTES)),
+            Introducer::Foreign => {
+                return Err(MysqlError::of(errors::NOT_SUPPORTED_YET, FOREIGN_BYTES));
+            }
         };
         let shape = match value.is_constant() {
             true => Shape::Constant,

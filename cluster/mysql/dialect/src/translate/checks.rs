@@ -4,6 +4,7 @@
 //! release and C SQLite can run: its constants are converted now, and a function of ours is refused.
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::{Table, hex_literal};
 use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::keys::Check;
@@ -43,7 +44,7 @@ pub(super) fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlErr
             "Check constraint '{}' cannot refer to an auto-increment column.",
             check.name
         );
-        return Err(MysqlError::new(3818, "HY000", message));
+        return Err(MysqlError::of(errors::CHECK_REFERS_AUTO_INCREMENT, message));
     }
     let (tokens, given) = with_parameters(check);
     let condition = parser(tokens, Modes::DEFAULT)

@@ -1,6 +1,7 @@
 //! CREATE TABLE and DROP TABLE, and the text of tables and indexes for the engine.
 
 use sqlparser::ast::{CreateTable, CreateTableLikeKind, Ident, ObjectName};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::engine_text::{
@@ -31,7 +32,7 @@ impl Translator<'_> {
             true if create.or_replace => self.plan_replacement(create, name),
             true => {
                 let message = format!("Table '{name}' already exists");
-                Err(MysqlError::new(1050, "42S01", message))
+                Err(MysqlError::of(errors::TABLE_EXISTS, message))
             }
             false => self.plan_new_table(create, name),
         }
@@ -80,7 +81,7 @@ impl Translator<'_> {
                 "Table '{}' is specified twice, both as a target for 'CREATE' and as a separate source for data",
                 old.name
             );
-            return Err(MysqlError::new(1093, "HY000", message));
+            return Err(MysqlError::of(errors::UPDATE_TABLE_USED, message));
         }
         steps.splice(..0, drop_steps(&[&old.name], definitions.is_kept));
         Ok(Plan::Run(steps))
@@ -122,7 +123,7 @@ impl Translator<'_> {
         };
         if table.columns.is_empty() {
             let message = "A table must have at least 1 column";
-            return Err(MysqlError::new(1113, "42000", message));
+            return Err(MysqlError::of(errors::TABLE_MUST_HAVE_COLUMNS, message));
         }
         check_names(&table)?;
         upgrade::set_forms(&mut table, self.context.definitions);
@@ -169,7 +170,7 @@ impl Translator<'_> {
                 .any(|known| names::same(&known.name, &name))
         {
             let message = format!("Duplicate key name '{name}'");
-            return Err(MysqlError::new(1061, "42000", message));
+            return Err(MysqlError::of(errors::DUP_KEYNAME, message));
         }
         table.keys.push(key);
         table.settle()?;
@@ -199,7 +200,7 @@ impl Translator<'_> {
                 _ if if_exists => {}
                 _ => {
                     let message = format!("Unknown table '{}.{name}'", self.context.database);
-                    return Err(MysqlError::new(1051, "42S02", message));
+                    return Err(MysqlError::of(errors::BAD_TABLE, message));
                 }
             }
         }
@@ -234,7 +235,7 @@ impl Translator<'_> {
             "Cannot drop table '{}' referenced by a foreign key constraint '{}' on table '{}'.",
             key.parent, key.name, child.name
         );
-        Err(MysqlError::new(3730, "HY000", message))
+        Err(MysqlError::of(errors::FK_CANNOT_DROP_PARENT, message))
     }
 
     /// With foreign keys a DROP empties the tables that refer to the dropped one.
@@ -321,7 +322,7 @@ fn row_step(name: &str, text: String) -> Step {
 pub(super) fn check_name(name: &str) -> Result<(), MysqlError> {
     if name.is_empty() || is_temporary(&name.to_lowercase()) || name.contains('\0') {
         let message = format!("Incorrect table name '{name}'");
-        return Err(MysqlError::new(1103, "42000", message));
+        return Err(MysqlError::of(errors::WRONG_TABLE_NAME, message));
     }
     Ok(())
 }
@@ -339,7 +340,7 @@ pub(super) fn check_names(table: &Table) -> Result<(), MysqlError> {
     {
         Some(name) => {
             let message = format!("Incorrect name '{}'", name.escape_debug());
-            Err(MysqlError::new(1166, "42000", message))
+            Err(MysqlError::of(errors::WRONG_COLUMN_NAME, message))
         }
         None => Ok(()),
     }
@@ -349,7 +350,7 @@ pub(super) fn check_names(table: &Table) -> Result<(), MysqlError> {
 pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError> {
     if is_temporary(&table.name) && !table.foreign_keys.is_empty() {
         let message = "Cannot add foreign key constraint (to a temporary table)";
-        return Err(MysqlError::new(1215, "HY000", message));
+        return Err(MysqlError::of(errors::CANNOT_ADD_FOREIGN, message));
     }
     let numbered = table.auto_increment().map(|column| column.name.clone());
     let mut parts: Vec<String> = table
@@ -372,7 +373,7 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
         {
             let message = "Incorrect table definition; there can be only one auto column and it must be \
                            defined as a key";
-            return Err(MysqlError::new(1075, "42000", message));
+            return Err(MysqlError::of(errors::WRONG_AUTO_KEY, message));
         }
     }
     let primary = table.keys.iter().find(|key| key.kind == KeyKind::Primary);

@@ -1,6 +1,7 @@
 //! DELETE, from one table or from several at once, and TRUNCATE.
 
 use sqlparser::ast::{Delete, FromTable, TableFactor, TableWithJoins, Truncate};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::parsing;
@@ -113,7 +114,7 @@ impl Translator<'_> {
             let table = source.and_then(|source| self.context.definitions.table(&source.table));
             let (Some(source), Some(table)) = (source, table) else {
                 let message = format!("Unknown table '{target}' in MULTI DELETE");
-                return Err(MysqlError::new(1109, "42S02", message));
+                return Err(MysqlError::of(errors::UNKNOWN_TABLE, message));
             };
             self.check_ignore(table, delete)?;
             let id = row_id(table);
@@ -180,7 +181,7 @@ impl Translator<'_> {
                     "Cannot truncate a table referenced in a foreign key constraint (`{}`, CONSTRAINT `{}`)",
                     child.name, key.name
                 );
-                return Err(MysqlError::new(1701, "42000", message));
+                return Err(MysqlError::of(errors::TRUNCATE_ILLEGAL_FK, message));
             }
             let mut delete = ddl(format!("DELETE FROM {}", names::quote(&table.name)));
             delete.answers = Answers::Nothing;

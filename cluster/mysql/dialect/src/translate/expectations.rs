@@ -5,7 +5,7 @@
 //! So a statement first runs with the index and passes the values that it relies on through `mysql_expect`. If that
 //! fails, the statement has changed nothing, and the server runs it again as [`Variant::Exact`].
 
-use tidegate_mysql_functions::error_text;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::UNEXPECTED;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
@@ -48,11 +48,13 @@ impl Variant {
     /// The plan to try after this one has failed with that error, if there is one.
     pub fn after(self, error: &MysqlError) -> Option<Self> {
         let names = |function| error.message.contains(function);
-        match error.number {
+        match error.code() {
             _ if self != Self::Usual => None,
-            1235 if error.message == UNEXPECTED => Some(Self::Exact),
-            1235 if names(forms::FEATURE) => Some(Self::EarlierPrimary),
-            1305 if NEWER_FUNCTIONS.into_iter().any(names) => Some(Self::EarlierPrimary),
+            errors::NOT_SUPPORTED_YET if error.message == UNEXPECTED => Some(Self::Exact),
+            errors::NOT_SUPPORTED_YET if names(forms::FEATURE) => Some(Self::EarlierPrimary),
+            errors::SP_DOES_NOT_EXIST if NEWER_FUNCTIONS.into_iter().any(names) => {
+                Some(Self::EarlierPrimary)
+            }
             _ => None,
         }
     }
@@ -200,7 +202,7 @@ impl Translator<'_> {
         let error = MysqlError::unsupported(
             "texts that differ only behind a NUL in a case-insensitive foreign key (give the columns a _bin collation)",
         );
-        let error = error_text::build(error.number, error.state, &error.message);
+        let error = error.text();
         Some(format!(
             "SELECT {} FROM {} AS c CROSS JOIN {} AS p WHERE ({}) AND {} AND ({}) LIMIT 1",
             names::literal(&error),

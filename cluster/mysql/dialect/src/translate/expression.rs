@@ -2,6 +2,7 @@
 
 use sqlparser::ast::{Expr, Ident, InTarget, Value as Literal};
 use tidegate_mysql_functions::collation::Collation as Weights;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags, wire};
 use tidegate_sql::names;
@@ -246,7 +247,7 @@ impl Translator<'_> {
 
     pub(super) fn unknown_column(&self, name: &str) -> MysqlError {
         let message = format!("Unknown column '{name}' in '{}'", self.clause);
-        MysqlError::new(1054, "42S22", message)
+        MysqlError::of(errors::BAD_FIELD, message)
     }
 
     pub(super) fn literal(&mut self, value: &Literal) -> Result<Typed, MysqlError> {
@@ -443,7 +444,7 @@ fn number(text: &str) -> Result<Typed, MysqlError> {
     }
     if text.parse::<i64>().is_err() {
         let message = format!("BIGINT value is out of range in '{text}'");
-        return Err(MysqlError::new(1690, "22003", message));
+        return Err(MysqlError::of(errors::DATA_OUT_OF_RANGE, message));
     }
     Ok(constant(text, Class::Integer))
 }

@@ -1,6 +1,7 @@
 //! FROM: tables and subqueries.
 
 use sqlparser::ast::{Expr, ObjectName, TableAlias, TableFactor};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::bare;
 
 use tidegate_mysql_schema::types::{MysqlError, unknown_table};
@@ -66,7 +67,7 @@ impl Translator<'_> {
             )),
             TableFactor::Derived { alias: None, .. } => {
                 let message = "Every derived table must have its own alias";
-                Err(MysqlError::new(1248, "42000", message))
+                Err(MysqlError::of(errors::DERIVED_MUST_HAVE_ALIAS, message))
             }
             _ => Err(MysqlError::unsupported("this in FROM")),
         }
@@ -158,7 +159,7 @@ impl Translator<'_> {
             .any(|known| names::same(&known.alias, &source.alias))
         {
             let message = format!("Not unique table/alias: '{}'", source.alias);
-            return Err(MysqlError::new(1066, "42000", message));
+            return Err(MysqlError::of(errors::NONUNIQ_TABLE, message));
         }
         scope.sources.push(source);
         Ok(())

@@ -1,6 +1,7 @@
 //! The values of generated columns, which each INSERT, UPDATE and copy of a table computes (ADR 260).
 
 use sqlparser::ast::{Expr, Value as Literal};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Generated, Table};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
@@ -58,7 +59,7 @@ impl Translator<'_> {
             column.name,
             called(&table.name)
         );
-        Err(MysqlError::new(3105, "HY000", message))
+        Err(MysqlError::of(errors::VALUE_FOR_GENERATED_COLUMN, message))
     }
 
     /// New rows with their generated columns, which they lack.

@@ -6,6 +6,7 @@
 
 use std::collections::HashSet;
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::keys::KeyKind;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
@@ -61,15 +62,18 @@ impl Translator<'_> {
             at + 1,
             format!("{}.{table}.{column}", self.context.database),
         );
-        let (number, problem) = match groups.is_empty() {
-            true => (1140, "In aggregated query without GROUP BY, expression"),
-            false => (1055, "Expression"),
+        let (code, problem) = match groups.is_empty() {
+            true => (
+                errors::MIX_OF_GROUP_FUNC_AND_FIELDS,
+                "In aggregated query without GROUP BY, expression",
+            ),
+            false => (errors::WRONG_FIELD_WITH_GROUP, "Expression"),
         };
         let message = format!(
             "{problem} #{at} of SELECT list is not in GROUP BY clause and contains nonaggregated column '{name}'; \
              this is incompatible with sql_mode=only_full_group_by"
         );
-        Err(MysqlError::new(number, "42000", message))
+        Err(MysqlError::of(code, message))
     }
 
     /// The columns of the innermost SELECT's tables that its groups do not determine.

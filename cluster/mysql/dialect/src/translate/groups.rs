@@ -7,6 +7,7 @@ use sqlparser::ast::{
     Expr, FunctionArgumentList, FunctionArguments, GroupByExpr, GroupByWithModifier, OrderBy,
     Select,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::parsing::DESCENDING;
@@ -113,9 +114,8 @@ impl Translator<'_> {
                 None => self.in_clause("group statement", |this| this.expression(term))?,
             };
             if typed.aggregate {
-                return Err(MysqlError::new(
-                    1056,
-                    "42000",
+                return Err(MysqlError::of(
+                    errors::WRONG_GROUP_FIELD,
                     format!("Can't group on '{term}'"),
                 ));
             }
@@ -379,5 +379,8 @@ fn is_rolled_up(groups: &Groups, at: usize) -> Typed {
 }
 
 fn misplaced() -> MysqlError {
-    MysqlError::new(1111, "HY000", "Invalid use of group function")
+    MysqlError::of(
+        errors::INVALID_GROUP_FUNC_USE,
+        "Invalid use of group function",
+    )
 }

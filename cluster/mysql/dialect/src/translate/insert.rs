@@ -1,6 +1,7 @@
 //! INSERT and REPLACE.
 
 use sqlparser::ast::{Expr, Insert, OnInsert, Query, SetExpr, TableObject};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
 use tidegate_mysql_schema::mark::called;
@@ -150,7 +151,7 @@ impl Translator<'_> {
             let column = table.find(name).ok_or_else(|| self.unknown_column(name))?;
             if columns.iter().any(|known| known.name == column.name) {
                 let message = format!("Column '{name}' specified twice");
-                return Err(MysqlError::new(1110, "42000", message));
+                return Err(MysqlError::of(errors::FIELD_SPECIFIED_TWICE, message));
             }
             columns.push(column.clone());
         }
@@ -215,7 +216,7 @@ impl Translator<'_> {
         for (at, row) in rows.iter().enumerate() {
             if row.len() != columns.len() {
                 let message = format!("Column count doesn't match value count at row {}", at + 1);
-                return Err(MysqlError::new(1136, "21S01", message));
+                return Err(MysqlError::of(errors::WRONG_VALUE_COUNT_ON_ROW, message));
             }
             let mut values = self.row(table, columns, row, manner)?;
             ids.push(id_at.map_or(Sql::null(), |at| values[at].clone()));
@@ -249,7 +250,7 @@ impl Translator<'_> {
             }
             let value = match self.value_for(column, value, manner) {
                 // It may name a column, which few do.
-                Err(refusal) if refusal.number == 1054 => {
+                Err(refusal) if refusal.is(errors::BAD_FIELD) => {
                     let before = self.row_so_far(table, columns, &values)?;
                     self.scopes.insert(0, before);
                     let value = self.value_for(column, value, manner);
@@ -303,7 +304,7 @@ impl Translator<'_> {
         let may_be_null = column.nullable || column.auto_increment || manner.forgives_null;
         if typed.sql.is_null() && !may_be_null {
             let message = format!("Column '{}' cannot be null", column.name);
-            return Err(MysqlError::new(1048, "23000", message));
+            return Err(MysqlError::of(errors::BAD_NULL, message));
         }
         self.note_nul(column, &typed, false);
         self.fitted(column, &typed, manner)
@@ -326,7 +327,7 @@ impl Translator<'_> {
         let (sql, outputs, has_digits) = self.query_with_digits(source)?;
         if outputs.len() != columns.len() {
             let message = "Column count doesn't match value count at row 1";
-            return Err(MysqlError::new(1136, "21S01", message));
+            return Err(MysqlError::of(errors::WRONG_VALUE_COUNT_ON_ROW, message));
         }
         let sql = self.assign_in_rows(sql, outputs.len())?;
         self.see_selected(table, columns, &outputs, strict);

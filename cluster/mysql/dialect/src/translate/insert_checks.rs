@@ -1,7 +1,6 @@
 //! What an INSERT asks about its rows before it adds them: whether a key would mistake them for other rows, and
 //! whether they have their parents.
 
-use tidegate_mysql_functions::error_text;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
@@ -107,12 +106,7 @@ impl Translator<'_> {
                 several.join(" OR ")
             ));
         }
-        let MysqlError {
-            number,
-            state,
-            message,
-        } = differs_behind_nul();
-        let error = self.bind_text(&error_text::build(number, state, &message));
+        let error = self.bind_text(&differs_behind_nul().text());
         let queries = queries.join(" UNION ALL ");
         let sql = format!(
             "{} SELECT {error} FROM ({queries}) LIMIT 1",

@@ -4,6 +4,7 @@ use sqlparser::ast::{
     GroupByExpr, Join, JoinConstraint, JoinOperator, LimitClause, Query, SetExpr, TableFactor,
     TableWithJoins,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{MysqlError, flags};
 use tidegate_sql::names;
@@ -218,7 +219,7 @@ impl Translator<'_> {
         match (found.next(), found.next()) {
             (Some(_), Some(_)) => {
                 let message = format!("Column '{name}' in from clause is ambiguous");
-                Err(MysqlError::new(1052, "23000", message))
+                Err(MysqlError::of(errors::NON_UNIQ, message))
             }
             (only, _) => Ok(only.copied()),
         }

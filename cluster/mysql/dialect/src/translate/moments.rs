@@ -5,6 +5,7 @@
 //! Earlier releases left two exceptions: a default that rows hold [`Unconverted`], and values that lack their fraction.
 
 use tidegate_mysql_functions::dates::print_span;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
 use tidegate_mysql_functions::read_date::{self, COMPARED, COMPARED_STRICTLY};
 use tidegate_mysql_schema::column_type::Class;
@@ -349,8 +350,12 @@ impl Translator<'_> {
             ),
             _ => (Some(text.to_owned()), ""),
         };
-        let incorrect =
-            || MysqlError::new(1525, "HY000", format!("Incorrect {name} value: '{text}'"));
+        let incorrect = || {
+            MysqlError::of(
+                errors::WRONG_VALUE,
+                format!("Incorrect {name} value: '{text}'"),
+            )
+        };
         let sql = self.bind_text(&written.ok_or_else(incorrect)?);
         let constant = Typed::new(sql, class).shaped(Shape::Constant);
         Ok(match class {

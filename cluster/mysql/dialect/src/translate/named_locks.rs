@@ -8,6 +8,7 @@ use sqlparser::ast::{
     BinaryOperator, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Query,
     SelectItem, SetExpr,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{Answers, LOCK_CALL, MysqlError, Parameter, Step};
@@ -48,7 +49,10 @@ impl Translator<'_> {
         if !FUNCTIONS.contains(&(name.as_str(), args.len())) {
             let message =
                 format!("Incorrect parameter count in the call to native function '{name}'");
-            return Err(MysqlError::new(1582, "42000", message));
+            return Err(MysqlError::of(
+                errors::WRONG_PARAMCOUNT_TO_NATIVE_FCT,
+                message,
+            ));
         }
         self.scopes.push(Scope::default());
         let args = self.expressions(args);

@@ -2,6 +2,7 @@
 
 use sqlparser::ast::Statement;
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::{Context, MysqlError, Plan, unknown_database};
 
 /// Whatever has no translation.
@@ -42,14 +43,14 @@ pub(super) fn create_database(
     };
     let name = name.trim_matches('`');
     if !name.eq_ignore_ascii_case(context.database) {
-        return Err(MysqlError {
-            number: 1044,
-            ..unknown_database(name)
-        });
+        return Err(MysqlError::of(
+            errors::DBACCESS_DENIED,
+            unknown_database(name).message,
+        ));
     }
     if if_not_exists {
         return Ok(Plan::Nothing);
     }
     let message = format!("Can't create database '{name}'; database exists");
-    Err(MysqlError::new(1007, "HY000", message))
+    Err(MysqlError::of(errors::DB_CREATE_EXISTS, message))
 }

@@ -1,5 +1,6 @@
 //! An ALTER TABLE that copies the table: make, copy, drop, rename, then indexes and triggers again.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::engine_text::{index_steps, next_id_steps};
 use tidegate_mysql_schema::types::{Answers, MysqlError, Step};
@@ -182,7 +183,7 @@ impl Translator<'_> {
                     "Cannot drop column '{column}': needed in a foreign key constraint '{}' of table '{}' (RENAME COLUMN by itself gives it another name)",
                     key.name, child.name
                 );
-                return Err(MysqlError::new(1829, "HY000", message));
+                return Err(MysqlError::of(errors::FK_COLUMN_CANNOT_DROP_CHILD, message));
             }
         }
         Ok(())

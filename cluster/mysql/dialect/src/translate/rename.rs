@@ -1,6 +1,7 @@
 //! RENAME TABLE. Each name means the table that has it after the renames before it, so that two can be swapped.
 
 use sqlparser::ast::ObjectName;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::definitions::TABLE;
 use tidegate_mysql_schema::engine_text::{drop_index, index_steps};
@@ -68,7 +69,7 @@ impl Translator<'_> {
             || (self.context.definitions.is_taken(&to) && !has_left(moved, &to));
         if is_taken && !names::same(from, &to) {
             let message = format!("Table '{to}' already exists");
-            return Err(MysqlError::new(1050, "42S01", message));
+            return Err(MysqlError::of(errors::TABLE_EXISTS, message));
         }
         let (old, new) = (names::quote(from), names::quote(&to));
         moved[at].1 = to;

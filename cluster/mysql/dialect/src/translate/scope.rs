@@ -1,5 +1,6 @@
 //! What a name stands for: tables with their columns, aliases, and what surrounds a subquery.
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::MysqlError;
@@ -200,7 +201,7 @@ impl Scope {
             (Some(_), Some(_)) if alias().is_some() => Ok(alias()),
             (Some(_), Some(_)) => {
                 let message = format!("Column '{name}' in {clause} is ambiguous");
-                Err(MysqlError::new(1052, "23000", message))
+                Err(MysqlError::of(errors::NON_UNIQ, message))
             }
             (Some(typed), None) => Ok(Some(self.as_set(typed))),
             (None, _) => Ok(alias()),

@@ -4,6 +4,7 @@
 //! relevance depends on how many rows of the table have each word, which a subquery counts once.
 
 use sqlparser::ast::{ObjectName, SearchModifier, Value as Literal};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::keys::KeyKind;
 use tidegate_mysql_schema::types::MysqlError;
@@ -106,5 +107,5 @@ impl Translator<'_> {
 
 fn no_key() -> MysqlError {
     let message = "Can't find FULLTEXT index matching the column list";
-    MysqlError::new(1191, "HY000", message)
+    MysqlError::of(errors::FT_MATCHING_KEY_NOT_FOUND, message)
 }

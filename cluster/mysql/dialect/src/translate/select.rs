@@ -4,6 +4,7 @@ use sqlparser::ast::{
     Cte, Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
     SelectItemQualifiedWildcardKind, SetExpr, With,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
@@ -427,12 +428,11 @@ impl Translator<'_> {
         }
         match (outputs.len() > before, of) {
             (true, _) => Ok(()),
-            (false, Some(table)) => Err(MysqlError::new(
-                1051,
-                "42S02",
+            (false, Some(table)) => Err(MysqlError::of(
+                errors::BAD_TABLE,
                 format!("Unknown table '{table}'"),
             )),
-            (false, None) => Err(MysqlError::new(1096, "HY000", "No tables used")),
+            (false, None) => Err(MysqlError::of(errors::NO_TABLES_USED, "No tables used")),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! UNION, EXCEPT and INTERSECT.
 
 use sqlparser::ast::{Expr, OrderBy, SetExpr, SetOperator, SetQuantifier};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError};
 use tidegate_sql::names;
@@ -58,7 +59,10 @@ impl Translator<'_> {
             }
             if outputs.len() != values.len() {
                 let message = "The used SELECT statements have a different number of columns";
-                return Err(MysqlError::new(1222, "21000", message));
+                return Err(MysqlError::of(
+                    errors::WRONG_NUMBER_OF_COLUMNS_IN_SELECT,
+                    message,
+                ));
             }
             let both = outputs.iter().zip(&values).map(|((name, a), (_, b))| {
                 (

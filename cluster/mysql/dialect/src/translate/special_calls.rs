@@ -1,6 +1,7 @@
 //! Expressions with a grammar of their own: CAST, EXTRACT, TRIM, INTERVAL, words that are calls.
 
 use sqlparser::ast::{CeilFloorKind, DateTimeField, Expr, Interval, TrimWhereField};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
@@ -92,9 +93,8 @@ impl Translator<'_> {
                 opt_search_modifier,
             } => self.relevance(columns, &match_value.value, opt_search_modifier.as_ref()),
             Expr::Interval(_) => Err(MysqlError::unsupported("INTERVAL outside of a sum")),
-            Expr::Tuple(_) => Err(MysqlError::new(
-                1241,
-                "21000",
+            Expr::Tuple(_) => Err(MysqlError::of(
+                errors::OPERAND_COLUMNS,
                 "Operand should contain 1 column(s)",
             )),
             _ => Err(MysqlError::unsupported("this expression")),
@@ -172,7 +172,7 @@ impl Translator<'_> {
         let unit = unit.ok_or_else(|| MysqlError::unsupported("INTERVAL without a unit"))?;
         if !UNITS.contains(&unit.as_str()) {
             let message = format!("You have an error in your SQL syntax near '{unit}'");
-            return Err(MysqlError::new(1064, "42000", message));
+            return Err(MysqlError::of(errors::PARSE_ERROR, message));
         }
         let amount = self.expression(&interval.value)?;
         Ok(self.added(day, &amount, &unit, back))

@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 
 use tidegate_mysql_functions::convert::from_bytes;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form, Table};
@@ -45,7 +46,7 @@ impl Translator<'_> {
     ) -> Result<Sql, MysqlError> {
         if strict && column.needs_value() {
             let message = format!("Field '{}' doesn't have a default value", column.name);
-            return Err(MysqlError::new(1364, "HY000", message));
+            return Err(MysqlError::of(errors::NO_DEFAULT_FOR_FIELD, message));
         }
         if let Some(number) = column.inexact_default() {
             // This fails, and only where a row takes it.
@@ -140,7 +141,7 @@ impl Translator<'_> {
             // Only a literal of more than 8 bytes is a parameter.
             Shape::Given(_) if manner.strict => {
                 let message = format!("Out of range value for column '{}' at row 1", column.name);
-                return Err(MysqlError::new(1264, "22003", message));
+                return Err(MysqlError::of(errors::WARN_DATA_OUT_OF_RANGE, message));
             }
             _ if typed.sql.is_null() => typed.sql.clone(),
             Shape::Constant | Shape::Truth(_) if typed.constant().is_some() => {

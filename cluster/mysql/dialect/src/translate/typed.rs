@@ -2,6 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError};
 use tidegate_sql::value::Value;
@@ -211,5 +212,5 @@ impl DerefMut for Typed {
 /// 1241
 pub(super) fn not_as_wide(columns: usize) -> MysqlError {
     let message = format!("Operand should contain {columns} column(s)");
-    MysqlError::new(1241, "21000", message)
+    MysqlError::of(errors::OPERAND_COLUMNS, message)
 }

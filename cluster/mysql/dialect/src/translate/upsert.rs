@@ -8,6 +8,7 @@
 //! the one statement: several would need a transaction, which shares its fsync with no other client.
 
 use sqlparser::ast::Assignment;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
@@ -60,8 +61,8 @@ impl Translator<'_> {
         self.scopes.extend(self.selected.take());
         let sets = self.seeing(table, name, |this| this.sets(table, name, sets));
         self.scopes.clear();
-        let sets = sets.map_err(|error| match error.number {
-            1054 if is_selected => MysqlError::unsupported(&format!(
+        let sets = sets.map_err(|error| match error.code() {
+            errors::BAD_FIELD if is_selected => MysqlError::unsupported(&format!(
                 "in ON DUPLICATE KEY UPDATE, a column that the SELECT does not insert unchanged: {}",
                 error.message
             )),

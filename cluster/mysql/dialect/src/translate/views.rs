@@ -5,6 +5,7 @@ use sqlparser::ast::{Query, SelectItem, SetExpr, Statement};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{IsOptional, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::definition::{Charset, Table};
 use tidegate_mysql_schema::definitions::{Definitions, View};
@@ -53,9 +54,8 @@ pub fn define_view(
     match context.definitions.is_taken(&name) {
         true if head.if_not_exists => return Ok(Plan::Nothing),
         true if !alters && !replaces => {
-            return Err(MysqlError::new(
-                1050,
-                "42S01",
+            return Err(MysqlError::of(
+                errors::TABLE_EXISTS,
                 format!("Table '{name}' already exists"),
             ));
         }
@@ -81,7 +81,7 @@ pub fn define_view(
     }
     if !head.columns.is_empty() && head.columns.len() != columns.len() {
         let message = "View's SELECT and view's field list have different column counts";
-        return Err(MysqlError::new(1353, "HY000", message));
+        return Err(MysqlError::of(errors::VIEW_WRONG_LIST, message));
     }
     for (column, name) in columns.iter_mut().zip(head.columns) {
         if has_star && !names::same(&column.name, &name) {
@@ -164,9 +164,8 @@ impl Head {
 fn check_storable(tokens: &[TokenWithSpan]) -> Result<(), MysqlError> {
     let has = |is_it: fn(&Token) -> bool| tokens.iter().any(|token| is_it(&token.token));
     if has(|token| matches!(token, Token::Placeholder(_))) {
-        return Err(MysqlError::new(
-            1351,
-            "HY000",
+        return Err(MysqlError::of(
+            errors::VIEW_SELECT_VARIABLE,
             "View's SELECT contains a variable or parameter",
         ));
     }
@@ -181,9 +180,8 @@ fn check_storable(tokens: &[TokenWithSpan]) -> Result<(), MysqlError> {
 }
 
 fn not_a_view(context: &Context<'_>, name: &str) -> MysqlError {
-    MysqlError::new(
-        1347,
-        "HY000",
+    MysqlError::of(
+        errors::WRONG_OBJECT,
         format!("'{}.{name}' is not VIEW", context.database),
     )
 }
@@ -205,7 +203,7 @@ impl<'a> Translator<'a> {
                 }
                 None => {
                     let message = format!("Unknown table '{}.{name}'", self.context.database);
-                    return Err(MysqlError::new(1051, "42S02", message));
+                    return Err(MysqlError::of(errors::BAD_TABLE, message));
                 }
             }
         }
@@ -223,13 +221,13 @@ impl<'a> Translator<'a> {
             let name = quote_name(name);
             let message =
                 format!("View {name} references invalid table(s) or column(s) or function(s)");
-            MysqlError::new(1356, "HY000", message)
+            MysqlError::of(errors::VIEW_INVALID, message)
         };
         let outer = self.view.replace(view);
         let done = self.query_of_view(&view.query);
         self.view = outer;
-        let (query, outputs, has_star) = done.map_err(|error| match error.number {
-            1054 | 1146 => invalid(),
+        let (query, outputs, has_star) = done.map_err(|error| match error.code() {
+            errors::BAD_FIELD | errors::NO_SUCH_TABLE => invalid(),
             _ => error,
         })?;
         if !has_star && outputs.len() != view.table.columns.len() {
@@ -285,9 +283,8 @@ impl<'a> Translator<'a> {
             limits::with_new_stack(depth, || {
                 let titles = titles::of(text, &tokens);
                 let Statement::Query(query) = parsing::parse(tokens, Modes::DEFAULT)? else {
-                    return Err(MysqlError::new(
-                        1064,
-                        "42000",
+                    return Err(MysqlError::of(
+                        errors::PARSE_ERROR,
                         "You have an error in your SQL syntax: a view needs a SELECT",
                     ));
                 };

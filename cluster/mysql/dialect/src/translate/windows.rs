@@ -4,6 +4,7 @@ use sqlparser::ast::{
     FunctionArgumentList, NamedWindowExpr, WindowFrame, WindowFrameBound, WindowFrameUnits,
     WindowSpec, WindowType,
 };
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
@@ -115,7 +116,7 @@ impl Translator<'_> {
             let Some(NamedWindowExpr::WindowSpec(base)) = at.map(|at| &unused.swap_remove(at).1)
             else {
                 let message = format!("Window name '{}' is not defined.", name.value);
-                return Err(MysqlError::new(3579, "HY000", message));
+                return Err(MysqlError::of(errors::NO_SUCH_WINDOW, message));
             };
             if !spec.partition_by.is_empty()
                 || (!spec.order_by.is_empty() && !base.order_by.is_empty())
@@ -124,7 +125,7 @@ impl Translator<'_> {
                     "A window cannot define again what it takes from '{}'",
                     name.value
                 );
-                return Err(MysqlError::new(3583, "HY000", message));
+                return Err(MysqlError::of(errors::WINDOW_NO_REDEFINE_ORDER_BY, message));
             }
             spec.window_name.clone_from(&base.window_name);
             spec.partition_by.clone_from(&base.partition_by);

@@ -1,6 +1,7 @@
 //! SHOW and DESCRIBE, read word by word: the parser takes them and loses parts.
 
 use sqlparser::tokenizer::Token;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::patterns::matches_like;
 
 use super::super::column_type::quote_name;
@@ -75,9 +76,8 @@ impl Words<'_> {
     /// `t`, `db.t`, `t FROM db`
     fn table(&mut self, context: &Context<'_>) -> Result<String, MysqlError> {
         let syntax = || {
-            MysqlError::new(
-                1064,
-                "42000",
+            MysqlError::of(
+                errors::PARSE_ERROR,
                 "You have an error in your SQL syntax near the table's name",
             )
         };
@@ -322,7 +322,7 @@ fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlEr
     }
     if wants_view {
         let message = format!("'{}.{name}' is not VIEW", context.database);
-        return Err(MysqlError::new(1347, "HY000", message));
+        return Err(MysqlError::of(errors::WRONG_OBJECT, message));
     }
     let mut listing = Listing::new("Table _");
     listing.columns[1].0 = "Create Table".into();

@@ -1,5 +1,7 @@
 //! Character sets and collations. Text is always UTF-8, so a name decides only how it compares.
 
+use tidegate_mysql_functions::errors;
+
 use super::super::column_type::Class;
 use super::super::introducer::Introducer;
 use super::super::spelling::default_collation;
@@ -40,9 +42,8 @@ impl Charset {
             Some(name)
                 if !counts_case(name) && !name.ends_with("_ci") && !name.ends_with("_w2") =>
             {
-                Err(MysqlError::new(
-                    1273,
-                    "HY000",
+                Err(MysqlError::of(
+                    errors::UNKNOWN_COLLATION,
                     format!("Unknown collation: '{name}'"),
                 ))
             }

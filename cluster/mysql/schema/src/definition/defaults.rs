@@ -1,6 +1,7 @@
 //! Defaults in the form that their columns store: `'2020-1-1'` of a DATETIME is `2020-01-01 00:00:00`.
 
 use sqlparser::ast::Expr;
+use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Misfit;
 use tidegate_mysql_functions::{convert, read_date};
 use tidegate_sql::value::Value;
@@ -97,7 +98,7 @@ impl ColumnDefinition {
 
     fn invalid_default(&self, why: &str) -> MysqlError {
         let message = format!("Invalid default value for '{}' ({why})", self.name);
-        MysqlError::new(1067, "42000", message)
+        MysqlError::of(errors::INVALID_DEFAULT, message)
     }
 
     /// A number that MySQL stores and the engine cannot: the table is made, and a row that would take it is refused.
