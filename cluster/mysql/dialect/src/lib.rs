@@ -7,6 +7,7 @@
 //! What is not known to mean the same as in MySQL is refused with an error that names it. The parser's tree is
 //! matched and printed node by node; the parser's own printer is never used, because it prints MySQL's syntax.
 //!
+//! Expressions and queries are in `tidegate-mysql-query`.
 //! Table definitions, the catalogue and the types of a plan are in `tidegate-mysql-schema`.
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
@@ -18,6 +19,8 @@ use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 use parsing::{parse, tokens};
 pub use stored_programs::refusal_of_body;
+pub use tidegate_mysql_query::Variant;
+use tidegate_mysql_query::{Input, filtered, with_current_views};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
 #[doc(hidden)]
 pub use tidegate_mysql_schema::catalogue::query_plan;
@@ -31,7 +34,7 @@ pub use tidegate_mysql_schema::types::{
 };
 use tidegate_mysql_schema::{ddl, limits, parsing, titles, upkeep};
 pub use tidegate_mysql_schema::{introducer, quoting};
-pub use translate::{Variant, create_steps, drop_steps};
+pub use translate::{create_steps, drop_steps};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;
 /// they stand among the client's own parameters in the order of the text.
@@ -57,44 +60,43 @@ pub fn plan_variant(
         definitions: older.as_ref().unwrap_or(context.definitions),
         ..*context
     };
-    try_plan(shape, context, contents, variant).unwrap_or_else(Plan::Refuse)
+    try_plan(
+        Input {
+            shape,
+            contents,
+            variant,
+        },
+        context,
+    )
+    .unwrap_or_else(Plan::Refuse)
 }
 
-fn try_plan(
-    shape: &str,
-    context: &Context<'_>,
-    contents: &[Content],
-    variant: Variant,
-) -> Result<Plan, MysqlError> {
-    let tokens = tokens(shape)?;
+fn try_plan(input: Input<'_>, context: &Context<'_>) -> Result<Plan, MysqlError> {
+    let tokens = tokens(input.shape)?;
     let depth = limits::depth(&tokens)?;
-    limits::with_stack(depth, || {
-        plan_tokens(shape, tokens, context, contents, variant)
-    })
+    limits::with_stack(depth, || plan_tokens(input, tokens, context))
 }
 
 fn plan_tokens(
-    shape: &str,
+    input: Input<'_>,
     tokens: Vec<TokenWithSpan>,
     context: &Context<'_>,
-    contents: &[Content],
-    variant: Variant,
 ) -> Result<Plan, MysqlError> {
     if let Some((start, as_tree)) = parsing::explained_statement(&tokens) {
-        let plan = plan_tokens(shape, tokens[start..].to_vec(), context, contents, variant)?;
+        let plan = plan_tokens(input, tokens[start..].to_vec(), context)?;
         return query_plan::explained(plan, as_tree);
     }
-    if let Some(plan) = stored_programs::plan(shape, &tokens, context) {
+    if let Some(plan) = stored_programs::plan(input.shape, &tokens, context) {
         return plan;
     }
     if let Some(ddl) = ddl::read(&tokens, context.modes)? {
-        return translate::define(shape, &ddl, context, variant);
+        return translate::define(input, &ddl, context);
     }
     let words: Vec<Token> = tokens.iter().map(|token| token.token.clone()).collect();
     if let Some(plan) = upkeep::plan(&words, context) {
         return plan;
     }
-    let current = show::is_shown(&words).then(|| translate::with_current_views(context, &words));
+    let current = show::is_shown(&words).then(|| with_current_views(context, &words));
     let context = &Context {
         definitions: current.as_ref().unwrap_or(context.definitions),
         ..*context
@@ -106,19 +108,21 @@ fn plan_tokens(
             let condition =
                 (!condition.is_empty()).then(|| parsing::expression(condition, context.modes));
             let condition = condition.transpose()?;
-            return translate::filtered(&listing, condition.as_ref(), context);
+            return filtered(&listing, condition.as_ref(), context);
         }
         Some(Err(refusal)) => return Err(refusal),
     }
     drop(words);
-    let titles = titles::of(shape, &tokens);
+    let titles = titles::of(input.shape, &tokens);
     let statement = parse(tokens, context.modes)?;
-    translate::translate(shape, &statement, context, titles, contents, variant)
+    translate::translate(input, &statement, context, titles)
 }
 
 // Released name.
 #[doc(hidden)]
 pub use MysqlError as Refusal;
 
+#[cfg(test)]
+mod budget_tests;
 #[cfg(test)]
 mod tests;

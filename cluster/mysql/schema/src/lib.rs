@@ -5,8 +5,7 @@
 //! | [`types`] | plans, result columns, SQL modes and errors |
 //! | [`definition`], [`definitions`], [`keys`] | a table as MySQL declared it; all tables of a database |
 //! | [`column_type`], [`column_limits`] | column types, and the values that each accepts |
-//! | [`value_type`], [`titles`] | the type of an expression, and its name in a result |
-//! | [`sql`], [`places`] | the engine's SQL as a tree; the numbering of its parameters |
+//! | [`titles`] | the name of an expression in a result |
 //! | [`ddl`] | the parser of statements that define tables |
 //! | [`table_change`], [`upgrade`] | what ALTER TABLE does to a definition; which stored forms it gets |
 //! | [`upkeep`] | CHECK TABLE, OPTIMIZE TABLE and their like |
@@ -19,7 +18,6 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
-pub mod call_table;
 pub mod catalogue;
 pub mod column_limits;
 pub mod column_type;
@@ -36,11 +34,9 @@ pub mod keys;
 pub mod limits;
 pub mod mark;
 pub mod parsing;
-pub mod places;
 pub mod quoting;
 mod rare_forms;
 pub mod spelling;
-pub mod sql;
 pub mod table_change;
 #[doc(hidden)]
 pub mod testing;
@@ -48,4 +44,3 @@ pub mod titles;
 pub mod types;
 pub mod upgrade;
 pub mod upkeep;
-pub mod value_type;

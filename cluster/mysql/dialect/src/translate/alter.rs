@@ -14,10 +14,10 @@ use tidegate_mysql_schema::types::{MysqlError, Plan};
 use tidegate_sql::{markers, names};
 
 use super::create::check_names;
-use super::{Translator, ddl, upgrade};
+use super::{Writer, ddl, upgrade};
 use crate::ddl::{Alteration, Clause};
 
-impl Translator<'_> {
+impl Writer<'_> {
     pub(super) fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, MysqlError> {
         let old = match self.table(&alter.table) {
             Err(error) if error.is(errors::NO_SUCH_TABLE) && alter.if_exists => {

@@ -4,21 +4,21 @@ use sqlparser::ast::{
     Assignment, AssignmentTarget, Expr, OrderByExpr, TableFactor, TableWithJoins, Update,
 };
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::aggregates::is_descending;
+use tidegate_mysql_query::order::Sorted;
+use tidegate_mysql_query::scope::{Scope, row_id};
+use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
+use tidegate_mysql_query::typed::{Bond, Typed};
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
-use super::Translator;
-use super::aggregates::is_descending;
-use super::order::Sorted;
-use super::scope::{Scope, row_id};
-use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Bond, Typed};
 use super::upsert::{Assignments, Set};
+use super::{Scoped, Within, Writer};
 
-impl Translator<'_> {
+impl Writer<'_> {
     pub(super) fn plan_update(&mut self, update: &Update) -> Result<Plan, MysqlError> {
         let is_plain = update.from.is_none()
             && update.returning.is_none()
@@ -27,8 +27,8 @@ impl Translator<'_> {
         if !is_plain {
             return Err(MysqlError::unsupported("this form of UPDATE"));
         }
-        self.is_update_ignore = update.or.is_some();
-        if self.is_update_ignore && !update.order_by.is_empty() {
+        self.written.is_update_ignore = update.or.is_some();
+        if self.written.is_update_ignore && !update.order_by.is_empty() {
             return Err(MysqlError::unsupported("UPDATE IGNORE with ORDER BY"));
         }
         match &update.table {
@@ -62,7 +62,7 @@ impl Translator<'_> {
         self.allow_chosen_id(update.assignments.iter().map(|set| &set.value));
         let (sets, condition, order) = self.seeing(table, alias, |this| {
             // Before SET, which changes what the columns' names mean.
-            let condition = this.filter("where clause", update.selection.as_ref())?;
+            let condition = this.filter(Within::Where, update.selection.as_ref())?;
             let condition = match (condition, update.limit.as_ref()) {
                 (condition, None) => condition.map(|condition| condition.within(Bond::And)),
                 (condition, Some(limit)) => {
@@ -80,7 +80,7 @@ impl Translator<'_> {
         // under its own name, so any subquery of it counts.
         let mut values = sets.iter().filter_map(|set| set.value.as_ref());
         if values.any(|value| value.reads_table(&table.name) && value.reads_column_of(alias)) {
-            if self.chosen_id.is_some() {
+            if self.statement.chosen_id.is_some() {
                 return Err(MysqlError::unsupported(
                     "LAST_INSERT_ID(x) beside a subquery of the updated table",
                 ));
@@ -102,7 +102,7 @@ impl Translator<'_> {
         }
         let target = aliased(&table.name, alias);
         let mut chosen = None;
-        if self.chosen_id.is_some() {
+        if self.statement.chosen_id.is_some() {
             // The sum keeps the engine from reading the table in this order instead of using an index.
             let last = compose(
                 "{}.{} + 0 DESC LIMIT 1",
@@ -153,7 +153,7 @@ impl Translator<'_> {
         let has_effects = definitions.triggers(&table.name).next().is_some()
             || (table.foreign_keys.iter()).any(|key| names::same(&key.parent, &table.name));
         let primary = table.keys.iter().find(|key| key.kind == KeyKind::Primary);
-        primary.filter(|_| shifts_key && !has_effects && self.chosen_id.is_none())
+        primary.filter(|_| shifts_key && !has_effects && self.statement.chosen_id.is_none())
     }
 
     /// The engine's UPDATE has no order, but its upsert has: each row is offered again, and meets itself.
@@ -210,7 +210,7 @@ impl Translator<'_> {
     ) -> Result<Vec<Sorted>, MysqlError> {
         let mut terms = Vec::with_capacity(order.len());
         for term in order {
-            let typed = self.in_clause("order clause", |this| this.expression(&term.expr))?;
+            let typed = self.in_clause(Within::OrderBy, |this| this.expression(&term.expr))?;
             terms.push((typed, is_descending(term)));
         }
         Ok(terms)
@@ -240,7 +240,7 @@ impl Translator<'_> {
             (changed, false) => changed,
         };
         let conditions: Vec<Sql> = condition.into_iter().chain(changed).collect();
-        let or = if self.is_update_ignore {
+        let or = if self.written.is_update_ignore {
             " OR IGNORE"
         } else {
             ""
@@ -304,7 +304,7 @@ impl Translator<'_> {
 
     fn update_from_join(&mut self, update: &Update) -> Result<Plan, MysqlError> {
         let from = self.from(std::slice::from_ref(&update.table))?;
-        let condition = self.filter("where clause", update.selection.as_ref())?;
+        let condition = self.filter(Within::Where, update.selection.as_ref())?;
         let alias = self.updated_alias(&update.assignments)?;
         let sources = self
             .scopes
@@ -379,7 +379,7 @@ impl Translator<'_> {
                     let column = bare(name);
                     let scope = self.scopes.last();
                     let typed =
-                        scope.map_or(Ok(None), |scope| scope.find(&column, "field list"))?;
+                        scope.map_or(Ok(None), |scope| scope.find(&column, Within::FieldList))?;
                     let typed = typed.ok_or_else(|| self.unknown_column(&column))?;
                     typed.origin.map(|origin| origin.alias).unwrap_or_default()
                 }

@@ -5,18 +5,18 @@
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::expectations::Variant;
 use tidegate_mysql_schema::definition::{Table, hex_literal};
 use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::keys::Check;
+use tidegate_mysql_schema::parsing::{is, parser};
 use tidegate_mysql_schema::types::{
     Answers, Context, Definitions, Modes, Moment, MysqlError, Parameter,
 };
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
-use super::Translator;
-use super::expectations::Variant;
-use crate::parsing::{is, parser};
+use super::{Input, Scoped, Site, Within, Writer};
 
 const FUNCTIONS: [&str; 10] = [
     "CAST", "abs", "coalesce", "instr", "length", "lower", "nullif", "replace", "rtrim", "substr",
@@ -59,15 +59,19 @@ pub(super) fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlErr
         variables: &[],
         definitions: &Definitions::default(),
     };
-    let mut translator = Translator::new(&context, Vec::new());
-    (
-        translator.clause,
-        translator.is_in_schema,
-        translator.refuses_zero,
-    ) = ("CHECK", true, true);
-    translator.variant = Variant::Exact;
-    let condition = translator.seeing(table, "", |this| this.condition(&condition))?;
-    let step = translator.step(condition.sql, Answers::Nothing);
+    let site = Site {
+        clause: Within::Check,
+        is_in_schema: true,
+        refuses_zero: true,
+        ..Site::READ
+    };
+    let input = Input {
+        variant: Variant::Exact,
+        ..Input::NONE
+    };
+    let mut writer = Writer::new(&context, input, site);
+    let condition = writer.seeing(table, "", |this| this.condition(&condition))?;
+    let step = writer.step(condition.sql, Answers::Nothing);
     let constants: Option<Vec<String>> = step
         .parameters
         .iter()

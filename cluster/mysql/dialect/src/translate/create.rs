@@ -13,9 +13,9 @@ use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, 
 use tidegate_sql::{markers, names};
 
 use super::checks::check_sql;
-use super::{Translator, ddl, upgrade};
+use super::{Writer, ddl, upgrade};
 
-impl Translator<'_> {
+impl Writer<'_> {
     pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, MysqlError> {
         let definitions = self.context.definitions;
         let name = self.table_name(&create.name)?;
@@ -45,15 +45,13 @@ impl Translator<'_> {
             definitions: &definitions,
             ..*self.context
         };
-        let mut translator = Translator::new(&context, Vec::new());
-        (translator.shape, translator.variant) = (self.shape, self.variant);
-        translator.is_write = true;
+        let mut writer = Writer::new(&context, self.input(), self.site());
         let create = CreateTable {
             name: vec![Ident::new(stored)].into(),
             temporary: false,
             ..create.clone()
         };
-        translator.plan_new_table(&create, stored.to_owned())
+        writer.plan_new_table(&create, stored.to_owned())
     }
 
     /// CREATE OR REPLACE TABLE of one that exists.

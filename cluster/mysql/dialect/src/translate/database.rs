@@ -3,11 +3,11 @@
 use tidegate_mysql_schema::definitions::DATABASE_ROW;
 use tidegate_mysql_schema::types::{MysqlError, Plan, unknown_database};
 
-use super::Translator;
+use super::Writer;
 use super::create::row_steps;
 use crate::ddl::DatabaseChange;
 
-impl Translator<'_> {
+impl Writer<'_> {
     /// The database's only setting is the default collation of new tables.
     pub(super) fn alter_database(&self, change: &DatabaseChange) -> Result<Plan, MysqlError> {
         let context = self.context;

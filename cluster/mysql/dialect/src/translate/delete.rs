@@ -2,6 +2,9 @@
 
 use sqlparser::ast::{Delete, FromTable, TableFactor, TableWithJoins, Truncate};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::scope::{Scope, row_id};
+use tidegate_mysql_query::sql::{Joined, Sql, compose};
+use tidegate_mysql_query::typed::Bond;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::parsing;
@@ -9,12 +12,9 @@ use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Plan, Step};
 use tidegate_sql::names;
 
 use super::change::aliased;
-use super::scope::{Scope, row_id};
-use super::sql::{Joined, Sql, compose};
-use super::typed::Bond;
-use super::{Translator, ddl};
+use super::{Scoped, Within, Writer, ddl};
 
-impl Translator<'_> {
+impl Writer<'_> {
     pub(super) fn plan_delete(&mut self, delete: &Delete) -> Result<Plan, MysqlError> {
         if delete.returning.is_some() || delete.output.is_some() || delete.settings.is_some() {
             return Err(MysqlError::unsupported("this form of DELETE"));
@@ -70,7 +70,7 @@ impl Translator<'_> {
     ) -> Result<Plan, MysqlError> {
         self.check_ignore(table, delete)?;
         let condition = self.seeing(table, alias, |this| {
-            let condition = this.filter("where clause", delete.selection.as_ref())?;
+            let condition = this.filter(Within::Where, delete.selection.as_ref())?;
             match delete.limit.as_ref() {
                 None => Ok(condition.map(|condition| condition.sql)),
                 Some(limit) => this
@@ -130,15 +130,15 @@ impl Translator<'_> {
                 None => by_table.push((table.clone(), vec![rows])),
             }
         }
-        let parameters = std::mem::take(&mut self.parameters);
+        let parameters = std::mem::take(&mut self.statement.parameters);
         if let [(table, rows)] = by_table.as_slice() {
-            self.parameters = parameters;
+            self.statement.parameters = parameters;
             let sql = delete_rows(table, &rows.joined(" UNION "));
             return Ok(Plan::Run(vec![self.counted(sql)]));
         }
         let mut steps: Vec<Step> = Vec::new();
         for (_, rows) in &by_table {
-            self.parameters.clone_from(&parameters);
+            self.statement.parameters.clone_from(&parameters);
             let sql = compose(
                 "SELECT json_group_array(\"id\") FROM ({})",
                 &[&rows.joined(" UNION ")],
@@ -162,7 +162,7 @@ impl Translator<'_> {
         delete: &Delete,
     ) -> Result<(Sql, Sql), MysqlError> {
         let from = self.from(from)?;
-        let condition = self.filter("where clause", delete.selection.as_ref())?;
+        let condition = self.filter(Within::Where, delete.selection.as_ref())?;
         let condition =
             condition.map_or(Sql::EMPTY, |c| compose(" WHERE {}", &[&c.within(Bond::Or)]));
         Ok((from, condition))

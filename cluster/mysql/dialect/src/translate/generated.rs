@@ -2,23 +2,23 @@
 
 use sqlparser::ast::{Expr, Value as Literal};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::moments::TimeChecks;
+use tidegate_mysql_query::scope::Scope;
+use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Generated, Table};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
-use super::Translator;
 use super::insert::is_default;
 use super::insert_checks::Rows;
-use super::moments::TimeChecks;
-use super::scope::Scope;
-use super::sql::{Joined, Sql, Trait, compose};
 use super::stored::Manner;
+use super::{Input, Scoped, Site, Within, Writer};
 
 /// The name of a column, and what a write gives it.
 pub(super) type Given = (String, Sql);
 
-impl Translator<'_> {
+impl Writer<'_> {
     /// Refuses a definition whose generated columns are no functions of their row.
     pub(super) fn check_generated(
         &self,
@@ -32,10 +32,10 @@ impl Translator<'_> {
                     "generated columns while a node runs release 0.1.0, or has not connected since its upgrade",
                 ));
             }
-            let mut alone = Translator::new(self.context, Vec::new());
+            let mut alone = Writer::new(self.context, Input::NONE, Site::READ);
             let value = alone.generated_value((table, "t"), (column, generated), &[], true)?;
             let is_constant = |it: &Parameter| matches!(it, Parameter::Value(_));
-            if value.has(Trait::Random) || !alone.parameters.iter().all(is_constant) {
+            if value.has(Trait::Random) || !alone.statement.parameters.iter().all(is_constant) {
                 return Err(column.disallowed_function());
             }
         }
@@ -142,25 +142,20 @@ impl Translator<'_> {
         for (name, value) in given {
             scope.replace(alias, name, value.clone());
         }
-        let refuses_zero = strict && self.context.modes.division_errors;
-        let around = (
-            std::mem::replace(&mut self.scopes, vec![scope]),
-            std::mem::replace(&mut self.is_write, true),
-            std::mem::replace(&mut self.refuses_zero, refuses_zero),
-            std::mem::replace(&mut self.time_checks, TimeChecks::None),
-        );
-        let typed = self.in_clause("generated column function", |it| it.expression(&expression));
-        (
-            self.scopes,
-            self.is_write,
-            self.refuses_zero,
-            self.time_checks,
-        ) = around;
-        let typed = typed?;
+        let site = Site {
+            clause: Within::GeneratedColumn,
+            is_write: true,
+            refuses_zero: strict && self.context.modes.division_errors,
+            time_checks: TimeChecks::None,
+            ..self.site()
+        };
+        let typed = self.seeing_only(vec![scope], |this| {
+            this.at(site, |this| this.expression(&expression))
+        })?;
         if typed.aggregate || typed.sql.has(Trait::Window) {
             return Err(column.disallowed_function());
         }
-        self.note_nul(column, &typed, !self.given_nul.is_empty());
+        self.note_nul(column, &typed, !self.written.given_nul.is_empty());
         let manner = Manner {
             strict,
             forgives_null: !strict,

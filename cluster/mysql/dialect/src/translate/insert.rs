@@ -2,24 +2,23 @@
 
 use sqlparser::ast::{Expr, Insert, OnInsert, Query, SetExpr, TableObject};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::scope::{Scope, row_id};
+use tidegate_mysql_query::sql::{Joined, Sql, compose};
+use tidegate_mysql_query::typed::{Bond, Shape, Typed};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::{MysqlError, Plan, flags};
 use tidegate_sql::names;
 
-use super::Translator;
+use super::Writer;
 use super::change::aliased;
 use super::insert_checks::Rows;
 use super::insert_ids::{Ids, Insertion};
-use super::scope::{Scope, row_id};
-use super::sql::{Joined, Sql, compose};
-
 use super::stored::Manner;
-use super::typed::{Bond, Shape, Typed};
 use super::upsert::DO_NOTHING;
 
-impl Translator<'_> {
+impl Writer<'_> {
     pub(super) fn plan_insert(&mut self, insert: &Insert) -> Result<Plan, MysqlError> {
         let TableObject::TableName(name) = &insert.table else {
             return Err(MysqlError::unsupported("this INSERT"));
@@ -80,7 +79,7 @@ impl Translator<'_> {
         let update = match &insert.on {
             None => None,
             Some(OnInsert::DuplicateKeyUpdate(sets)) => {
-                self.row_alias = insert.insert_alias.as_ref().map(|alias| {
+                self.upsert.row_alias = insert.insert_alias.as_ref().map(|alias| {
                     let columns = alias.col_aliases.iter().flatten();
                     (
                         bare(&alias.row_alias),
@@ -113,7 +112,7 @@ impl Translator<'_> {
             updates,
             skips: insert.ignore || insert.on.is_some(),
         };
-        let steps = match self.id_column.take() {
+        let steps = match self.upsert.id_column.take() {
             Some(column) => vec![self.upsert_with_chosen_id(table, &insertion, &column)?],
             None => self.insert_steps(table, insertion),
         };
@@ -375,24 +374,6 @@ impl Translator<'_> {
             self.with_generated(table, Rows { names, source }, strict)?,
             ids,
         ))
-    }
-
-    /// Lets expressions see a table under its name.
-    pub(super) fn seeing<T>(
-        &mut self,
-        table: &Table,
-        alias: &str,
-        run: impl FnOnce(&mut Self) -> Result<T, MysqlError>,
-    ) -> Result<T, MysqlError> {
-        let sources = vec![self.source_of(table, alias)];
-        self.spend_on_columns(&sources[0])?;
-        self.scopes.push(Scope {
-            sources,
-            ..Scope::default()
-        });
-        let done = run(self);
-        self.scopes.pop();
-        done
     }
 }
 

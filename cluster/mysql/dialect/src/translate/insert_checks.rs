@@ -1,15 +1,15 @@
 //! What an INSERT asks about its rows before it adds them: whether a key would mistake them for other rows, and
 //! whether they have their parents.
 
+use tidegate_mysql_query::sql::{Sql, Trait, compose};
+use tidegate_mysql_query::typed::Typed;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::types::{Answers, Content, MysqlError, Step};
 use tidegate_sql::names;
 
-use super::Translator;
-use super::sql::{Sql, Trait, compose};
-use super::typed::Typed;
+use super::Writer;
 
 /// The names of the new rows and of another table in these queries.
 const NEW: &str = "\"mysql_new\"";
@@ -36,17 +36,17 @@ impl Rows {
     }
 }
 
-impl Translator<'_> {
+impl Writer<'_> {
     /// Remembers a column that may be given text with a NUL.
     pub(super) fn note_nul(&mut self, column: &ColumnDefinition, value: &Typed, is_read: bool) {
         let may_hold = value.may_hold_nul()
             && (is_read
-                || self.binds_nul
+                || self.written.binds_nul
                 || value.content == Some(Content::WithNul)
                 || value.sql.has(Trait::Query)
                 || value.sql.has(Trait::Decodes));
-        if may_hold && !self.given_nul.contains(&column.name) {
-            self.given_nul.push(column.name.clone());
+        if may_hold && !self.written.given_nul.contains(&column.name) {
+            self.written.given_nul.push(column.name.clone());
         }
     }
 
@@ -55,7 +55,7 @@ impl Translator<'_> {
         let is_at_risk = |key: &&Key| {
             matches!(key.kind, KeyKind::Primary | KeyKind::Unique)
                 && parts_of(table, key).any(|column| {
-                    ignores_case(table, column) && self.given_nul.contains(&column.name)
+                    ignores_case(table, column) && self.written.given_nul.contains(&column.name)
                 })
         };
         table.keys.iter().filter(is_at_risk).collect()
@@ -71,7 +71,7 @@ impl Translator<'_> {
         if keys.is_empty() {
             return Ok(None);
         }
-        let parameters = self.parameters.clone();
+        let parameters = self.statement.parameters.clone();
         let mut queries = Vec::new();
         for key in keys {
             let (mut equal, mut groups) = (Vec::new(), Vec::new());
@@ -114,7 +114,7 @@ impl Translator<'_> {
         );
         self.spend(sql.len())?;
         let step = self.step(sql, Answers::Nothing);
-        self.parameters = parameters;
+        self.statement.parameters = parameters;
         Ok(Some(Step {
             must_be_empty: true,
             ..step

@@ -5,13 +5,13 @@
 //! Other rows behind VALUES return their ids. Those of a SELECT may be more than a result holds, so the first
 //! new id is looked up after them.
 
+use tidegate_mysql_query::scope::row_id;
+use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Step};
 use tidegate_sql::names;
 
-use super::Translator;
-use super::scope::row_id;
-use super::sql::{Joined, Sql, Trait, compose};
+use super::Writer;
 
 /// Each row that is returned is compared with all ids of the statement. With more parameters than this
 /// for ids, and no NULL or DEFAULT among them, the first row speaks for all.
@@ -39,7 +39,7 @@ pub(super) struct Insertion {
     pub skips: bool,
 }
 
-impl Translator<'_> {
+impl Writer<'_> {
     pub(super) fn insert_steps(&mut self, table: &Table, insertion: Insertion) -> Vec<Step> {
         let Insertion {
             sql,
@@ -162,7 +162,10 @@ impl Translator<'_> {
 
     /// The answer where all ids are like this one.
     fn by_first_id(&self, id: &Sql) -> Answers {
-        match id.as_parameter().and_then(|at| self.parameters.get(at)) {
+        match id
+            .as_parameter()
+            .and_then(|at| self.statement.parameters.get(at))
+        {
             Some(Parameter::Fitted(given, _)) => Answers::Inserted {
                 generates: true,
                 unless_given: Some(*given),
@@ -179,7 +182,7 @@ impl Translator<'_> {
         given: Option<&Sql>,
         insert: impl FnOnce(&mut Self) -> Step,
     ) -> Vec<Step> {
-        let (name, parameters) = (names::quote(&table.name), self.parameters.clone());
+        let (name, parameters) = (names::quote(&table.name), self.statement.parameters.clone());
         let kept = self.assigning.as_ref().map_or(0, |(_, kept)| *kept);
         let insert = insert(self);
         let largest = compose(
@@ -189,7 +192,7 @@ impl Translator<'_> {
         let mut steps = vec![self.step(largest, Answers::Keep)];
         let mut others = Sql::EMPTY;
         if let Some(given) = given {
-            self.parameters = parameters;
+            self.statement.parameters = parameters;
             let largest = self.bind(Parameter::Kept(kept));
             let sql = compose(
                 "SELECT json_group_array(\"id\") FROM ({given}) WHERE \"id\" > {largest}",

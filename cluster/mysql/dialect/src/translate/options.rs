@@ -1,7 +1,6 @@
 //! Statements that are accepted and change nothing, and those that cannot be.
 
 use sqlparser::ast::Statement;
-
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::{Context, MysqlError, Plan, unknown_database};
 

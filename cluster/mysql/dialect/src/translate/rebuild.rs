@@ -1,6 +1,10 @@
 //! An ALTER TABLE that copies the table: make, copy, drop, rename, then indexes and triggers again.
 
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::scope::row_id;
+use tidegate_mysql_query::sql::{Joined, Sql, compose};
+use tidegate_mysql_query::typed::Typed;
+use tidegate_mysql_query::value_type::Type;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::engine_text::{index_steps, next_id_steps};
 use tidegate_mysql_schema::types::{Answers, MysqlError, Step};
@@ -9,14 +13,10 @@ use tidegate_sql::names;
 
 use super::create::table_sql;
 use super::insert_checks::Rows;
-use super::scope::row_id;
-use super::sql::{Joined, Sql, compose};
 use super::stored::Manner;
-use super::typed::Typed;
-use super::value_type::Type;
-use super::{Translator, ddl};
+use super::{Writer, ddl};
 
-impl Translator<'_> {
+impl Writer<'_> {
     /// The steps that give a table another text. `from` has the old name of each new column.
     pub(super) fn rebuild(
         &mut self,
@@ -113,7 +113,10 @@ impl Translator<'_> {
             return Ok(match old.form == new.form {
                 true if keeps_default || old.form.changes_values() => value.sql.bare().clone(),
                 true => self.in_its_form(&value),
-                false => self.encoded(new, self.in_its_form(&value), false),
+                false => {
+                    let value = self.in_its_form(&value);
+                    self.encoded(new, value, false)
+                }
             });
         }
         // 0 asks for a number only in a column that had none before.

@@ -10,12 +10,12 @@ use tidegate_mysql_schema::types::{MysqlError, Place, Plan, Step, unknown_table}
 use tidegate_sql::names;
 
 use super::create::{check_name, definition_step, definitions_step};
-use super::{Translator, ddl};
+use super::{Writer, ddl};
 
 /// A table, and the name that it has by now.
 type Moved = (Table, String);
 
-impl Translator<'_> {
+impl Writer<'_> {
     pub(super) fn plan_renames(
         &self,
         renames: &[(ObjectName, ObjectName)],

@@ -1,9 +1,15 @@
 //! What a column stores for a value, or for none: the same in INSERT, UPDATE and ALTER TABLE.
 
 use std::cell::LazyCell;
+use std::sync::Arc;
 
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED};
+use tidegate_mysql_query::convert::Purpose;
+use tidegate_mysql_query::sql::{Sql, compose};
+use tidegate_mysql_query::typed::{Shape, Typed};
+use tidegate_mysql_query::value_type::Type;
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form, Table};
@@ -11,11 +17,7 @@ use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 use tidegate_sql::value::Value;
 
-use super::Translator;
-use super::convert::Purpose;
-use super::sql::{Sql, compose};
-use super::typed::{Shape, Typed};
-use super::value_type::Type;
+use super::Writer;
 
 /// How values are taken.
 #[derive(Debug, Clone, Copy)]
@@ -26,7 +28,7 @@ pub(super) struct Manner {
     pub forgives_null: bool,
 }
 
-impl Translator<'_> {
+impl Writer<'_> {
     /// Call it before values are made fit for the columns of this table.
     pub(super) fn store_into(&mut self, table: &Table) {
         self.note_work(table.columns.len());
@@ -34,8 +36,8 @@ impl Translator<'_> {
             let charset = table.encoding_of(column);
             (charset != Introducer::Utf8).then(|| (column.name.clone(), charset))
         });
-        self.written_charsets = others.collect();
-        self.keeps_spaces = !table.has_current_forms();
+        self.written.charsets = others.collect();
+        self.written.keeps_spaces = !table.has_current_forms();
     }
 
     /// What a column holds that was given no value. `strict` makes it an error that there is no default.
@@ -87,7 +89,7 @@ impl Translator<'_> {
         let sql = match column.kind.class() {
             Class::Bytes => self.fitted_to_type(column, &typed.as_sent(), manner)?,
             Class::Text => {
-                let mut charsets = self.written_charsets.iter();
+                let mut charsets = self.written.charsets.iter();
                 let charset = charsets.find(|(name, _)| *name == column.name);
                 let charset = charset.map_or(Introducer::Utf8, |(_, charset)| *charset);
                 self.fitted_to_type(column, &self.decoded_for(charset, typed.clone())?, manner)?
@@ -189,6 +191,23 @@ impl Translator<'_> {
             Value::Integer(number) => Sql::number(number),
             other => self.bind(Parameter::Value(other)),
         }
+    }
+
+    /// The rule for values of a column, made once a statement.
+    fn fit_of(&mut self, column: &ColumnDefinition, strict: bool, forgives: bool) -> Arc<Fit> {
+        self.note_work(column.kind.members.len());
+        let key = (column.name.clone(), strict, forgives);
+        if let Some((_, fit)) = self.written.fits.get(&key).filter(|(of, _)| of == column) {
+            return fit.clone();
+        }
+        let for_null = forgives.then(|| column.implicit_default());
+        let mut fit = column_limits::fit_for(column, &self.context.modes, strict);
+        if let (ColumnLimit::Letters(most), true) = (&mut fit.room, self.written.keeps_spaces) {
+            *most %= TRIMMED;
+        }
+        let fit = Arc::new(Fit { for_null, ..fit });
+        self.written.fits.insert(key, (column.clone(), fit.clone()));
+        fit
     }
 }
 

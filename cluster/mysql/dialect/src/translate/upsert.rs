@@ -9,6 +9,11 @@
 
 use sqlparser::ast::Assignment;
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::chosen_id::is_choice;
+use tidegate_mysql_query::scope::NewRow;
+use tidegate_mysql_query::scope::{Field, Scope, Source, row_id};
+use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
+use tidegate_mysql_query::typed::{Output, Shape};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
@@ -16,13 +21,10 @@ use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::{forms, names};
 
-use super::Translator;
 use super::generated::Given;
 use super::insert::{is_default, target};
-use super::scope::{Field, Scope, Source, row_id};
-use super::sql::{Joined, Sql, Trait, compose};
 use super::stored::Manner;
-use super::typed::{Output, Shape};
+use super::{Scoped, Writer};
 
 /// The clause of an upsert that can change no row.
 pub(super) const DO_NOTHING: &str = " ON CONFLICT DO NOTHING";
@@ -47,7 +49,7 @@ pub(super) struct Assignments {
     pub unchanged: Sql,
 }
 
-impl Translator<'_> {
+impl Writer<'_> {
     /// The clauses of an upsert; `None` if it can change no row.
     pub(super) fn on_duplicate(
         &mut self,
@@ -55,11 +57,17 @@ impl Translator<'_> {
         sets: &[Assignment],
     ) -> Result<Option<Sql>, MysqlError> {
         let name = called(&table.name);
-        self.excluded = true;
+        let new_row = NewRow {
+            alias: self.upsert.row_alias.take(),
+        };
         self.allow_chosen_id_in_upsert(table, sets);
-        let is_selected = self.selected.is_some();
-        self.scopes.extend(self.selected.take());
-        let sets = self.seeing(table, name, |this| this.sets(table, name, sets));
+        let is_selected = self.upsert.selected.is_some();
+        let selected = self.upsert.selected.take();
+        self.scopes.extend(selected);
+        let sets = self.seeing(table, name, |this| {
+            this.scope().new_row = Some(new_row);
+            this.sets(table, name, sets)
+        });
         self.scopes.clear();
         let sets = sets.map_err(|error| match error.code() {
             errors::BAD_FIELD if is_selected => MysqlError::unsupported(&format!(
@@ -68,8 +76,6 @@ impl Translator<'_> {
             )),
             _ => error,
         });
-        self.excluded = false;
-        self.row_alias = None;
         let Assignments { list, changed, .. } = self.assignments(table, name, &sets?)?;
         if list.has(Trait::Query) {
             return Err(MysqlError::unsupported(
@@ -78,10 +84,10 @@ impl Translator<'_> {
         }
         let note = match (changed, self.context.found_rows) {
             // 3 is a row that stays as it is, and is returned for its value only.
-            (Some(changed), false) if self.id_column.is_some() => {
+            (Some(changed), false) if self.upsert.id_column.is_some() => {
                 compose("3 - 2 * {changed}", &[&changed])
             }
-            (None, false) if self.id_column.is_some() => compose(
+            (None, false) if self.upsert.id_column.is_some() => compose(
                 "3 + ({}.{} IS NULL)",
                 &[&names::quote(name), &row_id(table)],
             ),
@@ -147,7 +153,7 @@ impl Translator<'_> {
                 });
             }
         }
-        self.selected = Some(scope);
+        self.upsert.selected = Some(scope);
     }
 
     /// A row may meet different rows in different keys. MySQL changes that of the first key in its order; the
@@ -195,7 +201,7 @@ impl Translator<'_> {
         alias: &str,
         assignments: &[Assignment],
     ) -> Result<Vec<Set>, MysqlError> {
-        let strict = self.context.modes.strict && !self.is_update_ignore;
+        let strict = self.context.modes.strict && !self.written.is_update_ignore;
         let manner = Manner {
             strict,
             forgives_null: !strict,
@@ -282,7 +288,7 @@ impl Translator<'_> {
         for column in table.columns.iter().filter(|column| column.on_update_now) {
             if sets.iter().all(|set| set.column.name != column.name) {
                 let mut now = self.now(column);
-                if self.context.found_rows || self.id_column.is_some() {
+                if self.context.found_rows || self.upsert.id_column.is_some() {
                     self.spend(changed.len())?;
                     // Rows that stay as they are have to be counted, so they are written too.
                     now = compose(
@@ -293,13 +299,30 @@ impl Translator<'_> {
                 list.push((column.name.clone(), now));
             }
         }
-        let strict = self.context.modes.strict && !self.is_update_ignore;
+        let strict = self.context.modes.strict && !self.written.is_update_ignore;
         list.extend(self.generated_values((table, alias), list.clone(), false, strict)?);
         Ok(Assignments {
             list: listed(&list),
             changed: Some(changed),
             unchanged: Sql::EMPTY,
         })
+    }
+
+    /// Allows a call of `LAST_INSERT_ID(x)` that is the whole and only value of an integer column.
+    fn allow_chosen_id_in_upsert(&mut self, table: &Table, sets: &[Assignment]) {
+        let column_of = |set| table.find(&target(set).ok()?);
+        let found = sets.iter().find_map(|set| match &set.value {
+            sqlparser::ast::Expr::Function(call) if is_choice(call) => {
+                Some((&set.value, column_of(set)?))
+            }
+            _ => None,
+        });
+        let found = found.filter(|(_, column)| {
+            let assignments = sets.iter().filter(|set| column_of(set) == Some(*column));
+            column.kind.class() == Class::Integer && assignments.count() == 1
+        });
+        self.allow_chosen_id(found.map(|(call, _)| call));
+        self.upsert.id_column = found.map(|(_, column)| names::quote(&column.name));
     }
 }
 

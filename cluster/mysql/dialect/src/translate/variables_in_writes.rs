@@ -4,36 +4,31 @@
 //! the session's sake. It keeps the values of `VALUES`; any other write runs the query again.
 
 use sqlparser::ast::{Expr, Update};
+use tidegate_mysql_query::scope::row_id;
+use tidegate_mysql_query::select::where_clause;
+use tidegate_mysql_query::sets::{column_at, numbered};
+use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
+use tidegate_mysql_query::typed::Typed;
+use tidegate_mysql_query::variables::{check_subqueries, nulls, refusal, uses};
 use tidegate_mysql_schema::definition::Table;
-use tidegate_mysql_schema::grammar::VARIABLE;
 use tidegate_mysql_schema::types::{ASSIGNED, Answers, MysqlError, Parameter, Plan};
 use tidegate_sql::names;
 
-use super::Translator;
-use super::scope::row_id;
-use super::select::where_clause;
-use super::sets::{column_at, numbered};
-use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::Typed;
-use super::variables::{check_subqueries, nulls, refusal, uses};
+use super::{Scoped, Within, Writer};
 
 /// The name of that query in an UPDATE.
 const VALUES: &str = "mysql_values";
 /// They are columns of one row.
 const STORED_MAX: usize = 1_000;
 
-impl Translator<'_> {
-    pub(super) fn has_variables(&self) -> bool {
-        self.shape.contains(VARIABLE)
-    }
-
+impl Writer<'_> {
     /// A value of `VALUES` or of SET.
     pub(super) fn value_to_store(
         &mut self,
         value: &Expr,
         is_update: bool,
     ) -> Result<Typed, MysqlError> {
-        if self.variables.is_none() || !uses(value) {
+        if self.statement.variables.is_none() || !uses(value) {
             return self.expression(value);
         }
         check_subqueries(value)?;
@@ -43,6 +38,7 @@ impl Translator<'_> {
             return Err(refusal("beside a column that the statement has just set"));
         }
         let all = self
+            .statement
             .variables
             .as_mut()
             .filter(|all| all.stored.len() < STORED_MAX);
@@ -58,7 +54,12 @@ impl Translator<'_> {
 
     /// After the last row of `VALUES`.
     pub(super) fn assign_in_values(&mut self) -> Result<(), MysqlError> {
-        let Some(stored) = self.variables.as_ref().map(|all| all.stored.clone()) else {
+        let Some(stored) = self
+            .statement
+            .variables
+            .as_ref()
+            .map(|all| all.stored.clone())
+        else {
             return Ok(());
         };
         let (start, last) = self.end_variables(&stored.joined(", "))?;
@@ -71,7 +72,7 @@ impl Translator<'_> {
 
     /// A query that gives the rows of a write, with what has to run before it.
     pub(super) fn assign_in_rows(&mut self, query: Sql, columns: usize) -> Result<Sql, MysqlError> {
-        match &self.variables {
+        match &self.statement.variables {
             None => return Ok(query),
             Some(all) if all.is_random => {
                 return Err(refusal("beside a random value in a write of selected rows"));
@@ -93,10 +94,10 @@ impl Translator<'_> {
     }
 
     fn assign_first(&mut self, values: &[Sql], rest: &Sql) {
-        let parameters = self.parameters.clone();
+        let parameters = self.statement.parameters.clone();
         let sql = compose("SELECT {}{}", &[&values.joined(", "), rest]) + ASSIGNED;
         self.assigning = Some((self.step(sql, Answers::Keep), values.len()));
-        self.parameters = parameters;
+        self.statement.parameters = parameters;
     }
 
     /// An UPDATE of one table. Its rows are sorted before their values are computed.
@@ -109,7 +110,7 @@ impl Translator<'_> {
         let (id, name) = (row_id(table), names::quote(alias));
         let (sorted, sets) = self.seeing(table, alias, |this| {
             let mut conditions =
-                Vec::from_iter(this.filter("where clause", update.selection.as_ref())?);
+                Vec::from_iter(this.filter(Within::Where, update.selection.as_ref())?);
             let terms = this.order_of_rows(&update.order_by)?;
             let (order, expected) = this.order_clause(&terms);
             conditions.extend(expected);
@@ -126,12 +127,16 @@ impl Translator<'_> {
             );
             this.begin_variables(Vec::new())?;
             let sets = this.sets(table, alias, &update.assignments)?;
-            if let Some(all) = &mut this.variables {
+            if let Some(all) = &mut this.statement.variables {
                 all.is_random |= sorted.has(Trait::Random);
             }
             Ok((sorted, sets))
         })?;
-        let stored = self.variables.iter().flat_map(|all| all.stored.clone());
+        let stored = self
+            .statement
+            .variables
+            .iter()
+            .flat_map(|all| all.stored.clone());
         let values = Vec::from_iter(stored.chain([compose("{}.{}", &[&name, &id])]));
         let query = compose(
             "SELECT {} FROM ({}) AS {}",

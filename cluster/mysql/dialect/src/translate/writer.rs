@@ -1,0 +1,86 @@
+//! The translator of statements that change rows or tables.
+
+use std::collections::HashMap;
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+
+use tidegate_mysql_functions::fit::Fit;
+use tidegate_mysql_query::scope::Scope;
+use tidegate_mysql_query::{Input, Scoped, Site, Translator};
+use tidegate_mysql_schema::definition::ColumnDefinition;
+use tidegate_mysql_schema::introducer::Introducer;
+use tidegate_mysql_schema::types::{Content, Context, Step};
+
+use super::written_keys::WrittenKeys;
+
+/// A [`Translator`], with what a write knows and its expressions do not.
+pub(super) struct Writer<'a> {
+    translator: Translator<'a>,
+    pub written: Written,
+    pub upsert: Upsert,
+    /// The first step of a write that assigns variables, and how many values it keeps.
+    pub assigning: Option<(Step, usize)>,
+}
+
+/// Of the table that is written.
+#[derive(Default)]
+pub(super) struct Written {
+    /// The statement is UPDATE IGNORE.
+    pub is_update_ignore: bool,
+    /// A parameter holds a NUL.
+    pub binds_nul: bool,
+    /// The columns that may be given text with a NUL.
+    pub given_nul: Vec<String>,
+    pub keys: WrittenKeys,
+    /// Its columns in another character set than UTF-8.
+    pub charsets: Vec<(String, Introducer)>,
+    /// It has version 1, in which a CHAR keeps its trailing spaces.
+    pub keeps_spaces: bool,
+    /// By the column's name, strictness and whether NULL becomes zero.
+    pub fits: HashMap<(String, bool, bool), (ColumnDefinition, Arc<Fit>)>,
+}
+
+/// What an INSERT and its ON DUPLICATE KEY UPDATE tell each other.
+#[derive(Default)]
+pub(super) struct Upsert {
+    /// `AS new` behind VALUES.
+    pub row_alias: Option<(String, Vec<String>)>,
+    /// In INSERT … SELECT: the columns of the SELECT that become values of the new row unchanged.
+    pub selected: Option<Scope>,
+    /// The column, in quotes, that is assigned a call of `LAST_INSERT_ID(x)`.
+    pub id_column: Option<String>,
+}
+
+impl<'a> Writer<'a> {
+    pub fn new(context: &'a Context<'a>, input: Input<'a>, site: Site) -> Self {
+        Self {
+            translator: Translator::new(context, input, site),
+            written: Written {
+                binds_nul: input.contents.contains(&Content::WithNul),
+                ..Written::default()
+            },
+            upsert: Upsert::default(),
+            assigning: None,
+        }
+    }
+}
+
+impl<'a> Scoped<'a> for Writer<'a> {
+    fn translator(&mut self) -> &mut Translator<'a> {
+        &mut self.translator
+    }
+}
+
+impl<'a> Deref for Writer<'a> {
+    type Target = Translator<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.translator
+    }
+}
+
+impl DerefMut for Writer<'_> {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.translator
+    }
+}

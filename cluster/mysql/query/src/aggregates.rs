@@ -1,0 +1,321 @@
+//! Aggregates.
+//!
+//! The engine has no ORDER BY inside of `group_concat`, so the rows of a group are gathered as JSON, each
+//! with what it is sorted by, and one of our functions sorts and joins them.
+
+use sqlparser::ast::{
+    Expr, FunctionArg, FunctionArgExpr, FunctionArgumentClause, FunctionArgumentList, OrderByExpr,
+    Value as Literal,
+};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{MysqlError, flags, wire};
+use tidegate_sql::forms::DECIMAL;
+
+use super::Translator;
+use super::calls::{arguments, clauses, is_distinct};
+use super::keys;
+use super::sql::{Joined, Sql, compose};
+use super::strings::{Strings, concatenated};
+use super::typed::Typed;
+use super::value_type::{Collation, Family, Type};
+
+const NAMES: [&str; 19] = [
+    "count",
+    "group_concat",
+    "sum",
+    "avg",
+    "min",
+    "max",
+    "std",
+    "stddev",
+    "stddev_pop",
+    "stddev_samp",
+    "variance",
+    "var_pop",
+    "var_samp",
+    "bit_or",
+    "bit_and",
+    "bit_xor",
+    "any_value",
+    "json_arrayagg",
+    "json_objectagg",
+];
+
+pub(super) fn is_aggregate(name: &str) -> bool {
+    NAMES.contains(&name)
+}
+
+impl Translator<'_> {
+    /// `over` is its window clause, if it has one.
+    pub(super) fn aggregate(
+        &mut self,
+        name: &str,
+        list: &FunctionArgumentList,
+        over: &Sql,
+    ) -> Result<Typed, MysqlError> {
+        if name == "count" {
+            return self.count(list, over);
+        }
+        if name == "group_concat" {
+            return self.group_concat(list);
+        }
+        let args = arguments(list)?;
+        if let ("json_objectagg", [key, value]) = (name, args.as_slice()) {
+            let (key, value) = (self.expression(key)?, self.expression(value)?);
+            let object = compose(
+                "json_group_object({}, {}){}",
+                &[&key.text(), &as_json_value(&value), over],
+            );
+            let sql = compose("mysql_json(nullif({}, '{}'))", &[&object, &"{}"]);
+            return Ok(Typed {
+                aggregate: true,
+                ..Typed::new(sql, Class::Json)
+            });
+        }
+        let is_plain = clauses(list).is_empty() && name != "json_objectagg";
+        let ([arg], true) = (args.as_slice(), is_plain) else {
+            return Err(MysqlError::unsupported(&format!("this form of {name}()")));
+        };
+        let arg = self.expression(arg)?;
+        let distinct = if is_distinct(list) { "DISTINCT " } else { "" };
+        let of = |function: &str, value: Sql| {
+            compose(
+                "{function}({distinct}{value}){over}",
+                &[&function, &distinct, &value, &over],
+            )
+        };
+        let scale = if arg.class == Class::Decimal {
+            arg.kind.decimals
+        } else {
+            0
+        };
+        let exact = matches!(arg.class_as_number(), Class::Integer | Class::Decimal);
+        let is_sum = exact && matches!(name, "sum" | "avg") && over.is_empty();
+        if let Some(made) = self.summed_exactly(name, &arg, of).filter(|_| is_sum) {
+            return Ok(Typed {
+                aggregate: true,
+                ..made
+            });
+        }
+        let made = match name {
+            // As texts, 101 hours would come before 12.
+            "min" | "max" if arg.class == Class::Time => {
+                let number = of(name, arg.number());
+                Typed::new(compose("mysql_time({number})", &[&number]), Class::Time)
+            }
+            "min" | "max" | "any_value" => {
+                let function = if name == "max" { name } else { "min" };
+                let sql = match arg.class {
+                    Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
+                    _ if let Some(mark) = arg.mark() => {
+                        keys::extreme(std::slice::from_ref(&arg), &mark, |value| {
+                            of(function, value)
+                        })
+                    }
+                    _ if name != "any_value" && arg.needs_folding() => {
+                        self.extreme_text(&arg, |text| of(function, text))
+                    }
+                    _ => of(function, arg.collated()),
+                };
+                Typed::of(sql, Type::merged([&arg.ty]))
+            }
+            "sum" if exact => {
+                Typed::new(of("sum", arg.number()), Class::Decimal).with_decimals(scale)
+            }
+            "avg" if exact => Typed::new(of("avg", arg.number()), Class::Decimal)
+                .with_decimals((scale + 4).min(30)),
+            "sum" | "avg" => {
+                let digits = match arg.class {
+                    Class::Double if name == "sum" => arg.kind.decimals,
+                    Class::Double => (arg.kind.decimals + 4).min(31),
+                    _ => 31,
+                };
+                Typed::new(of(name, arg.number()), Class::Double).with_decimals(digits)
+            }
+            "json_arrayagg" => {
+                let array = of("json_group_array", as_json_value(&arg));
+                Typed::new(
+                    compose("mysql_json(nullif({}, '[]'))", &[&array]),
+                    Class::Json,
+                )
+            }
+            "bit_and" | "bit_or" | "bit_xor" => {
+                let number = if arg.may_be_digits() {
+                    arg.text()
+                } else {
+                    arg.number()
+                };
+                let sql = compose(
+                    "mysql_bits({}, '{}')",
+                    &[&of("group_concat", number), &name],
+                );
+                let mut bits = Typed::unsigned(sql);
+                bits.kind.flags |= flags::UNSIGNED;
+                bits
+            }
+            // Earlier releases have the engine's function too.
+            "stddev_samp" => Typed::new(of("stddev", arg.number()), Class::Double),
+            _ => {
+                let (numbers, is_sample) = (of("group_concat", arg.number()), name == "var_samp");
+                let variance = compose("mysql_variance({}, {})", &[&numbers, &u8::from(is_sample)]);
+                let root = if name.starts_with("std") { "sqrt" } else { "" };
+                Typed::new(compose("{}({})", &[&root, &variance]), Class::Double)
+            }
+        };
+        Ok(Typed {
+            aggregate: true,
+            ..made
+        })
+    }
+
+    fn count(&mut self, list: &FunctionArgumentList, over: &Sql) -> Result<Typed, MysqlError> {
+        let sql = match list.args.as_slice() {
+            [
+                FunctionArg::Unnamed(
+                    FunctionArgExpr::Wildcard | FunctionArgExpr::WildcardWithOptions(_),
+                ),
+            ] => Sql::fixed("count(*)"),
+            _ => {
+                let args = self.expressions(arguments(list)?)?;
+                match args.as_slice() {
+                    [only] if !is_distinct(list) => compose("count({})", &[&only.sql]),
+                    [only] => compose("count(DISTINCT {})", &[&only.identity()]),
+                    several if is_distinct(list) => {
+                        let set: Vec<Sql> = several
+                            .iter()
+                            .map(|arg| compose("{} IS NOT NULL", &[&arg.operand()]))
+                            .collect();
+                        let all: Vec<Sql> = several.iter().map(as_json_key).collect();
+                        let (set, all) = (set.joined(" AND "), all.joined(", "));
+                        compose(
+                            "count(DISTINCT CASE WHEN {set} THEN json_array({all}) END)",
+                            &[&set, &all],
+                        )
+                    }
+                    _ => {
+                        return Err(MysqlError::of(
+                            errors::PARSE_ERROR,
+                            "COUNT takes one argument",
+                        ));
+                    }
+                }
+            }
+        };
+        Ok(Typed {
+            aggregate: true,
+            ..Typed::new(sql + over.clone(), Class::Integer)
+        })
+    }
+
+    fn group_concat(&mut self, list: &FunctionArgumentList) -> Result<Typed, MysqlError> {
+        let mut separator = Sql::fixed("','");
+        let mut order: &[OrderByExpr] = &[];
+        for clause in clauses(list) {
+            match clause {
+                FunctionArgumentClause::OrderBy(by) => order = by,
+                FunctionArgumentClause::Separator(value) => {
+                    separator = match &value.value {
+                        Literal::SingleQuotedString(text) | Literal::DoubleQuotedString(text) => {
+                            self.bind_text(text)
+                        }
+                        _ => self.expression(&Expr::Value(value.clone()))?.sql,
+                    };
+                }
+                _ => return Err(MysqlError::unsupported("this form of GROUP_CONCAT()")),
+            }
+        }
+        let args = self.expressions(arguments(list)?)?;
+        // MySQL sorts the values in a table, from which it reads a BIT column as a number.
+        let is_sorted = is_distinct(list) || !order.is_empty();
+        let args = Vec::from_iter(args.into_iter().map(|mut arg| {
+            if is_sorted && arg.origin.is_some() && arg.family() == Family::Bit {
+                arg.kind.wire = wire::LONGLONG;
+            }
+            arg.with_bits_as_bytes()
+        }));
+        let strings = Strings::of(&args);
+        let mut value = concatenated(&args).sql;
+        // Neither the engine's aggregate nor JSON takes bytes, and `mysql_joined` ignores case.
+        let in_hex = strings.may_be_blob || (strings.counts_case && is_distinct(list));
+        if in_hex {
+            value = compose("mysql_hex({value})", &[&value]);
+            separator = compose("mysql_hex({separator})", &[&separator]);
+        }
+        let sql = if order.is_empty() && !is_distinct(list) {
+            compose("group_concat({value}, {separator})", &[&value, &separator])
+        } else {
+            let mut row = vec![value];
+            let mut directions = String::from(if is_distinct(list) { "d" } else { "a" });
+            for by in order {
+                let position = Self::constant_number(&by.expr);
+                let named =
+                    position.and_then(|at| args.get(usize::try_from(at).ok()?.checked_sub(1)?));
+                let key = match named {
+                    Some(arg) => as_json_key(arg),
+                    None => as_json_key(&self.expression(&by.expr)?),
+                };
+                self.spend(key.len())?;
+                row.push(key);
+                directions.push(if is_descending(by) { '-' } else { '+' });
+            }
+            if order.is_empty() {
+                // DISTINCT sorts in MySQL.
+                row.extend(args.iter().map(as_json_key));
+                directions.push_str(&"+".repeat(args.len()));
+            }
+            if let (Collation::Unicode(weights), true) = (strings.of_result(), is_distinct(list)) {
+                // Its key follows, for telling equal ones.
+                let key = concatenated(&args).key(&weights.to_string());
+                row.push(compose("hex({})", &[&key]));
+                directions.replace_range(..1, "k");
+            }
+            let rows = compose("json_group_array(json_array({}))", &[&row.joined(", ")]);
+            compose(
+                "mysql_joined({rows}, {separator}, '{directions}')",
+                &[&rows, &separator, &directions],
+            )
+        };
+        let sql = if in_hex {
+            compose("mysql_unhex({sql})", &[&sql])
+        } else {
+            sql
+        };
+        let mut variables = self.context.variables.iter();
+        let most = variables.find(|(name, _)| name == "group_concat_max_len");
+        let sql = match most.and_then(|(_, most)| most.parse::<i64>().ok()) {
+            // MySQL takes no limit below 4.
+            Some(most) => compose("mysql_cut({sql}, {})", &[&sql, &most.max(4)]),
+            None => sql,
+        };
+        Ok(Typed {
+            aggregate: true,
+            ..strings.result(sql)
+        })
+    }
+}
+
+fn as_json_value(typed: &Typed) -> Sql {
+    match typed.class {
+        Class::Json => compose("json({})", &[&typed.sql]),
+        _ => typed.in_json(),
+    }
+}
+
+/// A value that JSON can hold, and that is equal and ordered as this one.
+fn as_json_key(typed: &Typed) -> Sql {
+    match typed.class {
+        _ if typed.members.is_some() => typed.number(),
+        Class::Time => typed.number(),
+        _ if let Some(mark) = typed.mark() => compose("mysql_hex({})", &[&typed.key(&mark)]),
+        _ if typed.may_be_digits() => compose("mysql_hex({})", &[&typed.key(DECIMAL)]),
+        _ if Strings::of([typed]).counts_case => compose("mysql_hex({})", &[&typed.blob()]),
+        Class::Text => compose("lower({})", &[&typed.sql]),
+        _ => typed.identity(),
+    }
+}
+
+/// `DESC`
+pub fn is_descending(by: &OrderByExpr) -> bool {
+    matches!(by.options.sort, Some(sqlparser::ast::OrderBySort::Desc))
+}

@@ -1,0 +1,505 @@
+//! Calls: most are a row of a table, some need to look at their arguments.
+
+use Class::{Decimal, Double, Integer, Json, Text};
+use sqlparser::ast::{
+    BinaryOperator, DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr,
+    FunctionArgumentClause, FunctionArgumentList, FunctionArguments,
+};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{Form, bare};
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
+
+use super::Translator;
+use super::aggregates::is_aggregate;
+use super::call_table::{CALLS, OF_DAYS};
+use super::convert::Purpose;
+use super::decimals::shortened;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_arguments};
+use super::typed::{Shape, Typed, not_as_wide};
+use super::value_calls::{counting_case, field};
+use super::value_type::{Collation, Type};
+
+impl Translator<'_> {
+    pub(super) fn call(&mut self, function: &Function) -> Result<Typed, MysqlError> {
+        let name = bare(&function.name).to_ascii_lowercase();
+        if function.name.0.len() > 1 {
+            return Err(MysqlError::unsupported("functions of a database"));
+        }
+        let is_plain = matches!(function.parameters, FunctionArguments::None)
+            && function.within_group.is_empty()
+            && function.filter.is_none()
+            && function.null_treatment.is_none();
+        if !is_plain {
+            return Err(MysqlError::unsupported(&format!("this form of {name}()")));
+        }
+        if let Some(result) = self.lock_result(&name, function)? {
+            return Ok(result);
+        }
+        let none = FunctionArgumentList {
+            duplicate_treatment: None,
+            args: Vec::new(),
+            clauses: Vec::new(),
+        };
+        let list = match &function.args {
+            FunctionArguments::List(list) => list,
+            FunctionArguments::None => &none,
+            FunctionArguments::Subquery(_) => {
+                return Err(MysqlError::unsupported("a subquery as argument"));
+            }
+        };
+        if let Some(over) = &function.over {
+            return self.window(&name, list, over);
+        }
+        if is_aggregate(&name) {
+            return self.aggregate_of_its_query(&name, list);
+        }
+        if !list.clauses.is_empty() || list.duplicate_treatment.is_some() {
+            return Err(MysqlError::unsupported(&format!("this form of {name}()")));
+        }
+        let args = arguments(list)?;
+        if let ("last_insert_id", [x]) = (name.as_str(), args.as_slice()) {
+            return self.choose_id(function, x);
+        }
+        if name == "grouping" {
+            return self.grouping_call(&args);
+        }
+        if let Some(typed) = self.call_by_argument(&name, &args)? {
+            return Ok(typed);
+        }
+        let typed = self.expressions(args)?;
+        self.call_of_values(&name, &typed)
+    }
+
+    /// Calls whose arguments are no plain values.
+    fn call_by_argument(
+        &mut self,
+        name: &str,
+        args: &[&Expr],
+    ) -> Result<Option<Typed>, MysqlError> {
+        let digits = |at: usize| args.get(at).and_then(|arg| Self::constant_number(arg));
+        let few = u8::try_from(digits(0).unwrap_or(0)).unwrap_or(0).min(6);
+        if args.len() <= 1
+            && let Some(typed) = self.moment_call(name, few)
+        {
+            return Ok(Some(typed));
+        }
+        let found = match (name, args) {
+            ("values", [Expr::Identifier(column)]) if self.new_row().is_some() => {
+                self.excluded_column(&column.value)?
+            }
+            ("values", [Expr::CompoundIdentifier(parts)])
+                if self.new_row().is_some() && !parts.is_empty() =>
+            {
+                self.excluded_column(&parts[parts.len() - 1].value)?
+            }
+            ("rand", [seed]) => self.seeded_random(seed)?,
+            ("get_format", _) => return Err(MysqlError::unsupported("the function GET_FORMAT()")),
+            ("row", _) => return Err(not_as_wide(1)),
+            ("values", _) => {
+                return Err(MysqlError::unsupported(
+                    "VALUES() outside of ON DUPLICATE KEY UPDATE",
+                ));
+            }
+            ("date_add" | "adddate" | "date_sub" | "subdate", [day, Expr::Interval(interval)]) => {
+                let day = self.expression(day)?;
+                self.add_interval(&day, interval, name.contains("sub"))?
+            }
+            ("adddate" | "subdate", [day, amount]) => {
+                let (day, amount) = (self.expression(day)?, self.expression(amount)?);
+                self.added(&day, &amount, "DAY", name == "subdate")
+            }
+            ("timestampdiff", [unit, from, to]) => {
+                let unit = unit_name(unit)?;
+                let (from, to) = (self.expression(from)?, self.expression(to)?);
+                let sql = compose("mysql_diff('{unit}', {}, {})", &[&unit, &from.sql, &to.sql]);
+                Typed::new(sql, Integer).over([&from, &to])
+            }
+            ("timestampadd", [unit, amount, day]) => {
+                let unit = unit_name(unit)?;
+                let (amount, day) = (self.expression(amount)?, self.expression(day)?);
+                self.added(&day, &amount, &unit, false)
+            }
+            ("round" | "truncate", [given, ..]) if args.len() <= 2 => {
+                let inner = self.expression(given)?;
+                let places = match args.get(1) {
+                    Some(places) => self.expression(places)?.number(),
+                    None => Sql::number(0),
+                };
+                let digits = if args.len() == 1 { Some(0) } else { digits(1) };
+                rounded(name, &inner, &places, digits)
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(found))
+    }
+
+    /// Calls of plain values.
+    pub(super) fn call_of_values(
+        &mut self,
+        name: &str,
+        args: &[Typed],
+    ) -> Result<Typed, MysqlError> {
+        let converted = bits_as_bytes(name, args);
+        let args = converted.as_deref().unwrap_or(args);
+        let Some((strings, args)) = string_arguments(name, args) else {
+            return self.plain_call(name, args);
+        };
+        let made = match strings
+            .counts_case
+            .then(|| counting_case(name, &args))
+            .flatten()
+        {
+            Some(made) => made,
+            None => self.plain_call(name, &args)?,
+        };
+        Ok(match made.class {
+            Text => strings.result(made.sql).over(&args),
+            _ => made.over(&args),
+        })
+    }
+
+    fn plain_call(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
+        let made = match (name, args) {
+            ("concat", [_, ..]) => concatenated(args),
+            ("replace", [text, old, new]) => replaced([text, old, new]),
+            // C SQLite has `octet_length` only since 3.43.
+            ("length" | "octet_length", [a]) if self.site.is_in_schema => {
+                Typed::new(compose("length({})", &[&a.blob()]), Integer)
+            }
+            ("char_length" | "character_length", [a]) => char_length(a),
+            ("timestamp", [a]) if a.class == Class::Moment => self.one_of(&[a], |_| a.operand()),
+            ("char", [_, ..]) | ("chr", [_]) => self.char_call(args),
+            ("time", [a]) if a.class.is_time() => {
+                let mut time = Type::of(Class::Time);
+                time.kind.decimals = a.kind.decimals;
+                let value = self.convert(a, &time, Purpose::Cast);
+                Typed::of(self.limited_to(value, &time), time)
+            }
+            ("timediff", [a, b]) if a.class == Class::Date && b.class == Class::Date => {
+                let sql = compose("mysql_timediff({}, {})", &[&a.clock(), &b.clock()]);
+                Typed::new(sql, Class::Time)
+            }
+            ("str_to_date", [_, _]) => self.parsed_time(args)?,
+            ("format", [a, places]) if a.may_be_digits() || a.is_long_constant() => {
+                let digits = if a.may_be_digits() {
+                    a.text()
+                } else {
+                    a.with_all_digits()
+                };
+                Typed::new(
+                    compose("mysql_format({}, {})", &[&digits, &places.number()]),
+                    Text,
+                )
+            }
+            ("hex", [a]) if a.class == Decimal && a.may_be_digits() => {
+                Typed::new(compose("mysql_hex({})", &[&a.number()]), Text)
+            }
+            ("format", [_, _, _]) => return Err(MysqlError::unsupported("FORMAT() with a locale")),
+            ("replace" | "char_length" | "character_length", _) => return Err(wrong_count(name)),
+            ("if", [test, yes, no]) => self.one_of(&[yes, no], |both| {
+                compose(
+                    "CASE WHEN {} THEN {} ELSE {} END",
+                    &[&truth(test), &both[0], &both[1]],
+                )
+            }),
+            ("coalesce", [only]) => self.one_of(&[only], |all| all.joined("")),
+            ("ifnull", [_, _]) | ("coalesce", [_, ..]) => {
+                let parts: Vec<&Typed> = args.iter().collect();
+                self.one_of(&parts, |all| compose("coalesce({})", &[&all.joined(", ")]))
+            }
+            ("nullif", [a, b]) => {
+                let sql = self.null_if(a, b)?;
+                self.one_of(&[a], |value| match a.digits() {
+                    Some(_) => compose(
+                        "CASE WHEN {sql} IS NOT NULL THEN {} END",
+                        &[&sql, &value[0]],
+                    ),
+                    None => sql,
+                })
+            }
+            ("ceil" | "ceiling", [a]) => whole("ceil", a),
+            ("floor", [a]) => whole("floor", a),
+            ("isnull", [a]) => Typed::new(compose("({} IS NULL)", &[&a.operand()]), Integer),
+            ("greatest" | "least", [_, _, ..]) => self.extreme(name, args),
+            ("abs", [a]) if a.form == Form::Unsigned => Typed::unsigned(compose(
+                "mysql_wide(mysql_decimal({}, 0, 'abs', 0, 0))",
+                &[&a.sql],
+            )),
+            ("hex", [a]) if a.form == Form::Unsigned => {
+                Typed::new(compose("mysql_conv({}, 10, 16)", &[&a.text()]), Text)
+            }
+            ("strcmp", [a, b])
+                if a.is_repeatable()
+                    && b.is_repeatable()
+                    && let Collation::Unicode(weights) = self.collation_between(&[a, b]) =>
+            {
+                let [a, b] = [a, b].map(|text| text.key(&weights.to_string()));
+                Typed::new(compose("(({a} > {b}) - ({a} < {b}))", &[&a, &b]), Integer)
+            }
+            (
+                "md5" | "sha" | "sha1" | "sha2" | "crc32" | "hex" | "length" | "octet_length"
+                | "to_base64",
+                [a, rest @ ..],
+            ) if a.class == Text && a.as_sent().class == Class::Bytes => {
+                self.plain_call(name, &[&[a.as_sent()], rest].concat())?
+            }
+            ("abs", [a]) => {
+                if let Some(exact) = Self::signed_exactly("abs", a) {
+                    return Ok(exact);
+                }
+                let made = self.one_of(&[a], |_| compose("abs({})", &[&a.number()]));
+                if a.class.is_number() {
+                    made
+                } else {
+                    Typed::new(made.sql, Double)
+                }
+            }
+            ("mod", [a, b]) => self.computed(a, &BinaryOperator::Modulo, b)?,
+            ("log", [a]) => Typed::new(compose("ln({})", &[&a.number()]), Double),
+            ("log", [base, a]) => Typed::new(
+                compose("(ln({}) / ln({}))", &[&a.number(), &base.number()]),
+                Double,
+            ),
+            ("field", [wanted, all @ ..]) if !all.is_empty() => field(wanted, all),
+            ("unix_timestamp", _) | ("from_unixtime", _) => self.unix(name, args)?,
+            _ if name.starts_with("json_") => match self.json_call(name, args) {
+                Some(typed) => typed,
+                None => self.by_table(name, args)?,
+            },
+            _ => self.by_table(name, args)?,
+        };
+        Ok(made.over(args))
+    }
+
+    /// STR_TO_DATE. A date with zeros is NULL where `sql_mode` forbids it.
+    fn parsed_time(&mut self, args: &[Typed]) -> Result<Typed, MysqlError> {
+        let mut parsed = self.by_table("str_to_date", args)?;
+        parsed.is_parsed_time = true;
+        let modes = self.context.modes;
+        if modes.no_zero_in_date && parsed.is_repeatable() {
+            parsed.sql = compose(
+                "(CASE WHEN instr({value}, '-00') = 0 THEN {value} END)",
+                &[&parsed.sql],
+            );
+        } else if modes.no_zero_date {
+            parsed.sql = compose(
+                "nullif(nullif({}, '0000-00-00'), '0000-00-00 00:00:00')",
+                &[&parsed.sql],
+            );
+        }
+        Ok(parsed)
+    }
+
+    fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
+        if let Some(typed) = self.session_call(name, args) {
+            return Ok(typed);
+        }
+        let mut rows = CALLS.iter().filter(|row| row.0 == name).peekable();
+        if rows.peek().is_none() {
+            return Err(MysqlError::unsupported(&format!(
+                "the function {}()",
+                name.to_uppercase()
+            )));
+        }
+        let row = rows.find(|row| (row.1..=row.2).contains(&args.len()));
+        let Some((_, _, _, template, class)) = row else {
+            return Err(wrong_count(name));
+        };
+        // Where a date is wanted, a TIME is one of today.
+        let mut args = args.to_vec();
+        if OF_DAYS.split(' ').any(|known| known == name) {
+            for arg in args.iter_mut().filter(|arg| arg.class == Class::Time) {
+                let mut moment = Type::of(Class::Moment);
+                moment.kind.decimals = arg.kind.decimals;
+                *arg = self.cast_value(arg, moment);
+            }
+        }
+        let args = &args;
+        let sql = match name {
+            "unhex" | "from_base64" => fill(template, args).marked(Trait::Decodes),
+            "addtime" | "subtime" | "timestamp" | "convert_tz" => {
+                fill(template, args).marked(Trait::Fraction)
+            }
+            _ => fill(template, args),
+        };
+        let mut made = Typed::new(sql, *class);
+        made.holds_time = matches!(name, "addtime" | "subtime" | "str_to_date");
+        let keeps_case = args.first().is_some_and(|arg| match class {
+            Text => arg.is_binary() && arg.class == Text,
+            // Bytes that are made of a constant yield to the collation of a column.
+            Class::Bytes => matches!(arg.shape, Shape::Column),
+            _ => false,
+        });
+        // The one double with a fixed count of digits.
+        if name == "pi" {
+            return Ok(made.with_decimals(6));
+        }
+        let first = args
+            .first()
+            .filter(|arg| *class == Text && arg.class == Text);
+        Ok(made.with_collation(
+            first.map_or(Collation::counting_case(keeps_case), |arg| arg.collation),
+        ))
+    }
+
+    fn session_call(&mut self, name: &str, args: &[Typed]) -> Option<Typed> {
+        if !args.is_empty() {
+            return None;
+        }
+        if let Some(typed) = self.random_call(name) {
+            return Some(typed);
+        }
+        let (parameter, class) = match name {
+            "last_insert_id" => (Parameter::LastId, Integer),
+            "connection_id" => (Parameter::ConnectionId, Integer),
+            "row_count" => (Parameter::RowCount, Integer),
+            "found_rows" => (Parameter::FoundRows, Integer),
+            "database" | "schema" => (Parameter::Value(self.context.database.into()), Text),
+            "version" => {
+                let version = self
+                    .context
+                    .variables
+                    .iter()
+                    .find(|(name, _)| name == "version");
+                let version = version.map_or("8.0.36-tidegate", |(_, value)| value.as_str());
+                (Parameter::Value(version.into()), Text)
+            }
+            _ => return None,
+        };
+        let sql = self.bind(parameter);
+        Some(Typed::new(sql, class).shaped(Shape::Constant))
+    }
+}
+
+/// 1582
+pub(super) fn wrong_count(name: &str) -> MysqlError {
+    let message = format!("Incorrect parameter count in the call to native function '{name}'");
+    MysqlError::of(errors::WRONG_PARAMCOUNT_TO_NATIVE_FCT, message)
+}
+
+/// CEIL and FLOOR.
+pub(super) fn whole(function: &str, inner: &Typed) -> Typed {
+    match (inner.form, shortened(function, inner, &Sql::number(0))) {
+        (Form::Unsigned, _) => return Typed::unsigned(inner.operand()).over([inner]),
+        (Form::Decimal, Some(exact)) => return Typed::of_digits(exact, 0).over([inner]),
+        _ => {}
+    }
+    let class = if inner.class == Double {
+        Double
+    } else {
+        Integer
+    };
+    let sql = compose(
+        "CAST({function}({}) AS INTEGER)",
+        &[&function, &inner.number()],
+    );
+    Typed::new(sql, class).over([inner])
+}
+
+fn truth(test: &Typed) -> Sql {
+    if test.is_string() || test.class == Json {
+        test.number()
+    } else {
+        test.sql.clone()
+    }
+}
+
+fn rounded(name: &str, inner: &Typed, places: &Sql, digits: Option<i64>) -> Typed {
+    let class = match inner.class_as_number() {
+        exact @ (Integer | Decimal) => exact,
+        _ => Double,
+    };
+    let digits = digits
+        .map(|digits| u8::try_from(digits.clamp(0, 30 + i64::from(class == Double))).unwrap_or(0));
+    let digits = digits.unwrap_or(match inner.class {
+        Decimal | Double => inner.kind.decimals,
+        _ => 31,
+    });
+    if let Some(exact) = shortened(name, inner, places) {
+        return match class {
+            Integer => Typed::unsigned(Sql::of_digits(exact)),
+            _ => Typed::of_digits(exact, digits),
+        }
+        .over([inner]);
+    }
+    // Halves of doubles go to the even neighbour, those of decimals away from zero.
+    let how = if class == Double && name == "round" {
+        ", 1"
+    } else {
+        ""
+    };
+    let sql = compose(
+        "mysql_{name}({}, {places}{how})",
+        &[&name, &inner.number(), &places, &how],
+    );
+    let made = Typed::new(sql, class).over([inner]);
+    match class {
+        Integer => made,
+        _ => made.with_decimals(digits),
+    }
+}
+
+fn fill(template: &'static str, args: &[Typed]) -> Sql {
+    if let Some(name) = template.strip_suffix("(*)") {
+        return compose(
+            "{name}({})",
+            &[
+                &name,
+                &Vec::from_iter(args.iter().map(Typed::text)).joined(", "),
+            ],
+        );
+    }
+    let (mut parts, mut rest) = (Vec::new(), template);
+    while let Some(at) = rest.find(['$', '#', '^', '&', '@', '~']) {
+        let [letter, digit] = [rest.as_bytes()[at], rest.as_bytes()[at + 1]];
+        let arg = &args[usize::from(digit - b'1')];
+        parts.push(Sql::fixed(&rest[..at]));
+        parts.push(match letter {
+            b'$' => arg.argument(),
+            b'@' => arg.clock(),
+            b'^' => arg.count(),
+            b'~' if arg.may_be_digits() => arg.argument(),
+            b'#' | b'~' => arg.number(),
+            _ => arg.text(),
+        });
+        rest = &rest[at + 2..];
+    }
+    parts.into_iter().chain([Sql::fixed(rest)]).collect()
+}
+
+fn unit_name(unit: &Expr) -> Result<String, MysqlError> {
+    let Expr::Identifier(unit) = unit else {
+        return Err(MysqlError::unsupported("this unit"));
+    };
+    let unit = unit.value.to_ascii_uppercase();
+    Ok(unit.strip_prefix("SQL_TSI_").unwrap_or(&unit).to_owned())
+}
+
+/// The arguments as expressions.
+pub(super) fn arguments(list: &FunctionArgumentList) -> Result<Vec<&Expr>, MysqlError> {
+    let expression =
+        |arg: &FunctionArg| matches!(arg, FunctionArg::Unnamed(FunctionArgExpr::Expr(_)));
+    if !list.args.iter().all(expression) {
+        return Err(MysqlError::unsupported("this argument"));
+    }
+    Ok(list
+        .args
+        .iter()
+        .filter_map(|arg| match arg {
+            FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Some(expr),
+            _ => None,
+        })
+        .collect())
+}
+
+/// `DISTINCT`, and the clauses of GROUP_CONCAT.
+pub(super) fn is_distinct(list: &FunctionArgumentList) -> bool {
+    list.duplicate_treatment == Some(DuplicateTreatment::Distinct)
+}
+
+/// ORDER BY and SEPARATOR.
+pub(super) fn clauses(list: &FunctionArgumentList) -> &[FunctionArgumentClause] {
+    &list.clauses
+}

@@ -1,0 +1,467 @@
+//! The one conversion between types, for comparing, storing, CAST, and the branches of CASE and UNION.
+//!
+//! Defaults and ALTER TABLE store. Each match names every [`Family`], so a new one does not compile until each pair
+//! is decided. This is the part that depends on the value's type. The limits of a column or of a CAST, such as its
+//! range and length, are then applied by `mysql_fit`, which sees only a text or a number.
+
+use tidegate_mysql_functions::fit::Fit;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{MysqlError, Parameter, flags, wire};
+
+use super::decimals::shortened;
+use super::sql::{Sql, compose};
+use super::typed::{Shape, Typed};
+use super::value_type::{Family, Type};
+use super::{Translator, wide};
+
+/// What a value is converted for.
+#[derive(Debug, Clone, Copy)]
+pub enum Purpose<'p> {
+    /// To be compared with this one, as the type that [`compared_as`] gives.
+    Compare(&'p Typed),
+    /// To be written to a column.
+    Store,
+    /// CAST, or an argument of a function.
+    Cast,
+    /// To be one of several values of a result, as the type that [`Type::merged`] gives.
+    Merge,
+}
+
+/// The type as which two values are compared.
+pub(super) fn compared_as(a: &Typed, b: &Typed) -> Result<Type, MysqlError> {
+    // Of two sides, the later of these decides.
+    let rank = |side: &Typed| match side.family() {
+        Family::Json => 0,
+        Family::Text | Family::Bytes | Family::Hex | Family::Members => 1,
+        Family::Integer | Family::Bit | Family::Decimal | Family::Float | Family::Double => 2,
+        Family::Year => 3,
+        Family::Time => 4,
+        Family::Date | Family::Moment => 5,
+        Family::Null => 6,
+    };
+    let (low, high) = if rank(a) <= rank(b) { (a, b) } else { (b, a) };
+    if low.is_year() && (high.is_day() || high.class == Class::Time) {
+        return Err(MysqlError::unsupported(
+            "comparing a YEAR with a date or a TIME",
+        ));
+    }
+    if low.family() == Family::Bit && high.class == Class::Time {
+        return Err(MysqlError::unsupported("comparing a BIT with a TIME"));
+    }
+    let is_json_truth = low.class == Class::Json && matches!(high.shape, Shape::Truth(_));
+    Ok(if is_json_truth { low } else { high }.ty.clone())
+}
+
+impl Translator<'_> {
+    /// `value` as a value of the type `to`.
+    pub fn convert(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
+        use Family as F;
+        match to.family() {
+            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => match purpose {
+                _ if value.holds_time => {
+                    // MySQL stores the result of date arithmetic, and casts it to an integer, as the text that it is.
+                    let is_cast = matches!(purpose, Purpose::Cast) && to.class == Class::Integer;
+                    let is_text =
+                        (is_cast || matches!(purpose, Purpose::Store)) && !value.is_parsed_time;
+                    let read = match is_text {
+                        true => Typed::new(value.operand(), Class::Text),
+                        false => Typed::new(value.number(), Class::Double),
+                    };
+                    self.convert(&read, to, purpose)
+                }
+                Purpose::Compare(other) => self.compared_number(value, other),
+                Purpose::Store => stored_number(value, to),
+                Purpose::Cast => self.cast_number(value, to),
+                Purpose::Merge if to.may_be_digits() && value.may_be_digits() => value.operand(),
+                Purpose::Merge => value.number(),
+            },
+            F::Text | F::Bytes | F::Hex | F::Json | F::Members => to_string(value, to, purpose),
+            F::Date | F::Moment => self.convert_to_day(value, to, purpose),
+            F::Time => self.convert_to_time(value, to, purpose),
+            F::Null => value.operand(),
+        }
+    }
+
+    /// [`Typed::number`], which in a strict write fails for a string that is none.
+    pub(super) fn checked_number(&self, value: &Typed) -> Sql {
+        match self.needs_check(value) {
+            true => compose("mysql_expect_number({})", &[&value.sql]),
+            false => value.number(),
+        }
+    }
+
+    /// The same check of a string that stays one, with all its digits.
+    pub(super) fn checked_digits(&self, value: Typed) -> Typed {
+        if !self.needs_check(&value) {
+            return value;
+        }
+        Typed::new(
+            compose("mysql_expect_number({}, 1)", &[&value.sql]),
+            Class::Text,
+        )
+        .over([&value])
+    }
+
+    fn needs_check(&self, value: &Typed) -> bool {
+        matches!(value.family(), Family::Text | Family::Bytes)
+            && !value.holds_time
+            && self.site.refuses_words
+            && self.has_all_functions()
+    }
+
+    /// A column as ALTER TABLE hands it to its new type, where that differs from INSERT … SELECT.
+    pub fn altered(&self, value: Typed, to: &Type) -> Typed {
+        use Family as F;
+        let whole = |sql: Sql| Typed::new(compose("CAST({} AS INTEGER)", &[&sql]), Class::Integer);
+        let is_checked = self.context.modes.strict && self.has_all_functions();
+        match (value.family(), to.family()) {
+            (F::Float | F::Year, F::Text | F::Bytes)
+            | (F::Decimal, F::Members)
+            | (F::Float | F::Double, F::Date | F::Time | F::Moment) => {
+                Typed::new(compose("mysql_text({})", &[&value.text()]), Class::Text)
+            }
+            (F::Text | F::Bytes, F::Bit) if is_checked => {
+                whole(compose("mysql_expect_number({}, 1)", &[&value.sql]))
+            }
+            (F::Text | F::Bytes, F::Bit) => whole(value.operand()),
+            (F::Date | F::Time | F::Moment, F::Bit) => whole(value.number()),
+            _ => value,
+        }
+    }
+
+    fn compared_number(&mut self, value: &Typed, other: &Typed) -> Sql {
+        use Family as F;
+        let is_year = other.is_year() && value.is_constant();
+        if value.is_year() && value.kind.length == 2 && other.is_constant() {
+            return compose("({} % 100)", &[&value.operand()]);
+        }
+        match value.family() {
+            F::Integer | F::Decimal | F::Float | F::Double | F::Text | F::Bytes | F::Hex
+                if is_year =>
+            {
+                self.beside_year(value, other)
+            }
+            F::Text | F::Bytes => match value.shape {
+                Shape::Given(given) if self.site.refuses_words => {
+                    self.bind(Parameter::Fitted(given, Fit::of_operand().into()))
+                }
+                Shape::Given(given) => self.bind(Parameter::Number(given)),
+                _ => self.checked_number(value),
+            },
+            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double | F::Null => {
+                value.number()
+            }
+            F::Hex | F::Members | F::Json | F::Date | F::Time | F::Moment => value.number(),
+        }
+    }
+
+    /// A constant beside a YEAR is the year that would be stored for it, if there is one.
+    fn beside_year(&mut self, constant: &Typed, year: &Type) -> Sql {
+        let (number, rule) = (constant.number(), self.bind_text(&Fit::of_year().print()));
+        let given = if constant.is_hex {
+            &number
+        } else {
+            &constant.sql
+        };
+        let digits = if year.kind.length == 2 { " % 100" } else { "" };
+        compose(
+            "(CASE WHEN {number} >= 0 AND {number} < 99.5 OR {number} BETWEEN 1901 AND 2155 THEN mysql_fit({}, {}){} ELSE {number} END)",
+            &[&number, given, &rule, &digits],
+        )
+    }
+
+    fn cast_number(&self, value: &Typed, to: &Type) -> Sql {
+        use Family as F;
+        let may_be_large = value.may_be_digits() || value.is_string() || to.may_be_digits();
+        if to.class == Class::Integer && may_be_large && self.has_all_functions() {
+            let number = match value.shape {
+                Shape::Number(_) => compose("mysql_wide({}, 0)", &[&value.sql]),
+                _ => wide::whole(value),
+            };
+            return compose(
+                "mysql_wide_cast({}, {})",
+                &[
+                    &number,
+                    &(u8::from(to.is_unsigned()) + 2 * u8::from(value.class == Class::Decimal)),
+                ],
+            );
+        }
+        if to.class == Class::Integer {
+            let function = if to.is_unsigned() {
+                "unsigned"
+            } else {
+                "signed"
+            };
+            return compose("mysql_{}({})", &[&function, &value.whole_number()]);
+        }
+        match value.family() {
+            F::Decimal => match value.digits() {
+                Some(digits) if to.class == Class::Decimal => digits.clone(),
+                // Without the noise of a sum in floating point.
+                None if value.is_wide() && !self.site.is_write => value.text(),
+                Some(_) | None => value.operand(),
+            },
+            F::Date | F::Time | F::Moment => value.time_digits(),
+            F::Hex | F::Members => value.number(),
+            F::Integer | F::Year | F::Bit | F::Float | F::Double | F::Null => value.operand(),
+            F::Text | F::Bytes | F::Json => value.operand(),
+        }
+    }
+
+    fn convert_to_day(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
+        use Family as F;
+        let readable = match value.family() {
+            F::Time => {
+                let today = self.bind(Parameter::Today);
+                let moment = compose("mysql_addtime(mysql_moment({}), {})", &[&today, &value.sql]);
+                Typed::new(moment, Class::Moment).with_decimals(value.kind.decimals)
+            }
+            F::Year if !matches!(purpose, Purpose::Store) => {
+                let day = compose("(substr(10000 + {}, 2) || '-00-00')", &[&value.operand()]);
+                Typed::new(day, Class::Date)
+            }
+            F::Json => Typed::new(value.unquoted(), Class::Text),
+            F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes(),
+            // A double cannot hold a datetime with its fraction.
+            F::Decimal if value.digits().is_none() && value.may_be_digits() => {
+                Typed::new(value.argument(), Class::Decimal)
+            }
+            F::Decimal if value.is_long_constant() || value.digits().is_some() => {
+                Typed::new(value.with_all_digits(), Class::Text)
+            }
+            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.clone(),
+            F::Text | F::Bytes | F::Hex | F::Members | F::Date | F::Moment => value.clone(),
+            F::Null => return value.operand(),
+        };
+        let digits = to.kind.decimals.min(6);
+        let has_form = value.class == to.class && value.kind.decimals == to.kind.decimals;
+        match purpose {
+            Purpose::Compare(other) => self.moment_beside(&readable, other),
+            Purpose::Store => self.in_its_form(&readable),
+            Purpose::Merge if has_form => value.operand(),
+            Purpose::Cast | Purpose::Merge => match to.class == Class::Date {
+                true => compose("mysql_date({})", &[&readable.sql]),
+                false => compose("mysql_moment({}, {})", &[&readable.sql, &digits]),
+            },
+        }
+    }
+
+    fn convert_to_time(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
+        use Family as F;
+        let readable = match value.family() {
+            F::Date => compose("({} || ' 00:00:00')", &[&value.operand()]),
+            F::Json => value.unquoted(),
+            F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes().sql,
+            F::Decimal if value.is_long_constant() => value.with_all_digits(),
+            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.operand(),
+            F::Text | F::Bytes | F::Hex | F::Members | F::Time | F::Moment => value.operand(),
+            F::Null => return value.operand(),
+        };
+        match purpose {
+            Purpose::Store => readable,
+            Purpose::Cast => compose("mysql_time({})", &[&readable]),
+            Purpose::Merge if value.kind.decimals == to.kind.decimals => readable,
+            Purpose::Merge => self.limited_to(readable, to),
+            // As texts, 101 hours would come before 12.
+            Purpose::Compare(_) if value.class == Class::Time => value.number(),
+            Purpose::Compare(_) => match value.shape {
+                Shape::Given(given) => {
+                    compose("mysql_as_number({})", &[&self.bind(Parameter::Span(given))])
+                }
+                _ => {
+                    // What is no time counts as zero.
+                    let mut longest = to.clone();
+                    longest.kind.decimals = 6;
+                    compose(
+                        "mysql_as_number({})",
+                        &[&self.limited_to(readable, &longest)],
+                    )
+                }
+            },
+        }
+    }
+}
+
+fn stored_number(value: &Typed, to: &Type) -> Sql {
+    use Family as F;
+    let (is_bit, is_year) = (to.family() == F::Bit, to.family() == F::Year);
+    match value.family() {
+        // A quotient is stored with the digits that it was computed with.
+        F::Decimal if !is_bit && !is_year => value.digits().unwrap_or(&value.sql).clone(),
+        // Where the engine's bit operators give a negative number, MySQL's give one beyond 2^63.
+        F::Integer | F::Year | F::Bit
+            if value.is_unsigned()
+                && value.origin.is_none()
+                && !is_bit
+                && !value.may_be_digits() =>
+        {
+            compose("mysql_unsigned({})", &[&value.sql])
+        }
+        F::Date | F::Time | F::Moment if is_bit => value.sql.clone(),
+        F::Date | F::Moment if is_year => compose("mysql_year({})", &[&value.sql]),
+        F::Date | F::Time | F::Moment if to.class == Class::Decimal => value.time_digits(),
+        F::Date | F::Time | F::Moment | F::Members => value.number(),
+        // As digits, because the number may be beyond 2^63. A BIT reads the bytes itself.
+        F::Hex if !is_bit => compose("mysql_conv(mysql_hex({}), 16, 10)", &[&value.sql]),
+        F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.sql.clone(),
+        F::Text | F::Bytes | F::Hex | F::Json | F::Null => value.sql.clone(),
+    }
+}
+
+fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
+    use Family as F;
+    let is_json = to.family() == F::Json;
+    // CHAR, VARCHAR and VARBINARY store the number of a column, and TEXT and BLOB what it prints.
+    let takes_number = to.kind.wire != wire::BLOB && !is_json && value.origin.is_some();
+    let has_members = to.family() == F::Members;
+    match (value.family(), purpose) {
+        (F::Year, Purpose::Store) if takes_number => value.sql.clone(),
+        (F::Float, Purpose::Store) if takes_number && value.kind.decimals >= 31 => {
+            value.sql.clone()
+        }
+        // A short column rounds it.
+        (F::Double, Purpose::Store) if !is_json && value.kind.decimals >= 31 => value.sql.clone(),
+        (F::Bit, Purpose::Store) if takes_number && !has_members => value.text(),
+        (F::Bit, Purpose::Store | Purpose::Cast | Purpose::Merge) if !is_json && !has_members => {
+            to_string(&value.clone().with_bits_as_bytes(), to, purpose)
+        }
+        (F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double, _) => match purpose {
+            Purpose::Compare(_) => match value.shape {
+                Shape::Truth(on) => Sql::fixed(if on { "'true'" } else { "'false'" }),
+                _ => value.operand(),
+            },
+            // The number of a member.
+            Purpose::Store if has_members => value.sql.clone(),
+            Purpose::Store => value.digits().cloned().unwrap_or_else(|| value.text()),
+            Purpose::Cast if is_json => compose("mysql_json({})", &[&value.text()]),
+            Purpose::Cast | Purpose::Merge => compose("mysql_text({})", &[&value.text()]),
+        },
+        (F::Json, Purpose::Compare(_)) if !is_json => value.unquoted(),
+        (
+            F::Text
+            | F::Bytes
+            | F::Hex
+            | F::Members
+            | F::Json
+            | F::Date
+            | F::Time
+            | F::Moment
+            | F::Null,
+            _,
+        ) => match purpose {
+            Purpose::Cast if is_json => compose("mysql_json({})", &[&value.sql]),
+            Purpose::Cast => compose("mysql_text({})", &[&value.sql]),
+            Purpose::Compare(_) | Purpose::Store | Purpose::Merge => value.operand(),
+        },
+    }
+}
+
+/// The conversions of operands and arguments, which have no type to go by but "a number" or "a text".
+impl Typed {
+    /// As a number: what its text begins with, or the digits of a moment.
+    pub fn number(&self) -> Sql {
+        use Family as F;
+        let value = &self.sql;
+        match self.family() {
+            F::Members => {
+                let members = self.members.clone().unwrap_or_default();
+                compose("mysql_index({}, {})", &[value, &members])
+            }
+            F::Hex => compose(
+                "CAST(mysql_conv(mysql_hex({}), 16, 10) AS INTEGER)",
+                &[value],
+            ),
+            F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
+            F::Text | F::Bytes | F::Json => compose("mysql_number({})", &[value]),
+            F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
+                compose("mysql_number({})", &[value])
+            }
+            F::Date | F::Time | F::Moment => compose("mysql_as_number({})", &[value]),
+            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double | F::Null => {
+                self.operand()
+            }
+        }
+    }
+
+    /// As text: numbers as MySQL prints them.
+    pub fn text(&self) -> Sql {
+        use Family as F;
+        let (value, digits) = (&self.sql, &self.kind.decimals);
+        let is_filled =
+            self.is_year() || (self.origin.is_some() && self.kind.flags & flags::ZEROFILL != 0);
+        match self.family() {
+            F::Decimal => shortened("round", self, &Sql::number(digits))
+                .unwrap_or_else(|| compose("mysql_fixed({}, {})", &[value, digits])),
+            F::Float | F::Double if *digits < 31 => {
+                compose("mysql_fixed({}, {})", &[value, digits])
+            }
+            // It is stored with the digits of a double, and prints six.
+            F::Float if self.is_repeatable() => compose(
+                "(CASE WHEN {value} IS NOT NULL THEN mysql_text(CAST(printf('%.6g', {value}) AS REAL)) END)",
+                &[&self.operand()],
+            ),
+            F::Float | F::Double => compose("mysql_text({})", &[value]),
+            F::Integer if is_filled && self.may_be_digits() => compose(
+                "mysql_pad({}, max({}, length({})), '0', 1)",
+                &[
+                    &self.argument(),
+                    &i64::from(self.kind.length),
+                    &self.argument(),
+                ],
+            ),
+            F::Integer | F::Bit if self.may_be_digits() => self.argument(),
+            F::Integer | F::Year if is_filled => compose(
+                "(CASE WHEN {value} IS NOT NULL THEN printf('%0{}d', {value}) END)",
+                &[value, &i64::from(self.kind.length)],
+            ),
+            F::Integer | F::Year | F::Bit | F::Null => self.operand(),
+            F::Text | F::Bytes | F::Hex | F::Members | F::Json => self.operand(),
+            F::Date | F::Time | F::Moment => self.operand(),
+        }
+    }
+
+    /// As a time of day: a day alone has none.
+    pub fn clock(&self) -> Sql {
+        match self.class == Class::Date {
+            true => compose("({} || ' 00:00:00')", &[&self.operand()]),
+            false => self.sql.clone(),
+        }
+    }
+
+    /// As an argument that counts something. The function rounds a parameter, whose text may be a bound DECIMAL.
+    pub fn count(&self) -> Sql {
+        match self.shape {
+            Shape::Given(_) => self.number(),
+            _ => self.whole_number(),
+        }
+    }
+
+    /// For a cast to an integer: a text ends at its point, and halves of a double go to the even neighbour.
+    fn whole_number(&self) -> Sql {
+        use Family as F;
+        match self.family() {
+            F::Text | F::Bytes => compose("CAST({} AS INTEGER)", &[&self.sql]),
+            // A bound number may be a DECIMAL.
+            F::Float | F::Double if !matches!(self.shape, Shape::Number(_)) => {
+                compose("mysql_round({}, 0, 1)", &[&self.sql])
+            }
+            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => self.number(),
+            F::Hex | F::Members | F::Json | F::Date | F::Time | F::Moment | F::Null => {
+                self.number()
+            }
+        }
+    }
+
+    /// The number of a date or a time as text: a double would lose its fraction.
+    fn time_digits(&self) -> Sql {
+        let digits = compose("replace({}, ':', '')", &[&self.sql]);
+        match self.is_day() {
+            true => compose("replace(replace({}, '-', ''), ' ', '')", &[&digits]),
+            false => digits,
+        }
+    }
+
+    fn unquoted(&self) -> Sql {
+        compose("mysql_json_unquote({})", &[&self.sql])
+    }
+}

@@ -1,0 +1,233 @@
+//! Values that are compared, sorted and grouped by a key: text with a collation, wide decimals, and bytes (ADR 205).
+
+use sqlparser::ast::{BinaryOperator as Op, Expr};
+use tidegate_mysql_functions::collation::Collation as Weights;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{Form, counts_case};
+use tidegate_mysql_schema::types::flags;
+use tidegate_sql::forms::{DECIMAL, KEY_FUNCTION};
+use tidegate_sql::names;
+
+use super::scope::row_id;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::strings::Strings;
+use super::typed::{Bond, Shape, Typed};
+use super::value_type::Collation;
+use super::{Translator, Variant};
+
+/// The longest IN list that is written again as equalities. The engine seeks those in an index of keys, and no list.
+const EQUALITIES_MAX: usize = 32;
+
+impl Typed {
+    /// The mark of the key that it is compared by.
+    pub fn mark(&self) -> Option<String> {
+        match (self.class, self.collation, self.form) {
+            (Class::Text, Collation::Unicode(weights), _) => Some(weights.to_string()),
+            (_, _, Form::Decimal) => Some(DECIMAL.to_owned()),
+            _ => None,
+        }
+    }
+
+    /// Its key in the form with this mark. Only that of an indexed column is spelled as the index has it: in a join,
+    /// the statement gate keeps the engine from hashing such an expression.
+    pub fn key(&self, mark: &str) -> Sql {
+        let is_indexed = self.shape == Shape::Column && self.is_in_key;
+        let function = if is_indexed {
+            KEY_FUNCTION
+        } else {
+            "mysql_key"
+        };
+        let value = match mark == DECIMAL {
+            true => self.exact_number(),
+            false => self.text(),
+        };
+        compose("{}({}, '{}')", &[&function, &value, &mark])
+    }
+
+    /// What it is sorted and grouped by, if that is not the value.
+    pub fn own_key(&self) -> Option<Sql> {
+        match (self.sql.as_stored(), self.class) {
+            (Some(_), Class::Bytes) => Some(self.stored_bytes()),
+            (Some(stored), Class::Moment) if self.kind.decimals == 0 => Some(stored.clone()),
+            _ => Some(self.clone().exact_if_computed().key(&self.mark()?)),
+        }
+    }
+
+    /// Its bytes as a blob. A column that has an index stays bare; any other may hold another client's text.
+    fn stored_bytes(&self) -> Sql {
+        match self.sql.as_stored() {
+            Some(stored) if self.shape == Shape::Column && self.is_in_key => stored.clone(),
+            _ => self.blob(),
+        }
+    }
+}
+
+/// The least or the greatest of some values by their keys. `of` writes MIN or MAX of them.
+pub(super) fn extreme(values: &[Typed], mark: &str, of: impl FnOnce(Sql) -> Sql) -> Sql {
+    let keyed = values.iter().map(|value| {
+        let value = match mark == DECIMAL {
+            true => value.operand(),
+            false => value.text(),
+        };
+        compose("mysql_keyed({}, '{}')", &[&value, &mark])
+    });
+    let found = of(Vec::from_iter(keyed).joined(", "));
+    compose("mysql_unkeyed({})", &[&found])
+}
+
+impl Translator<'_> {
+    /// False where only the functions of SQLite, or those of release 0.1.0, can be called.
+    pub(super) fn has_all_functions(&self) -> bool {
+        !self.site.is_in_schema && self.statement.variant != Variant::EarlierPrimary
+    }
+
+    /// The collation that holds between strings. Between constants it is that of the connection.
+    pub(super) fn collation_between(&self, parts: &[&Typed]) -> Collation {
+        let strings = Strings::of(parts.iter().copied());
+        let is_constant =
+            |part: &&Typed| part.is_constant() && !part.is_collated && !part.sql.has(Trait::Query);
+        match strings.of_result() {
+            _ if strings.counts_case => Collation::Binary,
+            _ if !self.has_all_functions() => Collation::Nocase,
+            Collation::Nocase if parts.iter().all(is_constant) => {
+                match self.variable("collation_connection").map(str::to_lowercase) {
+                    Some(name) if counts_case(&name) => Collation::Binary,
+                    Some(name) => Collation::Unicode(Weights::named(&name)),
+                    None => Collation::Unicode(Weights::DEFAULT),
+                }
+            }
+            collation => collation,
+        }
+    }
+
+    /// A variable of the session. The key of a cached plan has to hold it.
+    pub(super) fn variable(&self, name: &str) -> Option<&str> {
+        let mut all = self.context.variables.iter();
+        Some(&all.find(|(known, _)| known == name)?.1)
+    }
+
+    /// Both sides of a comparison, if they are compared by keys.
+    pub(super) fn keys_between(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
+        if !left.is_string() || !right.is_string() {
+            return self.wide_between(left, right);
+        }
+        if let Some(times) = self.beside_parsed_time(left, right) {
+            return Some(times);
+        }
+        let is_stored = |side: &Typed| side.sql.as_stored().is_some();
+        let strings = Strings::of([left, right]);
+        match self.collation_between(&[left, right]) {
+            Collation::Unicode(weights) => {
+                let mark = weights.to_string();
+                Some((left.key(&mark), right.key(&mark)))
+            }
+            Collation::Binary if !strings.counts_case => Some((left.blob(), right.blob())),
+            Collation::Binary if strings.are_bytes && (is_stored(left) || is_stored(right)) => {
+                Some((left.stored_bytes(), right.stored_bytes()))
+            }
+            Collation::Binary | Collation::Nocase => None,
+        }
+    }
+
+    /// Remembers the left sides of those IN which a condition requires: there, false and NULL mean the same.
+    pub(super) fn note_required(&mut self, condition: &Expr) {
+        let mut open = vec![condition];
+        while let Some(next) = open.pop() {
+            match next {
+                Expr::Nested(inner) => open.push(inner),
+                Expr::BinaryOp {
+                    left,
+                    op: Op::And,
+                    right,
+                } => open.extend([&**left, &**right]),
+                Expr::In {
+                    expr,
+                    negated: false,
+                    ..
+                } => self.scope().required.push(address(expr)),
+                _ => {}
+            }
+        }
+    }
+
+    /// True for such a left side.
+    pub(super) fn is_required(&self, left: &Expr) -> bool {
+        (self.scopes.last()).is_some_and(|scope| scope.required.contains(&address(left)))
+    }
+
+    /// `value [NOT] IN (list)`, if the value is compared with all of them by its own key.
+    pub(super) fn keys_in_list(
+        &self,
+        (value, is_required): (&Typed, bool),
+        list: &[Typed],
+        not: &str,
+    ) -> Option<Typed> {
+        let mark = value.mark().filter(|_| self.has_all_functions())?;
+        let key = value.key(&mark);
+        let is_compared_so = |member: &Typed| {
+            let keys = self.keys_between(value, member);
+            member.is_constant() && keys.is_some_and(|(own, _)| own == key)
+        };
+        if !list.iter().all(is_compared_so) {
+            return None;
+        }
+        let sql = if list.len() > EQUALITIES_MAX {
+            let rows = list.iter().map(|member| match mark == DECIMAL {
+                true => compose("({})", &[&member.exact_number()]),
+                false => compose("({})", &[&member.sql]),
+            });
+            let rows = Vec::from_iter(rows).joined(", ");
+            let keys = compose(
+                "SELECT mysql_key(column1, '{}') AS \"k\" FROM (VALUES {})",
+                &[&mark, &rows],
+            );
+            let sought = self.rows_with_keys(value, &keys).filter(|_| is_required);
+            sought.unwrap_or_else(|| compose("{} {}IN ({})", &[&key, &not, &keys]))
+        } else {
+            let keys = Vec::from_iter(list.iter().map(|member| member.key(&mark)));
+            let among = compose("{} {}IN ({})", &[&key, &not, &keys.joined(", ")]);
+            let equal = Vec::from_iter(keys.iter().map(|one| compose("{} = {}", &[&key, one])));
+            match equal.as_slice() {
+                _ if !not.is_empty() => among,
+                [only] => only.clone(),
+                _ if leads_index(value) => {
+                    compose("({} AND ({}))", &[&among, &equal.joined(" OR ")])
+                }
+                _ => among,
+            }
+        };
+        let made = Typed::new(sql, Class::Integer).bound(Bond::Operator);
+        Some(made.over([value]))
+    }
+
+    /// For an indexed column: true if its key is among those that a query gives as `k`, and never NULL.
+    pub(super) fn rows_with_keys(&self, column: &Typed, keys: &Sql) -> Option<Sql> {
+        let origin = column.origin.as_ref().filter(|_| leads_index(column))?;
+        let table = self.context.definitions.table(&origin.table);
+        let table = table.filter(|_| self.query.views == 0 && column.sql.as_column().is_some())?;
+        let other = Typed {
+            sql: Sql::column("mysql_sought", &origin.column),
+            ..column.clone()
+        };
+        Some(compose(
+            "{}.{id} IN (SELECT \"mysql_sought\".{id} FROM ({}) AS \"mysql_keys\" CROSS JOIN {} \
+             WHERE {} = \"mysql_keys\".\"k\")",
+            &[
+                &names::quote(&origin.alias),
+                &row_id(table),
+                keys,
+                &Sql::table(&table.name, "mysql_sought").marked(Trait::Query),
+                &other.key(&column.mark()?),
+            ],
+        ))
+    }
+}
+
+fn leads_index(column: &Typed) -> bool {
+    let keys = flags::PRIMARY_KEY | flags::UNIQUE_KEY | flags::MULTIPLE_KEY;
+    column.shape == Shape::Column && column.kind.flags & keys != 0
+}
+
+fn address(expr: &Expr) -> usize {
+    std::ptr::from_ref(expr).addr()
+}

@@ -1,0 +1,66 @@
+//! Translates MySQL's expressions and queries: their syntax trees are bound to typed trees of the engine's SQL.
+//!
+//! Each node is matched by name and the last arm of each match refuses: a node that nobody thought of
+//! must not reach the engine, where it could mean something else. What MySQL would make of types (a text
+//! compared with a number counts as one) is worked out here from the definitions, so that the engine gets
+//! a plain statement that can use its indexes.
+//!
+//! Read `translator.rs` and `site.rs` first. Writes and schema statements are in `tidegate-mysql-dialect`.
+//!
+//! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
+
+pub mod aggregates;
+pub mod budget;
+mod call_table;
+mod calls;
+mod casts;
+mod charsets;
+pub mod chosen_id;
+mod compare;
+pub mod convert;
+mod decimals;
+mod decoding;
+mod distinct;
+pub mod expectations;
+mod expression;
+mod from;
+mod grouping;
+mod groups;
+mod joins;
+mod keys;
+mod listed;
+pub mod moments;
+mod named_locks;
+mod operators;
+pub mod order;
+mod outer_joins;
+mod patterns;
+mod places;
+mod quantified;
+mod random;
+mod ranges;
+mod result_columns;
+mod rows;
+pub mod scope;
+mod search;
+pub mod select;
+pub mod sets;
+mod site;
+mod sizes;
+mod special_calls;
+pub mod sql;
+mod strings;
+mod translator;
+pub mod typed;
+mod value_calls;
+pub mod value_type;
+pub mod variables;
+mod views;
+mod wide;
+mod windows;
+
+pub use expectations::Variant;
+pub use listed::filtered;
+pub use site::{Scoped, Site, Within};
+pub use translator::{Input, StatementState, Translator};
+pub use views::with_current_views;

@@ -1,0 +1,368 @@
+//! Dates and datetimes in comparisons.
+//!
+//! They are stored as text, with as many digits behind the second as the column declares. Texts of one form compare
+//! as their instants do. So one side keeps its form, a column if there is one, and the other side is brought into it.
+//! Earlier releases left two exceptions: a default that rows hold [`Unconverted`], and values that lack their fraction.
+
+use tidegate_mysql_functions::dates::print_span;
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::fit::{ColumnLimit, Fit};
+use tidegate_mysql_functions::read_date::{self, COMPARED, COMPARED_STRICTLY};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::Unconverted;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
+use tidegate_sql::names;
+
+use super::Translator;
+use super::sql::{Joined, Sql, compose};
+use super::typed::{Origin, Shape, Typed};
+
+/// What follows the date in the longest form, at midnight.
+const MIDNIGHT: &str = " 00:00:00.000000";
+
+/// Which comparisons of a date or a time fail when the other side is none, instead of taking it for zero.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TimeChecks {
+    /// A query, or a write that is not strict.
+    None,
+    /// `<`, `>` and their like with a text, in a strict DELETE. MySQL 8 refuses it; MariaDB warns, and deletes every
+    /// row for `at > 'x'`.
+    Ranges,
+    /// A strict UPDATE or INSERT.
+    All,
+}
+
+/// How a value is written; the later, the more it can hold.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Form {
+    Date,
+    /// With so many digits behind the second.
+    Moment(u8),
+}
+
+impl Form {
+    const LONGEST: Self = Self::Moment(6);
+
+    /// `None` where it is not certain: functions write a fraction when there is one.
+    fn of(typed: &Typed) -> Option<Self> {
+        match (typed.class, &typed.shape) {
+            (Class::Date, _) => Some(Self::Date),
+            (Class::Moment, Shape::Column | Shape::Constant) => {
+                Some(Self::Moment(typed.kind.decimals.min(6)))
+            }
+            _ => None,
+        }
+    }
+
+    /// The form in which two sides are compared.
+    fn between(a: &Typed, b: &Typed) -> Self {
+        let ranked = [a, b].map(|side| Some((side.shape == Shape::Column, Self::of(side)?)));
+        let best = ranked.into_iter().flatten().max();
+        best.map_or(Self::LONGEST, |(_, form)| form)
+    }
+
+    /// How much of [`MIDNIGHT`] it has.
+    fn length(self) -> usize {
+        match self {
+            Self::Date => 0,
+            Self::Moment(0) => 9,
+            Self::Moment(digits) => 10 + usize::from(digits),
+        }
+    }
+}
+
+/// True for two sides that MySQL compares as datetimes.
+pub(super) fn are_moments(a: &Typed, b: &Typed) -> bool {
+    let can_be_one = |side: &Typed| side.is_day() || side.is_string() || side.class.is_number();
+    (a.is_day() || b.is_day()) && can_be_one(a) && can_be_one(b)
+}
+
+/// True for a column with a fraction: earlier releases stored computed values without it.
+pub fn may_lack_fraction(side: &Typed) -> bool {
+    side.shape == Shape::Column && side.origin.is_some() && Form::of(side) > Some(Form::Moment(0))
+}
+
+/// True if such a column is compared with its fraction added. Two columns of one form stay bare, for joins.
+fn is_padded(side: &Typed, other: &Typed) -> bool {
+    may_lack_fraction(side) && (other.shape != Shape::Column || Form::of(other) != Form::of(side))
+}
+
+/// A datetime of a column with its fraction, whether or not it was stored.
+pub(super) fn padded(column: &Typed, value: &Sql) -> Sql {
+    let length = Form::of(column).unwrap_or(Form::LONGEST).length();
+    compose(
+        "substr({value} || '.000000', 1, {})",
+        &[&value, &(10 + length)],
+    )
+}
+
+/// A datetime without its fraction, which sorts before every text of that second.
+pub(super) fn whole_seconds(value: &Sql) -> Sql {
+    compose("substr({value}, 1, 19)", &[&value])
+}
+
+/// `value`, with one text in the place of another.
+fn exchanged(value: &Sql, from: &str, to: &str) -> Sql {
+    let (from, to) = (names::literal(from), names::literal(to));
+    compose(
+        "(CASE WHEN {value} = {from} THEN {to} ELSE {value} END)",
+        &[&value, &from, &to],
+    )
+}
+
+impl Translator<'_> {
+    /// One of two sides that are compared as datetimes.
+    pub(super) fn moment_beside(&mut self, side: &Typed, other: &Typed) -> Sql {
+        let form = Form::between(side, other);
+        // A computed date may come from the other side's column, as in `d IN (SELECT d …)`.
+        let is_like_other =
+            side.shape == Shape::Made && side.class == other.class && side.is_repeatable();
+        let of_other = self.unconverted(other).filter(|_| is_like_other);
+        let value = match self.unconverted(side).or(of_other) {
+            Some(default) => exchanged(&side.operand(), &default.written, &default.meant),
+            None => side.operand(),
+        };
+        let value = match is_padded(side, other) {
+            true => padded(side, &value),
+            false => value,
+        };
+        match (Form::of(side), &side.shape) {
+            (Some(own), _) if own == form => value,
+            (Some(own), _) if own < form => {
+                let zeros = &MIDNIGHT[own.length()..form.length()];
+                compose("({value} || '{zeros}')", &[&value, &zeros])
+            }
+            (_, Shape::Given(given) | Shape::Number(given)) => {
+                let digits = match form {
+                    Form::Date => None,
+                    Form::Moment(digits) => Some(digits),
+                };
+                self.bind(Parameter::Moment(*given, digits))
+            }
+            _ if form == Form::LONGEST => self.longest_moment(side),
+            // What the form lacks goes if it is all zeros. If not, the text sorts between those of its neighbours.
+            _ => compose(
+                "rtrim(replace({} || 'Z', '{}Z', ''), 'Z')",
+                &[&self.longest_moment(side), &&MIDNIGHT[form.length()..]],
+            ),
+        }
+    }
+
+    /// For a TIME with an index that is one of `values`, by `=` or `IS`: the same with the values in the column's form,
+    /// so that it serves.
+    pub(super) fn sought_time(
+        &mut self,
+        column: &Typed,
+        operator: &str,
+        values: &[Typed],
+    ) -> Option<Sql> {
+        let is_time = |it: &Typed| it.is_repeatable() && !it.is_day() && it.class != Class::Json;
+        if column.class != Class::Time
+            || !matches!(operator, "=" | "IS")
+            || !self.is_indexed(column)
+            || !values.iter().all(is_time)
+        {
+            return None;
+        }
+        // Rows may hold a default as an earlier release stored it.
+        let origin = column.origin.as_ref()?;
+        let declared = self
+            .context
+            .definitions
+            .table(&origin.table)?
+            .find(&origin.column)?;
+        if !declared.has_plain_default() {
+            return None;
+        }
+        let mut forms = Vec::new();
+        for value in values {
+            let whole = self.limited_to(value.operand(), column);
+            // Earlier releases stored computed values without a fraction of zeros, or with six digits.
+            forms.extend((column.kind.decimals > 0).then(|| compose("mysql_time({})", &[&whole])));
+            forms.push(whole);
+        }
+        let is = |form: &Sql| compose("{} {} {}", &[&column.sql, &operator, form]);
+        Some(match (operator, forms.as_slice()) {
+            (_, [only]) => is(only),
+            ("IS", _) => compose(
+                "({})",
+                &[&Vec::from_iter(forms.iter().map(is)).joined(" OR ")],
+            ),
+            _ => compose("{} IN ({})", &[&column.sql, &forms.joined(", ")]),
+        })
+    }
+
+    /// The result of STR_TO_DATE and another string. The format, which is bound later, makes them dates or times.
+    pub(super) fn beside_parsed_time(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
+        let parsed = [left, right].into_iter().find(|side| side.is_parsed_time)?;
+        let read = |side: &Typed| {
+            compose(
+                "(CASE WHEN instr({}, '-') THEN {} ELSE mysql_time({}) END)",
+                &[&parsed.sql, &self.longest_moment(side), &side.sql],
+            )
+        };
+        [left, right]
+            .iter()
+            .all(|side| side.is_string() && side.is_repeatable())
+            .then(|| (read(left), read(right)))
+    }
+
+    /// In a strict write, a condition that is true, or fails if `other` cannot be read as a value like `time`.
+    pub(super) fn time_check(
+        &mut self,
+        time: &Typed,
+        operator: &str,
+        other: &Typed,
+    ) -> Option<Sql> {
+        let is_checked = match self.site.time_checks {
+            TimeChecks::None => false,
+            TimeChecks::Ranges => other.is_string() && matches!(operator, "<" | "<=" | ">" | ">="),
+            TimeChecks::All => other.is_string() || (time.is_day() && other.class.is_number()),
+        };
+        if !is_checked || !time.class.is_time() || !time.is_repeatable() || !other.is_repeatable() {
+            return None;
+        }
+        // It names the row, or the engine would compute it once, before any row reaches it.
+        let (row, value) = (time.operand(), &other.sql);
+        if time.is_day() {
+            return Some(compose(
+                "mysql_moment({value}, CASE WHEN {row} IS NULL THEN {COMPARED} ELSE {COMPARED_STRICTLY} END) IS NOT ''",
+                &[&value, &row, &COMPARED, &COMPARED_STRICTLY],
+            ));
+        }
+        let column = time.origin.clone().unwrap_or_default().column;
+        let fit = Fit {
+            room: ColumnLimit::Time(6),
+            strict: true,
+            no_zero_date: false,
+            no_zero_in_date: false,
+            zero_generates: false,
+            for_null: None,
+            column,
+        };
+        let rule = self.bind_text(&fit.print());
+        Some(compose(
+            "mysql_fit(CASE WHEN {row} IS NOT NULL THEN nullif({value}, '') END, {rule}) IS NOT ''",
+            &[&row, &value, &rule],
+        ))
+    }
+
+    /// `column IN (query)` for a column that may lack its fraction, so that its index serves: each `value` of the query
+    /// is sought as it is, and without a fraction of zeros.
+    pub(super) fn in_both_forms(&self, column: &Typed, value: &Sql, query: &Sql) -> Option<Sql> {
+        if !may_lack_fraction(column) || self.unconverted(column).is_some() {
+            return None;
+        }
+        let zeros = &MIDNIGHT[Form::Moment(0).length()..Form::of(column)?.length()];
+        Some(compose(
+            "SELECT rtrim(replace({value} || 'Z', \"mysql_cut\", ''), 'Z') FROM ({query}) \
+             CROSS JOIN (SELECT 'Z' AS \"mysql_cut\" UNION ALL SELECT '{zeros}Z')",
+            &[&value, &query, &zeros],
+        ))
+    }
+
+    /// Any value as a datetime with six digits behind the second.
+    pub(super) fn longest_moment(&self, value: &Typed) -> Sql {
+        match (value.class, &value.shape) {
+            // A double cannot hold a datetime with its fraction.
+            (Class::Decimal, _) if value.is_long_constant() => compose(
+                "mysql_moment({}, {COMPARED})",
+                &[&value.with_all_digits(), &COMPARED],
+            ),
+            _ => compose("mysql_moment({}, {COMPARED})", &[&value.sql, &COMPARED]),
+        }
+    }
+
+    /// The default that the value's column may hold in another form than its own.
+    pub fn unconverted(&self, value: &Typed) -> Option<&Unconverted> {
+        let Origin { table, column, .. } = value
+            .origin
+            .as_ref()
+            .filter(|_| value.is_day() && value.is_repeatable())?;
+        let column = self.context.definitions.table(table)?.find(column)?;
+        let is_its_type =
+            column.kind.class() == value.class && column.kind.decimals() == value.kind.decimals;
+        column.unconverted.as_ref().filter(|_| is_its_type)
+    }
+
+    /// Any value as an operand, with such a default converted.
+    pub fn in_its_form(&self, value: &Typed) -> Sql {
+        match self.unconverted(value) {
+            Some(default) => exchanged(&value.operand(), &default.written, &default.meant),
+            None => value.operand(),
+        }
+    }
+
+    /// What `column operator bound` implies for the bare column, so that its index serves though it is converted.
+    /// `bound` is `other` in the form of the column.
+    pub(super) fn range_of_moments(
+        &self,
+        column: &Typed,
+        operator: &str,
+        (other, bound): (&Typed, &Sql),
+    ) -> Option<Sql> {
+        let is_padded = is_padded(column, other);
+        let lowest = match self.unconverted(column) {
+            Some(Unconverted { written, meant }) => {
+                // Without its last zeros a text sorts right before the whole one.
+                let rest = meant.strip_prefix(written.as_str())?;
+                let is_zeros = rest.chars().all(|c| "0-:. ".contains(c));
+                is_zeros.then(|| exchanged(bound, meant, written))?
+            }
+            None => is_padded.then(|| bound.to_owned())?,
+        };
+        if !(is_padded || self.is_indexed(column))
+            || !other.is_repeatable()
+            || !are_moments(column, other)
+            || Form::of(column) != Some(Form::between(column, other))
+        {
+            return None;
+        }
+        let from = match is_padded {
+            true => compose("{} >= {}", &[&column.sql, &whole_seconds(&lowest)]),
+            false => compose("{} >= {lowest}", &[&column.sql, &lowest]),
+        };
+        let to = compose("{} <= {bound}", &[&column.sql, &bound]);
+        match operator {
+            "=" => Some(compose("{from} AND {to}", &[&from, &to])),
+            ">" | ">=" => Some(from),
+            "<" | "<=" => Some(to),
+            _ => None,
+        }
+    }
+
+    /// `DATE '…'`, `TIME '…'` and `TIMESTAMP '…'`, in the form of their type.
+    pub(super) fn time_constant(&mut self, text: &str, class: Class) -> Result<Typed, MysqlError> {
+        let fraction = text.rsplit_once('.').filter(|_| text.contains(':'));
+        let digits = fraction.map_or(0, |(_, digits)| digits.len().min(6));
+        let (written, name) = match class {
+            Class::Date => (
+                read_date::from_text(text).map(|read| read.moment.date()),
+                "DATE",
+            ),
+            Class::Moment => (
+                read_date::from_text(text).map(|read| read.moment.whole(digits)),
+                "DATETIME",
+            ),
+            Class::Time => (
+                read_date::span(&text.into()).map(|span| print_span(span, digits)),
+                "TIME",
+            ),
+            _ => (Some(text.to_owned()), ""),
+        };
+        let incorrect = || {
+            MysqlError::of(
+                errors::WRONG_VALUE,
+                format!("Incorrect {name} value: '{text}'"),
+            )
+        };
+        let sql = self.bind_text(&written.ok_or_else(incorrect)?);
+        let constant = Typed::new(sql, class).shaped(Shape::Constant);
+        Ok(match class {
+            Class::Moment | Class::Time => {
+                constant.with_decimals(u8::try_from(digits).unwrap_or(6))
+            }
+            _ => constant,
+        })
+    }
+}

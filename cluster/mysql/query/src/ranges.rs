@@ -1,0 +1,226 @@
+//! Conditions that a comparison implies for a column as it is stored. They change no result, and let its index serve.
+
+use sqlparser::ast::{Expr, FunctionArguments, Select, SelectItem};
+use tidegate_mysql_functions::prefixes::Order;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
+use tidegate_mysql_schema::types::{Content, Escape, Parameter};
+use tidegate_sql::{Value, names};
+
+use super::Translator;
+use super::calls::arguments;
+use super::scope::row_id;
+use super::sql::{Sql, Trait, compose};
+use super::typed::{Bond, Shape, Typed};
+use super::value_type::Collation;
+
+/// An ENUM with more members is sorted, and not read member by member.
+const MEMBERS_MAX: usize = 32;
+
+impl Translator<'_> {
+    /// For `column LIKE pattern` under this collation. `head` is what the pattern begins with.
+    pub(super) fn range_of_pattern(
+        &mut self,
+        (column, pattern, head): (&Typed, &Typed, &Typed),
+        escape: Escape,
+        collation: Collation,
+    ) -> Option<Sql> {
+        let is_plain = head.content == Some(Content::Plain) && pattern.is_constant();
+        let declared = self.indexed_column(column).filter(|_| is_plain)?;
+        let (stored, order) = match (column.class, declared.form, collation) {
+            (Class::Text, Form::Collated(own), Collation::Unicode(weights))
+                if own == weights && own.has_prefixes() =>
+            {
+                (column.key(&own.to_string()), Order::Keys(own))
+            }
+            (Class::Text, Form::Plain, Collation::Binary) if column.is_binary() => {
+                (column.sql.clone(), Order::Text)
+            }
+            (Class::Text, Form::Plain, Collation::Nocase) if !column.is_binary() => {
+                (column.sql.clone(), Order::Nocase)
+            }
+            (Class::Bytes, Form::Bytes, Collation::Binary) => {
+                (column.sql.bare().clone(), Order::Bytes)
+            }
+            _ => return None,
+        };
+        let bound = self.statement.parameters.get(head.sql.as_parameter()?)?;
+        let bounds = match (&head.shape, bound, escape) {
+            (Shape::Given(at), ..)
+                if self.statement.contents.get(*at) == Some(&Content::Unanchored) =>
+            {
+                return None;
+            }
+            (&Shape::Given(pattern), ..) => [false, true].map(|is_end| Parameter::Bound {
+                pattern,
+                escape,
+                order,
+                is_end,
+            }),
+            (_, Parameter::Value(Value::Text(text)), Escape::Written(escape))
+                if !text.starts_with(['%', '_']) =>
+            {
+                order.range(text, escape).map(Parameter::Value)
+            }
+            _ => return None,
+        };
+        let [start, end] = bounds.map(|bound| match (self.bind(bound), head.sql == pattern.sql) {
+            (bound, true) => bound,
+            (bound, false) => compose(
+                "(CASE WHEN {} NOTNULL THEN {} END)",
+                &[&pattern.sql, &bound],
+            ),
+        });
+        Some(compose(
+            "{stored} >= {} AND {stored} < {}",
+            &[&stored, &start, &end],
+        ))
+    }
+
+    /// For an ENUM that equals a number. One that is no member's gives the range of all texts.
+    pub(super) fn range_of_member(&self, column: &Typed, number: &Typed) -> Option<Sql> {
+        let declared = self
+            .indexed_column(column)
+            .filter(|it| it.kind.word == "enum")?;
+        let members = &declared.kind.members;
+        let is_known = number.class.is_number() && number.is_constant() && !number.may_be_digits();
+        // Their numbers are found without case.
+        if !is_known || column.is_binary() || members.iter().any(|it| it.contains('\0')) {
+            return None;
+        }
+        let all = Vec::from_iter(members.iter().map(|member| names::literal(member)));
+        let member = compose("mysql_elt({}, {})", &[&number.number(), &all.join(", ")]);
+        Some(compose(
+            "{stored} >= coalesce({member}, '') AND {stored} <= coalesce({member}, x'')",
+            &[&column.sql, &member],
+        ))
+    }
+
+    /// For a TIME up to `high`, and from `low` on. The bounds are numbers such as 93000 for half past nine. As texts,
+    /// negative times come first and 100 hours come before 11, so a lower bound alone says little.
+    pub(super) fn range_of_times(
+        &self,
+        column: &Typed,
+        low: Option<&Sql>,
+        high: &Sql,
+    ) -> Option<Sql> {
+        // Rows may hold a default as an earlier release stored it.
+        self.indexed_column(column)
+            .filter(|it| column.class == Class::Time && it.has_plain_default())?;
+        let text = |number: &Sql| {
+            let whole = compose("CAST({} AS INTEGER)", &[number]);
+            compose(
+                "printf('%02d:%02d:%02d', {n} / 10000, {n} / 100 % 100, {n} % 100)",
+                &[&whole],
+            )
+        };
+        let mut range = compose(
+            "{} < (CASE WHEN {high} < 0 THEN '0' WHEN {high} < 1000000 THEN {} || '~' ELSE '~' END)",
+            &[&column.sql, high, &text(high)],
+        );
+        if let Some(low) = low {
+            range += compose(
+                " AND {} >= (CASE WHEN {} > 0 AND {} < 1000000 THEN {} ELSE '' END)",
+                &[&column.sql, low, high, &text(low)],
+            );
+        }
+        Some(range)
+    }
+
+    /// For an ENUM that leads an index: conditions that each row meets one of, and each for rows of one number. Other
+    /// clients may have stored values between the members.
+    pub(super) fn ranges_of_members(&self, column: &Typed) -> Option<Vec<Sql>> {
+        let declared = self.indexed_column(column)?;
+        let table = self
+            .context
+            .definitions
+            .table(&column.origin.as_ref()?.table)?;
+        let mut members = declared.kind.members.clone();
+        let mut keys = table.keys.iter().filter(|key| key.is_index());
+        if declared.kind.word != "enum"
+            || members.len() > MEMBERS_MAX
+            || members.iter().any(|member| member.contains('\0'))
+            || !keys.any(|key| names::same(&key.parts[0].0, &declared.name))
+        {
+            return None;
+        }
+        if !column.is_binary() {
+            members.iter_mut().for_each(|it| it.make_ascii_lowercase());
+        }
+        members.sort();
+        members.dedup();
+        let (stored, mut above) = (&column.sql, Sql::EMPTY);
+        let mut ranges = vec![compose("{} IS NULL", &[stored])];
+        for member in members.iter().map(|member| names::literal(member)) {
+            ranges.push(compose("{} < {}{}", &[stored, &member, &above]));
+            ranges.push(compose("{} = {}", &[stored, &member]));
+            above = compose(" AND {} > {}", &[stored, &member]);
+        }
+        ranges.push(compose("1{}", &[&above]));
+        Some(ranges)
+    }
+
+    /// For `SELECT MIN(column) FROM table`, or MAX, of a column that is compared by its key: a condition for the one
+    /// row that decides, which is the first in the index of that key.
+    pub(super) fn row_of_extreme(
+        &mut self,
+        select: &Select,
+        from: &Sql,
+        conditions: &[Typed],
+    ) -> Option<Typed> {
+        let [
+            SelectItem::UnnamedExpr(Expr::Function(call))
+            | SelectItem::ExprWithAlias {
+                expr: Expr::Function(call),
+                ..
+            },
+        ] = select.projection.as_slice()
+        else {
+            return None;
+        };
+        let (FunctionArguments::List(list), None, None) = (&call.args, &call.over, &select.having)
+        else {
+            return None;
+        };
+        let is_max = ["min", "max"]
+            .iter()
+            .position(|it| names::same(it, &bare(&call.name)))?
+            == 1;
+        let [name @ (Expr::Identifier(_) | Expr::CompoundIdentifier(_))] =
+            arguments(list).ok()?[..]
+        else {
+            return None;
+        };
+        let column = self.expression(name).ok()?;
+        let (origin, key) = (column.origin.as_ref()?, column.own_key()?);
+        self.indexed_column(&column)?;
+        let table = self.context.definitions.table(&origin.table)?;
+        if !matches!(self.scope().sources.as_slice(), [only] if only.alias == origin.alias)
+            || self.query.views > 0
+        {
+            return None;
+        }
+        let id =
+            compose("{}.{}", &[&names::quote(&origin.alias), &row_id(table)]).marked(Trait::Column);
+        let all = Sql::from_iter(conditions.iter().map(|it| it.within(Bond::And) + " AND "));
+        let sql = compose(
+            "{id} = (SELECT {id} FROM {} WHERE {}{key} NOTNULL ORDER BY {key}{} LIMIT 1)",
+            &[&id, from, &all, &key, &if is_max { " DESC" } else { "" }],
+        );
+        Some(Typed::new(sql, Class::Integer).bound(Bond::Operator))
+    }
+
+    /// The column of a MySQL client that a value is, if an index has it.
+    fn indexed_column(&self, value: &Typed) -> Option<&ColumnDefinition> {
+        let origin = value
+            .origin
+            .as_ref()
+            .filter(|_| value.shape == Shape::Column && value.is_in_key)?;
+        let column = self
+            .context
+            .definitions
+            .table(&origin.table)?
+            .find(&origin.column)?;
+        (!column.is_of_other_client && self.has_all_functions()).then_some(column)
+    }
+}

@@ -1,0 +1,272 @@
+//! What a name stands for: tables with their columns, aliases, and what surrounds a subquery.
+
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::definition::Table;
+use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::types::MysqlError;
+use tidegate_sql::names;
+
+use super::Within;
+use super::sql::{ColumnId, Sql};
+use super::typed::{Bond, Origin, Shape, Typed};
+use super::value_type::Type;
+
+/// A column of a table, a subquery or a WITH table.
+#[derive(Debug, Clone)]
+pub struct Field {
+    /// Its name.
+    pub name: String,
+    /// Its type.
+    pub ty: Type,
+    /// The table's own name and the column's, for a table's column.
+    pub origin: Option<[String; 2]>,
+    /// What stands before and behind a column whose stored value has to be converted.
+    pub decoding: Option<[Sql; 2]>,
+    /// USING has made one of it and another, which the name means.
+    pub merged: bool,
+    /// What stands for it, where its table is not in the engine's FROM.
+    pub value: Option<Sql>,
+}
+
+/// Something in FROM.
+#[derive(Debug, Clone)]
+pub struct Source {
+    /// The name that it goes by.
+    pub alias: String,
+    /// The table's own name; empty for subqueries.
+    pub table: String,
+    /// Its columns.
+    pub fields: Vec<Field>,
+}
+
+/// The names that one SELECT sees.
+#[derive(Debug, Clone, Default)]
+pub struct Scope {
+    /// In the order of FROM.
+    pub sources: Vec<Source>,
+    /// The columns of `*`, in its order.
+    pub star: Vec<Place>,
+    /// In an ON: the first of the sources that it joins. Their columns come before those of earlier ones.
+    pub joined_from: usize,
+    /// Of the select list, as far as it has been read.
+    pub aliases: Vec<(String, Typed)>,
+    /// Aliases may be used where this stands: HAVING, GROUP BY, ORDER BY.
+    pub uses_aliases: bool,
+    /// They come before columns of that name: in HAVING, and as a whole term of ORDER BY.
+    pub aliases_first: bool,
+    /// Except for these: in HAVING, the columns of GROUP BY.
+    pub grouped: Vec<String>,
+    /// The arguments of one of its aggregates are being read.
+    pub is_in_aggregate: bool,
+    /// Its FROM and WHERE are read, so an aggregate may belong to it.
+    pub takes_aggregates: bool,
+    /// How many names have meant something of it.
+    pub reads: usize,
+    /// It has WITH ROLLUP, or a subquery reads one of its aggregates.
+    pub needs_groups: bool,
+    /// Its groups, once they are a subquery that its other clauses read.
+    pub groups: Option<Groups>,
+    /// Its WINDOW clause.
+    pub windows: Vec<sqlparser::ast::NamedWindowDefinition>,
+    /// Columns that SET has given a new value.
+    pub replaced: Vec<(ColumnId, Sql)>,
+    /// In a write: the text that tells its rows apart, and how many random values were asked for.
+    pub draws: Option<(Sql, usize)>,
+    /// What its conditions say is equal, for `ONLY_FULL_GROUP_BY`.
+    pub equalities: Vec<Equality>,
+    /// The addresses of the left sides of those IN which its WHERE requires.
+    pub required: Vec<usize>,
+    /// In ON DUPLICATE KEY UPDATE.
+    pub new_row: Option<NewRow>,
+}
+
+/// The row that an INSERT could not add, which `VALUES(column)` reads.
+#[derive(Debug, Clone, Default)]
+pub struct NewRow {
+    /// `AS new (columns)` behind VALUES.
+    pub alias: Option<(String, Vec<String>)>,
+}
+
+/// The groups of a SELECT as a subquery in its FROM.
+#[derive(Debug, Clone, Default)]
+pub struct Groups {
+    /// The name that it goes by.
+    pub alias: String,
+    /// What it selects: columns and aggregates, after the keys of a ROLLUP.
+    pub values: Vec<Typed>,
+    /// The keys of a ROLLUP as its columns.
+    pub keys: Vec<Typed>,
+    /// Those of them that are expressions: how they read when computed from its other columns, and their places.
+    pub computed_keys: Vec<(Sql, usize)>,
+}
+
+/// The assigned variables of the query that is being written.
+pub struct Variables {
+    /// What each call begins with: the name of the run, and `random()`.
+    pub head: Sql,
+    /// By their numbers: the value before the query, and the type that each has by now.
+    pub known: Vec<Option<(Sql, Type)>>,
+    /// The assignments that read their own variable. The engine must compute each once for a row.
+    pub carrying: Vec<Sql>,
+    /// The numbers of the variables that were read so far.
+    pub reads: Vec<usize>,
+    /// In a write: the values that use them, which a query computes in their order.
+    pub stored: Vec<Sql>,
+    /// The statement calls RAND() or UUID().
+    pub is_random: bool,
+}
+
+impl Field {
+    /// One that belongs to no table.
+    pub fn new(name: &str, ty: Type) -> Self {
+        Self {
+            name: name.to_owned(),
+            ty,
+            origin: None,
+            decoding: None,
+            merged: false,
+            value: None,
+        }
+    }
+
+    /// As a query around its own reads it, without a table's name.
+    pub fn unqualified(&self) -> Typed {
+        Typed::of(Sql::column("", &self.name), self.ty.clone())
+    }
+}
+
+impl Source {
+    /// A table by its definition.
+    pub fn of_table(table: &Table, alias: &str) -> Self {
+        let fields = table.columns.iter().map(|column| Field {
+            origin: Some([called(&table.name).to_owned(), column.name.clone()]),
+            ..Field::new(&column.name, Type::of_column(table, column))
+        });
+        Self {
+            alias: alias.to_owned(),
+            table: called(&table.name).to_owned(),
+            fields: fields.collect(),
+        }
+    }
+
+    /// A column of it.
+    pub fn typed(&self, field: &Field) -> Typed {
+        let [table, column] = field.origin.clone().unwrap_or_default();
+        let alias = self.alias.clone();
+        let mut sql = field
+            .value
+            .clone()
+            .unwrap_or_else(|| Sql::column(&alias, &field.name));
+        if let Some(around) = &field.decoding {
+            sql = Sql::decoded(around, sql);
+        }
+        Typed {
+            origin: Some(Origin {
+                alias,
+                table,
+                column,
+            }),
+            ..Typed::of(sql, field.ty.clone()).shaped(if field.origin.is_some() {
+                Shape::Column
+            } else {
+                Shape::Made
+            })
+        }
+    }
+}
+
+impl Scope {
+    /// A name without a table.
+    pub fn find(&self, name: &str, clause: Within) -> Result<Option<Typed>, MysqlError> {
+        let alias = || {
+            let found = self
+                .aliases
+                .iter()
+                .find(|(alias, _)| names::same(alias, name));
+            found
+                .filter(|_| self.uses_aliases)
+                .map(|(_, typed)| typed.clone())
+        };
+        if self.aliases_first
+            && !self.is_in_aggregate
+            && !self.grouped.iter().any(|column| names::same(column, name))
+            && let Some(typed) = alias()
+        {
+            return Ok(Some(typed));
+        }
+        let has_it = |source: &Source| {
+            source
+                .fields
+                .iter()
+                .any(|field| names::same(&field.name, name))
+        };
+        let first = Some(self.joined_from)
+            .filter(|first| *first > 0 && self.sources[*first..].iter().any(has_it));
+        let mut found = self.sources[first.unwrap_or(0)..]
+            .iter()
+            .flat_map(|source| {
+                let fields = source.fields.iter().filter(|field| !field.merged);
+                let fields = fields.filter(|field| names::same(&field.name, name));
+                fields.map(move |field| source.typed(field))
+            });
+        match (found.next(), found.next()) {
+            (Some(_), Some(_)) if alias().is_some() => Ok(alias()),
+            (Some(_), Some(_)) => {
+                let message = format!("Column '{name}' in {clause} is ambiguous");
+                Err(MysqlError::of(errors::NON_UNIQ, message))
+            }
+            (Some(typed), None) => Ok(Some(self.as_set(typed))),
+            (None, _) => Ok(alias()),
+        }
+    }
+
+    /// A column of the table that goes by this name.
+    pub fn find_in(&self, table: &str, name: &str) -> Option<Typed> {
+        let source = self
+            .sources
+            .iter()
+            .find(|source| names::same(&source.alias, table))?;
+        let mut fields = source.fields.iter();
+        let field = fields.find(|field| names::same(&field.name, name))?;
+        Some(self.as_set(source.typed(field)))
+    }
+
+    /// From here on this column of the table that goes by `alias` means `value`.
+    pub fn replace(&mut self, alias: &str, column: &str, value: Sql) {
+        let (alias, name) = (alias.to_owned(), column.to_owned());
+        self.replaced.push((ColumnId { alias, name }, value));
+    }
+
+    fn as_set(&self, typed: Typed) -> Typed {
+        let is_it = |id: &ColumnId| {
+            typed.sql.as_column().is_some_and(|own| {
+                names::same(&own.alias, &id.alias) && names::same(&own.name, &id.name)
+            })
+        };
+        match self.replaced.iter().rev().find(|(id, _)| is_it(id)) {
+            Some((_, value)) => Typed {
+                sql: typed.sql.with_stored(value.clone()),
+                ..typed
+            }
+            .bound(Bond::Operator)
+            .shaped(Shape::Made),
+            None => typed,
+        }
+    }
+}
+
+/// The name that means a table's row number.
+pub fn row_id(table: &Table) -> &'static str {
+    let is_free = |name: &&&str| table.find(name).is_none();
+    ["rowid", "_rowid_", "oid"]
+        .iter()
+        .find(is_free)
+        .copied()
+        .unwrap_or("rowid")
+}
+
+/// A column, and the one that it equals; `None` for any other value.
+pub(super) type Equality = (ColumnId, Option<ColumnId>);
+
+/// The place of a column: that of its table among the sources, and its own there.
+pub(super) type Place = (usize, usize);

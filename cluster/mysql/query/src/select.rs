@@ -1,0 +1,558 @@
+//! SELECT and WITH.
+
+use sqlparser::ast::{
+    Cte, Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
+    SelectItemQualifiedWildcardKind, SetExpr, With,
+};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::titles;
+use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
+use tidegate_sql::names;
+
+use super::budget::STRUCTURE;
+use super::distinct::distinct_rows;
+use super::groups::Clauses;
+use super::moments::may_lack_fraction;
+use super::order::Sorted;
+use super::scope::{Field, Scope, row_id};
+use super::sets::{column_at, named_again};
+use super::site::QuerySite;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Bond, Origin, Output, Shape, Typed, not_as_wide};
+use super::value_type::Type;
+use super::{Scoped, Translator, Variant, Within};
+
+/// The ORDER BY and the LIMIT of a SELECT; `None` for a part of a UNION, which can have neither.
+type Tail<'q> = Option<(Option<&'q OrderBy>, Option<&'q LimitClause>)>;
+
+/// Who gets the rows of a SELECT.
+#[derive(Clone, Copy)]
+pub(super) struct Reader {
+    /// Another query, which may compare the columns.
+    is_query: bool,
+    /// It takes the digits of DECIMAL values instead of the numbers.
+    takes_digits: bool,
+}
+
+impl Reader {
+    pub(super) const QUERY: Self = Self {
+        is_query: true,
+        takes_digits: false,
+    };
+}
+
+impl Translator<'_> {
+    /// A SELECT; `titles` are the texts of its select list.
+    pub fn plan_query(&mut self, query: &Query, titles: Vec<String>) -> Result<Plan, MysqlError> {
+        let arranged = self.with_variables(query)?;
+        let query = arranged.as_ref().unwrap_or(query);
+        let counts = match query.body.as_ref() {
+            SetExpr::Select(select) => select
+                .select_modifiers
+                .as_ref()
+                .is_some_and(|m| m.sql_calc_found_rows),
+            _ => false,
+        };
+        let mut steps = self.lock_steps(query)?;
+        if arranged.is_some() && (counts || !steps.is_empty()) {
+            return Err(MysqlError::unsupported(
+                ":= beside SQL_CALC_FOUND_ROWS or a lock function",
+            ));
+        }
+        if !steps.is_empty() && self.statement.variant == Variant::Usual {
+            // A second run would take the locks again.
+            self.statement.variant = Variant::Exact;
+        }
+        self.allow_chosen_id_in_query(query);
+        let reader = Reader {
+            is_query: false,
+            takes_digits: is_plain_select(query) && self.has_all_functions(),
+        };
+        let (sql, mut outputs) = self.query_for(query, reader)?;
+        steps.extend(self.chosen_id_step(&Sql::EMPTY)?);
+        let sql = self.between_variables(sql, outputs.len())?;
+        for (at, title) in titles::placed(titles, outputs.len()) {
+            outputs[at].0 = title;
+        }
+        let columns = outputs
+            .iter()
+            .map(|(name, typed)| column(name, typed))
+            .collect();
+        steps.push(self.step(sql, Answers::Rows(columns)));
+        if counts {
+            let all = Query {
+                order_by: None,
+                limit_clause: None,
+                ..query.clone()
+            };
+            let (sql, _) = self.query(&all, false)?;
+            steps.push(self.step(
+                compose("SELECT count(*) FROM ({sql})", &[&sql]),
+                Answers::FoundRows,
+            ));
+        }
+        Ok(Plan::Run(steps))
+    }
+
+    /// A subquery, with its columns as others see them.
+    pub(super) fn subquery(&mut self, query: &Query) -> Result<(Sql, Vec<Field>), MysqlError> {
+        let (sql, outputs) = self.in_clause(Within::FieldList, |this| this.query(query, true))?;
+        Ok((sql, outputs.into_iter().map(field).collect()))
+    }
+
+    /// One that gives a single column, as values need it.
+    pub(super) fn subquery_of_one(&mut self, query: &Query) -> Result<(Sql, Field), MysqlError> {
+        let (sql, fields) = self.subquery(query)?;
+        match <[Field; 1]>::try_from(fields) {
+            Ok([field]) => Ok((sql, field)),
+            Err(_) => Err(not_as_wide(1)),
+        }
+    }
+
+    /// A subquery whose values may be stored, and whether it gives [`Typed::digits`] of those that have them.
+    pub fn query_with_digits(
+        &mut self,
+        query: &Query,
+    ) -> Result<(Sql, Vec<Output>, bool), MysqlError> {
+        let selects_digits = is_plain_select(query) && self.keeps_scales();
+        let reader = Reader {
+            takes_digits: selects_digits,
+            ..Reader::QUERY
+        };
+        let (sql, outputs) =
+            self.in_clause(Within::FieldList, |this| this.query_for(query, reader))?;
+        Ok((sql, outputs, selects_digits))
+    }
+
+    /// `is_read` is true when another query compares its columns.
+    pub fn query(
+        &mut self,
+        query: &Query,
+        is_read: bool,
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        self.query_for(
+            query,
+            Reader {
+                is_query: is_read,
+                takes_digits: false,
+            },
+        )
+    }
+
+    fn query_for(
+        &mut self,
+        query: &Query,
+        reader: Reader,
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        let is_plain = query.fetch.is_none()
+            && query.for_clause.is_none()
+            && query.settings.is_none()
+            && query.format_clause.is_none()
+            && query.pipe_operators.is_empty();
+        if !is_plain {
+            return Err(MysqlError::unsupported("this form of SELECT"));
+        }
+        // The server reads the locking clauses.
+        let seen = self.with.len();
+        let with = query
+            .with
+            .as_ref()
+            .map(|with| self.with_tables(with))
+            .transpose()?;
+        let order = query.order_by.as_ref();
+        let (mut sql, outputs) = match query.body.as_ref() {
+            SetExpr::Select(select) => {
+                self.select(select, Some((order, query.limit_clause.as_ref())), reader)?
+            }
+            other => {
+                let (sql, outputs) = self.set(other)?;
+                match order {
+                    Some(order) => (self.ordered_set(sql, order, &outputs)?, outputs),
+                    None => (sql, outputs),
+                }
+            }
+        };
+        if let Some(limit) = &query.limit_clause {
+            sql += self.limit(limit)?;
+        }
+        self.with.truncate(seen);
+        self.spend(sql.len() + with.as_ref().map_or(0, Sql::len))?;
+        Ok((with.unwrap_or_default() + sql, outputs))
+    }
+
+    fn with_tables(&mut self, with: &With) -> Result<Sql, MysqlError> {
+        let site = QuerySite {
+            is_recursive: self.query.is_recursive || with.recursive,
+            ..self.query
+        };
+        let parts: Vec<Sql> = self.in_query(site, |this| {
+            let tables = with.cte_tables.iter();
+            tables
+                .map(|table| this.with_table(table, with.recursive))
+                .collect()
+        })?;
+        let recursive = if with.recursive { "RECURSIVE " } else { "" };
+        Ok(compose(
+            "WITH {recursive}{} ",
+            &[&recursive, &parts.joined(", ")],
+        ))
+    }
+
+    fn with_table(&mut self, table: &Cte, recursive: bool) -> Result<Sql, MysqlError> {
+        let name = table.alias.name.value.clone();
+        let columns: Vec<String> = table
+            .alias
+            .columns
+            .iter()
+            .map(|c| c.name.value.clone())
+            .collect();
+        let given = |mut fields: Vec<Field>| {
+            for (field, name) in fields.iter_mut().zip(&columns) {
+                field.name.clone_from(name);
+            }
+            fields
+        };
+        if let (true, SetExpr::SetOperation { left, .. }) = (recursive, table.query.body.as_ref()) {
+            // It reads itself, with the columns of its first part.
+            let (_, outputs) = self.set(left)?;
+            let fields = given(outputs.into_iter().map(field).collect());
+            self.with.push((name.clone(), fields));
+        }
+        let (sql, fields) = self.subquery(&table.query)?;
+        let fields = given(fields);
+        let list: Vec<Sql> = fields
+            .iter()
+            .map(|field| names::quote(&field.name).into())
+            .collect();
+        self.with.push((name.clone(), fields));
+        Ok(compose(
+            "{}({}) AS ({sql})",
+            &[&names::quote(&name), &list.joined(", "), &sql],
+        ))
+    }
+
+    pub(super) fn select(
+        &mut self,
+        select: &Select,
+        tail: Tail<'_>,
+        reader: Reader,
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        check_plain(select)?;
+        self.spend(STRUCTURE)?;
+        self.scopes.push(Scope {
+            windows: select.named_window.clone(),
+            ..Scope::default()
+        });
+        let done = self.select_in_scope(select, tail, reader);
+        self.scopes.pop();
+        done
+    }
+
+    fn select_in_scope(
+        &mut self,
+        select: &Select,
+        tail: Tail<'_>,
+        reader: Reader,
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        let mut from = self.from(&select.from)?;
+        let mut conditions: Vec<Typed> = self
+            .filter(Within::Where, select.selection.as_ref())?
+            .into_iter()
+            .collect();
+        let (order, limit) = tail.unwrap_or_default();
+        let Clauses {
+            outputs,
+            mut group,
+            having,
+            order,
+            is_row_by_row,
+        } = self.clauses(select, (order, tail.is_some()), &mut from, &mut conditions)?;
+        if let Some(limit) = limit.filter(|_| is_row_by_row)
+            && let Some(first) = self.first_rows(&from, conditions.first(), &order, limit)?
+        {
+            conditions = vec![first];
+        }
+        let needs_keys = select.distinct == Some(Distinct::Distinct) && self.needs_keys(&outputs);
+        let is_plain = |(_, typed): &Output| {
+            !typed.aggregate && !typed.sql.has(Trait::Window) && typed.is_repeatable()
+        };
+        let is_grouped_by_keys =
+            needs_keys && group.is_empty() && having.is_none() && outputs.iter().all(is_plain);
+        if is_grouped_by_keys {
+            let keys = outputs.iter().map(|(_, typed)| {
+                self.group_key(&typed.clone().exact_if_computed(), &mut conditions)
+            });
+            group = compose(" GROUP BY {}", &[&Vec::from_iter(keys).joined(", ")]);
+        }
+        let (order, expected) = self.order_clause(&order);
+        conditions.extend(expected);
+        let values = outputs.iter().map(|(_, typed)| &typed.sql);
+        conditions.extend(self.for_each_outer_row(values.chain([&order])));
+        let (mut sql, is_wrapped) = self.select_list(select, &outputs, reader, needs_keys)?;
+        if !from.is_empty() {
+            sql += compose(" FROM {from}", &[&from]);
+        }
+        sql += where_clause(&conditions);
+        sql += group;
+        if let Some(having) = having {
+            sql += compose(" HAVING {}", &[&having.sql]);
+        }
+        sql += order;
+        if is_wrapped {
+            sql = named_again(&sql, &outputs, &[]);
+        }
+        if needs_keys && !is_grouped_by_keys {
+            sql = distinct_rows(&sql, &outputs);
+        }
+        Ok((sql, outputs))
+    }
+
+    /// For one table that is sorted by a binary column or an ENUM: a narrower condition, which the column's index serves.
+    fn first_rows(
+        &mut self,
+        from: &Sql,
+        condition: Option<&Typed>,
+        order: &[Sorted],
+        limit: &LimitClause,
+    ) -> Result<Option<Typed>, MysqlError> {
+        let definitions = self.context.definitions;
+        let ([source], true) = (
+            self.scope().sources.as_slice(),
+            order
+                .iter()
+                .any(|(typed, _)| typed.class == Class::Bytes || typed.members.is_some()),
+        ) else {
+            return Ok(None);
+        };
+        let Some(table) = definitions.table(&source.table) else {
+            return Ok(None);
+        };
+        let id =
+            compose("{}.{}", &[&names::quote(&source.alias), &row_id(table)]).marked(Trait::Column);
+        let (rows, count) = (
+            compose("SELECT {id} FROM {from}", &[&id, &from]),
+            self.rows_reached(limit)?,
+        );
+        let first = self.first_of_each_form(&rows, condition, order, &count);
+        Ok(first.map(|first| {
+            Typed::new(compose("{id} IN ({first})", &[&id, &first]), Class::Integer)
+                .bound(Bond::Operator)
+        }))
+    }
+
+    /// `SELECT [DISTINCT] …`, and whether it has further columns, which a SELECT around it has to leave out: they
+    /// keep texts apart that differ only behind a NUL. With `has_keys`, equal rows are merged in another way.
+    fn select_list(
+        &self,
+        select: &Select,
+        outputs: &[Output],
+        reader: Reader,
+        has_keys: bool,
+    ) -> Result<(Sql, bool), MysqlError> {
+        let is_distinct = match &select.distinct {
+            None | Some(Distinct::All) => false,
+            Some(Distinct::Distinct) => !has_keys,
+            Some(Distinct::On(_)) => return Err(MysqlError::unsupported("DISTINCT ON")),
+        };
+        let values = outputs.iter().map(|(_, typed)| typed);
+        let is_key = |typed: &Typed| typed.kind.flags & flags::PRIMARY_KEY != 0;
+        // With `SELECT DISTINCT t.*` the key tells the rows apart.
+        let is_starred = select.projection.len() == 1 && values.clone().any(is_key);
+        let folded = values.filter(|typed| {
+            is_distinct && !is_starred && self.is_folded(typed) && typed.is_repeatable()
+        });
+        let further: Vec<Sql> = folded.map(Typed::folded).collect();
+        let is_wrapped = !further.is_empty();
+        let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
+            let sql = match typed.class {
+                Class::Decimal if reader.takes_digits => match typed.digits() {
+                    Some(digits) if reader.is_query => digits.clone(),
+                    Some(digits) => compose("mysql_wide({}, {})", &[digits, &typed.kind.decimals]),
+                    None => typed.sql.clone(),
+                },
+                _ if self.query.is_recursive_set
+                    && (typed.needs_folding()
+                        || typed.mark().is_some() && typed.may_hold_nul()) =>
+                {
+                    self.without_nul(typed).collated()
+                }
+                // Quotients that look alike are alike.
+                Class::Decimal if is_distinct && typed.shape == Shape::Made => {
+                    typed.clone().exact().sql
+                }
+                Class::Moment if is_distinct && may_lack_fraction(typed) => typed.identity(),
+                _ if is_distinct || reader.is_query => typed.collated(),
+                Class::Bytes => typed.sql.bare().clone(),
+                _ => typed.sql.clone(),
+            };
+            let name = if is_wrapped {
+                column_at(at)
+            } else {
+                names::quote(name).into()
+            };
+            compose("{sql} AS {name}", &[&sql, &name])
+        });
+        let items: Vec<Sql> = items.chain(further).collect();
+        let distinct = if is_distinct { "DISTINCT " } else { "" };
+        Ok((
+            compose("SELECT {distinct}{}", &[&distinct, &items.joined(", ")]).marked(Trait::Query),
+            is_wrapped,
+        ))
+    }
+
+    /// The names of the innermost SELECT.
+    pub fn scope(&mut self) -> &mut Scope {
+        self.scopes.last_mut().expect("called inside of a SELECT")
+    }
+
+    pub(super) fn projection(&mut self, items: &[SelectItem]) -> Result<Vec<Output>, MysqlError> {
+        let mut outputs = Vec::with_capacity(items.len());
+        for item in items {
+            match item {
+                SelectItem::UnnamedExpr(expr) => {
+                    let title = title_of(expr);
+                    self.spend(STRUCTURE + title.len())?;
+                    outputs.push((title, self.expression(expr)?));
+                }
+                SelectItem::ExprWithAlias { expr, alias } => {
+                    let output = (alias.value.clone(), self.expression(expr)?);
+                    if let Some(scope) = self.scopes.last_mut() {
+                        scope.aliases.push(output.clone());
+                    }
+                    outputs.push(output);
+                }
+                SelectItem::Wildcard(_) => self.star(None, &mut outputs)?,
+                SelectItem::QualifiedWildcard(
+                    SelectItemQualifiedWildcardKind::ObjectName(name),
+                    _,
+                ) => {
+                    self.star(Some(&bare(name)), &mut outputs)?;
+                }
+                _ => return Err(MysqlError::unsupported("this in a select list")),
+            }
+        }
+        Ok(outputs)
+    }
+
+    fn star(&mut self, of: Option<&str>, outputs: &mut Vec<Output>) -> Result<(), MysqlError> {
+        let before = outputs.len();
+        let sources = self.scopes.last().map_or(&[][..], |scope| &scope.sources);
+        self.spend(sources.len())?;
+        let sources = sources
+            .iter()
+            .filter(|source| of.is_none_or(|of| names::same(of, &source.alias)));
+        for source in sources {
+            self.spend_on_columns(source)?;
+            let fields = source.fields.iter().filter(|_| of.is_some());
+            outputs.extend(fields.map(|field| (field.name.clone(), source.typed(field))));
+        }
+        if let Some(scope) = self.scopes.last().filter(|_| of.is_none()) {
+            for (source, field) in &scope.star {
+                let (source, field) = (
+                    &scope.sources[*source],
+                    &scope.sources[*source].fields[*field],
+                );
+                outputs.push((field.name.clone(), source.typed(field)));
+            }
+        }
+        for (_, typed) in &mut outputs[before..] {
+            *typed = self.read_in(self.scopes.len() - 1, typed.clone())?;
+        }
+        match (outputs.len() > before, of) {
+            (true, _) => Ok(()),
+            (false, Some(table)) => Err(MysqlError::of(
+                errors::BAD_TABLE,
+                format!("Unknown table '{table}'"),
+            )),
+            (false, None) => Err(MysqlError::of(errors::NO_TABLES_USED, "No tables used")),
+        }
+    }
+}
+
+/// ` WHERE …`, or nothing.
+pub fn where_clause(conditions: &[Typed]) -> Sql {
+    let all = Vec::from_iter(conditions.iter().map(|c| c.within(Bond::And)));
+    match conditions {
+        [] => Sql::EMPTY,
+        [only] => compose(" WHERE {}", &[&only.sql]),
+        _ => compose(" WHERE {}", &[&all.joined(" AND ")]),
+    }
+}
+
+fn is_plain_select(query: &Query) -> bool {
+    matches!(&*query.body, SetExpr::Select(select) if select.distinct.is_none())
+}
+
+fn check_plain(select: &Select) -> Result<(), MysqlError> {
+    let is_plain = select.top.is_none()
+        && select.exclude.is_none()
+        && select.into.is_none()
+        && select.lateral_views.is_empty()
+        && select.prewhere.is_none()
+        && select.connect_by.is_empty()
+        && select.cluster_by.is_empty()
+        && select.distribute_by.is_empty()
+        && select.sort_by.is_empty()
+        && select.qualify.is_none()
+        && select.value_table_mode.is_none();
+    if is_plain {
+        Ok(())
+    } else {
+        Err(MysqlError::unsupported("this form of SELECT"))
+    }
+}
+
+/// The name that MySQL gives an unnamed column, as far as the tree tells it.
+fn title_of(expr: &Expr) -> String {
+    match expr {
+        Expr::Identifier(name) => name.value.clone(),
+        Expr::CompoundIdentifier(parts) => parts
+            .last()
+            .map(|name| name.value.clone())
+            .unwrap_or_default(),
+        other => {
+            // Without the numbers that we gave the parameters.
+            let mut title = String::new();
+            for (at, part) in other.to_string().split('?').enumerate() {
+                title.push_str(if at > 0 { "?" } else { "" });
+                let digits = if at > 0 {
+                    part.bytes().take_while(u8::is_ascii_digit).count()
+                } else {
+                    0
+                };
+                title.push_str(&part[digits..]);
+            }
+            title
+        }
+    }
+}
+
+pub(super) fn field((name, typed): Output) -> Field {
+    Field::new(
+        &name,
+        Type {
+            is_hex: false,
+            is_parsed_time: false,
+            holds_time: false,
+            ..typed.ty
+        },
+    )
+}
+
+/// As the client sees it.
+fn column(name: &str, typed: &Typed) -> Column {
+    let Origin {
+        alias: table,
+        table: original_table,
+        column: original_name,
+    } = typed.origin.clone().unwrap_or_default();
+    Column {
+        name: name.to_owned(),
+        kind: typed.kind,
+        table,
+        original_table,
+        original_name,
+    }
+}

@@ -1,0 +1,317 @@
+//! UNION, EXCEPT and INTERSECT.
+
+use sqlparser::ast::{Expr, OrderBy, SetExpr, SetOperator, SetQuantifier};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{Content, MysqlError};
+use tidegate_sql::names;
+
+use super::Translator;
+use super::aggregates::is_descending;
+use super::budget::EXPRESSION;
+use super::convert::Purpose;
+use super::distinct;
+use super::order::order_terms;
+use super::scope::Scope;
+use super::select::Reader;
+use super::site::QuerySite;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Output, Typed};
+use super::value_type::Type;
+
+impl Translator<'_> {
+    pub(super) fn set(&mut self, body: &SetExpr) -> Result<(Sql, Vec<Output>), MysqlError> {
+        // The tree leans to the left, and may do so hundreds of times.
+        let mut others = Vec::new();
+        let mut first = body;
+        while let SetExpr::SetOperation {
+            left,
+            op,
+            set_quantifier,
+            right,
+        } = first
+        {
+            others.push((word_of(op, set_quantifier)?, &**right));
+            first = left;
+        }
+        let is_distinct = others.iter().any(|(word, _)| *word != "UNION ALL");
+        let site = QuerySite {
+            is_recursive_set: self.query.is_recursive_set || self.query.is_recursive && is_distinct,
+            ..self.query
+        };
+        others.reverse();
+        self.in_query(site, |this| this.set_of_parts(first, &others))
+    }
+
+    fn set_of_parts(
+        &mut self,
+        first: &SetExpr,
+        others: &[(&'static str, &SetExpr)],
+    ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        let (mut sql, mut outputs) = match first {
+            SetExpr::Select(select) => self.select(select, None, Reader::QUERY)?,
+            SetExpr::Query(query) => {
+                // SQLite has no brackets here, and its parts no ORDER BY of their own.
+                let (sql, outputs) = self.query(query, true)?;
+                (compose("SELECT * FROM ({sql})", &[&sql]), outputs)
+            }
+            _ => return Err(MysqlError::unsupported("this form of SELECT")),
+        };
+        for (at, &(word, other)) in others.iter().enumerate() {
+            let (mut right, values) = self.set(other)?;
+            if matches!(other, SetExpr::SetOperation { .. }) {
+                // INTERSECT binds more tightly than UNION, which it does not in SQLite.
+                right = compose("SELECT * FROM ({right})", &[&right]);
+            }
+            if outputs.len() != values.len() {
+                let message = "The used SELECT statements have a different number of columns";
+                return Err(MysqlError::of(
+                    errors::WRONG_NUMBER_OF_COLUMNS_IN_SELECT,
+                    message,
+                ));
+            }
+            let both = outputs.iter().zip(&values).map(|((name, a), (_, b))| {
+                (
+                    name.clone(),
+                    Typed {
+                        content: (is_plain(a) && is_plain(b)).then_some(Content::Plain),
+                        ..Typed::of("", Type::merged([&a.ty, &b.ty]))
+                    },
+                )
+            });
+            let both: Vec<Output> = both.collect();
+            self.spend(both.iter().map(|(name, _)| EXPRESSION + name.len()).sum())?;
+            let left = self.converted(sql, &outputs, &both, true)?;
+            let right = self.converted(right, &values, &both, false)?;
+            let mut later = others[at + 1..].iter().map(|(word, _)| *word);
+            let is_repeated = later.find(|word| *word != "UNION ALL") == Some("UNION");
+            sql = self.combined(left, word, &right, &both, is_repeated)?;
+            outputs = both;
+        }
+        Ok((sql, outputs))
+    }
+
+    /// `left word right`. The engine's own operators take texts for equal that differ behind a NUL, and tell an
+    /// instant with its fraction from the same without. `is_repeated` says that a later UNION sees these rows too.
+    fn combined(
+        &self,
+        left: Sql,
+        word: &str,
+        right: &Sql,
+        outputs: &[Output],
+        is_repeated: bool,
+    ) -> Result<Sql, MysqlError> {
+        let columns = outputs.iter().enumerate().map(|(at, (_, typed))| Typed {
+            sql: column_at(at),
+            ..typed.clone()
+        });
+        let columns: Vec<Typed> = columns.collect();
+        let has_fraction = |typed: &Typed| typed.class == Class::Moment && typed.kind.decimals > 0;
+        // Of texts that differ in case, the engine's UNION keeps the last, and MySQL's the first.
+        let ignores_case = |typed: &Typed| typed.class == Class::Text && !typed.is_binary();
+        let is_exact =
+            |typed: &Typed| !typed.needs_folding() && !ignores_case(typed) && !has_fraction(typed);
+        let has_weights = columns.iter().any(distinct::has_weights);
+        if word == "UNION ALL"
+            || self.query.is_recursive
+            || (!has_weights && columns.iter().all(is_exact))
+        {
+            return Ok(left + compose(" {word} {right}", &[&word, &right]));
+        }
+        if word == "UNION" && is_repeated {
+            return Ok(left + compose(" UNION ALL {right}", &[&right]));
+        }
+        self.spend(left.len() + right.len())?;
+        if has_weights {
+            return Ok(distinct::combined(&left, word, right, outputs));
+        }
+        let values = columns.iter().map(|column| match has_fraction(column) {
+            true => compose(
+                "mysql_moment({name}, {}) AS {name}",
+                &[&column.sql, &column.kind.decimals.min(6)],
+            ),
+            false => compose("{} AS {}", &[&column.collated(), &column.sql]),
+        });
+        let folded = columns.iter().filter(|column| column.needs_folding());
+        let keys = Vec::from_iter(values.chain(folded.map(Typed::folded))).joined(", ");
+        let rows = |sql: &Sql| numbered(sql, columns.len());
+        let sql = match word {
+            "UNION" => {
+                let all = rows(&compose("{left} UNION ALL {right}", &[&left, &right]));
+                compose("SELECT DISTINCT {keys} FROM ({all})", &[&keys, &all])
+            }
+            _ => compose(
+                "SELECT {keys} FROM ({}) {word} SELECT {keys} FROM ({})",
+                &[&keys, &rows(&left), &word, &rows(right)],
+            ),
+        };
+        Ok(named_again(&sql, outputs, &[]))
+    }
+
+    /// One side with the datetimes of both. The left one also gives the engine the collation of both.
+    fn converted(
+        &mut self,
+        sql: Sql,
+        own: &[Output],
+        both: &[Output],
+        is_left: bool,
+    ) -> Result<Sql, MysqlError> {
+        let changes = own
+            .iter()
+            .zip(both)
+            .enumerate()
+            .map(|(at, ((_, own), (_, both)))| {
+                let column = Typed::of(column_at(at), own.computed());
+                let counts_case = both.is_binary() && own.class == Class::Text && !own.is_binary();
+                let value = match both.class {
+                    Class::Moment | Class::Time => self.convert(&column, both, Purpose::Merge),
+                    Class::Text | Class::Bytes if own.class.is_number() => {
+                        self.convert(&column, both, Purpose::Merge) + both.collation.clause()
+                    }
+                    _ if own.may_be_digits() && !both.may_be_digits() => {
+                        self.convert(&column, both, Purpose::Merge)
+                    }
+                    _ if is_left && counts_case => column.sql.clone() + both.collation.clause(),
+                    _ => return None,
+                };
+                (value != column.sql).then_some(value)
+            });
+        let changes: Vec<Option<Sql>> = changes.collect();
+        if changes.iter().all(Option::is_none) {
+            return Ok(sql);
+        }
+        self.spend(sql.len())?;
+        Ok(named_again(&numbered(&sql, own.len()), own, &changes))
+    }
+
+    /// ORDER BY behind a UNION.
+    pub(super) fn ordered_set(
+        &mut self,
+        sql: Sql,
+        order: &OrderBy,
+        outputs: &[Output],
+    ) -> Result<Sql, MysqlError> {
+        let mut terms = Vec::new();
+        for term in order_terms(order)? {
+            self.spend(EXPRESSION + outputs.len())?;
+            let at = match &term.expr {
+                Expr::Identifier(name) => outputs
+                    .iter()
+                    .position(|(known, _)| names::same(&name.value, known)),
+                other => Self::constant_number(other)
+                    .and_then(|at| usize::try_from(at).ok()?.checked_sub(1)),
+            };
+            let Some(at) = at.filter(|at| *at < outputs.len()) else {
+                return self.ordered_by_expressions(&sql, order, outputs);
+            };
+            terms.push((at, if is_descending(term) { " DESC" } else { "" }));
+        }
+        // The engine sorts a set by its columns only, and these are not in order as they are.
+        let needs_keys = terms.iter().map(|(at, _)| &outputs[*at].1).any(|typed| {
+            matches!(typed.class, Class::Bytes | Class::Time)
+                || ((typed.needs_folding() || typed.mark().is_some()) && !self.query.is_recursive)
+        });
+        let terms = terms.iter().map(|(at, way)| {
+            let output = &outputs[*at].1;
+            let column = compose("\"_\".{}", &[&column_at(*at)]);
+            match needs_keys {
+                true => Self::sort_key(&Typed::of(column, output.computed())) + *way,
+                false => compose("{}{way}", &[&(at + 1), &way]),
+            }
+        });
+        let terms = terms.collect::<Vec<_>>().joined(", ");
+        let sql = match needs_keys {
+            true => named_again(&numbered(&sql, outputs.len()), outputs, &[]),
+            false => sql,
+        };
+        Ok(compose("{sql} ORDER BY {terms}", &[&sql, &terms]))
+    }
+
+    /// The expressions see the result's columns.
+    fn ordered_by_expressions(
+        &mut self,
+        sql: &Sql,
+        order: &OrderBy,
+        outputs: &[Output],
+    ) -> Result<Sql, MysqlError> {
+        let columns = outputs.iter().enumerate().map(|(at, (name, typed))| {
+            let column = compose("\"_\".{}", &[&column_at(at)]);
+            (name.clone(), Typed::of(column, typed.computed()))
+        });
+        let aliases = Vec::from_iter(columns);
+        self.scopes.push(Scope {
+            aliases: aliases.clone(),
+            uses_aliases: true,
+            ..Scope::default()
+        });
+        let terms = self.order_by(order, &aliases);
+        self.scopes.pop();
+        let terms = terms?;
+        if terms
+            .iter()
+            .any(|(term, _)| term.aggregate || term.sql.has(Trait::Query))
+        {
+            return Err(MysqlError::unsupported(
+                "ORDER BY an aggregate or a subquery behind UNION",
+            ));
+        }
+        Ok(named_again(&numbered(sql, outputs.len()), outputs, &[]) + self.order_clause(&terms).0)
+    }
+}
+
+/// True for a value whose text is known to be UTF-8 without NUL.
+fn is_plain(typed: &Typed) -> bool {
+    !typed.is_string() || typed.content == Some(Content::Plain)
+}
+
+fn word_of(op: &SetOperator, quantifier: &SetQuantifier) -> Result<&'static str, MysqlError> {
+    let is_distinct = matches!(quantifier, SetQuantifier::None | SetQuantifier::Distinct);
+    Ok(match op {
+        SetOperator::Union if *quantifier == SetQuantifier::All => "UNION ALL",
+        SetOperator::Union if is_distinct => "UNION",
+        SetOperator::Except if is_distinct => "EXCEPT",
+        SetOperator::Intersect if is_distinct => "INTERSECT",
+        _ => return Err(MysqlError::unsupported("this set operation")),
+    })
+}
+
+/// A name for the column at this place: those of a select list need not differ.
+pub fn column_at(at: usize) -> Sql {
+    Sql::column("", &format!("_{at}"))
+}
+
+/// A query with the names of [`column_at`].
+pub fn numbered(sql: &Sql, count: usize) -> Sql {
+    let columns: Vec<Sql> = (0..count).map(column_at).collect();
+    compose(
+        "WITH \"_\"({}) AS ({sql}) SELECT * FROM \"_\"",
+        &[&columns.joined(", "), &sql],
+    )
+}
+
+/// A query of `count` columns with more behind them, which are computed from [`column_at`].
+pub(super) fn with_further_columns(sql: Sql, count: usize, further: &[Sql]) -> Sql {
+    match further.is_empty() {
+        true => sql,
+        false => compose(
+            "SELECT *, {} FROM ({})",
+            &[&further.joined(", "), &numbered(&sql, count)],
+        ),
+    }
+}
+
+/// A query with the names of [`column_at`], under those of its outputs; `changes` are values to give instead.
+pub(super) fn named_again(sql: &Sql, outputs: &[Output], changes: &[Option<Sql>]) -> Sql {
+    let items = outputs.iter().enumerate().map(|(at, (name, _))| {
+        let value = changes
+            .get(at)
+            .cloned()
+            .flatten()
+            .unwrap_or_else(|| column_at(at));
+        compose("{value} AS {}", &[&value, &names::quote(name)])
+    });
+    compose(
+        "SELECT {} FROM ({sql}) AS \"_\"",
+        &[&items.collect::<Vec<_>>().joined(", "), &sql],
+    )
+}

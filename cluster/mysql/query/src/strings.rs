@@ -1,0 +1,319 @@
+//! Strings: which collation holds between them, and calls on binary ones.
+//!
+//! Two things of the engine are worked around here. A binary string is stored as text if it is UTF-8 and as a blob
+//! if it is not, and all text sorts before all blobs: so it is cast to a blob to be ordered or counted. And NOCASE
+//! ignores what follows a NUL: so text that may hold one is compared by its bytes in lower case.
+
+use tidegate_mysql_functions::convert::from_bytes;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::keys::KeyKind;
+use tidegate_mysql_schema::types::Content;
+use tidegate_sql::names;
+
+use super::Translator;
+use super::moments::{may_lack_fraction, padded};
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Origin, Shape, Typed};
+use super::value_type::{Collation, Family};
+
+/// Calls that count in bytes when an argument is binary, with the places of their strings; none stands for all.
+const OF_STRINGS: [(&str, &[usize]); 5] = [
+    (
+        "lower lcase upper ucase ltrim rtrim left right mid repeat reverse quote",
+        &[0],
+    ),
+    ("substring_index locate instr find_in_set strcmp", &[0, 1]),
+    ("lpad rpad", &[0, 2]),
+    ("insert", &[0, 3]),
+    (
+        "concat_ws elt regexp_like regexp_instr regexp_substr regexp_replace",
+        &[],
+    ),
+];
+
+/// Other calls whose arguments are strings.
+const OF_BYTES: &str = "concat replace length octet_length bit_length char_length character_length ord ascii md5 sha \
+    sha1 crc32 to_base64";
+
+/// What several strings make together.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Strings {
+    /// They are bytes, not characters.
+    pub are_bytes: bool,
+    /// Their case counts.
+    pub counts_case: bool,
+    /// That of a string which is made of them.
+    collation: Collation,
+    /// One of them may be a blob.
+    pub may_be_blob: bool,
+}
+
+impl Strings {
+    /// By MySQL's order: COLLATE, then columns and what is made of them, then constants. Among equals binary wins.
+    pub fn of<'t>(parts: impl IntoIterator<Item = &'t Typed>) -> Self {
+        let parts: Vec<&Typed> = parts.into_iter().filter(|part| part.is_string()).collect();
+        let rank = |part: &Typed| match (part.class, &part.shape) {
+            _ if part.is_collated => 2,
+            (Class::Text, Shape::Column | Shape::Made) => 1,
+            _ => u8::from(part.is_binary()),
+        };
+        let highest = parts.iter().map(|part| rank(part)).max();
+        let deciding = || parts.iter().filter(|part| Some(rank(part)) == highest);
+        let are_bytes = deciding().any(|part| part.class == Class::Bytes);
+        let collation = deciding()
+            .map(|part| part.collation)
+            .max()
+            .unwrap_or(Collation::Nocase);
+        // A column of version 1 compares as it always has, and keeps its index.
+        let is_earlier =
+            |part: &&Typed| part.has_collation() && part.collation == Collation::Nocase;
+        let collation = match collation {
+            Collation::Unicode(_) if deciding().any(is_earlier) => Collation::Nocase,
+            other => other,
+        };
+        Self {
+            are_bytes,
+            counts_case: are_bytes || collation == Collation::Binary,
+            collation,
+            may_be_blob: parts.iter().any(|part| part.may_be_blob()),
+        }
+    }
+
+    /// The collation of a string that is made of them.
+    pub fn of_result(self) -> Collation {
+        self.collation
+    }
+
+    /// One of them as an argument: a blob makes our functions count in bytes.
+    pub fn argument(self, part: &Typed) -> Sql {
+        match self.are_bytes && part.as_sent().class == Class::Bytes {
+            true => part.blob(),
+            false => part.text(),
+        }
+    }
+
+    /// A string that was made of them.
+    pub fn result(self, sql: Sql) -> Typed {
+        let class = if self.are_bytes {
+            Class::Bytes
+        } else {
+            Class::Text
+        };
+        Typed {
+            content: self.may_be_blob.then_some(Content::Bytes),
+            ..Typed::new(sql, class).with_collation(self.collation)
+        }
+    }
+
+    /// What to write behind one of them for the engine to compare as MySQL does.
+    pub fn collation(self) -> Sql {
+        Collation::counting_case(self.counts_case).clause()
+    }
+}
+
+impl Typed {
+    /// True for a string that is not known to be UTF-8.
+    pub fn may_be_blob(&self) -> bool {
+        match self.content {
+            Some(content) => content == Content::Bytes,
+            None => self.class == Class::Bytes,
+        }
+    }
+
+    /// True for text that NOCASE may compare wrongly.
+    pub fn may_hold_nul(&self) -> bool {
+        let is_free = self.members.is_none() && self.content != Some(Content::Plain);
+        self.is_string() && is_free && !self.may_be_blob()
+    }
+
+    /// Its bytes as a blob.
+    pub fn blob(&self) -> Sql {
+        match self.sql.as_stored().filter(|_| self.is_string()) {
+            Some(stored) => compose("CAST({} AS BLOB)", &[stored]),
+            None => compose("CAST({} AS BLOB)", &[&self.text()]),
+        }
+    }
+
+    /// A value that is equal and ordered as the text is when case does not count.
+    pub fn folded(&self) -> Sql {
+        compose("CAST(lower({}) AS BLOB)", &[&self.sql])
+    }
+
+    /// With its own collation, which the engine knows of columns only.
+    pub fn collated(&self) -> Sql {
+        match self.is_string() && !self.has_collation() {
+            true => self.operand() + Strings::of([self]).collation(),
+            false => self.sql.clone(),
+        }
+    }
+
+    /// True for text of which [`Self::folded`] tells more than its collation.
+    pub fn needs_folding(&self) -> bool {
+        self.may_hold_nul() && !Strings::of([self]).counts_case && self.mark().is_none()
+    }
+
+    /// A value that is equal where MySQL takes this one for equal.
+    pub fn identity(&self) -> Sql {
+        if let Some(key) = self.own_key() {
+            return key;
+        }
+        match self.needs_folding() {
+            true => self.folded(),
+            false if may_lack_fraction(self) => padded(self, &self.sql),
+            false => self.collated(),
+        }
+    }
+
+    /// `BINARY x`
+    pub fn into_binary(self) -> Self {
+        if self.family() == Family::Bit {
+            return self.with_bits_as_bytes().into_binary();
+        }
+        let made = match self.is_string() {
+            true => Self::new(self.as_sent().operand(), Class::Bytes),
+            false => Self::new(compose("mysql_text({})", &[&self.text()]), Class::Bytes),
+        };
+        Self {
+            content: self.content,
+            ..made.over([&self]).with_collation(Collation::Binary)
+        }
+    }
+}
+
+impl Translator<'_> {
+    /// True for a column that is part of an index.
+    pub(super) fn is_indexed(&self, typed: &Typed) -> bool {
+        let (Shape::Column, Some(Origin { table, column, .. })) = (&typed.shape, &typed.origin)
+        else {
+            return false;
+        };
+        let table = self.context.definitions.table(table);
+        let keys = table.iter().flat_map(|table| &table.keys);
+        let mut parts = keys.flat_map(|key| &key.parts);
+        parts.any(|(name, _)| names::same(name, column))
+    }
+
+    /// True for a column that is a unique key by itself.
+    pub fn is_unique(&self, typed: &Typed) -> bool {
+        let (Shape::Column, Some(Origin { table, column, .. })) = (&typed.shape, &typed.origin)
+        else {
+            return false;
+        };
+        let table = self.context.definitions.table(table);
+        table.iter().flat_map(|table| &table.keys).any(|key| {
+            matches!(key.kind, KeyKind::Primary | KeyKind::Unique)
+                && matches!(key.parts.as_slice(), [(name, _)] if names::same(name, column))
+        })
+    }
+
+    /// Bytes that the statement holds.
+    pub(super) fn bytes_constant(&mut self, bytes: Vec<u8>) -> Typed {
+        let value = from_bytes(bytes);
+        Typed {
+            content: Some(Content::of(&value)),
+            ..Typed::new(self.bind_value(value), Class::Bytes).shaped(Shape::Constant)
+        }
+    }
+
+    /// `CHAR(…)`. Line breaks and tabs are constants, so that they need no function that earlier versions lack.
+    pub(super) fn char_call(&mut self, codes: &[Typed]) -> Typed {
+        let bytes: Option<Vec<u8>> = codes
+            .iter()
+            .map(|code| code.sql.as_number()?.parse().ok())
+            .collect();
+        if let Some(bytes) = bytes {
+            return self.bytes_constant(bytes);
+        }
+        let codes: Vec<Sql> = codes.iter().map(Typed::number).collect();
+        Typed::new(
+            compose("mysql_char({})", &[&codes.joined(", ")]).marked(Trait::Decodes),
+            Class::Bytes,
+        )
+    }
+}
+
+/// The arguments of a call with each BIT as bytes where the call takes a string. `None` if none is a BIT.
+pub(super) fn bits_as_bytes(name: &str, args: &[Typed]) -> Option<Vec<Typed>> {
+    args.iter().find(|arg| arg.family() == Family::Bit)?;
+    let mut rows = OF_STRINGS.into_iter().chain([(OF_BYTES, &[][..])]);
+    let (_, places) = rows.find(|(names, _)| names.split(' ').any(|known| known == name))?;
+    let converted = args.iter().cloned().enumerate().map(|(at, arg)| {
+        let is_string = places.contains(&at) || (places.is_empty() && (name, at) != ("elt", 0));
+        if is_string {
+            arg.with_bits_as_bytes()
+        } else {
+            arg
+        }
+    });
+    Some(converted.collect())
+}
+
+/// For a call of strings: what they make together, and its arguments as it takes them.
+pub(super) fn string_arguments(name: &str, args: &[Typed]) -> Option<(Strings, Vec<Typed>)> {
+    let mut rows = OF_STRINGS.iter();
+    let (_, places) = rows.find(|(names, _)| names.split(' ').any(|known| known == name))?;
+    let is_string = |at: &usize| places.is_empty() || places.contains(at);
+    let strings = Strings::of((0..args.len()).filter(is_string).map(|at| &args[at]));
+    let mut args = args.to_vec();
+    for (at, arg) in args.iter_mut().enumerate() {
+        if is_string(&at)
+            && (arg.class == Class::Bytes
+                || strings.are_bytes && arg.sql.as_stored().is_some() && arg.is_string())
+        {
+            arg.sql = strings.argument(arg);
+        }
+    }
+    Some((strings, args))
+}
+
+/// The strings one behind the other. The engine's `||` keeps bytes only between two blobs.
+pub(super) fn concatenated(args: &[Typed]) -> Typed {
+    let strings = Strings::of(args);
+    let part = if strings.may_be_blob {
+        Typed::blob
+    } else {
+        Typed::text
+    };
+    let all = args.iter().map(part).collect::<Vec<_>>().joined(" || ");
+    // One number alone is a text, too.
+    let sql = match strings.may_be_blob || args.len() == 1 {
+        true => compose("mysql_text({all})", &[&all]),
+        false => compose("({all})", &[&all]),
+    };
+    let content = match args
+        .iter()
+        .map(|arg| arg.content)
+        .collect::<Option<Vec<_>>>()
+    {
+        _ if strings.may_be_blob => Some(Content::Bytes),
+        Some(all) if all.contains(&Content::WithNul) => Some(Content::WithNul),
+        Some(_) => Some(Content::Plain),
+        None => None,
+    };
+    Typed {
+        content,
+        ..strings.result(sql).over(args)
+    }
+}
+
+/// `REPLACE(text, old, new)`, by the engine's function where that is right: earlier versions lack ours.
+pub(super) fn replaced(args: [&Typed; 3]) -> Typed {
+    let strings = Strings::of(args);
+    let function = match strings.may_be_blob || args[1].content == Some(Content::WithNul) {
+        true => "mysql_replace",
+        false => "replace",
+    };
+    let all = args.map(Typed::text).joined(", ");
+    strings.result(compose("{function}({all})", &[&function, &all]))
+}
+
+/// `CHAR_LENGTH(x)`
+pub(super) fn char_length(of: &Typed) -> Typed {
+    let sql = match of.class {
+        Class::Bytes => compose("octet_length({})", &[of.sql.bare()]),
+        // The engine's length() stops at NUL. Its instr() does not, and there is no capital in lower case.
+        Class::Text => compose("(instr(lower({}) || 'A', 'A') - 1)", &[&of.sql]),
+        _ => compose("length({})", &[&of.text()]),
+    };
+    Typed::new(sql, Class::Integer)
+}

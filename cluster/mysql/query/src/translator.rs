@@ -1,0 +1,179 @@
+//! The translator, and what it knows for the length of a statement.
+
+use std::cell::Cell;
+
+use sqlparser::ast::ObjectName;
+use tidegate_mysql_schema::definition::{Table, bare};
+use tidegate_mysql_schema::types::{
+    Answers, Content, Context, MysqlError, Parameter, Place, Step, unknown_database, unknown_table,
+};
+use tidegate_sql::value::Value;
+
+use super::scope::{Field, Scope, Variables};
+use super::site::{QuerySite, Site};
+use super::sql::Sql;
+use super::{Variant, places};
+
+/// Translates the expressions and queries of one statement.
+pub struct Translator<'a> {
+    /// The session and the tables.
+    pub context: &'a Context<'a>,
+    /// Holds for the whole statement.
+    pub statement: StatementState<'a>,
+    /// The names of each SELECT around this place. The innermost comes last.
+    pub scopes: Vec<Scope>,
+    /// The WITH tables that can be seen here.
+    pub(super) with: Vec<(String, Vec<Field>)>,
+    /// Holds for one query. Only [`Self::in_query`] changes it.
+    pub(super) query: QuerySite<'a>,
+    /// Holds for one expression. Only [`Scoped::at`](super::Scoped::at) changes it.
+    pub(super) site: Site,
+}
+
+/// What a statement was given, and what its translation has gathered.
+pub struct StatementState<'a> {
+    /// Which of its plans this is.
+    pub variant: Variant,
+    /// What its parameters hold; a missing one is plain.
+    pub contents: &'a [Content],
+    /// What the text binds, in order.
+    pub parameters: Vec<Parameter>,
+    /// The variables that it assigns with `:=`.
+    pub variables: Option<Variables>,
+    /// The text of x in `LAST_INSERT_ID(x)`.
+    pub chosen_id: Option<Sql>,
+    /// The address of the one such call that may be translated.
+    pub(super) id_call: Option<usize>,
+    /// The addresses of the calls of lock functions, in the order of their steps.
+    pub(super) lock_calls: Vec<usize>,
+    /// Done so far: see [`super::budget`].
+    pub(super) work: Cell<usize>,
+}
+
+/// A statement as the session hands it over.
+#[derive(Debug, Clone, Copy)]
+pub struct Input<'a> {
+    /// Its text, with `?` for the string literals.
+    pub shape: &'a str,
+    /// What its parameters hold.
+    pub contents: &'a [Content],
+    /// Which of its plans to make.
+    pub variant: Variant,
+}
+
+impl Input<'_> {
+    /// For an expression or a query that the schema holds.
+    pub const NONE: Self = Self {
+        shape: "",
+        contents: &[],
+        variant: Variant::Usual,
+    };
+}
+
+impl<'a> Translator<'a> {
+    /// Begins a statement, whose expressions stand at `site`.
+    pub fn new(context: &'a Context<'a>, input: Input<'a>, site: Site) -> Self {
+        Self {
+            context,
+            statement: StatementState {
+                variant: input.variant,
+                contents: input.contents,
+                parameters: Vec::new(),
+                variables: None,
+                chosen_id: None,
+                id_call: None,
+                lock_calls: Vec::new(),
+                work: Cell::new(0),
+            },
+            scopes: Vec::new(),
+            with: Vec::new(),
+            query: QuerySite {
+                shape: input.shape,
+                ..QuerySite::default()
+            },
+            site,
+        }
+    }
+
+    /// What it was begun with.
+    pub fn input(&self) -> Input<'a> {
+        Input {
+            shape: self.query.shape,
+            contents: self.statement.contents,
+            variant: self.statement.variant,
+        }
+    }
+
+    /// Binds a value and gives its place in the text. One that was bound just before is not bound again:
+    /// it may be large. An INSERT can have tens of thousands, so only the last ones are looked at.
+    pub fn bind(&mut self, parameter: Parameter) -> Sql {
+        const LOOKED_AT: usize = 32;
+        if let Parameter::Value(value) = &parameter {
+            self.note_work(value.size_bytes());
+        }
+        let count = self.statement.parameters.len();
+        let last = self
+            .statement
+            .parameters
+            .iter()
+            .enumerate()
+            .rev()
+            .take(LOOKED_AT);
+        let known = last.into_iter().find(|(_, known)| **known == parameter);
+        let at = known.map_or(count, |(at, _)| at);
+        if at == count {
+            self.statement.parameters.push(parameter);
+        }
+        Sql::parameter(at)
+    }
+
+    /// The same for a constant.
+    pub fn bind_value(&mut self, value: impl Into<Value>) -> Sql {
+        self.bind(Parameter::Value(value.into()))
+    }
+
+    /// A step with all that was bound so far.
+    pub fn step(&mut self, sql: impl ToString, answers: Answers) -> Step {
+        let (sql, parameters) = places::compact(
+            &sql.to_string(),
+            std::mem::take(&mut self.statement.parameters),
+        );
+        Step {
+            sql,
+            parameters,
+            answers,
+            ignores_errors: false,
+            is_ddl: false,
+            must_be_empty: false,
+            place: Place::Inside,
+        }
+    }
+
+    /// Refuses names of other databases, and gives the table's own name.
+    pub fn table_name(&self, name: &ObjectName) -> Result<String, MysqlError> {
+        let parts: Vec<&str> = name
+            .0
+            .iter()
+            .filter_map(|part| part.as_ident())
+            .map(|ident| ident.value.as_str())
+            .collect();
+        match parts.as_slice() {
+            [_] => Ok(bare(name)),
+            [database, _] if database.eq_ignore_ascii_case(self.context.database) => Ok(bare(name)),
+            [database, _] => Err(unknown_database(database)),
+            _ => Err(MysqlError::unsupported("this name")),
+        }
+    }
+
+    /// A table that must exist.
+    pub fn table(&self, name: &ObjectName) -> Result<&Table, MysqlError> {
+        let name = self.table_name(name)?;
+        match self.context.definitions.table_or_view(&name) {
+            Some(view) if view.is_view => Err(MysqlError::unsupported(&format!(
+                "writing to or altering the view {name} as a table"
+            ))),
+            Some(table) => Ok(table),
+            None => Err(unknown_table(self.context.database, &name)),
+        }
+    }
+}

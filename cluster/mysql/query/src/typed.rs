@@ -1,0 +1,216 @@
+//! A bound expression: its tree of the engine's SQL, and what MySQL would say of its type.
+
+use std::ops::{Deref, DerefMut};
+
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{Content, MysqlError};
+use tidegate_sql::value::Value;
+
+use super::sql::{Sql, Trait, compose};
+use super::value_type::{Collation, Family, Type};
+
+/// The longest text that is written twice where there is another way. Nested, it would double with each level.
+const REPEATED_BYTES_MAX: usize = 2 << 10;
+
+/// How tightly the text holds together, so that brackets stand only where they are needed. A chain of a
+/// thousand ORs must not become a thousand brackets deep.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Bond {
+    /// `a OR b`
+    Or,
+    /// `a AND b`
+    And,
+    /// Any other operator.
+    Operator,
+    /// A name, a call, a parameter, something in brackets.
+    Whole,
+}
+
+/// What an expression is, beside its type.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Shape {
+    /// A column of a table: it has a collation of its own, and perhaps an index.
+    Column,
+    /// The n-th parameter of the statement, which is a text.
+    Given(usize),
+    /// The n-th parameter, which is a number.
+    Number(usize),
+    /// `TRUE` or `FALSE`
+    Truth(bool),
+    /// A constant of the translation's own or of the text.
+    Constant,
+    /// Anything else.
+    Made,
+}
+
+/// Where a column comes from.
+#[derive(Debug, Clone, Default)]
+pub struct Origin {
+    /// The name that its table goes by.
+    pub alias: String,
+    /// The table's own name; empty for a subquery.
+    pub table: String,
+    /// The column's own name there.
+    pub column: String,
+}
+
+/// An expression. It dereferences to its type.
+#[derive(Debug, Clone)]
+pub struct Typed {
+    /// What the engine computes.
+    pub sql: Sql,
+    /// Its type.
+    pub ty: Type,
+    /// What it is.
+    pub shape: Shape,
+    /// How tightly the text holds together.
+    pub bond: Bond,
+    /// It holds an aggregate.
+    pub aggregate: bool,
+    /// For a column.
+    pub origin: Option<Origin>,
+    /// What a string is known to hold.
+    pub content: Option<Content>,
+    /// The client said its collation with COLLATE.
+    pub is_collated: bool,
+}
+
+/// A column of a result: its name and what it is.
+pub type Output = (String, Typed);
+
+impl Typed {
+    /// A call or something else that needs no brackets.
+    pub fn new(sql: impl Into<Sql>, class: Class) -> Self {
+        Self::of(sql, Type::of(class))
+    }
+
+    /// The same of a given type.
+    pub fn of(sql: impl Into<Sql>, ty: Type) -> Self {
+        Self {
+            sql: sql.into(),
+            ty,
+            shape: Shape::Made,
+            bond: Bond::Whole,
+            aggregate: false,
+            origin: None,
+            content: None,
+            is_collated: false,
+        }
+    }
+
+    /// The same with this bond.
+    pub fn bound(self, bond: Bond) -> Self {
+        Self { bond, ..self }
+    }
+
+    /// The same, as this.
+    pub fn shaped(self, shape: Shape) -> Self {
+        Self { shape, ..self }
+    }
+
+    /// The same with so many digits behind the point or the second.
+    pub fn with_decimals(mut self, decimals: u8) -> Self {
+        self.kind.decimals = decimals;
+        self
+    }
+
+    /// The same with this collation.
+    pub fn with_collation(mut self, collation: Collation) -> Self {
+        self.collation = collation;
+        self
+    }
+
+    /// The same, holding an aggregate if one of these does.
+    pub fn over<'t>(mut self, parts: impl IntoIterator<Item = &'t Self>) -> Self {
+        self.aggregate |= parts.into_iter().any(|part| part.aggregate);
+        self
+    }
+
+    /// As a part of something that holds so tightly.
+    pub fn within(&self, bond: Bond) -> Sql {
+        if self.bond < bond {
+            compose("({})", &[&self.sql])
+        } else {
+            self.sql.clone()
+        }
+    }
+
+    /// As an operand.
+    pub fn operand(&self) -> Sql {
+        self.within(Bond::Whole)
+    }
+
+    /// The value of a numeric constant.
+    pub fn constant(&self) -> Option<Value> {
+        let digits = self.sql.as_number()?;
+        let integer = digits.parse().map(Value::Integer);
+        integer.or_else(|_| digits.parse().map(Value::Real)).ok()
+    }
+
+    /// True for a value that is the same for all rows.
+    pub fn is_constant(&self) -> bool {
+        self.is_repeatable() && !self.sql.has(Trait::Column) && !self.aggregate
+    }
+
+    /// True for a column of the type YEAR.
+    pub fn is_year(&self) -> bool {
+        self.family() == Family::Year && self.origin.is_some()
+    }
+
+    /// True for a column of a subquery in FROM, or of a WITH table.
+    pub fn is_derived(&self) -> bool {
+        (self.origin.as_ref()).is_some_and(|origin| origin.table.is_empty())
+    }
+
+    /// True when it may be written twice: it is short, and has the same value each time.
+    pub fn is_repeatable(&self) -> bool {
+        self.sql.len() <= REPEATED_BYTES_MAX && !self.sql.has(Trait::Random)
+    }
+
+    /// The bytes that it may print as.
+    pub fn size(&self) -> usize {
+        self.sql.len() + self.members.as_ref().map_or(0, Sql::len)
+    }
+
+    /// A sum or a product of decimals as the decimal that it is: a double may be a little off.
+    pub fn exact(self) -> Self {
+        if self.class != Class::Decimal {
+            return self;
+        }
+        let call = match self.may_be_digits() {
+            true => "mysql_wide({}, {})",
+            false => "mysql_exact({}, {})",
+        };
+        Self {
+            sql: compose(call, &[&self.sql, &self.kind.decimals]),
+            bond: Bond::Whole,
+            ..self
+        }
+    }
+
+    /// True for an operand whose collation the engine knows.
+    pub fn has_collation(&self) -> bool {
+        self.shape == Shape::Column
+    }
+}
+
+impl Deref for Typed {
+    type Target = Type;
+
+    fn deref(&self) -> &Type {
+        &self.ty
+    }
+}
+
+impl DerefMut for Typed {
+    fn deref_mut(&mut self) -> &mut Type {
+        &mut self.ty
+    }
+}
+
+/// 1241
+pub(super) fn not_as_wide(columns: usize) -> MysqlError {
+    let message = format!("Operand should contain {columns} column(s)");
+    MysqlError::of(errors::OPERAND_COLUMNS, message)
+}

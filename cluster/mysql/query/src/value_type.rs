@@ -1,0 +1,279 @@
+//! The type of a value, and the type that several values make together.
+
+use tidegate_mysql_functions::collation::Collation as Weights;
+use tidegate_mysql_schema::column_type::{Class, ColumnType, kind_of};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
+use tidegate_mysql_schema::types::{ColumnKind, flags, wire};
+use tidegate_sql::names;
+
+use super::sql::{Sql, Trait};
+
+/// What MySQL knows of a value before it runs the statement.
+#[derive(Debug, Clone)]
+pub struct Type {
+    /// What its values are.
+    pub class: Class,
+    /// Its type on the wire, with its sign and its digits.
+    pub kind: ColumnKind,
+    /// How its text compares.
+    pub collation: Collation,
+    /// For an ENUM or a SET: its members as arguments of `mysql_index`, which gives its number.
+    pub members: Option<Sql>,
+    /// A hexadecimal literal: bytes, and where a number is wanted the number that they are.
+    pub is_hex: bool,
+    /// For a number that may be a blob of its digits, which kind it is. Otherwise plain.
+    pub form: Form,
+    /// Of a column that is part of an index.
+    pub is_in_key: bool,
+    /// The result of STR_TO_DATE: a text that compares as the date or the time that it is.
+    pub is_parsed_time: bool,
+    /// A text that a date function made. As a number it has the digits of all its parts.
+    pub holds_time: bool,
+}
+
+/// How text compares. Among equals in rank, the later one wins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Collation {
+    /// Without the case of ASCII letters. Also for bytes that yield to the collation of a column.
+    Nocase,
+    /// By the weights of a collation that ignores case.
+    Unicode(Weights),
+    /// By its bytes.
+    Binary,
+}
+
+/// Types that convert alike.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub enum Family {
+    Integer,
+    Year,
+    Bit,
+    Decimal,
+    Float,
+    Double,
+    Text,
+    Bytes,
+    /// A hexadecimal literal.
+    Hex,
+    /// ENUM and SET.
+    Members,
+    Json,
+    Date,
+    Time,
+    /// DATETIME and TIMESTAMP.
+    Moment,
+    /// NULL without a type.
+    Null,
+}
+
+impl Collation {
+    /// One of the two.
+    pub fn counting_case(counts: bool) -> Self {
+        if counts { Self::Binary } else { Self::Nocase }
+    }
+
+    /// What to write behind a value for the engine to compare it so.
+    pub fn clause(self) -> Sql {
+        let clause = match self {
+            Self::Nocase | Self::Unicode(_) => " COLLATE NOCASE",
+            Self::Binary => " COLLATE BINARY",
+        };
+        Sql::fixed(clause).marked(Trait::Collate)
+    }
+}
+
+impl Type {
+    /// That of a computed value.
+    pub fn of(class: Class) -> Self {
+        Self {
+            class,
+            kind: kind_of(class),
+            collation: Collation::Nocase,
+            members: None,
+            is_hex: false,
+            form: Form::Plain,
+            is_in_key: false,
+            is_parsed_time: false,
+            holds_time: false,
+        }
+    }
+
+    /// A type as a definition or a CAST writes it.
+    pub fn declared(declared: &ColumnType) -> Self {
+        let members = (!declared.members.is_empty()).then(|| {
+            let all = Vec::from_iter(declared.members.iter().map(|one| names::literal(one)));
+            format!("{}, {}", u8::from(declared.word == "set"), all.join(", ")).into()
+        });
+        Self {
+            kind: declared.kind(false),
+            collation: Collation::counting_case(declared.class() == Class::Bytes),
+            members,
+            ..Self::of(declared.class())
+        }
+    }
+
+    /// That of a table's column.
+    pub fn of_column(table: &Table, column: &ColumnDefinition) -> Self {
+        let mut own = Self::declared(&column.kind);
+        own.collation = Collation::counting_case(table.is_binary(column));
+        if own.class == Class::Text {
+            own.kind.charset = table.encoding_of(column).number();
+        }
+        match column.form {
+            Form::Collated(weights) => own.collation = Collation::Unicode(weights),
+            Form::Decimal => own.form = Form::Decimal,
+            Form::Unsigned if column.kind.has_64_bits() => own.form = Form::Unsigned,
+            Form::Unsigned | Form::Plain | Form::Utc | Form::Bytes => {}
+        }
+        let mut parts = table
+            .keys
+            .iter()
+            .filter(|key| key.is_index())
+            .flat_map(|key| &key.parts);
+        own.is_in_key = parts.any(|(name, _)| names::same(name, &column.name));
+        let is_binary_text = own.is_binary() && own.class == Class::Text;
+        let key = table.key_word(&column.name);
+        let mut set = |flag, on| own.kind.flags |= if on { flag } else { 0 };
+        set(flags::BINARY, is_binary_text);
+        set(flags::NOT_NULL, !column.nullable);
+        set(flags::AUTO_INCREMENT, column.auto_increment);
+        set(
+            flags::NO_DEFAULT,
+            !column.nullable && column.default.is_none(),
+        );
+        set(flags::PRIMARY_KEY, key == "PRI");
+        set(flags::UNIQUE_KEY, key == "UNI");
+        set(flags::MULTIPLE_KEY, key == "MUL");
+        own
+    }
+
+    /// The same behind a function or a scalar subquery, where an ENUM is text and a literal is none any more.
+    pub fn computed(&self) -> Self {
+        Self {
+            members: None,
+            is_hex: false,
+            ..self.clone()
+        }
+    }
+
+    /// How it converts.
+    pub fn family(&self) -> Family {
+        match self.class {
+            Class::Integer if self.kind.wire == wire::YEAR => Family::Year,
+            Class::Integer if self.kind.wire == wire::BIT => Family::Bit,
+            Class::Integer => Family::Integer,
+            Class::Decimal => Family::Decimal,
+            Class::Double if self.kind.wire == wire::FLOAT => Family::Float,
+            Class::Double => Family::Double,
+            Class::Text | Class::Bytes if self.members.is_some() => Family::Members,
+            Class::Text | Class::Bytes if self.is_hex => Family::Hex,
+            Class::Text => Family::Text,
+            Class::Bytes => Family::Bytes,
+            Class::Json => Family::Json,
+            Class::Date => Family::Date,
+            Class::Time => Family::Time,
+            Class::Moment => Family::Moment,
+            Class::Null => Family::Null,
+        }
+    }
+
+    /// True if its text compares by bytes.
+    pub fn is_binary(&self) -> bool {
+        self.collation == Collation::Binary
+    }
+
+    /// True for a number that may be a blob of its digits.
+    pub fn may_be_digits(&self) -> bool {
+        self.form != Form::Plain
+    }
+
+    /// True for UNSIGNED.
+    pub fn is_unsigned(&self) -> bool {
+        self.kind.flags & flags::UNSIGNED != 0
+    }
+
+    /// True for text and bytes.
+    pub fn is_string(&self) -> bool {
+        matches!(self.class, Class::Text | Class::Bytes)
+    }
+
+    /// True for a date or a datetime.
+    pub fn is_day(&self) -> bool {
+        matches!(self.class, Class::Date | Class::Moment)
+    }
+
+    /// What it is where a number is asked for.
+    pub fn class_as_number(&self) -> Class {
+        match self.members.is_some() || self.is_hex {
+            true => Class::Integer,
+            false => self.class,
+        }
+    }
+
+    /// What CASE, IF, COALESCE and UNION make of several types.
+    pub fn merged<'t>(parts: impl IntoIterator<Item = &'t Self>) -> Self {
+        let typed = parts.into_iter().filter(|part| part.class != Class::Null);
+        let own = |part: &Self| Self {
+            collation: match part.is_string() {
+                true => part.collation,
+                false => Collation::Nocase,
+            },
+            ..part.computed()
+        };
+        let all = typed.map(own).reduce(|a, b| a.merged_with(&b));
+        let mut all = all.unwrap_or_else(|| Self::of(Class::Null));
+        all.kind.flags &=
+            !(flags::NOT_NULL | flags::PRIMARY_KEY | flags::UNIQUE_KEY | flags::AUTO_INCREMENT);
+        all
+    }
+
+    fn merged_with(&self, other: &Self) -> Self {
+        use Class as C;
+        let class = match (self.class, other.class) {
+            (x, y) if x == y => x,
+            (C::Integer, C::Decimal) | (C::Decimal, C::Integer) => C::Decimal,
+            (x, y) if x.is_number() && y.is_number() => C::Double,
+            (x, y) if x.is_time() && y.is_time() => C::Moment,
+            (C::Bytes, _) | (_, C::Bytes) => C::Bytes,
+            _ => C::Text,
+        };
+        let alike = [self, other].into_iter().find(|part| part.class == class);
+        let mut kind = alike.map_or(kind_of(class), |part| part.kind);
+        kind.length = self.kind.length.max(other.kind.length);
+        if matches!(class, C::Decimal | C::Double) || class.is_time() {
+            let digits = |part: &Self| match part.class {
+                C::Decimal | C::Double | C::Moment | C::Time => part.kind.decimals,
+                _ => 0,
+            };
+            kind.decimals = digits(self).max(digits(other));
+        }
+        if class == C::Text && self.kind.charset != other.kind.charset {
+            kind.charset = kind_of(class).charset;
+        }
+        if class == C::Integer && self.kind.wire != other.kind.wire {
+            kind.wire = wire::LONGLONG;
+        }
+        if class == C::Double
+            && self.kind.wire != other.kind.wire
+            && ![self, other]
+                .iter()
+                .any(|part| part.class == C::Integer && part.kind.length < 10)
+        {
+            kind.wire = wire::DOUBLE;
+        }
+        if !self.is_unsigned() || !other.is_unsigned() {
+            kind.flags &= !flags::UNSIGNED;
+        }
+        Self {
+            kind,
+            collation: self.collation.max(other.collation),
+            form: match (class, self.may_be_digits() || other.may_be_digits()) {
+                (C::Integer, true) => Form::Unsigned,
+                (C::Decimal, true) => Form::Decimal,
+                _ => Form::Plain,
+            },
+            ..Self::of(class)
+        }
+    }
+}

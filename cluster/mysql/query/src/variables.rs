@@ -1,0 +1,399 @@
+//! `@x := value` in a query (ADR 211).
+//!
+//! The scanner numbers the variables that a statement assigns. The query runs between two SELECTs of a UNION ALL: the
+//! first hands the engine their values, and the last gives them back to the session in a row of its own. The engine
+//! computes a select list once for each row in the order in which it reads them, so only there may a variable carry
+//! something from row to row.
+
+use std::fmt::Display;
+
+use sqlparser::ast::{
+    BinaryOperator, Expr, GroupByExpr, JoinConstraint, JoinOperator, LimitClause, OrderByKind,
+    Query, Select, SelectItem, SetExpr, TableAlias, TableFactor, TableWithJoins, Value as Literal,
+    WildcardAdditionalOptions,
+};
+use sqlparser::tokenizer::Token;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::grammar::VARIABLE;
+use tidegate_mysql_schema::parsing;
+use tidegate_mysql_schema::types::{ASSIGNED, MysqlError, Parameter};
+use tidegate_sql::names;
+
+use super::Translator;
+use super::scope::Variables;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::Typed;
+use super::value_type::Type;
+
+/// The number of the variable that an expression is, and the parameter with its value.
+fn variable(expr: &Expr) -> Option<(usize, &Expr)> {
+    let Expr::Prefixed { prefix, value } = expr else {
+        return None;
+    };
+    let number: u8 = prefix.value.strip_prefix(VARIABLE)?.parse().ok()?;
+    Some((number.into(), value))
+}
+
+/// True for an assignment, and for a variable that is assigned somewhere.
+pub(super) fn is_variable(expr: &Expr) -> bool {
+    match expr {
+        Expr::BinaryOp { op, .. } => *op == BinaryOperator::Assignment,
+        other => variable(other).is_some(),
+    }
+}
+
+impl Translator<'_> {
+    /// The query to write in the place of one that assigns variables.
+    pub fn with_variables(&mut self, query: &Query) -> Result<Option<Query>, MysqlError> {
+        if !self.has_variables() || !uses(query) {
+            return Ok(None);
+        }
+        let (mut query, mut initial) = (query.clone(), Vec::new());
+        arrange(&mut query, &mut initial)?;
+        self.begin_variables(initial)?;
+        Ok(Some(query))
+    }
+
+    /// From here on variables can be used. `initial` has values that replace those of the session.
+    pub fn begin_variables(&mut self, initial: Vec<(usize, Expr)>) -> Result<(), MysqlError> {
+        let run = self.bind(Parameter::Uuid);
+        let mut known = vec![None; usize::from(u8::MAX) + 1];
+        for (number, value) in initial {
+            let value = self.expression(&value)?;
+            if known[number]
+                .replace((value.sql.clone(), type_of(&value)))
+                .is_some()
+            {
+                return Err(refusal("twice in subqueries without FROM"));
+            }
+        }
+        self.statement.variables = Some(Variables {
+            head: compose("{}, random()", &[&run]).marked(Trait::Random),
+            known,
+            carrying: Vec::new(),
+            reads: Vec::new(),
+            stored: Vec::new(),
+            is_random: false,
+        });
+        Ok(())
+    }
+
+    /// An expression for which [`is_variable`] is true.
+    pub(super) fn assigned_variable(&mut self, expr: &Expr) -> Result<Typed, MysqlError> {
+        let (name, value) = match expr {
+            Expr::BinaryOp { left, right, .. } => (&**left, Some(&**right)),
+            name => (name, None),
+        };
+        let misplaced = || refusal("in this part of a statement (use SET)");
+        let (number, before) = variable(name).ok_or_else(misplaced)?;
+        let reads = self
+            .statement
+            .variables
+            .as_ref()
+            .ok_or_else(misplaced)?
+            .reads
+            .len();
+        let before = self.expression(before)?;
+        let value = value.map(|value| self.expression(value)).transpose()?;
+        let all = self.statement.variables.as_mut().ok_or_else(misplaced)?;
+        let own = all.known[number].get_or_insert_with(|| (before.sql.clone(), type_of(&before)));
+        let Some(value) = value else {
+            all.reads.push(number);
+            let sql = compose("mysql_variable({}, {})", &[&all.head, &number]);
+            return Ok(Typed::of(sql, own.1.clone()));
+        };
+        own.1 = type_of(&value);
+        let sql = compose(
+            "mysql_assign({}, {}, {})",
+            &[&all.head, &number, &value.sql],
+        );
+        if all.reads[reads..].contains(&number) {
+            all.carrying.push(sql.clone());
+        }
+        Ok(Typed::of(sql, value.computed()).over([&value]))
+    }
+
+    /// The query between the SELECTs that pass its variables in and out.
+    pub(super) fn between_variables(
+        &mut self,
+        query: Sql,
+        columns: usize,
+    ) -> Result<Sql, MysqlError> {
+        if self.statement.variables.is_none() {
+            return Ok(query);
+        }
+        let (start, last) = self.end_variables(&query)?;
+        Ok(compose(
+            "SELECT {columns}, {variables} WHERE {} UNION ALL SELECT *, {variables} FROM ({}) \
+             UNION ALL SELECT {columns}, {}",
+            &[
+                &nulls(columns),
+                &nulls(last.len()),
+                &start,
+                &query,
+                &last.joined(", "),
+            ],
+        ) + ASSIGNED)
+    }
+
+    /// For the text that uses them: a false condition that hands the engine their values, and what reads each.
+    pub fn end_variables(&mut self, query: &Sql) -> Result<(Sql, Vec<Sql>), MysqlError> {
+        let mut all = self
+            .statement
+            .variables
+            .take()
+            .ok_or_else(|| refusal("here"))?;
+        let text = query.to_string();
+        for assignment in all.carrying.iter().map(Sql::to_string) {
+            self.spend(text.len())?;
+            let is_same = |other: &&Sql| other.to_string() == assignment;
+            if text.matches(&assignment).count() > all.carrying.iter().filter(is_same).count() {
+                return Err(refusal(
+                    "whose value is used twice (select it in a subquery)",
+                ));
+            }
+        }
+        while all.known.pop_if(|last| last.is_none()).is_some() {}
+        let initial = all.known.into_iter().map(|known| Some(known?.0));
+        let initial: Vec<Sql> = Option::from_iter(initial).ok_or_else(|| refusal("here"))?;
+        let last =
+            (0..initial.len()).map(|at| compose("mysql_variable({}, {})", &[&all.head, &at]));
+        let start = compose(
+            "mysql_variables({}, {})",
+            &[&all.head, &initial.joined(", ")],
+        );
+        Ok((start, last.collect()))
+    }
+
+    /// True if the statement assigns a variable.
+    pub fn has_variables(&self) -> bool {
+        self.query.shape.contains(VARIABLE)
+    }
+}
+
+/// A select list of so many NULLs.
+pub fn nulls(count: usize) -> Sql {
+    vec![Sql::null(); count].joined(", ")
+}
+
+/// A variable that is NULL counts as a string.
+fn type_of(value: &Typed) -> Type {
+    match value.class {
+        Class::Null => Type::of(Class::Text),
+        _ => Type::merged([&value.ty]),
+    }
+}
+
+/// Makes the order in which the engine computes the variables that of MySQL, or refuses the query. The assignments of
+/// subqueries without FROM move to `initial`.
+fn arrange(query: &mut Query, initial: &mut Vec<(usize, Expr)>) -> Result<(), MysqlError> {
+    if query.with.iter().any(uses) || query.limit_clause.iter().any(uses) {
+        return Err(refusal("in WITH"));
+    }
+    query.order_by.iter().try_for_each(check_subqueries)?;
+    let is_sorted = query.order_by.is_some();
+    let SetExpr::Select(select) = &mut *query.body else {
+        return Err(refusal("in a UNION or a query in parentheses"));
+    };
+    let is_listed = select.projection.iter().any(uses);
+    if select.selection.iter().chain(&select.having).any(uses) || uses(&select.group_by) {
+        return Err(refusal("in WHERE, GROUP BY or HAVING"));
+    }
+    select.projection.iter().try_for_each(check_subqueries)?;
+    let has_groups =
+        !matches!(&select.group_by, GroupByExpr::Expressions(terms, _) if terms.is_empty());
+    let has_window = |item: &SelectItem| item.to_string().contains(" OVER ");
+    if is_listed
+        && (has_groups
+            || select.having.is_some()
+            || select.distinct.is_some()
+            || select.projection.iter().any(has_window))
+    {
+        return Err(refusal(
+            "beside GROUP BY, HAVING, DISTINCT or OVER (move those to a subquery)",
+        ));
+    }
+    arrange_sources(select, initial)?;
+    match is_listed && is_sorted {
+        true => {
+            sort_first(query).ok_or_else(|| refusal("beside this ORDER BY (sort in a subquery)"))
+        }
+        false => Ok(()),
+    }
+}
+
+/// The engine runs a subquery once unless it reads the outer row.
+pub fn check_subqueries(part: &impl Display) -> Result<(), MysqlError> {
+    let tokens = parsing::tokens(&part.to_string())?;
+    let mut are_queries = Vec::new();
+    for (at, token) in tokens.iter().enumerate() {
+        match &token.token {
+            Token::LParen => are_queries.push(
+                ["SELECT", "WITH"]
+                    .iter()
+                    .any(|word| parsing::is(&tokens, at + 1, word)),
+            ),
+            Token::RParen => drop(are_queries.pop()),
+            Token::Word(word)
+                if word.value.starts_with(VARIABLE) && are_queries.contains(&true) =>
+            {
+                return Err(refusal("in a subquery outside FROM"));
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+fn arrange_sources(
+    select: &mut Select,
+    initial: &mut Vec<(usize, Expr)>,
+) -> Result<(), MysqlError> {
+    let tables = sources(select).filter(|source| !is_one_row(source)).count();
+    for source in sources(select).filter(uses) {
+        let is_initial = is_one_row(source);
+        let TableFactor::Derived { subquery, .. } = source else {
+            return Err(refusal("in this part of FROM"));
+        };
+        if is_initial {
+            take_initial(subquery, initial);
+        }
+        if !uses(subquery) {
+            continue;
+        }
+        // Inside of a join, the engine may run it again for each row.
+        if is_initial || tables > 1 {
+            return Err(refusal("in a subquery that is joined"));
+        }
+        arrange(subquery, initial)?;
+        keep_whole(subquery);
+    }
+    let joins = select.from.iter().flat_map(|tables| &tables.joins);
+    let has_condition = |operator: &JoinOperator| format!("{operator:?}").contains(VARIABLE);
+    match joins.map(|join| &join.join_operator).any(has_condition) {
+        true => Err(refusal("in ON")),
+        false => Ok(()),
+    }
+}
+
+fn sources(select: &mut Select) -> impl Iterator<Item = &mut TableFactor> {
+    select.from.iter_mut().flat_map(|tables| {
+        let joined = tables.joins.iter_mut().map(|join| &mut join.relation);
+        std::iter::once(&mut tables.relation).chain(joined)
+    })
+}
+
+/// `(SELECT @n := 0) AS init`
+fn is_one_row(source: &TableFactor) -> bool {
+    matches!(source, TableFactor::Derived { subquery, lateral: false, .. }
+        if matches!(&*subquery.body, SetExpr::Select(select) if select.from.is_empty() && select.selection.is_none()))
+}
+
+fn take_initial(query: &mut Query, initial: &mut Vec<(usize, Expr)>) {
+    let SetExpr::Select(select) = &mut *query.body else {
+        return;
+    };
+    for item in &mut select.projection {
+        if let SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } = item
+            && let Expr::Nested(inner) = expr
+            && let Expr::BinaryOp {
+                left,
+                op: BinaryOperator::Assignment,
+                right,
+            } = &**inner
+            && let Some((number, _)) = variable(left).filter(|_| !uses(right))
+        {
+            let value = (**right).clone();
+            initial.push((number, value.clone()));
+            *expr = value;
+        }
+    }
+}
+
+/// MySQL sorts the rows of one table before it computes the select list, and the engine afterwards. So the table
+/// becomes a sorted subquery. `None` for a join, and for an order that depends on the select list.
+fn sort_first(query: &mut Query) -> Option<()> {
+    let order = query.order_by.take()?;
+    let mut sorted = query.clone();
+    let (SetExpr::Select(select), SetExpr::Select(inner), OrderByKind::Expressions(terms)) =
+        (&mut *query.body, &mut *sorted.body, &order.kind)
+    else {
+        return None;
+    };
+    let is_alias = |name: &str| {
+        (select.projection.iter()).any(|item| matches!(item, SelectItem::ExprWithAlias { alias, .. } if names::same(&alias.value, name)))
+    };
+    let is_column = |term: &Expr| match term {
+        Expr::Identifier(name) => !is_alias(&name.value),
+        other => matches!(other, Expr::CompoundIdentifier(_)),
+    };
+    let is_product = |operator: &JoinOperator| {
+        matches!(
+            operator,
+            JoinOperator::Join(JoinConstraint::None)
+                | JoinOperator::Inner(JoinConstraint::None)
+                | JoinOperator::CrossJoin(JoinConstraint::None)
+        )
+    };
+    let mut joins = select.from.iter().flat_map(|tables| &tables.joins);
+    if !terms.iter().all(|term| is_column(&term.expr))
+        || !joins.all(|join| is_product(&join.join_operator))
+    {
+        return None;
+    }
+    (select.selection, inner.select_modifiers) = (None, None);
+    let mut tables = sources(select).filter(|source| !is_one_row(source));
+    let (table, None) = (tables.next()?, tables.next()) else {
+        return None;
+    };
+    let alias = match &*table {
+        TableFactor::Table {
+            alias: Some(alias), ..
+        }
+        | TableFactor::Derived {
+            alias: Some(alias), ..
+        } => alias.name.clone(),
+        TableFactor::Table { name, .. } => name.0.last()?.as_ident()?.clone(),
+        _ => return None,
+    };
+    inner.projection = vec![SelectItem::Wildcard(WildcardAdditionalOptions::default())];
+    inner.from = vec![TableWithJoins {
+        relation: table.clone(),
+        joins: Vec::new(),
+    }];
+    (sorted.with, sorted.limit_clause, sorted.order_by) = (None, None, Some(order));
+    keep_whole(&mut sorted);
+    *table = TableFactor::Derived {
+        lateral: false,
+        subquery: Box::new(sorted),
+        alias: Some(TableAlias {
+            explicit: true,
+            name: alias,
+            columns: Vec::new(),
+            at: None,
+        }),
+        sample: None,
+    };
+    Some(())
+}
+
+/// With a LIMIT, no outer condition can be moved into a subquery, and its order stays.
+fn keep_whole(query: &mut Query) {
+    query
+        .limit_clause
+        .get_or_insert_with(|| LimitClause::LimitOffset {
+            limit: Some(Expr::value(Literal::Number(i64::MAX.to_string(), false))),
+            offset: None,
+            limit_by: Vec::new(),
+        });
+}
+
+/// True if it reads or assigns a variable that the statement assigns.
+pub fn uses(part: &impl Display) -> bool {
+    part.to_string().contains(VARIABLE)
+}
+
+/// The error for `:=` in this place.
+pub fn refusal(place: &str) -> MysqlError {
+    MysqlError::unsupported(&format!("a variable that is assigned with := {place}"))
+}
