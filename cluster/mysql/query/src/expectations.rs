@@ -20,15 +20,6 @@ use super::value_type::Collation;
 /// The length of a datetime with one digit behind the second.
 const WITH_FRACTION_BYTES: usize = 21;
 
-/// How the names of functions begin that an earlier primary lacks, and that a plan can do without.
-const NEWER_FUNCTIONS: [&str; 5] = [
-    "mysql_decimal",
-    "mysql_expect",
-    "mysql_key",
-    "mysql_to_latin1",
-    "mysql_wide",
-];
-
 /// Which of a statement's plans to make.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -40,17 +31,27 @@ pub enum Variant {
     /// For a primary of an earlier release, which has neither exact decimals nor `mysql_expect`. Tables get the stored
     /// forms of that release, so it also serves while a replica runs it.
     EarlierPrimary,
+    /// [`Self::Usual`] with only the functions of release 0.2.0, for a primary that runs it.
+    PreviousPrimary,
+    /// [`Self::Exact`] for such a primary.
+    ExactForPreviousPrimary,
 }
 
 impl Variant {
     /// The plan to try after this one has failed with that error, if there is one.
     pub fn after(self, error: &MysqlError) -> Option<Self> {
-        let names = |function| error.message.contains(function);
-        match error.code() {
-            _ if self != Self::Usual => None,
-            errors::NOT_SUPPORTED_YET if error.message == UNEXPECTED => Some(Self::Exact),
-            errors::NOT_SUPPORTED_YET if names(forms::FEATURE) => Some(Self::EarlierPrimary),
-            errors::SP_DOES_NOT_EXIST if NEWER_FUNCTIONS.into_iter().any(names) => {
+        let says = |text| error.message.contains(text);
+        let is_refused = error.is(errors::NOT_SUPPORTED_YET);
+        let is_unexpected = is_refused && error.message == UNEXPECTED;
+        let lacks_function = error.is(errors::SP_DOES_NOT_EXIST) && says(".mysql_")
+            || says("wrong number of arguments to function mysql_");
+        let lacks_forms = is_refused && says(forms::FEATURE);
+        match self {
+            Self::Usual if is_unexpected => Some(Self::Exact),
+            Self::Usual if lacks_function => Some(Self::PreviousPrimary),
+            Self::Exact if lacks_function => Some(Self::ExactForPreviousPrimary),
+            Self::PreviousPrimary if is_unexpected => Some(Self::ExactForPreviousPrimary),
+            Self::Usual | Self::PreviousPrimary if lacks_function || lacks_forms => {
                 Some(Self::EarlierPrimary)
             }
             _ => None,
@@ -59,6 +60,11 @@ impl Variant {
 }
 
 impl Translator<'_> {
+    /// False where the text may use only the functions that release 0.2.0 has, or fewer.
+    pub fn has_newest_functions(&self) -> bool {
+        !self.site.is_in_schema && matches!(self.statement.asked, Variant::Usual | Variant::Exact)
+    }
+
     /// True for a column that is sorted or grouped as it is stored, so that its index serves.
     pub(super) fn trusts_index(&self, typed: &Typed) -> bool {
         self.statement.variant != Variant::Exact

@@ -33,6 +33,8 @@ pub struct Translator<'a> {
 /// What a statement was given, and what its translation has gathered.
 pub struct StatementState<'a> {
     /// Which of its plans this is.
+    pub(super) asked: Variant,
+    /// The same, without regard to a primary of the previous release.
     pub variant: Variant,
     /// What its parameters hold; a missing one is plain.
     pub contents: &'a [Content],
@@ -76,7 +78,12 @@ impl<'a> Translator<'a> {
         Self {
             context,
             statement: StatementState {
-                variant: input.variant,
+                asked: input.variant,
+                variant: match input.variant {
+                    Variant::PreviousPrimary => Variant::Usual,
+                    Variant::ExactForPreviousPrimary => Variant::Exact,
+                    other => other,
+                },
                 contents: input.contents,
                 parameters: Vec::new(),
                 variables: None,
@@ -100,7 +107,7 @@ impl<'a> Translator<'a> {
         Input {
             shape: self.query.shape,
             contents: self.statement.contents,
-            variant: self.statement.variant,
+            variant: self.statement.asked,
         }
     }
 

@@ -69,18 +69,14 @@ impl Session {
         given: &[Value],
     ) -> Result<Answer, MysqlError> {
         self.variant = Variant::Usual;
-        let answer = self.planned_now(shape, given).await;
-        let next = answer
-            .as_ref()
-            .err()
-            .and_then(|error| self.variant.after(error));
-        // The statement has changed nothing, unless its transaction has ended with it.
-        match next.filter(|_| self.lost.is_none()) {
-            Some(variant) => {
-                self.variant = variant;
-                Box::pin(self.planned_now(shape, given)).await
+        loop {
+            let answer = self.planned_now(shape, given).await;
+            let next = (answer.as_ref().err()).and_then(|error| self.variant.after(error));
+            // The statement has changed nothing, unless its transaction has ended with it.
+            match next.filter(|_| self.lost.is_none()) {
+                Some(variant) => self.variant = variant,
+                None => return answer,
             }
-            None => answer,
         }
     }
 
