@@ -1,0 +1,1 @@
+"""Compares MySQL's functions with MariaDB and MySQL 8."""

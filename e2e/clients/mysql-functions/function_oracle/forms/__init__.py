@@ -1,0 +1,1 @@
+"""The calls that the oracle makes, by family."""

@@ -1,0 +1,62 @@
+"""Records the servers' answers to a few seeds, and replays them on a pair."""
+
+import json
+import sys
+from pathlib import Path
+
+from harness.servers import pair
+
+from .calls import PLACES, Answer, Call, Difference
+from .client import Client
+from .families import calls_of, rows_of
+from .judge import verdict
+
+FILE = Path(__file__).parent.with_name("answers.jsonl")
+SEEDS = (1, 2)
+
+
+def record(mariadb: Client, mysql: Client) -> None:
+    with FILE.open("w") as file:
+        for seed in SEEDS:
+            for client in mariadb, mysql:
+                client.load(rows_of(seed))
+            for _, call in calls_of(seed):
+                # A TIME that is read as a date is one of today.
+                first, *others = (answers_at(now, call, mariadb, mysql) for now in (10**9, 1_735_603_200, 0))
+                kept = first if all(first == other for other in others) else []
+                print(json.dumps([call.sql, kept], ensure_ascii=False, separators=(",", ":")), file=file)
+
+
+def answers_at(now: int, call: Call, *clients: Client) -> list[list[Answer]]:
+    for client in clients:
+        for cursor in client.cursors.values():
+            cursor.execute(f"SET timestamp = {now}")
+    return [list(dict.fromkeys(client.answer(call, place) for client in clients)) for place in PLACES]
+
+
+def replay(ports: list[int]) -> list[Difference]:
+    """Each seed runs on another node."""
+    lines = iter(FILE.read_text().split("\n"))
+    wrong = []
+    for seed, port in zip(SEEDS, ports, strict=True):
+        client, rows = Client(port), rows_of(seed)
+        client.load(rows)
+        for family, call in calls_of(seed):
+            sql, recorded = json.loads(next(lines))
+            if sql != call.sql:
+                sys.exit(f"{call.sql} has no recorded answer: record them again, as README.md says")
+            for place, answers in zip(PLACES, recorded, strict=False):
+                ours, theirs = client.answer(call, place), [Answer(*answer) for answer in answers]
+                row = {name: rows[0][name] for name in call.columns()}
+                found = Difference(call, place, verdict(call, place, ours, theirs), row, ours, theirs[0], theirs[-1])
+                if found.verdict not in ("same", "refused") and not family.excuse(found):
+                    wrong.append(found)
+    return wrong
+
+
+if __name__ == "__main__":
+    with pair() as (primary, replica):
+        differences = replay([primary.mysql_port, replica.mysql_port])
+        primary.converge()
+    print(*differences, f"{len(differences)} answers differ", sep="\n")
+    sys.exit(bool(differences))
