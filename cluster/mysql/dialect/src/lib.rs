@@ -15,7 +15,7 @@
 mod stored_programs;
 mod translate;
 
-use sqlparser::tokenizer::{Token, TokenWithSpan};
+use sqlparser::tokenizer::TokenWithSpan;
 
 use parsing::{parse, tokens};
 pub use stored_programs::refusal_of_body;
@@ -92,16 +92,16 @@ fn plan_tokens(
     if let Some(ddl) = ddl::read(&tokens, context.modes)? {
         return translate::define(input, &ddl, context);
     }
-    let words: Vec<Token> = tokens.iter().map(|token| token.token.clone()).collect();
-    if let Some(plan) = upkeep::plan(&words, context) {
+    if let Some(plan) = upkeep::plan(&tokens, context) {
         return plan;
     }
-    let current = show::is_shown(&words).then(|| with_current_views(context, &words));
+    let is_shown = show::VERBS.iter().any(|verb| parsing::is(&tokens, 0, verb));
+    let current = is_shown.then(|| with_current_views(context, &tokens));
     let context = &Context {
         definitions: current.as_ref().unwrap_or(context.definitions),
         ..*context
     };
-    match show::read(&words, context) {
+    match show::read(&tokens, context) {
         None => {}
         Some(Ok(Shown::Plan(plan))) => return Ok(plan),
         Some(Ok(Shown::Where(listing, condition))) => {
@@ -112,7 +112,6 @@ fn plan_tokens(
         }
         Some(Err(refusal)) => return Err(refusal),
     }
-    drop(words);
     let titles = titles::of(input.shape, &tokens);
     let statement = parse(tokens, context.modes)?;
     translate::translate(input, &statement, context, titles)

@@ -1,8 +1,9 @@
 //! Statements about views, routines, triggers and events. They share a header that the parser reads only in part.
 
-use sqlparser::tokenizer::{Token, TokenWithSpan};
+use sqlparser::tokenizer::TokenWithSpan;
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::types::{Context, MysqlError, Plan};
+use tidegate_mysql_schema::reader::Reader;
+use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 
 use super::parsing::is;
 use super::translate;
@@ -18,8 +19,9 @@ pub(super) fn plan(
     tokens: &[TokenWithSpan],
     context: &Context<'_>,
 ) -> Option<Result<Plan, MysqlError>> {
-    if is(tokens, 0, "CALL") {
-        return Some(Err(unsupported("PROCEDURE", name_at(tokens, 1))));
+    if let Some(mut reader) = Reader::beginning(tokens, &["CALL"], context.modes) {
+        reader.skip();
+        return Some(Err(unsupported("PROCEDURE", &reader.qualified().ok()?.1)));
     }
     let Header {
         verb,
@@ -31,14 +33,13 @@ pub(super) fn plan(
     } = header(tokens)?;
     Some(match (verb, object) {
         ("DROP", "VIEW") => return None,
-        (_, "VIEW") => translate::define_view(
-            shape,
-            &tokens[at + 1..],
-            (verb == "ALTER", replaces),
-            context,
-        ),
+        (_, "VIEW") => {
+            translate::define_view(shape, &tokens[at..], (verb == "ALTER", replaces), context)
+        }
         // A trigger in SQLite's language may have this name.
-        ("DROP", "TRIGGER") if context.definitions.has_triggers() => Err(unsupported(object, name)),
+        ("DROP", "TRIGGER") if context.definitions.has_triggers() => {
+            Err(unsupported(object, &name))
+        }
         ("DROP", _) if is_conditional => Ok(Plan::Nothing),
         ("DROP", "TRIGGER") => Err(MysqlError::of(
             errors::TRG_DOES_NOT_EXIST,
@@ -52,7 +53,7 @@ pub(super) fn plan(
             let message = format!("{object} {}.{name} does not exist", context.database);
             Err(MysqlError::of(errors::SP_DOES_NOT_EXIST, message))
         }
-        _ => Err(unsupported(object, name)),
+        _ => Err(unsupported(object, &name)),
     })
 }
 
@@ -64,43 +65,35 @@ pub fn refusal_of_body(shape: &str) -> Option<MysqlError> {
     }
     let header =
         header(&tokens).filter(|header| header.verb != "DROP" && header.object != "VIEW")?;
-    Some(unsupported(header.object, header.name))
+    Some(unsupported(header.object, &header.name))
 }
 
-struct Header<'t> {
+struct Header {
     verb: &'static str,
     object: &'static str,
-    name: &'t str,
-    /// Where the word for the object stands.
+    name: String,
+    /// The place behind the word for the object.
     at: usize,
     replaces: bool,
     is_conditional: bool,
 }
 
-fn header(tokens: &[TokenWithSpan]) -> Option<Header<'_>> {
-    let verb = ["CREATE", "ALTER", "DROP"]
-        .into_iter()
-        .find(|verb| is(tokens, 0, verb))?;
-    let replaces = is(tokens, 1, "OR") && is(tokens, 2, "REPLACE");
-    let first = if replaces { 3 } else { 1 };
-    let has_options = OPTIONS.iter().any(|option| is(tokens, first, option));
-    let last = first + if has_options { OPTION_TOKENS_MAX } else { 0 };
-    let object_at = |at| {
-        Some((
-            at,
-            OBJECTS.into_iter().find(|object| is(tokens, at, object))?,
-        ))
-    };
-    let (at, object) = (first..=last).find_map(object_at)?;
-    let is_conditional = is(tokens, at + 1, "IF");
-    let name = name_at(
-        tokens,
-        at + match (is_conditional, verb) {
-            (false, _) => 1,
-            (true, "CREATE") => 4,
-            (true, _) => 3,
-        },
-    );
+fn header(tokens: &[TokenWithSpan]) -> Option<Header> {
+    const VERBS: [&str; 3] = ["CREATE", "ALTER", "DROP"];
+    let head = &tokens[..tokens.len().min(2 * OPTION_TOKENS_MAX)];
+    let mut reader = Reader::beginning(head, &VERBS, Modes::DEFAULT)?;
+    let verb = VERBS.into_iter().find(|verb| reader.take(verb))?;
+    let replaces = reader.take("OR REPLACE");
+    let end = reader.place() + OPTION_TOKENS_MAX;
+    if reader.take_one(&OPTIONS) {
+        while reader.place() < end && !OBJECTS.iter().any(|object| reader.is_at(object)) {
+            reader.skip();
+        }
+    }
+    let object = OBJECTS.into_iter().find(|object| reader.take(object))?;
+    let at = reader.place();
+    let is_conditional = reader.take_one(&["IF EXISTS", "IF NOT EXISTS"]);
+    let (_, name) = reader.qualified().unwrap_or_default();
     Some(Header {
         verb,
         object,
@@ -109,19 +102,6 @@ fn header(tokens: &[TokenWithSpan]) -> Option<Header<'_>> {
         replaces,
         is_conditional,
     })
-}
-
-/// Without its database.
-fn name_at(tokens: &[TokenWithSpan], at: usize) -> &str {
-    let token = |at: usize| tokens.get(at).map(|token| &token.token);
-    match token(if token(at + 1) == Some(&Token::Period) {
-        at + 2
-    } else {
-        at
-    }) {
-        Some(Token::Word(name)) => &name.value,
-        _ => "",
-    }
 }
 
 fn unsupported(object: &str, name: &str) -> MysqlError {

@@ -26,8 +26,8 @@ const EXPANSION: usize = 64 << 10;
 
 /// The definitions, in which the views among `words` have the types that their queries give now: the tables and views
 /// that they read may have changed.
-pub fn with_current_views(context: &Context<'_>, words: &[Token]) -> Definitions {
-    let named = words.iter().filter_map(|word| match word {
+pub fn with_current_views(context: &Context<'_>, words: &[TokenWithSpan]) -> Definitions {
+    let named = words.iter().filter_map(|word| match &word.token {
         Token::Word(word) => context.definitions.view(&word.value),
         _ => None,
     });

@@ -39,18 +39,13 @@ impl Generated {
             return Ok(None);
         }
         parser.expect_token(&Token::LParen)?;
-        let (mut tokens, mut depth) = (Vec::new(), 0_usize);
-        loop {
-            let mut next = parser.next_token();
-            match next.token {
-                Token::EOF => return parser.expected(")", next),
-                Token::RParen if depth == 0 => break,
-                Token::RParen => depth -= 1,
-                Token::LParen => depth += 1,
-                Token::StringConcat if !pipes_as_concat => next.token = Token::make_keyword(" OR "),
-                _ => {}
-            }
-            tokens.push(next);
+        let mut tokens = crate::reader::item(parser);
+        parser.expect_token(&Token::RParen)?;
+        for next in tokens
+            .iter_mut()
+            .filter(|it| !pipes_as_concat && it.token == Token::StringConcat)
+        {
+            next.token = Token::make_keyword(" OR ");
         }
         let kind = [parser.peek_token()];
         let is_stored = is(&kind, 0, "STORED") || is(&kind, 0, "PERSISTENT");

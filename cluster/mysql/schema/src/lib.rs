@@ -6,7 +6,7 @@
 //! | [`definition`], [`definitions`], [`keys`] | a table as MySQL declared it; all tables of a database |
 //! | [`column_type`], [`column_limits`] | column types, and the values that each accepts |
 //! | [`titles`] | the name of an expression in a result |
-//! | [`ddl`] | the parser of statements that define tables |
+//! | [`reader`], [`ddl`] | the reader of tokens; statements that define tables |
 //! | [`table_change`], [`upgrade`] | what ALTER TABLE does to a definition; which stored forms it gets |
 //! | [`upkeep`] | CHECK TABLE, OPTIMIZE TABLE and their like |
 //! | [`engine_text`] | columns and indexes in the engine's SQL |
@@ -36,6 +36,7 @@ pub mod mark;
 pub mod parsing;
 pub mod quoting;
 mod rare_forms;
+pub mod reader;
 pub mod spelling;
 pub mod table_change;
 #[doc(hidden)]

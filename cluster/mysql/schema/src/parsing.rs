@@ -14,6 +14,23 @@ use crate::{limits, rare_forms};
 /// The function that stands for DESC in GROUP BY.
 pub const DESCENDING: &str = "_descending";
 
+/// Counts open parentheses along the tokens of a statement.
+#[derive(Default)]
+pub(crate) struct Depth(usize);
+
+impl Depth {
+    /// Passes a token, and gives how many were open before it.
+    pub fn before(&mut self, token: &Token) -> usize {
+        let before = self.0;
+        self.0 = match token {
+            Token::LParen => before + 1,
+            Token::RParen => before.saturating_sub(1),
+            _ => before,
+        };
+        before
+    }
+}
+
 /// The statement's tokens without blanks, with the parameters numbered: the tree has them in another order.
 pub fn tokens(shape: &str) -> Result<Vec<TokenWithSpan>, MysqlError> {
     let mut tokens = Vec::new();
@@ -118,13 +135,12 @@ fn joined_update(tokens: &mut [TokenWithSpan]) {
     {
         return;
     }
-    let mut depth = 0_usize;
+    let mut depth = Depth::default();
     for token in tokens {
         match &token.token {
-            Token::LParen => depth += 1,
-            Token::RParen => depth = depth.saturating_sub(1),
-            Token::Comma if depth == 0 => token.token = Token::make_keyword("JOIN"),
-            word if depth == 0 && is_word(word, Keyword::SET) => break,
+            inner if depth.before(inner) > 0 => {}
+            Token::Comma => token.token = Token::make_keyword("JOIN"),
+            word if is_word(word, Keyword::SET) => break,
             _ => {}
         }
     }

@@ -2,7 +2,7 @@
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use crate::parsing::{is, keyword};
+use crate::parsing::{Depth, is, keyword};
 use crate::types::MysqlError;
 
 /// Statements, by their first word.
@@ -145,12 +145,16 @@ fn opens(tokens: &[TokenWithSpan], at: usize) -> bool {
 
 /// The places of the first tokens that are directly within this parenthesis.
 fn arguments(tokens: &[TokenWithSpan], at: usize) -> impl Iterator<Item = usize> {
-    let depths = tokens.iter().skip(at).take(100).scan(0, |depth, token| {
-        *depth += i32::from(token.token == Token::LParen) - i32::from(token.token == Token::RParen);
-        (*depth > 0).then_some(*depth)
-    });
+    let mut depth = Depth::default();
+    let depths = tokens
+        .iter()
+        .skip(at)
+        .take(100)
+        .map(move |it| depth.before(&it.token));
     (at..)
         .zip(depths)
+        .skip(1)
+        .take_while(|(_, depth)| *depth > 0)
         .filter_map(|(at, depth)| (depth == 1).then_some(at))
 }
 

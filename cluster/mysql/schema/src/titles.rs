@@ -6,6 +6,8 @@
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 
+use crate::parsing::Depth;
+
 /// Stands for an item that is any number of columns.
 const STAR: &str = "*";
 
@@ -36,16 +38,15 @@ pub fn of(sql: &str, tokens: &[TokenWithSpan]) -> Vec<String> {
     while rest.peek().is_some_and(|token| is_modifier(&token.token)) {
         rest.next();
     }
-    let (mut depth, mut item, mut cursor) = (0_usize, Vec::new(), Cursor::new(sql));
+    let (mut depth, mut item, mut cursor) = (Depth::default(), Vec::new(), Cursor::new(sql));
     for token in rest {
         match &token.token {
-            Token::LParen => depth += 1,
-            Token::RParen => depth = depth.saturating_sub(1),
-            Token::Comma if depth == 0 => {
+            inner if depth.before(inner) > 0 => {}
+            Token::Comma => {
                 titles.push(title(&mut cursor, &std::mem::take(&mut item)));
                 continue;
             }
-            other if depth == 0 && ends_list(other) => break,
+            other if ends_list(other) => break,
             _ => {}
         }
         item.push(token);

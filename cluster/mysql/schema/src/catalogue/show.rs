@@ -1,6 +1,6 @@
 //! SHOW and DESCRIBE, read word by word: the parser takes them and loses parts.
 
-use sqlparser::tokenizer::Token;
+use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::patterns::matches_like;
 
@@ -13,6 +13,10 @@ use super::super::types::{
 };
 use super::{Listing, columns, keys, lists, tables};
 use crate::quoting::with_ansi_quotes;
+use crate::reader::Reader;
+
+/// The first words of the statements that [`read`] takes.
+pub const VERBS: [&str; 4] = ["SHOW", "DESCRIBE", "DESC", "EXPLAIN"];
 
 /// The answer, before a condition has been applied.
 pub enum Shown {
@@ -22,52 +26,10 @@ pub enum Shown {
     Where(Listing, Vec<Token>),
 }
 
-/// The words of a statement, without blanks.
-struct Words<'t> {
-    tokens: &'t [Token],
-    at: usize,
-}
-
-impl Words<'_> {
-    /// The next word in capitals, if it is one.
-    fn peek(&self) -> String {
-        match self.tokens.get(self.at) {
-            Some(Token::Word(word)) if word.quote_style.is_none() => {
-                word.value.to_ascii_uppercase()
-            }
-            _ => String::new(),
-        }
-    }
-
-    fn take(&mut self, word: &str) -> bool {
-        let found = self.peek() == word;
-        self.at += usize::from(found);
-        found
-    }
-
-    fn take_one(&mut self, words: &[&str]) -> bool {
-        words.iter().any(|word| self.take(word))
-    }
-
-    fn text(&mut self) -> Option<String> {
-        let text = match self.tokens.get(self.at)? {
-            Token::Word(word) => word.value.clone(),
-            Token::SingleQuotedString(text) | Token::DoubleQuotedString(text) => text.clone(),
-            _ => return None,
-        };
-        self.at += 1;
-        Some(text)
-    }
-
-    fn is_done(&self) -> bool {
-        self.tokens[self.at.min(self.tokens.len())..]
-            .iter()
-            .all(|token| *token == Token::SemiColon)
-    }
-
+impl Reader {
     /// The answer, unless words are left over.
     fn ended(&self, shown: Shown) -> Result<Shown, MysqlError> {
-        match self.is_done() {
+        match self.is_at_end() {
             true => Ok(shown),
             false => Err(MysqlError::unsupported("this form of SHOW")),
         }
@@ -75,17 +37,9 @@ impl Words<'_> {
 
     /// `t`, `db.t`, `t FROM db`
     fn table(&mut self, context: &Context<'_>) -> Result<String, MysqlError> {
-        let syntax = || {
-            MysqlError::of(
-                errors::PARSE_ERROR,
-                "You have an error in your SQL syntax near the table's name",
-            )
-        };
-        let mut name = self.text().ok_or_else(syntax)?;
-        if self.tokens.get(self.at) == Some(&Token::Period) {
-            self.at += 1;
-            check_database(&name, context)?;
-            name = self.text().ok_or_else(syntax)?;
+        let (database, name) = self.qualified()?;
+        if let Some(database) = database {
+            check_database(&database, context)?;
         }
         self.database(context)?;
         Ok(name)
@@ -103,12 +57,8 @@ impl Words<'_> {
 
     /// LIKE and WHERE.
     fn filter(&mut self, listing: Listing, by: usize) -> Result<Shown, MysqlError> {
-        if self.take("WHERE") && !self.is_done() {
-            let rest = self.tokens[self.at..]
-                .iter()
-                .filter(|token| **token != Token::SemiColon);
-            let condition = rest.cloned().collect();
-            self.at = self.tokens.len();
+        if self.take("WHERE") && !self.is_at_end() {
+            let condition = self.rest().into_iter().map(|it| it.token).collect();
             return Ok(Shown::Where(listing, condition));
         }
         let mut listing = listing;
@@ -143,8 +93,8 @@ fn plan(listing: &Listing) -> Plan {
 }
 
 /// Reads a statement that begins with SHOW, DESCRIBE, DESC or EXPLAIN. `None` for what is none of these.
-pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, MysqlError>> {
-    let mut words = Words { tokens, at: 0 };
+pub fn read(tokens: &[TokenWithSpan], context: &Context<'_>) -> Option<Result<Shown, MysqlError>> {
+    let mut words = Reader::beginning(tokens, &VERBS, context.modes)?;
     if words.take("SHOW") {
         return Some(show(&mut words, context).and_then(|shown| words.ended(shown)));
     }
@@ -170,12 +120,7 @@ pub fn read(tokens: &[Token], context: &Context<'_>) -> Option<Result<Shown, Mys
     None
 }
 
-/// True for the statements that [`read`] takes.
-pub fn is_shown(tokens: &[Token]) -> bool {
-    Words { tokens, at: 0 }.take_one(&["SHOW", "DESCRIBE", "DESC", "EXPLAIN"])
-}
-
-fn describe(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
+fn describe(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> {
     let name = words.table(context)?;
     let mut listing = columns::shown(table(&name, context)?, false);
     if let Some(column) = words.text() {
@@ -193,11 +138,11 @@ fn table<'c>(name: &str, context: &Context<'c>) -> Result<&'c Table, MysqlError>
     table.ok_or_else(|| unknown_table(context.database, name))
 }
 
-fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
+fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> {
     words.take_one(&["GLOBAL", "SESSION", "LOCAL", "EXTENDED"]);
     let full = words.take("FULL");
     let word = words.peek();
-    words.at += 1;
+    words.skip();
     match word.as_str() {
         "TABLES" => {
             words.database(context)?;
@@ -254,7 +199,7 @@ fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlErro
         "GRANTS" => {
             // Any user: the answer is that for the session.
             if words.take("FOR") {
-                words.at = words.tokens.len();
+                words.rest();
             }
             let mut listing = Listing::new("Grants");
             listing.push(vec![
@@ -271,11 +216,11 @@ fn show(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlErro
 }
 
 /// Lists that are empty, with one or two words for a name.
-fn other(word: &str, words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
+fn other(word: &str, words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> {
     let both = format!("{word} {}", words.peek());
     let listing = match (lists::empty(&both), lists::empty(word)) {
         (Some(listing), _) => {
-            words.at += 1;
+            words.skip();
             listing
         }
         (None, Some(listing)) => listing,
@@ -285,7 +230,7 @@ fn other(word: &str, words: &mut Words<'_>, context: &Context<'_>) -> Result<Sho
     words.filter(listing, 0)
 }
 
-fn create(words: &mut Words<'_>, context: &Context<'_>) -> Result<Shown, MysqlError> {
+fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> {
     if words.take_one(&["DATABASE", "SCHEMA"]) {
         let mut condition = "";
         if words.take("IF") {

@@ -4,10 +4,10 @@ use sqlparser::ast::{AlterTableOperation as Op, ObjectName, RenameTableNameKind}
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use super::reader::{Read, Reader};
 use super::{Ddl, Options};
 use crate::definition::Charset;
 use crate::parsing::is;
+use crate::reader::{Read, Reader};
 use crate::spelling::bare;
 use crate::types::MysqlError;
 

@@ -8,9 +8,9 @@ use sqlparser::ast::{
 };
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use super::reader::{Read, Reader};
 use super::{Alteration, Clause, Ddl, Options};
 use crate::parsing;
+use crate::reader::{Read, Reader};
 
 impl Reader {
     /// Behind CREATE.

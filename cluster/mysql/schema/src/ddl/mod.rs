@@ -7,16 +7,15 @@ mod alter;
 mod clauses;
 mod create;
 mod options;
-mod reader;
 
 use sqlparser::ast::{CreateTable, ObjectName};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 use crate::parsing::is;
+use crate::reader::{Read, Reader};
 use crate::types::{Modes, MysqlError};
 pub use alter::{Alteration, Clause, DatabaseChange};
 pub use options::Options;
-use reader::{Read, Reader};
 
 /// A statement that was read to its end.
 pub enum Ddl {
@@ -102,14 +101,5 @@ impl Reader {
         let from = self.table_name()?;
         self.expect("TO")?;
         Ok((from, self.table_name()?))
-    }
-
-    /// Items with commas between them.
-    fn list<T>(&mut self, mut item: impl FnMut(&mut Self) -> Read<T>) -> Read<Vec<T>> {
-        let mut items = vec![item(self)?];
-        while self.parser.consume_token(&Token::Comma) {
-            items.push(item(self)?);
-        }
-        Ok(items)
     }
 }

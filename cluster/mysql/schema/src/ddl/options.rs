@@ -2,9 +2,9 @@
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use super::reader::{Read, Reader};
 use crate::definition::Charset;
 use crate::parsing::is;
+use crate::reader::{Read, Reader};
 use crate::types::MysqlError;
 
 /// Options with a value that say how a table is stored or changed. There is one way of each here.
@@ -136,12 +136,10 @@ impl Reader {
         if (0..open).any(|at| is(item, at, "FOREIGN") || is(item, at, "CHECK")) {
             return Ok(());
         }
-        let mut depth = 0;
-        let close = item[open..].iter().position(|token| {
-            depth += i32::from(token.token == Token::LParen);
-            depth -= i32::from(token.token == Token::RParen);
-            depth == 0
-        });
+        let mut depth = crate::parsing::Depth::default();
+        let close = item[open..]
+            .iter()
+            .position(|it| depth.before(&it.token) == 1 && it.token == Token::RParen);
         match close {
             Some(close) => self.whole(item.split_off(open + close + 1), Self::key_options),
             None => Ok(()),

@@ -1,22 +1,28 @@
-//! Takes the tokens of a statement one by one.
+//! Takes the tokens of a statement one by one, where the parser does not know the statement or would lose parts of it.
 
 use sqlparser::ast::{Ident, ObjectName};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use crate::parsing;
+use crate::parsing::{self, Depth};
 use crate::types::{Modes, MysqlError};
 
-pub(super) type Read<T> = Result<T, MysqlError>;
+pub(crate) type Read<T> = Result<T, MysqlError>;
 
 /// A position in a statement, or in a part of one.
-pub(super) struct Reader {
-    pub parser: Parser<'static>,
-    pub modes: Modes,
+pub struct Reader {
+    pub(crate) parser: Parser<'static>,
+    pub(crate) modes: Modes,
 }
 
 impl Reader {
-    pub fn new(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Self {
+    /// A reader of a copy, if the statement begins with one of these words.
+    pub fn beginning(tokens: &[TokenWithSpan], verbs: &[&str], modes: Modes) -> Option<Self> {
+        let is_one = verbs.iter().any(|verb| parsing::is(tokens, 0, verb));
+        is_one.then(|| Self::new(tokens.to_vec(), modes))
+    }
+
+    pub(crate) fn new(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Self {
         tokens.pop_if(|last| last.token == Token::SemiColon);
         Self {
             parser: parsing::parser(tokens, modes),
@@ -37,17 +43,55 @@ impl Reader {
 
     /// Cuts out what stands before the next comma or closing parenthesis of this level.
     pub fn item(&mut self) -> Vec<TokenWithSpan> {
-        let (mut tokens, mut depth) = (Vec::new(), 0_usize);
-        loop {
-            match self.parser.peek_token_ref().token {
-                Token::EOF => return tokens,
-                Token::Comma | Token::RParen if depth == 0 => return tokens,
-                Token::LParen => depth += 1,
-                Token::RParen => depth -= 1,
-                _ => {}
-            }
-            tokens.push(self.parser.next_token());
+        item(&mut self.parser)
+    }
+
+    /// How many tokens it has taken.
+    pub fn place(&self) -> usize {
+        self.parser.index()
+    }
+
+    /// Takes any token.
+    pub fn skip(&mut self) {
+        self.parser.advance_token();
+    }
+
+    /// The next word in capitals. Empty for any other token.
+    pub fn peek(&self) -> String {
+        match &self.parser.peek_token_ref().token {
+            Token::Word(word) if word.quote_style.is_none() => word.value.to_ascii_uppercase(),
+            _ => String::new(),
         }
+    }
+
+    /// Takes a name or a string.
+    pub fn text(&mut self) -> Option<String> {
+        let text = match &self.parser.peek_token_ref().token {
+            Token::Word(word) => word.value.clone(),
+            Token::SingleQuotedString(text) | Token::DoubleQuotedString(text) => text.clone(),
+            _ => return None,
+        };
+        self.skip();
+        Some(text)
+    }
+
+    /// Takes `name` or `database.name`.
+    pub fn qualified(&mut self) -> Read<(Option<String>, String)> {
+        let mut name = self.text();
+        let database = name.take_if(|_| self.take("."));
+        match name.or_else(|| self.text()) {
+            Some(name) => Ok((database, name)),
+            None => self.expected("a name"),
+        }
+    }
+
+    /// Items with commas between them.
+    pub(crate) fn list<T>(&mut self, mut item: impl FnMut(&mut Self) -> Read<T>) -> Read<Vec<T>> {
+        let mut items = vec![item(self)?];
+        while self.parser.consume_token(&Token::Comma) {
+            items.push(item(self)?);
+        }
+        Ok(items)
     }
 
     /// Cuts out all that is left.
@@ -82,11 +126,11 @@ impl Reader {
         self.expected("a name")
     }
 
-    pub fn name(&mut self) -> Read<Ident> {
+    pub(crate) fn name(&mut self) -> Read<Ident> {
         Ok(self.parser.parse_identifier()?)
     }
 
-    pub fn table_name(&mut self) -> Read<ObjectName> {
+    pub(crate) fn table_name(&mut self) -> Read<ObjectName> {
         Ok(self.parser.parse_object_name(false)?)
     }
 
@@ -99,11 +143,12 @@ impl Reader {
         is_next
     }
 
+    /// Takes the first of these that comes next.
     pub fn take_one(&mut self, choices: &[&str]) -> bool {
         choices.iter().any(|words| self.take(words))
     }
 
-    pub fn expect(&mut self, words: &str) -> Read<()> {
+    pub(crate) fn expect(&mut self, words: &str) -> Read<()> {
         match self.take(words) {
             true => Ok(()),
             false => self.expected(words),
@@ -118,6 +163,7 @@ impl Reader {
         }
     }
 
+    /// True if [`Self::take`] would take these words.
     pub fn is_at(&self, words: &str) -> bool {
         words.split(' ').enumerate().all(|(ahead, wanted)| {
             match &self.parser.peek_nth_token_ref(ahead).token {
@@ -127,17 +173,18 @@ impl Reader {
                 Token::LParen => wanted == "(",
                 Token::RParen => wanted == ")",
                 Token::Comma => wanted == ",",
+                Token::Period => wanted == ".",
                 Token::Eq => wanted == "=",
                 _ => false,
             }
         })
     }
 
-    pub fn is_at_end(&self) -> bool {
+    pub(crate) fn is_at_end(&self) -> bool {
         self.parser.peek_token_ref().token == Token::EOF
     }
 
-    pub fn end(&self) -> Read<()> {
+    pub(crate) fn end(&self) -> Read<()> {
         match self.is_at_end() {
             true => Ok(()),
             false => self.expected("end of statement"),
@@ -147,5 +194,19 @@ impl Reader {
     /// Error 1064.
     pub fn expected<T>(&self, what: &str) -> Read<T> {
         Ok(self.parser.expected(what, self.parser.peek_token())?)
+    }
+}
+
+/// [`Reader::item`] within the parser.
+pub(crate) fn item(parser: &mut Parser<'_>) -> Vec<TokenWithSpan> {
+    let (mut tokens, mut depth) = (Vec::new(), Depth::default());
+    loop {
+        let next = &parser.peek_token_ref().token;
+        if *next == Token::EOF
+            || depth.before(next) == 0 && matches!(next, Token::Comma | Token::RParen)
+        {
+            return tokens;
+        }
+        tokens.push(parser.next_token());
     }
 }
