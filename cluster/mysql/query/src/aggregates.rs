@@ -20,7 +20,7 @@ use super::strings::{Strings, concatenated};
 use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
 
-const NAMES: [&str; 19] = [
+const NAMES: [&str; 18] = [
     "count",
     "group_concat",
     "sum",
@@ -37,7 +37,6 @@ const NAMES: [&str; 19] = [
     "bit_or",
     "bit_and",
     "bit_xor",
-    "any_value",
     "json_arrayagg",
     "json_objectagg",
 ];

@@ -96,6 +96,12 @@ impl Translator<'_> {
             }
             ("rand", [seed]) => self.seeded_random(seed)?,
             ("get_format", _) => return Err(MysqlError::unsupported("the function GET_FORMAT()")),
+            ("any_value", [value]) => {
+                let reads = self.reads_of_groups();
+                let value = self.expression(value)?;
+                self.note_reads_within(reads, None);
+                self.one_of(&[&value], |_| value.operand()).over([&value])
+            }
             ("row", _) => return Err(not_as_wide(1)),
             ("values", _) => {
                 return Err(MysqlError::unsupported(

@@ -52,7 +52,11 @@ impl Translator<'_> {
     }
 
     /// It cuts, and never fails.
-    fn cast_to_size(&mut self, value: &Typed, declared: &ColumnType) -> Result<Typed, MysqlError> {
+    pub(super) fn cast_to_size(
+        &mut self,
+        value: &Typed,
+        declared: &ColumnType,
+    ) -> Result<Typed, MysqlError> {
         let mut to = Type::declared(declared).computed();
         let mut size = declared.size.and_then(|size| u32::try_from(size).ok());
         if to.class == Class::Decimal

@@ -24,10 +24,12 @@ impl Translator<'_> {
         while let Expr::Nested(inner) = bare {
             bare = inner;
         }
+        let reads = self.reads_of_groups();
         let typed = self
             .nested_once_more(|this| this.node(bare))?
             .with_form_of_digits();
         self.spend(EXPRESSION + typed.size())?;
+        self.note_reads_within(reads, Some(&typed.sql));
         Ok(self.key_of_rollup(&typed).unwrap_or(typed))
     }
 

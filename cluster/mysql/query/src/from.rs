@@ -8,6 +8,7 @@ use tidegate_sql::names;
 
 use super::scope::{Field, Scope, Source};
 use super::sql::{Joined, Sql, compose};
+use super::with::WithTable;
 use super::{Scoped, Translator, Within};
 
 impl Translator<'_> {
@@ -101,17 +102,23 @@ impl Translator<'_> {
             .with
             .iter()
             .rev()
-            .find(|(with, _)| name.0.len() == 1 && names::same(with, &own));
-        if let Some((with, fields)) = with.cloned() {
+            .find(|with| name.0.len() == 1 && names::same(&with.name, &own));
+        if let Some(WithTable {
+            fields,
+            sql,
+            is_open,
+            ..
+        }) = with.cloned()
+        {
+            if is_open {
+                self.scope().recursion.clone_from(&fields);
+            }
             self.see(Source {
                 alias: alias.into(),
                 table: String::new(),
                 fields,
             })?;
-            return Ok(compose(
-                "{} AS {}",
-                &[&names::quote(&with), &names::quote(alias)],
-            ));
+            return Ok(compose("{} AS {}", &[&sql, &names::quote(alias)]));
         }
         if own.eq_ignore_ascii_case("dual") && name.0.len() == 1 {
             return Ok("(SELECT 1) AS dual".into());

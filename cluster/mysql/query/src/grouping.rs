@@ -1,8 +1,8 @@
 //! `ONLY_FULL_GROUP_BY`.
 //!
 //! MySQL 8 allows a column that the groups determine: through a unique key, or by an equality with a constant or
-//! another such column. In doubt a query runs here, so only a bare column of a table in the select list is refused,
-//! and every equality counts, wherever it stands.
+//! another such column. In doubt a query runs here, so only a column of a table is refused, and every equality counts,
+//! wherever it stands.
 
 use std::collections::HashSet;
 
@@ -13,9 +13,10 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::budget::EXPRESSION;
-use super::scope::Field;
-use super::sql::ColumnId;
-use super::typed::{Origin, Output, Shape, Typed};
+use super::order::Sorted;
+use super::scope::{Field, Ungrouped};
+use super::sql::{ColumnId, Sql};
+use super::typed::{Shape, Typed};
 
 impl Translator<'_> {
     /// Remembers `a = b` for the innermost SELECT.
@@ -36,32 +37,64 @@ impl Translator<'_> {
         }
     }
 
-    /// Refuses a select list with a column that may have several values in a group.
+    /// Remembers a column that is read of the groups of the SELECT at this level.
+    pub(super) fn note_read_of_groups(&mut self, level: usize, typed: &Typed) {
+        if self.context.modes.only_full_group_by
+            && self.scopes[level].takes_aggregates
+            && !self.scopes[level..]
+                .iter()
+                .any(|scope| scope.is_in_aggregate)
+            && typed.shape == Shape::Column
+        {
+            self.scopes[level]
+                .ungrouped
+                .columns
+                .extend(typed.sql.as_column().cloned());
+        }
+    }
+
+    /// How many such columns the innermost SELECT has read.
+    pub(super) fn reads_of_groups(&self) -> usize {
+        (self.scopes.last()).map_or(0, |scope| scope.ungrouped.columns.len())
+    }
+
+    /// Those from `first` on stand in this expression, or in ANY_VALUE.
+    pub(super) fn note_reads_within(&mut self, first: usize, expression: Option<&Sql>) {
+        let reads = first..self.reads_of_groups();
+        if !reads.is_empty() {
+            self.scope()
+                .ungrouped
+                .expressions
+                .push((expression.cloned(), reads));
+        }
+    }
+
+    /// Refuses the columns that were read since the last call, if they may have several values in a group.
     pub(super) fn check_grouping(
-        &self,
-        groups: &[Typed],
-        outputs: &[Output],
+        &mut self,
+        groups: &[Sorted],
+        is_grouped: bool,
+        clause: &str,
     ) -> Result<(), MysqlError> {
-        let is_grouped = !groups.is_empty() || outputs.iter().any(|(_, typed)| typed.aggregate);
-        if !is_grouped || !self.context.modes.only_full_group_by {
+        let Ungrouped {
+            columns,
+            expressions,
+        } = std::mem::take(&mut self.scope().ungrouped);
+        if !is_grouped || columns.is_empty() {
             return Ok(());
         }
+        self.spend(expressions.len() * groups.len())?;
+        let mut columns = Vec::from_iter(columns.into_iter().map(Some));
+        for (sql, reads) in expressions {
+            if sql.is_none_or(|sql| groups.iter().any(|(group, _)| group.sql.is_like(&sql))) {
+                columns[reads].fill(None);
+            }
+        }
         let open = self.undetermined(groups)?;
-        let mut outputs = outputs.iter().map(|(_, typed)| typed).enumerate();
-        let Some((at, typed)) =
-            outputs.find(|(_, typed)| typed.sql.as_column().is_some_and(|id| open.contains(id)))
+        let Some(ColumnId { alias, name }) = columns.iter().flatten().find(|id| open.contains(id))
         else {
             return Ok(());
         };
-        let Origin {
-            alias: table,
-            column,
-            ..
-        } = typed.origin.clone().unwrap_or_default();
-        let (at, name) = (
-            at + 1,
-            format!("{}.{table}.{column}", self.context.database),
-        );
         let (code, problem) = match groups.is_empty() {
             true => (
                 errors::MIX_OF_GROUP_FUNC_AND_FIELDS,
@@ -70,14 +103,15 @@ impl Translator<'_> {
             false => (errors::WRONG_FIELD_WITH_GROUP, "Expression"),
         };
         let message = format!(
-            "{problem} #{at} of SELECT list is not in GROUP BY clause and contains nonaggregated column '{name}'; \
-             this is incompatible with sql_mode=only_full_group_by"
+            "{problem} of {clause} is not in GROUP BY clause and contains nonaggregated column '{}.{alias}.{name}'; \
+             this is incompatible with sql_mode=only_full_group_by",
+            self.context.database
         );
         Err(MysqlError::of(code, message))
     }
 
     /// The columns of the innermost SELECT's tables that its groups do not determine.
-    fn undetermined(&self, groups: &[Typed]) -> Result<HashSet<ColumnId>, MysqlError> {
+    fn undetermined(&self, groups: &[Sorted]) -> Result<HashSet<ColumnId>, MysqlError> {
         let Some(scope) = self.scopes.last() else {
             return Ok(HashSet::new());
         };
@@ -106,7 +140,7 @@ impl Translator<'_> {
             ));
         }
         let mut open: HashSet<ColumnId> = tables.iter().flat_map(|(all, _)| all.clone()).collect();
-        for group in groups.iter().filter_map(|group| group.sql.as_column()) {
+        for group in groups.iter().filter_map(|(group, _)| group.sql.as_column()) {
             open.remove(group);
         }
         loop {

@@ -46,12 +46,14 @@ impl Translator<'_> {
         self.scope().takes_aggregates = true;
         self.scope().needs_groups = is_rollup;
         let mut outputs = self.projection(&select.projection)?;
+        let reads = self.reads_of_groups();
         if terms.is_empty()
             && order_by.is_none()
             && let Some(row) = self.row_of_extreme(select, from, conditions)
         {
             *conditions = vec![row];
         }
+        self.note_reads_within(reads, None);
         self.see_aliases(&outputs);
         let mut terms = self.group_by(terms, &outputs)?;
         let keys = terms
@@ -59,6 +61,7 @@ impl Translator<'_> {
             .map(|(typed, _)| self.group_key(typed, conditions));
         let mut keys = Vec::from_iter(keys);
         let (mut having, mut order) = self.having_and_order(select, order_by, &terms, &outputs)?;
+        self.check_grouping(&terms, !terms.is_empty(), "HAVING or ORDER BY")?;
         let needs_groups = self.scope().needs_groups;
         if needs_groups {
             outputs =
@@ -123,8 +126,10 @@ impl Translator<'_> {
             parts.push(typed);
             directions.push(descending.is_some());
         }
-        self.check_grouping(&parts, outputs)?;
-        Ok(parts.into_iter().zip(directions).collect())
+        let terms = Vec::from_iter(parts.into_iter().zip(directions));
+        let is_grouped = !terms.is_empty() || outputs.iter().any(|(_, typed)| typed.aggregate);
+        self.check_grouping(&terms, is_grouped, "SELECT list")?;
+        Ok(terms)
     }
 
     fn having_and_order(
@@ -230,6 +235,7 @@ impl Translator<'_> {
 
     /// A column, an alias or an aggregate of the SELECT at this level, as it can be read from here.
     pub(super) fn read_in(&mut self, level: usize, typed: Typed) -> Result<Typed, MysqlError> {
+        self.note_read_of_groups(level, &typed);
         let is_outer = level + 1 < self.scopes.len();
         let selected = self.scopes[level].groups.as_ref();
         self.spend(selected.map_or(0, |groups| groups.values.len() + typed.size()))?;

@@ -58,6 +58,7 @@ pub mod variables;
 mod views;
 mod wide;
 mod windows;
+mod with;
 
 pub use expectations::Variant;
 pub use listed::filtered;

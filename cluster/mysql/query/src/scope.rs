@@ -74,10 +74,22 @@ pub struct Scope {
     pub draws: Option<(Sql, usize)>,
     /// What its conditions say is equal, for `ONLY_FULL_GROUP_BY`.
     pub equalities: Vec<Equality>,
+    /// For the same.
+    pub ungrouped: Ungrouped,
     /// The addresses of the left sides of those IN which its WHERE requires.
     pub required: Vec<usize>,
+    /// The columns of the recursive WITH table that it reads and adds to.
+    pub recursion: Vec<Field>,
     /// In ON DUPLICATE KEY UPDATE.
     pub new_row: Option<NewRow>,
+}
+
+/// The columns that a SELECT reads behind WHERE, outside of aggregates.
+#[derive(Debug, Clone, Default)]
+pub struct Ungrouped {
+    pub(super) columns: Vec<ColumnId>,
+    /// The expressions that they stand in, any of which may be a term of GROUP BY. `None` is ANY_VALUE.
+    pub(super) expressions: Vec<(Option<Sql>, std::ops::Range<usize>)>,
 }
 
 /// The row that an INSERT could not add, which `VALUES(column)` reads.

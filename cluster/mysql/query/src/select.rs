@@ -1,8 +1,8 @@
-//! SELECT and WITH.
+//! SELECT.
 
 use sqlparser::ast::{
-    Cte, Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
-    SelectItemQualifiedWildcardKind, SetExpr, With,
+    Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
+    SelectItemQualifiedWildcardKind, SetExpr,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
@@ -18,7 +18,6 @@ use super::moments::may_lack_fraction;
 use super::order::Sorted;
 use super::scope::{Field, Scope, row_id};
 use super::sets::{column_at, named_again};
-use super::site::QuerySite;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Origin, Output, Shape, Typed, not_as_wide};
 use super::value_type::Type;
@@ -182,57 +181,6 @@ impl Translator<'_> {
         Ok((with.unwrap_or_default() + sql, outputs))
     }
 
-    fn with_tables(&mut self, with: &With) -> Result<Sql, MysqlError> {
-        let site = QuerySite {
-            is_recursive: self.query.is_recursive || with.recursive,
-            ..self.query
-        };
-        let parts: Vec<Sql> = self.in_query(site, |this| {
-            let tables = with.cte_tables.iter();
-            tables
-                .map(|table| this.with_table(table, with.recursive))
-                .collect()
-        })?;
-        let recursive = if with.recursive { "RECURSIVE " } else { "" };
-        Ok(compose(
-            "WITH {recursive}{} ",
-            &[&recursive, &parts.joined(", ")],
-        ))
-    }
-
-    fn with_table(&mut self, table: &Cte, recursive: bool) -> Result<Sql, MysqlError> {
-        let name = table.alias.name.value.clone();
-        let columns: Vec<String> = table
-            .alias
-            .columns
-            .iter()
-            .map(|c| c.name.value.clone())
-            .collect();
-        let given = |mut fields: Vec<Field>| {
-            for (field, name) in fields.iter_mut().zip(&columns) {
-                field.name.clone_from(name);
-            }
-            fields
-        };
-        if let (true, SetExpr::SetOperation { left, .. }) = (recursive, table.query.body.as_ref()) {
-            // It reads itself, with the columns of its first part.
-            let (_, outputs) = self.set(left)?;
-            let fields = given(outputs.into_iter().map(field).collect());
-            self.with.push((name.clone(), fields));
-        }
-        let (sql, fields) = self.subquery(&table.query)?;
-        let fields = given(fields);
-        let list: Vec<Sql> = fields
-            .iter()
-            .map(|field| names::quote(&field.name).into())
-            .collect();
-        self.with.push((name.clone(), fields));
-        Ok(compose(
-            "{}({}) AS ({sql})",
-            &[&names::quote(&name), &list.joined(", "), &sql],
-        ))
-    }
-
     pub(super) fn select(
         &mut self,
         select: &Select,
@@ -263,12 +211,13 @@ impl Translator<'_> {
             .collect();
         let (order, limit) = tail.unwrap_or_default();
         let Clauses {
-            outputs,
+            mut outputs,
             mut group,
             having,
             order,
             is_row_by_row,
         } = self.clauses(select, (order, tail.is_some()), &mut from, &mut conditions)?;
+        self.fit_to_recursion(&mut outputs)?;
         if let Some(limit) = limit.filter(|_| is_row_by_row)
             && let Some(first) = self.first_rows(&from, conditions.first(), &order, limit)?
         {

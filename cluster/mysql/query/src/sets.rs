@@ -23,7 +23,15 @@ impl Translator<'_> {
     pub(super) fn set(&mut self, body: &SetExpr) -> Result<(Sql, Vec<Output>), MysqlError> {
         // The tree leans to the left, and may do so hundreds of times.
         let mut others = Vec::new();
-        let mut first = body;
+        let is_recursive = self.query.is_recursive;
+        let bare = |part| {
+            if is_recursive {
+                without_parentheses(part)
+            } else {
+                part
+            }
+        };
+        let mut first = bare(body);
         while let SetExpr::SetOperation {
             left,
             op,
@@ -31,8 +39,8 @@ impl Translator<'_> {
             right,
         } = first
         {
-            others.push((word_of(op, set_quantifier)?, &**right));
-            first = left;
+            others.push((word_of(op, set_quantifier)?, bare(right)));
+            first = bare(left);
         }
         let is_distinct = others.iter().any(|(word, _)| *word != "UNION ALL");
         let site = QuerySite {
@@ -257,6 +265,19 @@ impl Translator<'_> {
         }
         Ok(named_again(&numbered(sql, outputs.len()), outputs, &[]) + self.order_clause(&terms).0)
     }
+}
+
+/// Parentheses stay only around a query with clauses of its own: a recursive part must not become a subquery.
+pub(super) fn without_parentheses(mut part: &SetExpr) -> &SetExpr {
+    while let SetExpr::Query(query) = part
+        && query.with.is_none()
+        && query.order_by.is_none()
+        && query.limit_clause.is_none()
+        && query.fetch.is_none()
+    {
+        part = &query.body;
+    }
+    part
 }
 
 /// True for a value whose text is known to be UTF-8 without NUL.

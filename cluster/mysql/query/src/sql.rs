@@ -269,6 +269,23 @@ impl Sql {
         self.any(|meaning| matches!(meaning, Meaning::Table(own) if names::same(own, name)))
     }
 
+    /// True if they differ in parameters at most. Each string of a statement is a parameter of its own.
+    pub fn is_like(&self, other: &Self) -> bool {
+        fn text(part: &Sql) -> &str {
+            match &part.0 {
+                Piece::Fixed(text) => text,
+                Piece::Node(node) if matches!(node.meaning, Meaning::Parameter(_)) => "?",
+                Piece::Node(node) => &node.text,
+            }
+        }
+        self.in_order().map(text).eq(other.in_order().map(text))
+    }
+
+    /// How often it has this part.
+    pub fn count(&self, part: &Self) -> usize {
+        self.in_order().filter(|own| *own == part).count()
+    }
+
     fn node(meaning: Meaning, text: String, parts: Vec<Self>, traits: u16) -> Self {
         let sizes = parts.iter().map(Self::len);
         Self(Piece::Node(Arc::new(Node {

@@ -9,9 +9,10 @@ use tidegate_mysql_schema::types::{
 };
 use tidegate_sql::value::Value;
 
-use super::scope::{Field, Scope, Variables};
+use super::scope::{Scope, Variables};
 use super::site::{QuerySite, Site};
 use super::sql::Sql;
+use super::with::WithTable;
 use super::{Variant, places};
 
 /// Translates the expressions and queries of one statement.
@@ -23,7 +24,7 @@ pub struct Translator<'a> {
     /// The names of each SELECT around this place. The innermost comes last.
     pub scopes: Vec<Scope>,
     /// The WITH tables that can be seen here.
-    pub(super) with: Vec<(String, Vec<Field>)>,
+    pub(super) with: Vec<WithTable>,
     /// Holds for one query. Only [`Self::in_query`] changes it.
     pub(super) query: QuerySite<'a>,
     /// Holds for one expression. Only [`Scoped::at`](super::Scoped::at) changes it.

@@ -143,11 +143,10 @@ impl Translator<'_> {
             .variables
             .take()
             .ok_or_else(|| refusal("here"))?;
-        let text = query.to_string();
-        for assignment in all.carrying.iter().map(Sql::to_string) {
-            self.spend(text.len())?;
-            let is_same = |other: &&Sql| other.to_string() == assignment;
-            if text.matches(&assignment).count() > all.carrying.iter().filter(is_same).count() {
+        for assignment in &all.carrying {
+            self.spend(query.len())?;
+            let written = all.carrying.iter().filter(|other| *other == assignment);
+            if query.count(assignment) > written.count() {
                 return Err(refusal(
                     "whose value is used twice (select it in a subquery)",
                 ));

@@ -101,7 +101,7 @@ impl<'a> Translator<'a> {
         self.spend(EXPANSION + 32 * text.len())?;
         let tokens = parsing::tokens(text)?;
         // The engine would read the WITH table in the place of the view's table.
-        let is_hidden = |token: &TokenWithSpan| matches!(&token.token, Token::Word(word) if self.with.iter().any(|(name, _)| names::same(name, &word.value)));
+        let is_hidden = |token: &TokenWithSpan| matches!(&token.token, Token::Word(word) if self.with.iter().any(|with| names::same(&with.name, &word.value)));
         if tokens.iter().any(is_hidden) {
             return Err(MysqlError::unsupported(
                 "a WITH table with a name that a view of the statement uses",

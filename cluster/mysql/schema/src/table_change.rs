@@ -382,7 +382,8 @@ impl Change {
         }
         // Even to the same default, a copy repairs one that release 0.1.0 wrote in another form.
         let is_plain = old.has_plain_default() && !old.kind.class().is_time();
-        self.rebuild |= !is_plain || column_sql(&self.new, &old).contains("CAST(");
+        let has_nul = (old.stored_default().as_text()).is_some_and(|text| text.contains('\0'));
+        self.rebuild |= !is_plain || has_nul;
         // Another client's NOT NULL column has no default in the engine either.
         self.rebuild |= old.default.is_none() && !old.nullable;
         Ok(())

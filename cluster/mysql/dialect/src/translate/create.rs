@@ -68,13 +68,10 @@ impl Writer<'_> {
             Plan::Run(steps) => steps,
             other => return Ok(other),
         };
-        // The query would read the new, empty table. Views are expanded by now.
-        let source = format!("{} AS \"", names::quote(&old.name));
-        let reads_it = |step: &Step| {
-            let before = [" FROM ", " JOIN ", ", "];
-            (before.iter()).any(|word| step.sql.contains(&format!("{word}{source}")))
-        };
-        if create.query.is_some() && steps.iter().any(reads_it) {
+        // The query would read the new, empty table.
+        if let Some(query) = &create.query
+            && self.query(query, true)?.0.reads_table(&old.name)
+        {
             let message = format!(
                 "Table '{}' is specified twice, both as a target for 'CREATE' and as a separate source for data",
                 old.name

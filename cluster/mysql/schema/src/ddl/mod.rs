@@ -9,7 +9,7 @@ mod create;
 mod options;
 
 use sqlparser::ast::{CreateTable, ObjectName};
-use sqlparser::tokenizer::{Token, TokenWithSpan};
+use sqlparser::tokenizer::TokenWithSpan;
 
 use crate::parsing::is;
 use crate::reader::{Read, Reader};
