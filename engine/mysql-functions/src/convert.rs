@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::exact::Exact;
 use crate::value::Value;
+use crate::{errors, warnings, wide};
 
 /// A value as text. NULL has none; bytes that are no text are read as far as they are.
 pub fn text(value: &Value) -> Option<Cow<'_, str>> {
@@ -47,16 +48,63 @@ pub fn number(value: &Value) -> Option<f64> {
     }
 }
 
-/// A value as a whole number, rounded.
-pub fn integer(value: &Value) -> Option<i64> {
-    match value {
-        Value::Integer(i) => Some(*i),
-        Value::Text(text) => match leading_number(text).0 {
-            Value::Integer(i) => Some(i),
-            other => number(&other).map(round_to_integer),
-        },
-        other => number(other).map(round_to_integer),
+/// [`number`] of an argument: a string that is more or less than a number warns. Whole numbers stay exact.
+pub fn numeric(value: &Value) -> Value {
+    let (Value::Text(_) | Value::Blob(_)) = value else {
+        return value.clone();
+    };
+    let given = text(value).unwrap_or_default();
+    match leading_number(&given) {
+        (Value::Real(real), _) if real.is_infinite() => {
+            warn_truncated("DOUBLE", &given);
+            Value::Real(f64::MAX.copysign(real))
+        }
+        (number, is_whole) => {
+            if !is_whole && !given.trim_ascii().is_empty() {
+                warn_truncated("DOUBLE", &given);
+            }
+            number
+        }
     }
+}
+
+/// An argument as the nearest integer. A real is rounded as a DECIMAL is. A string ends with its digits, and warns if
+/// more follows.
+pub fn integer(value: &Value) -> Option<i64> {
+    Some(match value {
+        Value::Integer(whole) => *whole,
+        Value::Real(real) => round_to_integer(*real),
+        Value::Null => return None,
+        other => wide::whole(other).clamp(i64::MIN.into(), i64::MAX.into()) as i64,
+    })
+}
+
+/// The integer that a string begins with, from -2^63 to 2^64 - 1. It warns unless that is all of the string.
+pub fn leading_integer(given: &str) -> i128 {
+    let trimmed = given.trim_ascii();
+    let digits = trimmed.strip_prefix(['+', '-']).unwrap_or(trimmed);
+    let count = digits.bytes().take_while(u8::is_ascii_digit).count();
+    let size = digits[..count].bytes().fold(0_i128, |size, digit| {
+        size.saturating_mul(10)
+            .saturating_add((digit - b'0').into())
+    });
+    let number = if trimmed.starts_with('-') {
+        -size
+    } else {
+        size
+    };
+    let nearest = number.clamp(i64::MIN.into(), u64::MAX.into());
+    if count == 0 || count < digits.len() || nearest != number {
+        warn_truncated("INTEGER", given);
+    }
+    nearest
+}
+
+/// Warning 1292, for a value that is not all of this kind.
+pub fn warn_truncated(kind: &str, given: &str) {
+    warnings::warn(errors::TRUNCATED_WRONG_VALUE, || {
+        format!("Truncated incorrect {kind} value: '{given:.128}'")
+    });
 }
 
 /// Halves go away from zero; what is too large becomes the largest.

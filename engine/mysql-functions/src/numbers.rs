@@ -2,19 +2,13 @@
 
 use std::net::IpAddr;
 
-use super::convert::{bytes, from_bytes, integer, number, print_fixed, round_to, text};
+use super::convert::{bytes, from_bytes, integer, number, numeric, print_fixed, round_to, text};
 use super::{Function, Outcome, function, unless_null, wide};
 use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    function("mysql_number", (1, 1), |a| {
-        Ok(match &a[0] {
-            Value::Text(text) => super::convert::leading_number(text).0,
-            Value::Blob(_) => number(&a[0]).map_or(Value::Null, Value::Real),
-            other => other.clone(),
-        })
-    }),
+    function("mysql_number", (1, 1), |a| Ok(numeric(&a[0]))),
     function("mysql_signed", (1, 1), |a| {
         unless_null(
             a,

@@ -4,7 +4,7 @@
 //! numbers are equal values. A positive whole one has at least 20 digits: blobs sort after all numbers, and so an
 //! unsigned column is in order as it is. For that, 10^19 is a blob too, although a double holds it.
 
-use super::convert::text;
+use super::convert::{leading_integer, text};
 use super::exact::{DOUBLE_DIGITS, Exact};
 use super::{Function, Outcome, decimals, function, unless_null};
 use crate::errors;
@@ -86,12 +86,13 @@ fn scale(args: &[Value]) -> u32 {
     given.map_or(decimals::DIGITS_MAX, |scale| scale.clamp(0, 30) as u32)
 }
 
-/// Rounded, and at most a little beyond 64 bits.
-fn whole(value: &Value) -> i128 {
+/// A number is rounded, and a string ends with its digits.
+pub(super) fn whole(value: &Value) -> i128 {
     let number = match value {
         Value::Integer(number) => return i128::from(*number),
         Value::Real(number) => return number.round_ties_even() as i128,
-        other => exact(other).unwrap_or_default().rounded(0),
+        other if let Some(number) = of_blob(other) => number.rounded(0),
+        other => return leading_integer(&text(other).unwrap_or_default()),
     };
     let beyond = match number.is_negative() {
         true => i128::MIN,
@@ -128,16 +129,7 @@ fn cast(args: &[Value]) -> Outcome {
     // 1 asks for an unsigned number, and 2 says that the value is a DECIMAL, which is clamped.
     let how = args[1].as_integer().unwrap_or(0);
     let is_unsigned = how & 1 == 1;
-    let (number, keeps_bits) = match &args[0] {
-        Value::Text(text) => {
-            let text = text.trim_ascii_start();
-            let sign = usize::from(text.starts_with(['+', '-']));
-            let digits = text[sign..].bytes().take_while(u8::is_ascii_digit).count();
-            (whole(&text[..sign + digits].into()), true)
-        }
-        Value::Real(_) => (whole(&args[0]), false),
-        other => (whole(other), true),
-    };
+    let (number, keeps_bits) = (whole(&args[0]), !matches!(args[0], Value::Real(_)));
     let number = number.clamp(i128::from(i64::MIN), UNSIGNED_MAX);
     Ok(stored_whole(
         match (is_unsigned, keeps_bits && how & 2 == 0) {

@@ -428,11 +428,11 @@ impl Typed {
         }
     }
 
-    /// As an argument that counts something. The function rounds a parameter, whose text may be a bound DECIMAL.
+    /// As an argument that is an integer: the nearest one of 64 bits.
     pub fn count(&self) -> Sql {
-        match self.shape {
-            Shape::Given(_) => self.number(),
-            _ => self.whole_number(),
+        match self.class {
+            Class::Integer | Class::Null if !self.may_be_digits() => self.operand(),
+            _ => compose("mysql_signed({})", &[&self.whole_number()]),
         }
     }
 
@@ -440,12 +440,10 @@ impl Typed {
     fn whole_number(&self) -> Sql {
         use Family as F;
         match self.family() {
-            F::Text | F::Bytes => compose("CAST({} AS INTEGER)", &[&self.sql]),
-            // A bound number may be a DECIMAL.
-            F::Float | F::Double if !matches!(self.shape, Shape::Number(_)) => {
-                compose("mysql_round({}, 0, 1)", &[&self.sql])
-            }
-            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => self.number(),
+            F::Text | F::Bytes if !self.holds_time => self.sql.clone(),
+            F::Text | F::Bytes => self.number(),
+            F::Float | F::Double => compose("mysql_round({}, 0, 1)", &[&self.sql]),
+            F::Integer | F::Year | F::Bit | F::Decimal => self.number(),
             F::Hex | F::Members | F::Json | F::Date | F::Time | F::Moment | F::Null => {
                 self.number()
             }
