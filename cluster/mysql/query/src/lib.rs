@@ -23,6 +23,7 @@ mod decoding;
 mod distinct;
 pub mod expectations;
 mod expression;
+mod finding;
 mod from;
 mod grouping;
 mod groups;

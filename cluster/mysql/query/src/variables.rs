@@ -5,21 +5,18 @@
 //! computes a select list once for each row in the order in which it reads them, so only there may a variable carry
 //! something from row to row.
 
-use std::fmt::Display;
-
 use sqlparser::ast::{
     BinaryOperator, Expr, GroupByExpr, JoinConstraint, JoinOperator, LimitClause, OrderByKind,
     Query, Select, SelectItem, SetExpr, TableAlias, TableFactor, TableWithJoins, Value as Literal,
-    WildcardAdditionalOptions,
+    Visit, WildcardAdditionalOptions,
 };
-use sqlparser::tokenizer::Token;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::grammar::VARIABLE;
-use tidegate_mysql_schema::parsing;
 use tidegate_mysql_schema::types::{ASSIGNED, MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
+use super::finding::any_expression;
 use super::scope::Variables;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
@@ -45,7 +42,7 @@ pub(super) fn is_variable(expr: &Expr) -> bool {
 impl Translator<'_> {
     /// The query to write in the place of one that assigns variables.
     pub fn with_variables(&mut self, query: &Query) -> Result<Option<Query>, MysqlError> {
-        if !self.has_variables() || !uses(query) {
+        if !uses(query) {
             return Ok(None);
         }
         let (mut query, mut initial) = (query.clone(), Vec::new());
@@ -163,11 +160,6 @@ impl Translator<'_> {
         );
         Ok((start, last.collect()))
     }
-
-    /// True if the statement assigns a variable.
-    pub fn has_variables(&self) -> bool {
-        self.query.shape.contains(VARIABLE)
-    }
 }
 
 /// A select list of so many NULLs.
@@ -201,7 +193,11 @@ fn arrange(query: &mut Query, initial: &mut Vec<(usize, Expr)>) -> Result<(), My
     select.projection.iter().try_for_each(check_subqueries)?;
     let has_groups =
         !matches!(&select.group_by, GroupByExpr::Expressions(terms, _) if terms.is_empty());
-    let has_window = |item: &SelectItem| item.to_string().contains(" OVER ");
+    let has_window = |item: &SelectItem| {
+        any_expression(item, &|expr, queries| {
+            queries == 0 && matches!(expr, Expr::Function(call) if call.over.is_some())
+        })
+    };
     if is_listed
         && (has_groups
             || select.having.is_some()
@@ -222,26 +218,13 @@ fn arrange(query: &mut Query, initial: &mut Vec<(usize, Expr)>) -> Result<(), My
 }
 
 /// The engine runs a subquery once unless it reads the outer row.
-pub fn check_subqueries(part: &impl Display) -> Result<(), MysqlError> {
-    let tokens = parsing::tokens(&part.to_string())?;
-    let mut are_queries = Vec::new();
-    for (at, token) in tokens.iter().enumerate() {
-        match &token.token {
-            Token::LParen => are_queries.push(
-                ["SELECT", "WITH"]
-                    .iter()
-                    .any(|word| parsing::is(&tokens, at + 1, word)),
-            ),
-            Token::RParen => drop(are_queries.pop()),
-            Token::Word(word)
-                if word.value.starts_with(VARIABLE) && are_queries.contains(&true) =>
-            {
-                return Err(refusal("in a subquery outside FROM"));
-            }
-            _ => {}
-        }
+pub fn check_subqueries(part: &impl Visit) -> Result<(), MysqlError> {
+    match any_expression(part, &|expr, queries| {
+        queries > 0 && variable(expr).is_some()
+    }) {
+        true => Err(refusal("in a subquery outside FROM")),
+        false => Ok(()),
     }
-    Ok(())
 }
 
 fn arrange_sources(
@@ -249,7 +232,7 @@ fn arrange_sources(
     initial: &mut Vec<(usize, Expr)>,
 ) -> Result<(), MysqlError> {
     let tables = sources(select).filter(|source| !is_one_row(source)).count();
-    for source in sources(select).filter(uses) {
+    for source in sources(select).filter(|source| uses(&**source)) {
         let is_initial = is_one_row(source);
         let TableFactor::Derived { subquery, .. } = source else {
             return Err(refusal("in this part of FROM"));
@@ -268,8 +251,7 @@ fn arrange_sources(
         keep_whole(subquery);
     }
     let joins = select.from.iter().flat_map(|tables| &tables.joins);
-    let has_condition = |operator: &JoinOperator| format!("{operator:?}").contains(VARIABLE);
-    match joins.map(|join| &join.join_operator).any(has_condition) {
+    match joins.map(|join| &join.join_operator).any(uses) {
         true => Err(refusal("in ON")),
         false => Ok(()),
     }
@@ -388,8 +370,8 @@ fn keep_whole(query: &mut Query) {
 }
 
 /// True if it reads or assigns a variable that the statement assigns.
-pub fn uses(part: &impl Display) -> bool {
-    part.to_string().contains(VARIABLE)
+pub fn uses(part: &impl Visit) -> bool {
+    any_expression(part, &|expr, _| variable(expr).is_some())
 }
 
 /// The error for `:=` in this place.

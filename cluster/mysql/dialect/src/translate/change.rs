@@ -9,6 +9,7 @@ use tidegate_mysql_query::order::Sorted;
 use tidegate_mysql_query::scope::{Scope, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Bond, Typed};
+use tidegate_mysql_query::variables::uses;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::called;
@@ -40,7 +41,7 @@ impl Writer<'_> {
                 let alias = alias
                     .as_ref()
                     .map_or(called(&table.name), |alias| &alias.name.value);
-                match self.has_variables() {
+                match uses(update) {
                     true => self.update_with_variables(&table, alias, update),
                     false => self.update_one(&table, alias, update),
                 }

@@ -5,6 +5,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::scope::{Scope, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_query::typed::{Bond, Shape, Typed};
+use tidegate_mysql_query::variables::uses;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table, bare};
 use tidegate_mysql_schema::mark::called;
@@ -206,7 +207,7 @@ impl Writer<'_> {
         );
         self.scopes.push(Scope::default());
         self.draw_by_row("0".into());
-        if self.has_variables() {
+        if rows.iter().copied().flatten().any(uses) {
             self.begin_variables(Vec::new())?;
         }
         if let [only] = rows {
