@@ -1,13 +1,14 @@
 //! Exact arithmetic on DECIMAL values.
 //!
 //! A result is a text with all the digits that MySQL keeps between two operations, which for a quotient are more than
-//! it prints. A column is given that text. Everything else gets a number from `mysql_decimal_number`.
+//! it prints. A column is given that text. Everything else gets a number from `mysql_wide`.
 
 use num_bigint::{BigInt, Sign};
 
 use super::convert::text;
 use super::exact::{DOUBLE_DIGITS, Exact};
-use super::{Function, Outcome, function, unless_null};
+use super::fixed::{Fixed, with_point};
+use super::{Function, Outcome, function, unless_null, wide};
 use crate::errors;
 use crate::value::Value;
 
@@ -17,7 +18,26 @@ pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_decimal_sum(numbers with commas between them)
     function("mysql_decimal_sum", (1, 1), |args| unless_null(args, sum)),
     function("mysql_decimal_number", (1, 1), |args| {
-        unless_null(args, |args| number(&text(&args[0]).unwrap_or_default()))
+        match Fixed::of(&args[0], 0).and_then(Fixed::stored) {
+            Some(stored) => Ok(stored),
+            None => unless_null(args, |args| number(&text(&args[0]).unwrap_or_default())),
+        }
+    }),
+    // (a, scale of a, b, scale of b): the result as it is stored, which needs no text.
+    function("mysql_decimal_plus", (4, 4), |args| {
+        stored(args, "+", Fixed::plus)
+    }),
+    function("mysql_decimal_minus", (4, 4), |args| {
+        stored(args, "-", Fixed::minus)
+    }),
+    function("mysql_decimal_times", (4, 4), |args| {
+        stored(args, "*", Fixed::times)
+    }),
+    // mysql_decimal_word(number, scale, place): nine digits of its units, with its sign. A window can sum those.
+    function("mysql_decimal_word", (3, 3), |args| unless_null(args, word)),
+    // mysql_decimal_words(scale, sum of the lowest words, …): the digits of the whole sum.
+    function("mysql_decimal_words", (2, 16), |args| {
+        unless_null(args, words)
     }),
 ];
 
@@ -34,9 +54,21 @@ struct Decimal {
     scale: u32,
 }
 
+impl From<Fixed> for Decimal {
+    fn from(Fixed { units, scale }: Fixed) -> Self {
+        Self {
+            units: units.into(),
+            scale,
+        }
+    }
+}
+
 impl Decimal {
     /// A value with at least `scale` digits behind the point.
     fn of(value: &Value, scale: u32) -> Result<Self, String> {
+        if let Some(small) = Fixed::of(value, scale) {
+            return Ok(small.into());
+        }
         let number = match value {
             Value::Integer(whole) => Self {
                 units: BigInt::from(*whole),
@@ -60,7 +92,7 @@ impl Decimal {
     fn of_exact(exact: Exact) -> Result<Self, String> {
         let exact = exact.rounded(DIGITS_MAX);
         if exact.is_wider_than(DIGITS_MAX) {
-            return Err(errors::DATA_OUT_OF_RANGE.text("DECIMAL value is out of range"));
+            return Err(out_of_range());
         }
         let scale = exact.scale();
         let units = exact.print(scale).replace('.', "").parse();
@@ -104,10 +136,7 @@ impl Decimal {
     }
 
     fn divided(self, divisor: &Self) -> Self {
-        let words = |digits: u32| digits.next_multiple_of(WORD_DIGITS);
-        let least = words(self.scale + divisor.scale + QUOTIENT_DIGITS);
-        let scale = least.max(words(self.scale) + words(divisor.scale));
-        let scale = scale.min(DIGITS_MAX);
+        let scale = quotient_scale(self.scale, divisor.scale);
         let units = self.cut(scale + divisor.scale).units / &divisor.units;
         Self { units, scale }
     }
@@ -131,23 +160,38 @@ impl Decimal {
     }
 
     fn print(&self) -> String {
-        let scale = self.scale as usize;
-        let mut digits = format!("{:0>1$}", self.units.magnitude().to_string(), scale + 1);
-        if scale > 0 {
-            digits.insert(digits.len() - scale, '.');
-        }
-        if self.is_negative() {
-            digits.insert(0, '-');
-        }
-        digits
+        with_point(self.units.to_string(), self.scale)
     }
+
+    /// As a result, which has to fit MySQL's buffer.
+    fn checked(self) -> Outcome {
+        let digits = self.print();
+        let whole = digits
+            .trim_start_matches('-')
+            .bytes()
+            .take_while(u8::is_ascii_digit);
+        match whole.count() > DIGITS_MAX as usize {
+            true => Err(out_of_range()),
+            false => Ok(Value::Text(digits)),
+        }
+    }
+}
+
+fn out_of_range() -> String {
+    errors::DATA_OUT_OF_RANGE.text("DECIMAL value is out of range")
+}
+
+fn quotient_scale(dividend: u32, divisor: u32) -> u32 {
+    let words = |digits: u32| digits.next_multiple_of(WORD_DIGITS);
+    let least = words(dividend + divisor + QUOTIENT_DIGITS);
+    least.max(words(dividend) + words(divisor)).min(DIGITS_MAX)
 }
 
 /// The aggregate `mysql_sum(x)`, which keeps all digits and gives them as a text.
 #[derive(Debug, Default)]
 pub struct Sum {
-    /// Of the terms that are integers, which most are. `None` before the first term.
-    whole: Option<i128>,
+    /// Of the terms that fit, which most do. `None` before the first term.
+    small: Option<Fixed>,
     rest: Decimal,
 }
 
@@ -157,13 +201,15 @@ impl Sum {
 
     /// Adds a term; NULL is none. A number that no DECIMAL holds is an error.
     pub fn add(&mut self, term: &Value) -> Outcome {
-        match term {
-            Value::Null => {}
-            Value::Integer(term) => *self.whole.get_or_insert(0) += i128::from(*term),
-            other => {
-                let term = Decimal::of(other, 0)?;
+        if *term == Value::Null {
+            return Ok(Value::Null);
+        }
+        let small = self.small.get_or_insert_default();
+        match Fixed::of(term, small.scale).and_then(|term| small.plus(term)) {
+            Some(sum) => *small = sum,
+            None => {
+                let term = Decimal::of(term, 0)?;
                 self.rest = std::mem::take(&mut self.rest).aligned(term, |a, b| a + b);
-                self.whole.get_or_insert(0);
             }
         }
         Ok(Value::Null)
@@ -171,12 +217,11 @@ impl Sum {
 
     /// The sum; NULL without a term.
     pub fn finish(self) -> Value {
-        self.whole.map_or(Value::Null, |whole| {
-            let whole = Decimal {
-                units: whole.into(),
-                scale: 0,
-            };
-            Value::Text(self.rest.aligned(whole, |a, b| a + b).print())
+        self.small.map_or(Value::Null, |small| {
+            Value::Text(match self.rest.units.sign() {
+                Sign::NoSign => small.print(),
+                _ => self.rest.aligned(small.into(), |a, b| a + b).print(),
+            })
         })
     }
 }
@@ -185,12 +230,74 @@ fn power(digits: u32) -> BigInt {
     BigInt::from(10).pow(digits)
 }
 
+fn scale_of(value: &Value) -> u32 {
+    value.as_integer().unwrap_or(0).clamp(0, DIGITS_MAX.into()) as u32
+}
+
+/// A number and its scale.
+fn small(pair: &[Value]) -> Option<Fixed> {
+    Fixed::of(&pair[0], scale_of(&pair[1]))
+}
+
+fn stored(args: &[Value], sign: &str, operation: fn(Fixed, Fixed) -> Option<Fixed>) -> Outcome {
+    let (a, b) = args.split_at(2);
+    match small(a).and_then(|a| operation(a, small(b)?)?.stored()) {
+        Some(result) => Ok(result),
+        None => unless_null(args, |_| {
+            Ok(wide::rounded(&general(a, sign, b)?, DIGITS_MAX))
+        }),
+    }
+}
+
+fn word(args: &[Value]) -> Outcome {
+    let (scale, below) = (scale_of(&args[1]), scale_of(&args[2]) * WORD_DIGITS);
+    let units = small(args).and_then(|number| number.rounded(scale));
+    if let Some((number, unit)) = units.zip(10_i128.checked_pow(below)) {
+        return Ok(Value::Integer(
+            (number.units / unit % 10_i128.pow(WORD_DIGITS)) as i64,
+        ));
+    }
+    let number = Decimal::of(&args[0], scale)?.shortened(scale.into(), true);
+    let word = number.units / power(below) % power(WORD_DIGITS);
+    Ok(Value::Integer(word.try_into().unwrap_or(0)))
+}
+
+fn words(args: &[Value]) -> Outcome {
+    let units = args[1..].iter().rfold(BigInt::ZERO, |units, word| {
+        units * 10_u32.pow(WORD_DIGITS) + word.as_integer().unwrap_or(0)
+    });
+    Decimal {
+        units,
+        scale: scale_of(&args[0]),
+    }
+    .checked()
+}
+
 fn compute(args: &[Value]) -> Outcome {
-    let scale = |value: &Value| u32::try_from(value.as_integer()?).ok();
-    let a = Decimal::of(&args[0], scale(&args[1]).unwrap_or(0))?;
-    let b = Decimal::of(&args[3], scale(&args[4]).unwrap_or(0))?;
+    let sign = args[2].as_text().unwrap_or_default();
+    let result = small(args)
+        .zip(small(&args[3..]))
+        .and_then(|(a, b)| match sign {
+            "same" => Some(a),
+            "+" => a.plus(b),
+            "-" => a.minus(b),
+            "*" => a.times(b),
+            "/" => a.divided(b, quotient_scale(a.scale, b.scale)),
+            _ => None,
+        });
+    // The scale of a zero has rules of its own.
+    match result.filter(|result| result.units != 0) {
+        Some(result) => Ok(Value::Text(result.print())),
+        None => general(args, sign, &args[3..]),
+    }
+}
+
+/// Each side is a number and its scale.
+fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
+    let a = Decimal::of(&left[0], scale_of(&left[1]))?;
+    let b = Decimal::of(&right[0], scale_of(&right[1]))?;
     let signs_differ = a.is_negative() != b.is_negative();
-    let result = match &*text(&args[2]).unwrap_or_default() {
+    let result = match sign {
         "same" => a,
         "abs" if !a.is_negative() => a,
         "abs" | "negate" => Decimal {
@@ -222,14 +329,14 @@ fn compute(args: &[Value]) -> Outcome {
             Decimal { units, scale: 0 }
         }
         how @ ("round" | "truncate") => {
-            let places = super::convert::integer(&args[3]).unwrap_or(0);
+            let places = super::convert::integer(&right[0]).unwrap_or(0);
             a.shortened(places, how == "round")
         }
         _ => {
             return Err(errors::UNKNOWN_ERROR.text("mysql_decimal is not for clients"));
         }
     };
-    Ok(Value::Text(result.print()))
+    result.checked()
 }
 
 fn sum(args: &[Value]) -> Outcome {

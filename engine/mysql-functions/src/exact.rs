@@ -73,6 +73,15 @@ impl Exact {
         self.cut(kept)
     }
 
+    /// Rounded or cut off at so many places behind the point; negative ones are in front of it.
+    pub fn shortened(mut self, places: i32, rounds: bool) -> Self {
+        let kept = self.point + i64::from(places);
+        if !rounds {
+            self.digits.truncate(usize::try_from(kept).unwrap_or(0));
+        }
+        self.cut(kept)
+    }
+
     /// True below zero.
     pub fn is_negative(&self) -> bool {
         self.is_negative

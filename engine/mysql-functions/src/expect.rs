@@ -31,8 +31,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
         value => Ok(value.clone()),
     }),
     // The engine goes on in doubles where a sum or a product leaves 64 bits.
+    function("mysql_expect_signed", (1, 1), |args| match &args[0] {
+        Value::Real(real) if real.abs() < i64::MAX as f64 => Ok(args[0].clone()),
+        Value::Real(_) | Value::Blob(_) => {
+            Err(errors::DATA_OUT_OF_RANGE.text("BIGINT value is out of range"))
+        }
+        value => Ok(value.clone()),
+    }),
     function("mysql_expect_unsigned", (1, 1), |args| match &args[0] {
-        Value::Integer(..0) | Value::Real(_) => {
+        value if super::wide::unsigned_of_blob(value).is_some() => Ok(value.clone()),
+        Value::Integer(..0) | Value::Real(_) | Value::Blob(_) => {
             Err(errors::DATA_OUT_OF_RANGE.text("BIGINT UNSIGNED value is out of range"))
         }
         value => Ok(value.clone()),

@@ -16,12 +16,14 @@ pub mod dates;
 mod decimals;
 mod definition;
 mod digests;
+mod doubles;
 pub mod error_text;
 pub mod errors;
 pub mod exact;
 pub mod expect;
 pub mod fit;
 mod fit_numbers;
+mod fixed;
 mod format;
 pub mod intervals;
 pub mod json;
@@ -61,6 +63,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         binary::FUNCTIONS,
         numbers::FUNCTIONS,
         decimals::FUNCTIONS,
+        doubles::FUNCTIONS,
         patterns::FUNCTIONS,
         search::FUNCTIONS,
         soundex::FUNCTIONS,

@@ -2,8 +2,11 @@
 
 use std::net::IpAddr;
 
-use super::convert::{bytes, from_bytes, integer, number, numeric, print_fixed, round_to, text};
-use super::{Function, Outcome, function, unless_null, wide};
+use super::convert::{
+    bytes, from_bytes, integer, leading_number, number, numeric, print_fixed, text, warn_truncated,
+};
+use super::exact::Exact;
+use super::{Function, Outcome, doubles, function, unless_null, warnings, wide};
 use crate::errors;
 use crate::value::Value;
 
@@ -25,19 +28,13 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     // mysql_round(number, digits, is_double): halves of doubles go to the even neighbour.
     function("mysql_round", (2, 3), |a| {
-        unless_null(a, |a| {
-            let (places, is_double) = (digits(&a[1]), a.len() == 3);
-            Ok(match &a[0] {
-                Value::Integer(i) if !is_double || places >= 0 => to_tens(*i, places, 5),
-                Value::Real(real) if is_double && places.abs() < 16 => {
-                    let unit = 10_f64.powi(places.abs());
-                    whole_if_it_is(match places >= 0 {
-                        true => (real * unit).round_ties_even() / unit,
-                        false => (real / unit).round_ties_even() * unit,
-                    })
-                }
-                other => whole_if_it_is(round_to(number(other).unwrap_or(0.0), places)),
-            })
+        unless_null(a, |a| match &a[0] {
+            // Earlier replicas pass an integer parameter as a double.
+            Value::Integer(whole) if a.len() == 2 || digits(&a[1]) >= 0 => {
+                Ok(to_tens(*whole, digits(&a[1]), 5))
+            }
+            _ if a.len() == 3 => doubles::shortened(a, f64::round_ties_even),
+            other => Ok(shortened(other, digits(&a[1]), true)),
         })
     }),
     // mysql_exact(number, digits): the decimal that a double next to it stands for.
@@ -57,10 +54,27 @@ pub(super) const FUNCTIONS: &[Function] = &[
         let both = integer(&a[0]).zip(integer(&a[1]));
         Ok(both.map_or(Value::Null, |(x, y)| Value::Integer(x ^ y)))
     }),
-    // mysql_divisor(number): the same, unless it is zero.
-    function("mysql_divisor", (1, 1), |a| match number(&a[0]) {
-        Some(0.0) => Err(errors::DIVISION_BY_ZERO.text("Division by 0")),
-        _ => Ok(a[0].clone()),
+    function("mysql_bit_count", (1, 1), |a| {
+        unless_null(a, |a| {
+            Ok(Value::Integer(
+                wide::bits(&a[0], wide::whole(&a[0])).count_ones().into(),
+            ))
+        })
+    }),
+    // mysql_divisor(number[, dividend, fails]): the same, unless it is zero or the dividend is NULL.
+    function("mysql_divisor", (1, 3), |a| {
+        unless_null(a, |a| match (number(&a[0]), a.get(2)) {
+            (Some(0.0), Some(Value::Integer(0))) => {
+                warnings::warn(errors::DIVISION_BY_ZERO, || "Division by 0".into());
+                Ok(Value::Null)
+            }
+            (Some(0.0), _) => Err(errors::DIVISION_BY_ZERO.text("Division by 0")),
+            _ => Ok(a[0].clone()),
+        })
+    }),
+    // mysql_decimal_cast(value, size, scale)
+    function("mysql_decimal_cast", (3, 3), |a| {
+        unless_null(a, cast_to_decimal)
     }),
     // mysql_fixed(number, digits): as DECIMAL prints.
     function("mysql_fixed", (2, 2), |a| {
@@ -76,21 +90,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
             }))
         })
     }),
-    function("mysql_truncate", (2, 2), |a| {
-        unless_null(a, |a| {
-            let digits = digits(&a[1]);
-            if let Value::Integer(whole) = a[0] {
-                return Ok(to_tens(whole, digits, 0));
-            }
-            let given = number(&a[0]).unwrap_or(0.0);
-            let rounded = round_to(given, digits);
-            let step = 10_f64.powi(-digits);
-            let cut = if rounded.abs() > given.abs() {
-                round_to(rounded - step.copysign(given), digits)
-            } else {
-                rounded
-            };
-            Ok(whole_if_it_is(cut))
+    // mysql_truncate(number, digits, is_double)
+    function("mysql_truncate", (2, 3), |a| {
+        unless_null(a, |a| match &a[0] {
+            _ if a.len() == 3 => doubles::shortened(a, f64::trunc),
+            Value::Integer(whole) => Ok(to_tens(*whole, digits(&a[1]), 0)),
+            other => Ok(shortened(other, digits(&a[1]), false)),
         })
     }),
     function("mysql_conv", (3, 3), conv),
@@ -133,6 +138,36 @@ pub(super) const FUNCTIONS: &[Function] = &[
 fn digits(value: &Value) -> i32 {
     let digits = integer(value).unwrap_or(0).clamp(-30, 30);
     i32::try_from(digits).unwrap_or(0)
+}
+
+/// ROUND or TRUNCATE of a DECIMAL that a double holds.
+fn shortened(value: &Value, places: i32, rounds: bool) -> Value {
+    let result = wide::exact(value)
+        .unwrap_or_default()
+        .shortened(places, rounds);
+    result
+        .stored()
+        .unwrap_or_else(|| leading_number(&result.print(result.scale())).0)
+}
+
+/// The nearest number of the type, with a warning if that is its limit, or if a string is no number.
+fn cast_to_decimal(args: &[Value]) -> Outcome {
+    let size = args[1].as_integer().unwrap_or(0).clamp(1, 65) as u32;
+    let scale = digits(&args[2]).unsigned_abs().min(size);
+    if let Value::Text(_) | Value::Blob(_) = args[0] {
+        let given = text(&args[0]).unwrap_or_default();
+        if !leading_number(&given).1 {
+            warn_truncated("DECIMAL", &given);
+        }
+    }
+    let mut result = wide::exact(&args[0]).unwrap_or_default().rounded(scale);
+    if result.is_wider_than(size - scale) {
+        warnings::warn(errors::WARN_DATA_OUT_OF_RANGE, || {
+            format!("Out of range value for DECIMAL({size},{scale})")
+        });
+        result = Exact::limit(size, scale, result.is_negative());
+    }
+    Ok(wide::stored(&result))
 }
 
 /// An integer without its last `-places` digits. `tenths` of the last one that stays are added first.
@@ -228,10 +263,7 @@ mod tests {
         assert_eq!(exact(0.1 + 0.2, 1), Value::Real(0.3));
         assert_eq!(exact(19.99 * 100.0, 2), Value::Integer(1999));
         let half = |number: f64| call("mysql_round", &[number.into(), 0.into(), 1.into()]);
-        assert_eq!(
-            [half(2.5), half(3.5)],
-            [Value::Integer(2), Value::Integer(4)]
-        );
+        assert_eq!([half(2.5), half(3.5)], [Value::Real(2.0), Value::Real(4.0)]);
         let zero = call("mysql_divisor", &[0.into()]);
         assert!(matches!(zero, Value::Text(error) if error.starts_with("MySQL 1365")));
     }

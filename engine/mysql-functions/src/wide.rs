@@ -4,20 +4,16 @@
 //! numbers are equal values. A positive whole one has at least 20 digits: blobs sort after all numbers, and so an
 //! unsigned column is in order as it is. For that, 10^19 is a blob too, although a double holds it.
 
-use super::convert::{leading_integer, text};
+use super::convert::{leading_integer, text, warn_truncated};
 use super::exact::{DOUBLE_DIGITS, Exact};
+use super::fixed::Fixed;
 use super::{Function, Outcome, decimals, function, unless_null};
-use crate::errors;
 use crate::value::Value;
+use crate::{errors, warnings};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_wide(digits, scale): the stored value of a DECIMAL, rounded if a scale is given.
-    function("mysql_wide", (1, 2), |a| {
-        Ok(match &a[0] {
-            Value::Integer(_) => a[0].clone(),
-            other => exact(other).map_or(Value::Null, |number| stored(&number.rounded(scale(a)))),
-        })
-    }),
+    function("mysql_wide", (1, 2), |a| Ok(rounded(&a[0], scale(a)))),
     // mysql_wide_text(number, scale): a blob of digits as the text that it prints as, and any other number as it is.
     function("mysql_wide_text", (2, 2), |a| {
         let printed = of_blob(&a[0]).map(|number| number.rounded(scale(a)).print(scale(a)));
@@ -54,6 +50,14 @@ pub fn stored(number: &Exact) -> Value {
         let width = if is_padded { UNSIGNED_DIGITS } else { 0 };
         Value::Blob(format!("{digits:0>width$}").into_bytes())
     })
+}
+
+/// The same for a value, with at most so many digits behind the point.
+pub(super) fn rounded(value: &Value, scale: u32) -> Value {
+    let small = Fixed::of(value, 0).and_then(|number| number.rounded(scale)?.stored());
+    small
+        .or_else(|| Some(stored(&exact(value)?.rounded(scale))))
+        .unwrap_or(Value::Null)
 }
 
 /// The same for a whole number.
@@ -129,22 +133,39 @@ fn cast(args: &[Value]) -> Outcome {
     // 1 asks for an unsigned number, and 2 says that the value is a DECIMAL, which is clamped.
     let how = args[1].as_integer().unwrap_or(0);
     let is_unsigned = how & 1 == 1;
-    let (number, keeps_bits) = (whole(&args[0]), !matches!(args[0], Value::Real(_)));
-    let number = number.clamp(i128::from(i64::MIN), UNSIGNED_MAX);
-    Ok(stored_whole(
-        match (is_unsigned, keeps_bits && how & 2 == 0) {
-            (true, true) => i128::from(number as u64),
-            (true, false) => number.max(0),
-            (false, true) => i128::from(number as i64),
-            (false, false) => number.min(i128::from(i64::MAX)),
-        },
-    ))
+    let (number, keeps_bits) = (
+        whole(&args[0]),
+        how & 2 == 0 && !matches!(args[0], Value::Real(_)),
+    );
+    let result = match (is_unsigned, keeps_bits) {
+        (true, true) => i128::from(bits(&args[0], number)),
+        (true, false) => number.clamp(0, UNSIGNED_MAX),
+        (false, true) => i128::from(bits(&args[0], number).cast_signed()),
+        (false, false) => number.clamp(i64::MIN.into(), i64::MAX.into()),
+    };
+    match &args[0] {
+        _ if result == number => {}
+        value if how & 2 != 0 => warn_truncated("DECIMAL", &text(value).unwrap_or_default()),
+        Value::Text(_) | Value::Real(_) => warnings::note(errors::UNKNOWN_ERROR, || {
+            format!("Cast to an integer converted an out-of-range value to {result}")
+        }),
+        _ => {}
+    }
+    Ok(stored_whole(result))
+}
+
+/// The 64 bits of a value whose [`whole`] is `number`. Beyond them it warns.
+pub(super) fn bits(value: &Value, number: i128) -> u64 {
+    let nearest = number.clamp(i128::from(i64::MIN), UNSIGNED_MAX);
+    if nearest != number {
+        warn_truncated("DECIMAL", &text(value).unwrap_or_default());
+    }
+    nearest as u64
 }
 
 fn compute(args: &[Value]) -> Outcome {
     let (a, b) = (whole(&args[0]), whole(&args[2]));
-    let bits = |number: i128| number.clamp(i128::from(i64::MIN), UNSIGNED_MAX) as u64;
-    let (x, y) = (bits(a), bits(b));
+    let (x, y) = (bits(&args[0], a), bits(&args[2], b));
     let places = u32::try_from(y).unwrap_or(u32::MAX);
     let result = match args[1].as_text().unwrap_or_default() {
         "+" => a.checked_add(b),

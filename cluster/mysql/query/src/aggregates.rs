@@ -9,7 +9,7 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{MysqlError, flags, wire};
+use tidegate_mysql_schema::types::{MysqlError, wire};
 use tidegate_sql::forms::DECIMAL;
 
 use super::Translator;
@@ -77,6 +77,12 @@ impl Translator<'_> {
             return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         };
         let arg = self.expression(arg)?;
+        // Quotients that look alike are alike.
+        let arg = if is_distinct(list) {
+            arg.exact_if_computed()
+        } else {
+            arg
+        };
         let distinct = if is_distinct(list) { "DISTINCT " } else { "" };
         let of = |function: &str, value: Sql| {
             compose(
@@ -84,19 +90,6 @@ impl Translator<'_> {
                 &[&function, &distinct, &value, &over],
             )
         };
-        let scale = if arg.class == Class::Decimal {
-            arg.kind.decimals
-        } else {
-            0
-        };
-        let exact = matches!(arg.class_as_number(), Class::Integer | Class::Decimal);
-        let is_sum = exact && matches!(name, "sum" | "avg") && over.is_empty();
-        if let Some(made) = self.summed_exactly(name, &arg, of).filter(|_| is_sum) {
-            return Ok(Typed {
-                aggregate: true,
-                ..made
-            });
-        }
         let made = match name {
             // As texts, 101 hours would come before 12.
             "min" | "max" if arg.class == Class::Time => {
@@ -119,19 +112,7 @@ impl Translator<'_> {
                 };
                 Typed::of(sql, Type::merged([&arg.ty]))
             }
-            "sum" if exact => {
-                Typed::new(of("sum", arg.number()), Class::Decimal).with_decimals(scale)
-            }
-            "avg" if exact => Typed::new(of("avg", arg.number()), Class::Decimal)
-                .with_decimals((scale + 4).min(30)),
-            "sum" | "avg" => {
-                let digits = match arg.class {
-                    Class::Double if name == "sum" => arg.kind.decimals,
-                    Class::Double => (arg.kind.decimals + 4).min(31),
-                    _ => 31,
-                };
-                Typed::new(of(name, arg.number()), Class::Double).with_decimals(digits)
-            }
+            "sum" | "avg" => self.summed(name, &arg, !over.is_empty(), &of),
             "json_arrayagg" => {
                 let array = of("json_group_array", as_json_value(&arg));
                 Typed::new(
@@ -139,28 +120,8 @@ impl Translator<'_> {
                     Class::Json,
                 )
             }
-            "bit_and" | "bit_or" | "bit_xor" => {
-                let number = if arg.may_be_digits() {
-                    arg.text()
-                } else {
-                    arg.number()
-                };
-                let sql = compose(
-                    "mysql_bits({}, '{}')",
-                    &[&of("group_concat", number), &name],
-                );
-                let mut bits = Typed::unsigned(sql);
-                bits.kind.flags |= flags::UNSIGNED;
-                bits
-            }
-            // Earlier releases have the engine's function too.
-            "stddev_samp" => Typed::new(of("stddev", arg.number()), Class::Double),
-            _ => {
-                let (numbers, is_sample) = (of("group_concat", arg.number()), name == "var_samp");
-                let variance = compose("mysql_variance({}, {})", &[&numbers, &u8::from(is_sample)]);
-                let root = if name.starts_with("std") { "sqrt" } else { "" };
-                Typed::new(compose("{}({})", &[&root, &variance]), Class::Double)
-            }
+            "bit_and" | "bit_or" | "bit_xor" => Self::bits_of_all(name, &arg, &of),
+            _ => self.spread(name, &arg, &of),
         };
         Ok(Typed {
             aggregate: true,

@@ -1,9 +1,9 @@
 //! Calls: most are a row of a table, some need to look at their arguments.
 
-use Class::{Decimal, Double, Integer, Json, Text};
+use Class::{Decimal, Integer, Json, Text};
 use sqlparser::ast::{
-    BinaryOperator, DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr,
-    FunctionArgumentClause, FunctionArgumentList, FunctionArguments,
+    DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentClause,
+    FunctionArgumentList, FunctionArguments,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
@@ -14,7 +14,6 @@ use super::Translator;
 use super::aggregates::is_aggregate;
 use super::call_table::{CALLS, OF_DAYS};
 use super::convert::Purpose;
-use super::decimals::shortened;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_arguments};
 use super::typed::{Shape, Typed, not_as_wide};
@@ -127,15 +126,6 @@ impl Translator<'_> {
                 let (amount, day) = (self.expression(amount)?, self.expression(day)?);
                 self.added(&day, &amount, &unit, false)
             }
-            ("round" | "truncate", [given, ..]) if args.len() <= 2 => {
-                let inner = self.expression(given)?;
-                let places = match args.get(1) {
-                    Some(places) => self.expression(places)?.number(),
-                    None => Sql::number(0),
-                };
-                let digits = if args.len() == 1 { Some(0) } else { digits(1) };
-                rounded(name, &inner, &places, digits)
-            }
             _ => return Ok(None),
         };
         Ok(Some(found))
@@ -225,14 +215,9 @@ impl Translator<'_> {
                     None => sql,
                 })
             }
-            ("ceil" | "ceiling", [a]) => whole("ceil", a),
-            ("floor", [a]) => whole("floor", a),
+            _ if let Some(made) = self.number_call(name, args) => made,
             ("isnull", [a]) => Typed::new(compose("({} IS NULL)", &[&a.operand()]), Integer),
             ("greatest" | "least", [_, _, ..]) => self.extreme(name, args),
-            ("abs", [a]) if a.form == Form::Unsigned => Typed::unsigned(compose(
-                "mysql_wide(mysql_decimal({}, 0, 'abs', 0, 0))",
-                &[&a.sql],
-            )),
             ("hex", [a]) if a.form == Form::Unsigned => {
                 Typed::new(compose("mysql_conv({}, 10, 16)", &[&a.text()]), Text)
             }
@@ -251,23 +236,6 @@ impl Translator<'_> {
             ) if a.class == Text && a.as_sent().class == Class::Bytes => {
                 self.plain_call(name, &[&[a.as_sent()], rest].concat())?
             }
-            ("abs", [a]) => {
-                if let Some(exact) = Self::signed_exactly("abs", a) {
-                    return Ok(exact);
-                }
-                let made = self.one_of(&[a], |_| compose("abs({})", &[&a.number()]));
-                if a.class.is_number() {
-                    made
-                } else {
-                    Typed::new(made.sql, Double)
-                }
-            }
-            ("mod", [a, b]) => self.computed(a, &BinaryOperator::Modulo, b)?,
-            ("log", [a]) => Typed::new(compose("ln({})", &[&a.number()]), Double),
-            ("log", [base, a]) => Typed::new(
-                compose("(ln({}) / ln({}))", &[&a.number(), &base.number()]),
-                Double,
-            ),
             ("field", [wanted, all @ ..]) if !all.is_empty() => field(wanted, all),
             ("unix_timestamp", _) | ("from_unixtime", _) => self.unix(name, args)?,
             _ if name.starts_with("json_") => match self.json_call(name, args) {
@@ -385,65 +353,11 @@ pub(super) fn wrong_count(name: &str) -> MysqlError {
     MysqlError::of(errors::WRONG_PARAMCOUNT_TO_NATIVE_FCT, message)
 }
 
-/// CEIL and FLOOR.
-pub(super) fn whole(function: &str, inner: &Typed) -> Typed {
-    match (inner.form, shortened(function, inner, &Sql::number(0))) {
-        (Form::Unsigned, _) => return Typed::unsigned(inner.operand()).over([inner]),
-        (Form::Decimal, Some(exact)) => return Typed::of_digits(exact, 0).over([inner]),
-        _ => {}
-    }
-    let class = if inner.class == Double {
-        Double
-    } else {
-        Integer
-    };
-    let sql = compose(
-        "CAST({function}({}) AS INTEGER)",
-        &[&function, &inner.number()],
-    );
-    Typed::new(sql, class).over([inner])
-}
-
 fn truth(test: &Typed) -> Sql {
     if test.is_string() || test.class == Json {
         test.number()
     } else {
         test.sql.clone()
-    }
-}
-
-fn rounded(name: &str, inner: &Typed, places: &Sql, digits: Option<i64>) -> Typed {
-    let class = match inner.class_as_number() {
-        exact @ (Integer | Decimal) => exact,
-        _ => Double,
-    };
-    let digits = digits
-        .map(|digits| u8::try_from(digits.clamp(0, 30 + i64::from(class == Double))).unwrap_or(0));
-    let digits = digits.unwrap_or(match inner.class {
-        Decimal | Double => inner.kind.decimals,
-        _ => 31,
-    });
-    if let Some(exact) = shortened(name, inner, places) {
-        return match class {
-            Integer => Typed::unsigned(Sql::of_digits(exact)),
-            _ => Typed::of_digits(exact, digits),
-        }
-        .over([inner]);
-    }
-    // Halves of doubles go to the even neighbour, those of decimals away from zero.
-    let how = if class == Double && name == "round" {
-        ", 1"
-    } else {
-        ""
-    };
-    let sql = compose(
-        "mysql_{name}({}, {places}{how})",
-        &[&name, &inner.number(), &places, &how],
-    );
-    let made = Typed::new(sql, class).over([inner]);
-    match class {
-        Integer => made,
-        _ => made.with_decimals(digits),
     }
 }
 

@@ -68,6 +68,18 @@ impl Translator<'_> {
         let length = declared.size.unwrap_or(u64::from(u32::MAX));
         let limit = match to.class {
             Class::Moment => return Ok(self.cast_value(value, to)),
+            Class::Decimal if self.has_newest_functions() => {
+                let (number, size) = (
+                    self.convert(value, &to, Purpose::Cast),
+                    Sql::number(declared.size.unwrap_or(10)),
+                );
+                let sql = compose(
+                    "mysql_decimal_cast({}, {}, {})",
+                    &[&number, &size, &to.scale()],
+                );
+                return Ok(Typed::of(sql, to).over([value]));
+            }
+            Class::Double if declared.word == "float" => ColumnLimit::Single,
             Class::Decimal => {
                 ColumnLimit::Decimal(size.unwrap_or(10), to.kind.decimals.into(), true)
             }

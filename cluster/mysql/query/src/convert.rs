@@ -73,6 +73,9 @@ impl Translator<'_> {
                 Purpose::Store => stored_number(value, to),
                 Purpose::Cast => self.cast_number(value, to),
                 Purpose::Merge if to.may_be_digits() && value.may_be_digits() => value.operand(),
+                Purpose::Merge if to.class == Class::Double && value.class != Class::Double => {
+                    self.cast_number(value, to)
+                }
                 Purpose::Merge => value.number(),
             },
             F::Text | F::Bytes | F::Hex | F::Json | F::Members => to_string(value, to, purpose),
@@ -172,12 +175,10 @@ impl Translator<'_> {
 
     fn cast_number(&self, value: &Typed, to: &Type) -> Sql {
         use Family as F;
-        let may_be_large = value.may_be_digits() || value.is_string() || to.may_be_digits();
-        if to.class == Class::Integer && may_be_large && self.has_all_functions() {
-            let number = match value.shape {
-                Shape::Number(_) => compose("mysql_wide({}, 0)", &[&value.sql]),
-                _ => wide::whole(value),
-            };
+        let is_plain =
+            value.class == Class::Integer && !value.may_be_digits() && !to.may_be_digits();
+        if to.class == Class::Integer && !is_plain && self.has_all_functions() {
+            let number = wide::whole(value);
             return compose(
                 "mysql_wide_cast({}, {})",
                 &[
@@ -195,14 +196,11 @@ impl Translator<'_> {
             return compose("mysql_{}({})", &[&function, &value.whole_number()]);
         }
         match value.family() {
-            F::Decimal => match value.digits() {
-                Some(digits) if to.class == Class::Decimal => digits.clone(),
-                // Without the noise of a sum in floating point.
-                None if value.is_wide() && !self.site.is_write => value.text(),
-                Some(_) | None => value.operand(),
-            },
+            _ if to.class == Class::Double => compose("({} * 1.0)", &[&value.number()]),
+            F::Decimal => value.with_all_digits(),
+            F::Hex => value.exact_number(),
             F::Date | F::Time | F::Moment => value.time_digits(),
-            F::Hex | F::Members => value.number(),
+            F::Members => value.number(),
             F::Integer | F::Year | F::Bit | F::Float | F::Double | F::Null => value.operand(),
             F::Text | F::Bytes | F::Json => value.operand(),
         }
@@ -287,7 +285,8 @@ fn stored_number(value: &Typed, to: &Type) -> Sql {
     let (is_bit, is_year) = (to.family() == F::Bit, to.family() == F::Year);
     match value.family() {
         // A quotient is stored with the digits that it was computed with.
-        F::Decimal if !is_bit && !is_year => value.digits().unwrap_or(&value.sql).clone(),
+        F::Decimal if !is_bit && !is_year && value.needs_digits() => value.as_digits(),
+        F::Decimal if is_bit && value.may_be_digits() => wide::whole(value),
         // Where the engine's bit operators give a negative number, MySQL's give one beyond 2^63.
         F::Integer | F::Year | F::Bit
             if value.is_unsigned()
@@ -331,6 +330,7 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
                 _ => value.operand(),
             },
             // The number of a member.
+            Purpose::Store if has_members && value.class == Class::Decimal => value.number(),
             Purpose::Store if has_members => value.sql.clone(),
             Purpose::Store => value.digits().cloned().unwrap_or_else(|| value.text()),
             Purpose::Cast if is_json => compose("mysql_json({})", &[&value.text()]),
@@ -374,7 +374,7 @@ impl Typed {
             F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
             F::Text | F::Bytes | F::Json => compose("mysql_number({})", &[value]),
             F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
-                compose("mysql_number({})", &[value])
+                compose("mysql_number({})", &[self.digits().unwrap_or(value)])
             }
             F::Date | F::Time | F::Moment => compose("mysql_as_number({})", &[value]),
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double | F::Null => {
@@ -451,7 +451,7 @@ impl Typed {
     }
 
     /// The number of a date or a time as text: a double would lose its fraction.
-    fn time_digits(&self) -> Sql {
+    pub(super) fn time_digits(&self) -> Sql {
         let digits = compose("replace({}, ':', '')", &[&self.sql]);
         match self.is_day() {
             true => compose("replace(replace({}, '-', ''), ' ', '')", &[&digits]),

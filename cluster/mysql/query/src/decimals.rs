@@ -1,24 +1,23 @@
 //! DECIMAL arithmetic that floating point would get wrong.
 //!
 //! `mysql_decimal` computes with all digits and gives a text. An expression is that text inside of
-//! `mysql_decimal_number(…)`, which the next operation or the column that stores it takes off again.
+//! `mysql_wide(…)` or its like, which the next operation or the column that stores it takes off again.
 //! The text has the scale of the value, which is not always that of its type: MySQL stores `1.50` into a text column
 //! for `COALESCE(1.50, 1.500)`, and prints `1.500`.
 //! Values that are written are always computed so. Conditions and queries use the engine's faster arithmetic where
-//! rounding to the scale corrects it.
+//! the result has at most 15 digits, so that rounding to the scale corrects it.
 
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::Form;
 
+use super::arithmetic::{QUOTIENT_DIGITS, sign_of};
 use super::convert::Purpose;
+use super::precision::{self, fits_double};
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Type;
 use super::{Translator, Variant, Within};
 
-/// With more digits behind the point, ordinary amounts leave the 15 digits of a double.
-const NARROW_SCALE_MAX: u8 = 6;
 /// A longer constant may have digits that a double does not keep.
 const SHORT_CONSTANT_BYTES_MAX: usize = 16;
 /// Each argument of an exact GREATEST nests the call once more.
@@ -64,16 +63,11 @@ impl Typed {
     }
 
     /// As a text with its own scale.
-    fn as_digits(&self) -> Sql {
+    pub(super) fn as_digits(&self) -> Sql {
         match self.digits() {
             Some(digits) => digits.to_owned(),
             None => unary("same", self),
         }
-    }
-
-    /// True for a DECIMAL whose sums floating point cannot be rounded back to.
-    pub fn is_wide(&self) -> bool {
-        self.class == Class::Decimal && self.kind.decimals > NARROW_SCALE_MAX
     }
 
     /// True for a constant with digits that a double may not keep.
@@ -84,21 +78,15 @@ impl Typed {
             && self.sql.as_number().is_some()
     }
 
-    fn needs_digits(&self) -> bool {
-        self.digits().is_some() || self.is_long_constant() || self.may_be_digits()
-    }
-
-    fn scale(&self) -> u8 {
-        match self.class {
-            Class::Decimal => self.kind.decimals,
-            _ => 0,
-        }
+    /// True if the engine's number for it may lack digits.
+    pub(super) fn needs_digits(&self) -> bool {
+        self.digits().is_some() || self.may_be_digits()
     }
 }
 
 impl Translator<'_> {
     /// True where a value may end up in a column: in a write, or by way of `SET @x = …`, which reads no table.
-    fn computes_stored_value(&self) -> bool {
+    pub(super) fn computes_stored_value(&self) -> bool {
         (self.site.is_write && self.site.clause != Within::Where)
             || self.scopes.iter().all(|scope| scope.sources.is_empty())
     }
@@ -151,136 +139,61 @@ impl Translator<'_> {
         Some(Sql::of_digits(found))
     }
 
-    /// `a op b` of two exact numbers, unless floating point will do.
-    pub(super) fn exactly(&self, a: &Typed, op: &Op, b: &Typed, class: Class) -> Option<Typed> {
-        let (sign, scale) = match op {
-            Op::Plus => ("+", a.scale().max(b.scale())),
-            Op::Minus => ("-", a.scale().max(b.scale())),
-            Op::Modulo => ("%", a.scale().max(b.scale())),
-            Op::Multiply => ("*", a.scale().saturating_add(b.scale())),
-            Op::Divide | Op::MyIntegerDivide => ("/", a.scale().saturating_add(4)),
-            _ => return None,
+    /// `a op b` of two exact numbers, as a DECIMAL.
+    pub(super) fn of_decimals(&self, a: &Typed, op: &Op, b: &Typed) -> Typed {
+        let (name, scale) = match op {
+            Op::Plus => (Some("plus"), a.scale().max(b.scale())),
+            Op::Minus => (Some("minus"), a.scale().max(b.scale())),
+            Op::Multiply => (Some("times"), a.scale() + b.scale()),
+            Op::Modulo => (None, a.scale().max(b.scale())),
+            _ => (None, a.scale() + QUOTIENT_DIGITS),
         };
-        let divides = matches!(sign, "/" | "%");
-        let is_needed = match class {
-            Class::Decimal => {
-                self.computes_stored_value()
-                    || divides
-                    || scale > NARROW_SCALE_MAX
-                    || a.needs_digits()
-                    || b.needs_digits()
+        let whole = precision::of_result(a, op, b);
+        let fits = fits_double(whole, scale)
+            && *op != Op::Divide
+            && !a.may_be_digits()
+            && !b.may_be_digits();
+        let has_digits = self.computes_stored_value() || a.digits().or(b.digits()).is_some();
+        let (name, scale) = (name.filter(|_| !has_digits), scale.min(30));
+        let made = if !self.has_all_functions() || (fits && name.is_some()) {
+            let made = Typed::new(self.in_engine(a, op, b), Class::Decimal).with_decimals(scale);
+            match op {
+                Op::Divide => made.bound(Bond::Operator),
+                _ => made.exact(),
             }
-            Class::Integer => {
-                *op == Op::Divide
-                    && (self.computes_stored_value() || a.may_be_digits() || b.may_be_digits())
-            }
-            _ => false,
-        };
-        if !is_needed || self.statement.variant == Variant::EarlierPrimary {
-            return None;
-        }
-        let right = match divides && self.site.refuses_zero {
-            true => compose("mysql_divisor({})", &[&b.with_all_digits()]),
-            false => b.with_all_digits(),
-        };
-        let digits = operation(
-            &a.with_all_digits(),
-            a.least_scale(),
-            sign,
-            &right,
-            b.least_scale(),
-        );
-        let made = match op {
-            Op::MyIntegerDivide => {
-                let whole = operation(&digits, 0, "truncate", &Sql::number(0), 0);
-                Typed::new(Sql::of_digits(whole), Class::Integer)
-            }
-            _ => Typed::of_digits(digits, scale.min(30)),
-        };
-        Some(made.over([a, b]))
-    }
-
-    /// `a op b` for a DECIMAL and a bound number, which is exact if the client binds an integer.
-    pub(super) fn beside_parameter(&self, a: &Typed, op: &Op, b: &Typed, double: Typed) -> Typed {
-        let (bound, other) = match (&a.shape, &b.shape) {
-            (Shape::Number(_), _) => (a, b),
-            (_, Shape::Number(_)) => (b, a),
-            _ => return double,
-        };
-        let is_needed = (other.class == Class::Decimal || other.may_be_digits())
-            && other.is_repeatable()
-            && self.computes_stored_value();
-        match self.exactly(a, op, b, Class::Decimal).filter(|_| is_needed) {
-            Some(exact) => Typed {
-                sql: compose(
-                    "CASE WHEN typeof({}) = 'integer' THEN {} ELSE {} END",
-                    &[&bound.sql, &exact.sql, &double.sql],
-                ),
-                bond: Bond::Whole,
-                ..double
-            },
-            None => double,
-        }
-    }
-
-    /// `negate` or `abs` of a value, if it has digits to keep.
-    pub(super) fn signed_exactly(how: &str, inner: &Typed) -> Option<Typed> {
-        if inner.digits().is_none() && inner.form != Form::Decimal {
-            return None;
-        }
-        Some(Typed::of_digits(unary(how, inner), inner.scale()).over([inner]))
-    }
-
-    /// SUM or AVG that is stored, unless floating point will do. `of` writes an aggregate of the same rows.
-    pub(super) fn summed_exactly(
-        &self,
-        name: &str,
-        arg: &Typed,
-        of: impl Fn(&str, Sql) -> Sql,
-    ) -> Option<Typed> {
-        if !(self.site.is_write || arg.may_be_digits())
-            || self.statement.variant == Variant::EarlierPrimary
-        {
-            return None;
-        }
-        let scale = arg.scale();
-        let has_quotient = arg
-            .digits()
-            .is_some_and(|digits| digits.has(Trait::Quotient));
-        let is_mean_of_digits = name == "avg" && arg.digits().is_some();
-        let (sum, least_scale) = if arg.may_be_digits() {
-            let sum = of("mysql_sum", arg.with_all_digits());
-            (
-                operation(&sum, arg.least_scale(), "same", &Sql::number(0), 0),
-                0,
-            )
-        } else if arg.is_wide() || has_quotient || is_mean_of_digits {
-            let terms = of("group_concat", arg.as_digits());
-            (compose("mysql_decimal_sum({terms})", &[&terms]), 0)
-        } else if name == "avg" {
-            (
-                compose(
-                    "mysql_exact({}, {scale})",
-                    &[&of("sum", arg.number()), &scale],
-                ),
-                scale,
-            )
+        } else if let Some(name) = name.filter(|_| self.has_newest_functions()) {
+            let [x, y] = [a, b].map(|side| compose("{}, {}", &[&side.sql, &side.scale()]));
+            Typed::wide(compose("mysql_decimal_{}({}, {})", &[&name, &x, &y]), scale)
+        } else if fits {
+            Typed::of_digits(self.digits_of(a, op, b), scale)
         } else {
-            return None;
+            Typed::of_digits(self.digits_of(a, op, b).marked(Trait::Wide), scale)
         };
-        Some(match name {
-            "avg" => {
-                let mean = operation(
-                    &sum,
-                    least_scale,
-                    "/",
-                    &of("count", arg.with_all_digits()),
-                    0,
-                );
-                Typed::of_digits(mean, (scale + 4).min(30))
-            }
-            _ => Typed::of_digits(sum, scale),
+        made.with_magnitude(whole)
+    }
+
+    fn digits_of(&self, a: &Typed, op: &Op, b: &Typed) -> Sql {
+        self.applied([a, b], op, Typed::with_all_digits, |x, y| {
+            operation(x, a.least_scale(), sign_of(op), y, b.least_scale())
         })
+    }
+
+    /// `a DIV b` as a wide number.
+    pub(super) fn whole_quotient(&self, a: &Typed, b: &Typed) -> Sql {
+        let whole = operation(
+            &self.digits_of(a, &Op::Divide, b),
+            0,
+            "truncate",
+            &Sql::number(0),
+            0,
+        );
+        compose("mysql_wide({})", &[&whole])
+    }
+
+    /// A string as the widest DECIMAL.
+    pub(super) fn as_decimal(&self, text: &Typed) -> Option<Typed> {
+        let cast = Typed::wide(compose("mysql_decimal_cast({}, 65, 30)", &[&text.sql]), 0);
+        self.has_newest_functions().then_some(cast)
     }
 }
 
@@ -290,7 +203,8 @@ pub(super) fn shortened(name: &str, inner: &Typed, places: &Sql) -> Option<Sql> 
     has_digits.then(|| operation(&inner.with_all_digits(), inner.scale(), name, places, 0))
 }
 
-fn unary(how: &str, value: &Typed) -> Sql {
+/// The digits of `same`, `negate` or `abs` of a value.
+pub(super) fn unary(how: &str, value: &Typed) -> Sql {
     operation(
         &value.with_all_digits(),
         value.least_scale(),
@@ -300,14 +214,10 @@ fn unary(how: &str, value: &Typed) -> Sql {
     )
 }
 
-fn operation(a: &Sql, scale_a: u8, sign: &str, b: &Sql, scale_b: u8) -> Sql {
-    let call = compose(
-        "mysql_decimal({a}, {scale_a}, '{sign}', {b}, {scale_b})",
+/// The digits of `a sign b`.
+pub(super) fn operation(a: &Sql, scale_a: u8, sign: &str, b: &Sql, scale_b: u8) -> Sql {
+    compose(
+        "mysql_decimal({}, {}, '{}', {}, {})",
         &[&a, &scale_a, &sign, &b, &scale_b],
-    );
-    if sign == "/" {
-        call.marked(Trait::Quotient)
-    } else {
-        call
-    }
+    )
 }

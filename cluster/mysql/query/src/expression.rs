@@ -27,7 +27,8 @@ impl Translator<'_> {
         let reads = self.reads_of_groups();
         let typed = self
             .nested_once_more(|this| this.node(bare))?
-            .with_form_of_digits();
+            .with_form_of_digits()
+            .with_magnitude_of(bare);
         self.spend(EXPRESSION + typed.size())?;
         self.note_reads_within(reads, Some(&typed.sql));
         Ok(self.key_of_rollup(&typed).unwrap_or(typed))
@@ -303,7 +304,12 @@ impl Translator<'_> {
         let is_number = self.context.numbers.get(given).copied().unwrap_or(false);
         let sql = self.bind(Parameter::Given(given));
         if is_number {
-            return Ok(Typed::new(sql, Class::Double).shaped(Shape::Number(given)));
+            let number = match self.statement.contents.get(given) {
+                Some(Content::Integer) => Typed::new(sql, Class::Integer).with_magnitude(15),
+                Some(Content::LongInteger) => Typed::new(sql, Class::Integer),
+                _ => Typed::new(sql, Class::Double),
+            };
+            return Ok(number.shaped(Shape::Number(given)));
         }
         let content = self.statement.contents.get(given).copied();
         let content = (content.filter(|it| *it != Content::Unanchored)).unwrap_or(Content::Plain);

@@ -300,9 +300,6 @@ impl Translator<'_> {
         if level != own && self.scopes[level].groups.is_some() {
             typed = self.in_aggregate(level, of)?;
         }
-        if name == "sum" && typed.digits().is_none() {
-            typed = typed.exact();
-        }
         self.read_in(level, typed)
     }
 

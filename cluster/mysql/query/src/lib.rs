@@ -10,6 +10,7 @@
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
 pub mod aggregates;
+mod arithmetic;
 pub mod budget;
 mod call_table;
 mod calls;
@@ -32,11 +33,13 @@ mod keys;
 mod listed;
 pub mod moments;
 mod named_locks;
+mod number_calls;
 mod operators;
 pub mod order;
 mod outer_joins;
 mod patterns;
 mod places;
+mod precision;
 mod quantified;
 mod random;
 mod ranges;
@@ -51,6 +54,7 @@ mod sizes;
 mod special_calls;
 pub mod sql;
 mod strings;
+mod sums;
 mod translator;
 pub mod typed;
 mod value_calls;

@@ -2,14 +2,12 @@
 
 use sqlparser::ast::{BinaryOperator as Op, Expr, UnaryOperator};
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::types::{MysqlError, flags};
-use tidegate_sql::value::Value;
 
 use super::sql::{Joined, Sql, compose};
 use super::strings::concatenated;
 use super::typed::{Bond, Shape, Typed};
-use super::value_type::{Collation, Family};
+use super::value_type::Collation;
 use super::{Translator, wide};
 
 impl Translator<'_> {
@@ -64,90 +62,16 @@ impl Translator<'_> {
         self.computed(&a, op, &b)
     }
 
-    /// Arithmetic, with the digits that MySQL gives the result.
+    /// Any operator of two values but a comparison.
     pub fn computed(&self, a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
-        let class = class_of(a, b);
-        if let Some(wide) = self.wide_integer(a, op, b) {
-            return Ok(self.with_sign(wide, a, op, b));
-        }
-        if let Some(exact) = self.exactly(a, op, b, class) {
-            return Ok(exact);
-        }
-        let x = self.checked_number(a);
-        let divides = matches!(op, Op::Divide | Op::MyIntegerDivide | Op::Modulo);
-        let is_safe = b
-            .constant()
-            .is_some_and(|number| number != Value::Integer(0) && number != Value::Real(0.0));
-        let y = match divides && self.site.refuses_zero && !is_safe {
-            // In a strict write it is an error, not NULL.
-            true => compose("mysql_divisor({})", &[&self.checked_number(b)]),
-            false => self.checked_number(b),
-        };
-        let most = scale(a).max(scale(b)).min(31);
-        let (sql, class, decimals) = match op {
-            Op::Plus => (compose("{x} + {y}", &[&x, &y]), class, most),
-            Op::Minus => (compose("{x} - {y}", &[&x, &y]), class, most),
-            Op::Multiply if class == Class::Decimal => {
-                let digits = scale(a).saturating_add(scale(b)).min(30);
-                (compose("{x} * {y}", &[&x, &y]), class, digits)
+        let made = match op {
+            Op::Plus | Op::Minus | Op::Multiply | Op::Divide | Op::MyIntegerDivide | Op::Modulo => {
+                self.arithmetic(a, op, b)
             }
-            Op::Multiply => (compose("{x} * {y}", &[&x, &y]), class, most),
-            Op::Divide if class == Class::Double => (
-                compose("{x} * 1.0 / {y}", &[&x, &y]),
-                class,
-                (most + 4).min(31),
-            ),
-            Op::Divide => {
-                let digits = scale(a).saturating_add(4).min(30);
-                let quotient = Typed::new(compose("{x} * 1.0 / {y}", &[&x, &y]), Class::Decimal);
-                let quotient = quotient.bound(Bond::Operator).over([a, b]);
-                return Ok(quotient.with_decimals(digits));
-            }
-            Op::MyIntegerDivide if class == Class::Integer => {
-                (compose("{x} / {y}", &[&x, &y]), class, 0)
-            }
-            Op::MyIntegerDivide => {
-                let sql = compose("CAST({x} * 1.0 / {y} AS INTEGER)", &[&x, &y]);
-                (sql, Class::Integer, 0)
-            }
-            Op::Modulo if class == Class::Integer => (compose("{x} % {y}", &[&x, &y]), class, 0),
-            Op::Modulo => (compose("mod({x}, {y})", &[&x, &y]), class, most),
-            _ => return Ok(other_operator(a, op, b)?.over([a, b])),
+            _ if let Some(bits) = self.bit_operation(a, op, b) => bits,
+            _ => other_operator(a, op, b)?,
         };
-        let made = Typed::new(sql, class).bound(Bond::Operator).over([a, b]);
-        Ok(match class {
-            Class::Decimal => made.with_decimals(decimals).exact(),
-            Class::Double => self.beside_parameter(a, op, b, made.with_decimals(decimals)),
-            _ => self.with_sign(made, a, op, b),
-        })
-    }
-
-    /// Arithmetic on whole numbers is unsigned if an operand is, and then a negative result is an error.
-    fn with_sign(&self, mut made: Typed, a: &Typed, op: &Op, b: &Typed) -> Typed {
-        let is_unsigned = |side: &Typed| {
-            side.is_hex
-                || side.family() == Family::Bit
-                || (side.class == Class::Integer && side.is_unsigned())
-        };
-        let is_positive = |side: &Typed| {
-            is_unsigned(side) || matches!(side.constant(), Some(Value::Integer(0..)))
-        };
-        let modes = self.variable("sql_mode").unwrap_or_default();
-        let is_safe = match op {
-            _ if made.class != Class::Integer || !self.has_all_functions() => return made,
-            _ if !is_unsigned(a) && !is_unsigned(b) => return made,
-            Op::Minus if modes.contains("NO_UNSIGNED_SUBTRACTION") => return made,
-            Op::Minus => false,
-            Op::Plus | Op::Multiply | Op::MyIntegerDivide => is_positive(a) && is_positive(b),
-            Op::Modulo if is_unsigned(a) => true,
-            _ => return made,
-        };
-        if !is_safe {
-            made.sql = compose("mysql_expect_unsigned({})", &[&made.sql]);
-            made.bond = Bond::Whole;
-        }
-        made.kind.flags |= flags::UNSIGNED;
-        made
+        Ok(made.over([a, b]))
     }
 
     /// AND and OR keep no brackets around their own kind on the left.
@@ -209,40 +133,14 @@ impl Translator<'_> {
                     .bound(Bond::Operator)
                     .over([&inner]))
             }
-            UnaryOperator::Minus if is_least(inner) => {
-                Ok(Typed::new("(-9223372036854775807 - 1)", Class::Integer))
-            }
+            UnaryOperator::Minus if is_least(inner) => Ok(Typed::new(
+                "(-9223372036854775807 - 1)",
+                Class::Integer,
+            )
+            .shaped(Shape::Constant)),
             UnaryOperator::Minus => {
                 let inner = self.expression(inner)?;
-                if inner.form == Form::Unsigned {
-                    return Ok(wide::negated(&inner));
-                }
-                if let Some(exact) = Self::signed_exactly("negate", &inner) {
-                    return Ok(exact);
-                }
-                let class = if inner.class.is_number() || inner.is_hex {
-                    inner.class_as_number()
-                } else {
-                    Class::Double
-                };
-                let constant = inner.shape == Shape::Constant && inner.class.is_number();
-                let negated = match inner
-                    .sql
-                    .as_number()
-                    .filter(|digits| !digits.starts_with('-'))
-                {
-                    Some(digits) => Sql::number(format!("-{digits}")),
-                    None => compose("-{}", &[&inner.number()]),
-                };
-                let made = Typed::new(negated, class)
-                    .bound(Bond::Operator)
-                    .over([&inner]);
-                let made = made.with_decimals(scale(&inner));
-                Ok(if constant {
-                    made.shaped(Shape::Constant)
-                } else {
-                    made
-                })
+                Ok(self.negated(&inner).over([&inner]))
             }
             UnaryOperator::BitwiseNot if self.has_all_functions() => {
                 Ok(wide::complement(&self.expression(inner)?))
@@ -257,26 +155,6 @@ impl Translator<'_> {
 fn is_least(expr: &Expr) -> bool {
     tidegate_mysql_schema::definition::constant_of(expr)
         .is_some_and(|text| text == "9223372036854775808")
-}
-
-/// Digits behind the point of a sum: 31 where a double may have any.
-fn scale(typed: &Typed) -> u8 {
-    match typed.class_as_number() {
-        Class::Integer => 0,
-        Class::Decimal | Class::Double => typed.kind.decimals,
-        _ => 31,
-    }
-}
-
-/// What two numbers make.
-fn class_of(a: &Typed, b: &Typed) -> Class {
-    match (a.class_as_number(), b.class_as_number()) {
-        (Class::Null, _) | (_, Class::Null) => Class::Null,
-        (Class::Integer, Class::Integer) => Class::Integer,
-        (Class::Integer | Class::Decimal, Class::Integer | Class::Decimal) => Class::Decimal,
-        (a, b) if a.is_time() && b == Class::Integer => Class::Integer,
-        _ => Class::Double,
-    }
 }
 
 /// Operators that are none of arithmetic.

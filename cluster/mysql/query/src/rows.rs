@@ -61,8 +61,8 @@ impl Translator<'_> {
         let (sql, bond) = match (left, right, operator) {
             ([a], [b], _) => {
                 let both = (
-                    self.read_beside(b, a.clone())?,
-                    self.read_beside(a, b.clone())?,
+                    self.read_beside(b, a.clone().rounded_beside(b))?,
+                    self.read_beside(a, b.clone().rounded_beside(a))?,
                 );
                 return self.compare(&both.0, operator, &both.1);
             }

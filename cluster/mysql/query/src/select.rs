@@ -19,7 +19,7 @@ use super::order::Sorted;
 use super::scope::{Field, Scope, row_id};
 use super::sets::{column_at, named_again};
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Bond, Origin, Output, Shape, Typed, not_as_wide};
+use super::typed::{Bond, Origin, Output, Typed, not_as_wide};
 use super::value_type::Type;
 use super::{Scoped, Translator, Variant, Within};
 
@@ -33,11 +33,14 @@ pub(super) struct Reader {
     is_query: bool,
     /// It takes the digits of DECIMAL values instead of the numbers.
     takes_digits: bool,
+    /// MySQL puts the rows into a table first, which rounds each DECIMAL to its scale.
+    is_stored: bool,
 }
 
 impl Reader {
     pub(super) const QUERY: Self = Self {
         is_query: true,
+        is_stored: true,
         takes_digits: false,
     };
 }
@@ -67,6 +70,7 @@ impl Translator<'_> {
         self.allow_chosen_id_in_query(query);
         let reader = Reader {
             is_query: false,
+            is_stored: false,
             takes_digits: is_plain_select(query) && self.has_all_functions(),
         };
         let (sql, mut outputs) = self.query_for(query, reader)?;
@@ -118,6 +122,7 @@ impl Translator<'_> {
         let selects_digits = is_plain_select(query) && self.keeps_scales();
         let reader = Reader {
             takes_digits: selects_digits,
+            is_stored: !is_plain_select(query),
             ..Reader::QUERY
         };
         let (sql, outputs) =
@@ -135,6 +140,7 @@ impl Translator<'_> {
             query,
             Reader {
                 is_query: is_read,
+                is_stored: true,
                 takes_digits: false,
             },
         )
@@ -239,6 +245,11 @@ impl Translator<'_> {
         conditions.extend(expected);
         let values = outputs.iter().map(|(_, typed)| &typed.sql);
         conditions.extend(self.for_each_outer_row(values.chain([&order])));
+        let is_merged = is_row_by_row && tail.is_some() && limit.is_none() && !from.is_empty();
+        let reader = Reader {
+            is_stored: reader.is_stored && !is_merged,
+            ..reader
+        };
         let (mut sql, is_wrapped) = self.select_list(select, &outputs, reader, needs_keys)?;
         if !from.is_empty() {
             sql += compose(" FROM {from}", &[&from]);
@@ -328,8 +339,8 @@ impl Translator<'_> {
                     self.without_nul(typed).collated()
                 }
                 // Quotients that look alike are alike.
-                Class::Decimal if is_distinct && typed.shape == Shape::Made => {
-                    typed.clone().exact().sql
+                Class::Decimal if is_distinct || (reader.is_stored && typed.may_be_digits()) => {
+                    typed.clone().exact_if_computed().sql
                 }
                 Class::Moment if is_distinct && may_lack_fraction(typed) => typed.identity(),
                 _ if is_distinct || reader.is_query => typed.collated(),

@@ -176,7 +176,12 @@ impl Translator<'_> {
                     Class::Text | Class::Bytes if own.class.is_number() => {
                         self.convert(&column, both, Purpose::Merge) + both.collation.clause()
                     }
-                    _ if own.may_be_digits() && !both.may_be_digits() => {
+                    Class::Double
+                        if own.may_be_digits()
+                            || (own.class != Class::Double
+                                && own.class.is_number()
+                                && own.whole_digits() > 15) =>
+                    {
                         self.convert(&column, both, Purpose::Merge)
                     }
                     _ if is_left && counts_case => column.sql.clone() + both.collation.clause(),

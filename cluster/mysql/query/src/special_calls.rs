@@ -6,7 +6,6 @@ use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 use super::Translator;
-use super::calls::whole;
 use super::sql::{Sql, compose};
 use super::strings::Strings;
 use super::typed::{Shape, Typed};
@@ -46,11 +45,15 @@ impl Translator<'_> {
             Expr::Ceil {
                 expr,
                 field: CeilFloorKind::DateTimeField(DateTimeField::NoDateTime),
-            } => self.expression(expr).map(|inner| whole("ceil", &inner)),
+            } => self
+                .expression(expr)
+                .map(|inner| self.whole("ceil", &inner)),
             Expr::Floor {
                 expr,
                 field: CeilFloorKind::DateTimeField(DateTimeField::NoDateTime),
-            } => self.expression(expr).map(|inner| whole("floor", &inner)),
+            } => self
+                .expression(expr)
+                .map(|inner| self.whole("floor", &inner)),
             Expr::Position { expr, r#in } => {
                 let both = [self.expression(expr)?, self.expression(r#in)?];
                 self.call_of_values("locate", &both)

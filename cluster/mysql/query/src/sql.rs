@@ -29,8 +29,6 @@ pub enum Trait {
     Collate,
     /// It has a BETWEEN, whose operand the engine copies.
     Between,
-    /// It divides exact numbers, so it may have more digits than its scale.
-    Quotient,
     /// It decodes numbers or text to bytes, which may be NUL.
     Decodes,
     /// It makes a time that may have a fraction of a second, although its type has none.

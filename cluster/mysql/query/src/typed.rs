@@ -173,7 +173,7 @@ impl Typed {
         self.sql.len() + self.members.as_ref().map_or(0, Sql::len)
     }
 
-    /// A sum or a product of decimals as the decimal that it is: a double may be a little off.
+    /// A DECIMAL rounded to its scale: a double may be a little off, and a quotient has more digits.
     pub fn exact(self) -> Self {
         if self.class != Class::Decimal {
             return self;
@@ -183,7 +183,15 @@ impl Typed {
             false => "mysql_exact({}, {})",
         };
         Self {
-            sql: compose(call, &[&self.sql, &self.kind.decimals]),
+            sql: compose(
+                call,
+                &[
+                    self.digits()
+                        .filter(|_| self.may_be_digits())
+                        .unwrap_or(&self.sql),
+                    &self.kind.decimals,
+                ],
+            ),
             bond: Bond::Whole,
             ..self
         }

@@ -23,6 +23,8 @@ pub struct Type {
     pub is_hex: bool,
     /// For a number that may be a blob of its digits, which kind it is. Otherwise plain.
     pub form: Form,
+    /// For an exact number: no value has more digits in front of the point. `None` if that is not known.
+    pub magnitude: Option<u8>,
     /// Of a column that is part of an index.
     pub is_in_key: bool,
     /// The result of STR_TO_DATE: a text that compares as the date or the time that it is.
@@ -93,6 +95,7 @@ impl Type {
             members: None,
             is_hex: false,
             form: Form::Plain,
+            magnitude: None,
             is_in_key: false,
             is_parsed_time: false,
             holds_time: false,
@@ -107,6 +110,7 @@ impl Type {
         });
         Self {
             kind: declared.kind(false),
+            magnitude: super::precision::declared(declared),
             collation: Collation::counting_case(declared.class() == Class::Bytes),
             members,
             ..Self::of(declared.class())
@@ -268,6 +272,7 @@ impl Type {
         Self {
             kind,
             collation: self.collation.max(other.collation),
+            magnitude: self.magnitude.zip(other.magnitude).map(|(a, b)| a.max(b)),
             form: match (class, self.may_be_digits() || other.may_be_digits()) {
                 (C::Integer, true) => Form::Unsigned,
                 (C::Decimal, true) => Form::Decimal,

@@ -11,6 +11,7 @@ use sqlparser::ast::{
     Visit, WildcardAdditionalOptions,
 };
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::grammar::VARIABLE;
 use tidegate_mysql_schema::types::{ASSIGNED, MysqlError, Parameter};
 use tidegate_sql::names;
@@ -171,7 +172,16 @@ pub fn nulls(count: usize) -> Sql {
 fn type_of(value: &Typed) -> Type {
     match value.class {
         Class::Null => Type::of(Class::Text),
-        _ => Type::merged([&value.ty]),
+        // A later row can assign any other number.
+        class => Type {
+            magnitude: None,
+            form: if class == Class::Decimal {
+                Form::Decimal
+            } else {
+                value.form
+            },
+            ..Type::merged([&value.ty])
+        },
     }
 }
 

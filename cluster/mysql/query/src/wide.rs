@@ -4,7 +4,7 @@
 //! functions, and where a double will do, [`Typed::number`] gives the nearest.
 
 use sqlparser::ast::BinaryOperator as Op;
-use tidegate_mysql_functions::exact::Exact;
+use tidegate_mysql_functions::exact::{DOUBLE_DIGITS, Exact};
 use tidegate_mysql_functions::wide;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Form, hex_literal};
@@ -12,12 +12,13 @@ use tidegate_mysql_schema::types::flags;
 use tidegate_sql::forms::DECIMAL;
 use tidegate_sql::value::Value;
 
-use super::Translator;
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Shape, Typed};
+use super::value_type::Family;
+use super::{Translator, precision};
 
-/// The most digits of a DECIMAL, and of those behind its point.
-const DIGITS_MAX: u32 = 65;
+/// The most digits of a constant in front of its point, and the largest scale.
+const DIGITS_MAX: u32 = 81;
 const SCALE_MAX: usize = 30;
 
 impl Typed {
@@ -25,6 +26,13 @@ impl Typed {
     pub fn unsigned(sql: Sql) -> Self {
         let mut made = Self::new(sql, Class::Integer);
         made.form = Form::Unsigned;
+        made
+    }
+
+    /// A DECIMAL of any width, from an expression that gives its stored value.
+    pub fn wide(sql: Sql, scale: u8) -> Self {
+        let mut made = Self::new(sql, Class::Decimal).with_decimals(scale);
+        made.form = Form::Decimal;
         made
     }
 
@@ -44,6 +52,14 @@ impl Typed {
         match self.shape {
             Shape::Made => self.exact(),
             _ => self,
+        }
+    }
+
+    /// As it is compared with another exact number: MariaDB drops the digits that a quotient does not print.
+    pub(super) fn rounded_beside(self, other: &Self) -> Self {
+        match self.form == Form::Decimal && matches!(other.class, Class::Integer | Class::Decimal) {
+            true => self.exact_if_computed(),
+            false => self,
         }
     }
 
@@ -94,10 +110,13 @@ impl Translator<'_> {
                 made.kind.flags |= flags::UNSIGNED;
                 Some(made)
             }
-            (Value::Blob(_), _) | (Value::Real(_), None) => {
+            (Value::Integer(_), None) => None,
+            _ if number.significant() > DOUBLE_DIGITS
+                || number.is_wider_than(DOUBLE_DIGITS as u32) =>
+            {
                 let digits = compose("'{}'", &[&text]).marked(Trait::Wide);
                 let scale = scale.unwrap_or(0).min(SCALE_MAX) as u8;
-                Some(Typed::of_digits(digits, scale))
+                Some(Typed::of_digits(digits, scale).with_magnitude(precision::of_constant(text)))
             }
             _ => None,
         }
@@ -118,12 +137,21 @@ impl Translator<'_> {
         }
         let is_bound = matches!(other.shape, Shape::Number(_));
         let is_sought = |side: &Typed| side.shape == Shape::Column && side.is_in_key;
+        let is_narrow = precision::fits_double(other.whole_digits(), other.scale());
         let (own, theirs) = match (wide.form, other.class) {
             (Form::Unsigned, Class::Integer) => (wide.operand(), other.operand()),
             (Form::Unsigned, _) if is_bound => (wide.operand(), other.operand()),
-            // The nearest double is on the same side of every number that the other column stores.
-            (_, Class::Integer | Class::Decimal | Class::Double)
-                if other.shape == Shape::Column && !other.may_be_digits() && !is_sought(wide) =>
+            (_, Class::Double) if !is_sought(wide) => {
+                (compose("({} * 1.0)", &[&wide.number()]), other.operand())
+            }
+            (Form::Decimal, _) if other.family() == Family::Text && wide.shape == Shape::Made => {
+                (wide.number(), self.checked_number(other))
+            }
+            // The nearest double is on the same side of every number of 15 digits.
+            (_, Class::Integer | Class::Decimal)
+                if (is_sought(other) || is_narrow)
+                    && !other.may_be_digits()
+                    && !is_sought(wide) =>
             {
                 let near = compose("mysql_decimal_number({})", &[&wide.exact_number()]);
                 (near, other.operand())
@@ -134,7 +162,10 @@ impl Translator<'_> {
                 (wide.operand(), bound)
             }
             (_, Class::Double) if !is_bound => (wide.number(), other.operand()),
-            _ => (wide.key(DECIMAL), other.key(DECIMAL)),
+            _ => (
+                wide.key(DECIMAL),
+                self.checked_digits(other.clone()).key(DECIMAL),
+            ),
         };
         Some(if is_first {
             (own, theirs)
@@ -143,63 +174,46 @@ impl Translator<'_> {
         })
     }
 
-    /// `a op b` of whole numbers, if the result may be beyond 2^63.
-    pub(super) fn wide_integer(&self, a: &Typed, op: &Op, b: &Typed) -> Option<Typed> {
-        let is_wide = a.may_be_digits() || b.may_be_digits();
-        let are_whole = [a, b].map(|side| side.class_as_number()) == [Class::Integer; 2];
+    /// `a op b` for an operator of bits, unless the engine's will do.
+    pub(super) fn bit_operation(&self, a: &Typed, op: &Op, b: &Typed) -> Option<Typed> {
+        let is_plain = |side: &Typed| side.class == Class::Integer && !side.may_be_digits();
         let is_mask = |side: &Typed| matches!(side.constant(), Some(Value::Integer(0..)));
-        let (sign, are_bits) = match op {
-            Op::BitwiseAnd if !is_wide && are_whole && (is_mask(a) || is_mask(b)) => return None,
-            Op::BitwiseAnd => ("&", true),
-            Op::BitwiseOr => ("|", true),
-            Op::BitwiseXor => ("^", true),
-            Op::PGBitwiseShiftLeft => ("<<", true),
-            Op::PGBitwiseShiftRight => (">>", true),
-            _ if !is_wide || !are_whole => return None,
-            Op::Plus => ("+", false),
-            Op::Minus => ("-", false),
-            Op::Multiply => ("*", false),
-            Op::MyIntegerDivide => ("/", false),
-            Op::Modulo => ("%", false),
+        let sign = match op {
+            _ if !self.has_all_functions() => return None,
+            Op::BitwiseAnd if is_plain(a) && is_plain(b) && (is_mask(a) || is_mask(b)) => {
+                return None;
+            }
+            Op::BitwiseAnd => "&",
+            Op::BitwiseOr => "|",
+            Op::BitwiseXor => "^",
+            Op::PGBitwiseShiftLeft => "<<",
+            Op::PGBitwiseShiftRight => ">>",
             _ => return None,
         };
-        let mut right = whole(b);
-        if self.site.refuses_zero && matches!(sign, "/" | "%") {
-            right = compose("mysql_divisor({})", &[&right]);
-        }
-        let made = integer_operation(&whole(a), sign, &right, are_bits).over([a, b]);
-        self.has_all_functions().then_some(made)
+        Some(Typed::unsigned(integer_operation(&whole(a), sign, &whole(b))).with_sign(true))
     }
 }
 
 /// `~x`
 pub(super) fn complement(value: &Typed) -> Typed {
-    integer_operation(&whole(value), "~", &Sql::number(0), true).over([value])
+    let sql = integer_operation(&whole(value), "~", &Sql::number(0));
+    Typed::unsigned(sql).with_sign(true).over([value])
 }
 
-/// `-x` of an unsigned value.
-pub(super) fn negated(value: &Typed) -> Typed {
-    let made = match value.is_constant() {
-        true => {
-            let digits = compose("mysql_decimal({}, 0, 'negate', 0, 0)", &[&value.sql]);
-            Typed::of_digits(digits.marked(Trait::Wide), 0)
-        }
-        false => integer_operation(&Sql::number(0), "-", &value.sql, false),
-    };
-    made.over([value])
-}
-
-fn integer_operation(a: &Sql, sign: &str, b: &Sql, are_bits: bool) -> Typed {
-    let mut made = Typed::unsigned(compose("mysql_wide_integer({}, '{}', {})", &[a, &sign, b]));
-    made.kind.flags |= if are_bits { flags::UNSIGNED } else { 0 };
-    made
+/// An operation whose result is between -2^63 and 2^64 - 1.
+pub(super) fn integer_operation(a: &Sql, sign: &str, b: &Sql) -> Sql {
+    compose("mysql_wide_integer({}, '{}', {})", &[a, &sign, b])
 }
 
 /// An operand of such an operation. A DECIMAL is rounded away from zero.
 pub(super) fn whole(value: &Typed) -> Sql {
     match value.class {
-        _ if value.is_hex => compose("mysql_conv(mysql_hex({}), 16, 10)", &[&value.sql]),
+        _ if value.is_hex => compose("mysql_wide({})", &[&value.exact_number()]),
+        Class::Bytes if value.members.is_none() => value.operand(),
         Class::Decimal => compose("mysql_wide({}, 0)", &[&value.exact_number()]),
+        Class::Time | Class::Moment if value.kind.decimals > 0 => {
+            compose("CAST({} AS INTEGER)", &[&value.time_digits()])
+        }
         _ => value.exact_number(),
     }
 }

@@ -12,8 +12,10 @@ use tidegate_sql::names;
 use super::Translator;
 use super::aggregates::{is_aggregate, is_descending};
 use super::calls::arguments;
+use super::convert::Purpose;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
+use super::value_type::Type;
 
 impl Translator<'_> {
     pub(super) fn window(
@@ -37,7 +39,13 @@ impl Translator<'_> {
         ];
         let over = self.over(over)?;
         let call = if OWN.contains(&name) {
-            let args = self.expressions(arguments(list)?)?;
+            let mut args = self.expressions(arguments(list)?)?;
+            if let [value, _, otherwise] = args.as_mut_slice() {
+                let both = Type::merged([&value.ty, &otherwise.ty]);
+                for one in [value, otherwise] {
+                    *one = Typed::of(self.convert(one, &both, Purpose::Merge), both.clone());
+                }
+            }
             let texts: Vec<Sql> = args.iter().map(|arg| arg.sql.clone()).collect();
             let sql = compose("{name}({}){over}", &[&name, &texts.joined(", "), &over]);
             match args
@@ -58,13 +66,9 @@ impl Translator<'_> {
                 name.to_uppercase()
             )));
         };
-        let call = Typed {
+        Ok(Typed {
             aggregate: false,
             ..call
-        };
-        Ok(match name {
-            "sum" => call.exact(),
-            _ => call,
         })
     }
 

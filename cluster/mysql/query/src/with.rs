@@ -62,6 +62,7 @@ impl Translator<'_> {
             let mut outputs = named(table, self.first_rows_of_recursion(left)?);
             for (_, first) in &mut outputs {
                 *first = self.as_type_of(first, &first.ty)?;
+                first.magnitude = None;
             }
             self.see_with_table(table, outputs, name.clone(), true);
         }

@@ -303,7 +303,7 @@ impl ColumnType {
             "year" => return Some((0, 2155)),
             "bit" => {
                 let bits = self.size.unwrap_or(1).clamp(1, 63);
-                return Some((0, (1_i64 << bits) - 1));
+                return Some((0, i64::MAX >> (63 - bits)));
             }
             _ => return None,
         };

@@ -157,6 +157,10 @@ pub enum Content {
     Latin1,
     /// Plain text that begins with a wildcard, in a statement with LIKE.
     Unanchored,
+    /// An integer of at most 15 digits.
+    Integer,
+    /// A longer one. Any other number is a double.
+    LongInteger,
 }
 
 impl Content {

@@ -1,0 +1,136 @@
+//! Numeric functions whose SQL depends on the types of their arguments.
+
+use sqlparser::ast::BinaryOperator as Op;
+use tidegate_mysql_functions::convert;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_sql::value::Value;
+
+use super::arithmetic::FREE;
+use super::decimals::{shortened, unary};
+use super::precision::INTEGER_DIGITS;
+use super::sql::{Joined, Sql, compose};
+use super::typed::{Shape, Typed};
+use super::{Translator, wide};
+
+impl Translator<'_> {
+    /// `None` for any other call.
+    pub(super) fn number_call(&self, name: &str, args: &[Typed]) -> Option<Typed> {
+        let double = |function: &str| {
+            let numbers = Vec::from_iter(args.iter().map(Typed::number)).joined(", ");
+            Typed::new(compose("{}({})", &[&function, &numbers]), Class::Double)
+        };
+        let is_new = self.has_newest_functions();
+        Some(match (name, args) {
+            ("abs", [a]) => Self::absolute(&self.numeric(a)),
+            ("ceil" | "ceiling", [a]) => self.whole("ceil", a),
+            ("floor", [a]) => self.whole("floor", a),
+            ("round", [a]) => self.rounded(name, a, &Typed::new(Sql::number(0), Class::Integer)),
+            ("round" | "truncate", [a, places]) => self.rounded(name, a, places),
+            ("mod", [a, b]) => self.arithmetic(a, &Op::Modulo, b),
+            ("bit_count", [a]) => Typed::new(
+                compose("mysql_bit_count({})", &[&wide::whole(a)]),
+                Class::Integer,
+            ),
+            ("exp" | "degrees", [_]) => self.finite(double(name)),
+            ("pow" | "power", [_, _]) if is_new => double("mysql_pow"),
+            ("ln" | "log", [_]) | ("log", [_, _]) if is_new => double("mysql_log"),
+            ("log2" | "log10" | "cot", [_]) if is_new => double(&format!("mysql_{name}")),
+            ("log", [_]) => double("ln"),
+            ("log", [base, a]) => Typed::new(
+                compose("(ln({}) / ln({}))", &[&a.number(), &base.number()]),
+                Class::Double,
+            ),
+            _ => return None,
+        })
+    }
+
+    fn absolute(value: &Typed) -> Typed {
+        let made = match value.class {
+            Class::Integer if value.is_unsigned() => plain_integer(value),
+            Class::Integer if value.may_be_digits() => {
+                Typed::unsigned(Sql::of_digits(unary("abs", value)))
+            }
+            Class::Decimal if value.needs_digits() => {
+                Typed::of_digits(unary("abs", value), value.scale())
+            }
+            class => Typed::new(compose("abs({})", &[&value.sql]), class)
+                .with_decimals(value.kind.decimals),
+        };
+        made.with_magnitude(value.whole_digits())
+    }
+
+    /// CEIL or FLOOR.
+    pub(super) fn whole(&self, function: &str, given: &Typed) -> Typed {
+        let value = self.numeric(given);
+        let digits = value.whole_digits() + 1;
+        let in_engine = compose("{}({})", &[&function, &value.sql]);
+        let made = match (value.class, shortened(function, &value, &Sql::number(0))) {
+            (Class::Integer, _) => plain_integer(&value),
+            (Class::Decimal, Some(exact)) if digits > INTEGER_DIGITS => Typed::of_digits(exact, 0),
+            (Class::Decimal, None) if digits > INTEGER_DIGITS => {
+                Typed::new(in_engine, Class::Decimal).with_decimals(0)
+            }
+            (Class::Decimal, exact) => Typed::new(
+                compose("CAST({} AS INTEGER)", &[&exact.unwrap_or(in_engine)]),
+                Class::Integer,
+            ),
+            _ => Typed::new(compose("({} + 0.0)", &[&in_engine]), Class::Double),
+        };
+        made.with_magnitude(digits).over([given])
+    }
+
+    /// ROUND or TRUNCATE. A constant number of places is the scale of the result.
+    fn rounded(&self, name: &str, value: &Typed, places: &Typed) -> Typed {
+        let (value, known) = (self.numeric(value), self.known_places(places));
+        let scale = known.map_or(value.kind.decimals, |known| {
+            known.clamp(0, FREE.into()) as u8
+        });
+        let call = |how: &str| {
+            compose(
+                "mysql_{}({}, {}{})",
+                &[&name, &value.sql, &places.count(), &how],
+            )
+        };
+        let made = match (value.class, shortened(name, &value, &places.count())) {
+            (Class::Integer, _) if known >= Some(0) && places.shape == Shape::Constant => {
+                plain_integer(&value)
+            }
+            (Class::Integer, Some(exact)) => {
+                self.in_range(Typed::unsigned(Sql::of_digits(exact)), value.is_unsigned())
+            }
+            (Class::Integer, None) => {
+                self.in_range(Typed::new(call(""), Class::Integer), value.is_unsigned())
+            }
+            (Class::Decimal, Some(exact)) if known.is_some() => {
+                Typed::of_digits(exact, scale.min(30))
+            }
+            (Class::Decimal, Some(exact)) => Typed::of_digits(exact, scale).exact(),
+            (Class::Decimal, None) => {
+                Typed::new(call(""), Class::Decimal).with_decimals(scale.min(30))
+            }
+            _ => {
+                let is_told = name == "round" || self.has_newest_functions();
+                Typed::new(call(if is_told { ", 1" } else { "" }), Class::Double)
+                    .with_decimals(scale)
+            }
+        };
+        made.with_magnitude(value.whole_digits() + 1)
+    }
+
+    fn known_places(&self, places: &Typed) -> Option<i64> {
+        match places.constant() {
+            Some(Value::Real(real)) if places.class == Class::Double => {
+                Some(real.round_ties_even() as i64)
+            }
+            constant => convert::integer(&constant?),
+        }
+    }
+}
+
+/// The number of a BIT, a YEAR or any other integer, without the way that it prints.
+fn plain_integer(value: &Typed) -> Typed {
+    // A bare constant in ORDER BY would be a position.
+    let mut made = Typed::new(compose("coalesce({}, NULL)", &[&value.sql]), Class::Integer);
+    made.form = value.form;
+    made.with_sign(value.is_unsigned())
+}

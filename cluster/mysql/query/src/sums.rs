@@ -1,0 +1,105 @@
+//! SUM, AVG and the other aggregates that compute with numbers.
+
+use tidegate_mysql_schema::column_type::Class;
+
+use super::arithmetic::{FREE, QUOTIENT_DIGITS};
+use super::decimals::operation;
+use super::precision::{COUNT_DIGITS, INT_DIGITS};
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::Typed;
+use super::{Translator, wide};
+
+/// The digits that `mysql_decimal_word` gives.
+const WORD_DIGITS: u8 = 9;
+
+/// Writes an aggregate of the engine over the rows of the call.
+type Of<'o> = &'o dyn Fn(&str, Sql) -> Sql;
+
+impl Translator<'_> {
+    /// SUM or AVG.
+    pub(super) fn summed(&self, name: &str, arg: &Typed, is_window: bool, of: Of<'_>) -> Typed {
+        let (arg, is_mean) = (self.numeric(arg), name == "avg");
+        let scale = arg.kind.decimals + if is_mean { QUOTIENT_DIGITS } else { 0 };
+        if !matches!(arg.class, Class::Integer | Class::Decimal) {
+            return Typed::new(of(name, arg.number()), Class::Double)
+                .with_decimals(scale.min(FREE));
+        }
+        let in_engine =
+            |name| Typed::new(of(name, arg.number()), Class::Decimal).with_decimals(scale.min(30));
+        // The engine's sum of integers is exact, and these overflow it only after billions of rows.
+        let is_small = arg.class == Class::Integer && arg.whole_digits() <= INT_DIGITS;
+        let sum = match is_window {
+            _ if !self.has_all_functions() => None,
+            _ if is_small => is_mean.then(|| in_engine("sum").sql),
+            true => self.sum_of_window(&arg, of),
+            false => Some(of("mysql_sum", arg.with_all_digits())),
+        };
+        let digits = |sum, sign, by| {
+            Typed::of_digits(
+                operation(&sum, arg.scale(), sign, &by, 0).marked(Trait::Wide),
+                scale.min(30),
+            )
+        };
+        let made = match sum {
+            None if is_mean || is_small => in_engine(name),
+            None => in_engine(name).exact(),
+            Some(sum) if is_mean => digits(sum, "/", of("count", arg.with_all_digits())),
+            Some(sum) if self.site.is_write => digits(sum, "same", Sql::number(0)),
+            Some(sum) => Typed::wide(compose("mysql_wide({})", &[&sum]), scale),
+        };
+        made.with_magnitude(arg.whole_digits() + if is_mean { 0 } else { COUNT_DIGITS })
+    }
+
+    /// The engine runs no aggregate of ours over a window, so it sums each nine digits as an integer.
+    fn sum_of_window(&self, arg: &Typed, of: Of<'_>) -> Option<Sql> {
+        if !self.has_newest_functions() {
+            return None;
+        }
+        if !arg.is_repeatable() {
+            let terms = of("group_concat", arg.text());
+            return Some(compose("mysql_decimal_sum({})", &[&terms]));
+        }
+        let (value, scale) = (arg.with_all_digits(), arg.scale());
+        // Rounding a quotient can carry into one more digit.
+        let count = (arg.whole_digits() + scale + 1).div_ceil(WORD_DIGITS);
+        let word = |at| compose("mysql_decimal_word({}, {}, {})", &[&value, &scale, &at]);
+        let sums = Vec::from_iter((0..count).map(|at| of("sum", word(at))));
+        Some(compose(
+            "mysql_decimal_words({}, {})",
+            &[&scale, &sums.joined(", ")],
+        ))
+    }
+
+    /// BIT_AND, BIT_OR or BIT_XOR.
+    pub(super) fn bits_of_all(name: &str, arg: &Typed, of: Of<'_>) -> Typed {
+        let bits = match arg.class {
+            Class::Integer => arg.argument(),
+            _ => Typed::unsigned(wide::integer_operation(
+                &wide::whole(arg),
+                "|",
+                &Sql::number(0),
+            ))
+            .argument(),
+        };
+        Typed::unsigned(compose(
+            "mysql_bits({}, '{}')",
+            &[&of("group_concat", bits), &name],
+        ))
+        .with_sign(true)
+    }
+
+    /// A variance or a standard deviation.
+    pub(super) fn spread(&self, name: &str, arg: &Typed, of: Of<'_>) -> Typed {
+        if name == "stddev_samp" && !self.has_all_functions() {
+            return Typed::new(of("stddev", arg.number()), Class::Double);
+        }
+        // The engine prints only 15 digits of a double.
+        let numbers = of("group_concat", compose("mysql_text({})", &[&arg.number()]));
+        let variance = compose(
+            "mysql_variance({}, {})",
+            &[&numbers, &u8::from(name.ends_with("samp"))],
+        );
+        let root = if name.starts_with("std") { "sqrt" } else { "" };
+        Typed::new(compose("{}({})", &[&root, &variance]), Class::Double)
+    }
+}
