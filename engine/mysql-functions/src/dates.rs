@@ -27,8 +27,33 @@ pub struct Moment {
 /// Microseconds of a day.
 pub const DAY_US: i64 = 86_400_000_000;
 
-/// The largest TIME, in microseconds.
+/// The largest TIME without a fraction, in microseconds.
 pub(super) const SPAN_MAX: i64 = (838 * 3_600 + 59 * 60 + 59) * 1_000_000;
+
+/// Microseconds of a second.
+pub(super) const SECOND_US: i64 = 1_000_000;
+
+/// Microseconds of the last of so many digits behind the second.
+fn last_digit(digits: usize) -> i64 {
+    10_i64.pow(6 - digits.min(6) as u32)
+}
+
+/// The nearest span that a TIME with so many digits holds. Halves go away from zero.
+pub(super) fn nearest_span(micros: i64, digits: usize) -> i64 {
+    let unit = last_digit(digits);
+    let most = SPAN_MAX + SECOND_US - unit;
+    (micros.clamp(-most, most) + micros.signum() * unit / 2) / unit * unit
+}
+
+/// True within the range of a TIME(6), which is MariaDB's: its last second has a fraction too.
+pub(super) fn is_in_time_range(micros: i64) -> bool {
+    micros.saturating_abs() < SPAN_MAX + SECOND_US
+}
+
+/// The year that two digits stand for.
+pub(super) fn with_century(year: i64) -> i64 {
+    year + if year < 70 { 2000 } else { 1900 }
+}
 
 impl Moment {
     /// The moment that is so many microseconds behind the beginning of 1970. Years from 0 to 9999 only.
@@ -116,7 +141,7 @@ impl Moment {
 
     /// The same moment with the fraction rounded to so many digits.
     pub fn rounded(self, digits: usize) -> Self {
-        let unit = 10_i64.pow(6 - u32::try_from(digits.min(6)).unwrap_or(6));
+        let unit = last_digit(digits);
         let rest = self.micros % unit;
         if rest == 0 {
             return self;
@@ -124,11 +149,31 @@ impl Moment {
         let add = if rest * 2 >= unit { unit - rest } else { -rest };
         match self.to_micros() {
             Some(micros) => Self::from_micros(micros + add).unwrap_or(self),
-            None => Self {
-                micros: self.micros - rest,
-                ..self
-            },
+            None => Self::from_micros(self.time_micros() + add)
+                .filter(|clock| clock.day == 1)
+                .map_or(
+                    Self {
+                        micros: self.micros - rest,
+                        ..self
+                    },
+                    |clock| clock.on_day_of(self),
+                ),
         }
+    }
+
+    /// The same time of another day.
+    pub(super) fn on_day_of(self, other: Self) -> Self {
+        Self {
+            year: other.year,
+            month: other.month,
+            day: other.day,
+            ..self
+        }
+    }
+
+    /// Days since 1970 as MySQL counts them: a zero month or day is the one before the first, and year 0 has no leap day.
+    pub(super) fn day_number(self) -> i64 {
+        days_of(self.year, self.month, self.day) + i64::from(self.year == 0 && self.month <= 2)
     }
 
     /// As a column with so many digits behind the second stores it, or a DATE for `None`. What such a column
@@ -201,7 +246,7 @@ pub fn civil(days: i64) -> (i64, i64, i64) {
 
 /// `-838:59:59` to `838:59:59`, from microseconds.
 pub fn print_span(micros: i64, digits: usize) -> String {
-    let clamped = micros.clamp(-SPAN_MAX, SPAN_MAX);
+    let clamped = nearest_span(micros, 6);
     let (sign, left) = if clamped < 0 {
         ("-", -clamped)
     } else {

@@ -4,7 +4,7 @@
 //! serves values that the MySQL server binds and `mysql_fit(value, '…')` around expressions.
 
 use super::convert::{bytes, print_double, text};
-use super::dates::{Moment, SPAN_MAX, print_span};
+use super::dates::{Moment, is_in_time_range, nearest_span, print_span};
 use super::fit_numbers::OPERAND;
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
@@ -294,10 +294,9 @@ impl Fit {
     /// Halves of the last digit go away from zero.
     fn time(&self, value: &Value, digits: u32) -> Result<Value, Misfit> {
         let (span, is_whole) = read_date::span_and_end(value).unwrap_or((0, false));
-        let unit = 10_i64.pow(6 - digits);
-        let rounded = (span + span.signum() * unit / 2) / unit * unit;
+        let rounded = nearest_span(span, digits as usize);
         let fitted = Value::Text(print_span(rounded, digits as usize));
-        match is_whole && rounded.abs() <= SPAN_MAX {
+        match is_whole && is_in_time_range(span) {
             true => Ok(fitted),
             false => self.misfit_value("time", value, || fitted),
         }

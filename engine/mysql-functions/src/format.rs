@@ -1,31 +1,33 @@
-//! `DATE_FORMAT`, `TIME_FORMAT` and `STR_TO_DATE`.
+//! `DATE_FORMAT`, `TIME_FORMAT` and `GET_FORMAT`.
 
 use super::binary::on_strings;
 use super::convert::text;
-use super::dates::{Moment, days_of};
+use super::dates::Moment;
 use super::parts::{day_name, day_of_year, month_name, week, weekday};
-use super::{Function, Outcome, function, read_date, unless_null};
+use super::time_arguments::{Digits, date, or_null};
+use super::{Function, Outcome, function};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_date_format", (2, 2), date_format),
     function("mysql_time_format", (2, 2), time_format),
-    function("mysql_str_to_date", (2, 2), str_to_date),
+    function("mysql_get_format", (2, 2), |a| or_null(|| get_format(a))),
+    function("mysql_str_to_date", (2, 4), super::parse_date::str_to_date),
 ];
 
 fn date_format(args: &[Value]) -> Outcome {
-    on_strings(args, |args| {
-        let read = read_date::moment(&args[0]);
-        let pattern = text(&args[1]).unwrap_or_default();
-        let formatted = read.and_then(|read| format(read.moment, &pattern));
-        Ok(formatted.map_or(Value::Null, Value::Text))
+    let read = date(&args[0]);
+    on_strings(&args[1..], |pattern| {
+        or_null(|| format(read?.moment, &text(&pattern[0])?))
     })
 }
 
 fn time_format(args: &[Value]) -> Outcome {
-    on_strings(args, |args| {
-        let pattern = text(&args[1]).unwrap_or_default();
-        let formatted = read_date::span(&args[0]).and_then(|us| {
+    let clock = Digits(Some(6)).clock(&args[0]);
+    on_strings(&args[1..], |pattern| {
+        let pattern = text(&pattern[0]).unwrap_or_default();
+        let formatted = clock.and_then(|clock| {
+            let us = clock.span();
             let moment = Moment {
                 hour: us.abs() / 3_600_000_000,
                 minute: us.abs() / 60_000_000 % 60,
@@ -54,7 +56,7 @@ fn format(m: Moment, pattern: &str) -> Option<String> {
             None => out.push('%'),
         }
     }
-    Some(out)
+    (!pattern.is_empty()).then_some(out)
 }
 
 fn part(m: Moment, letter: char) -> Option<String> {
@@ -104,153 +106,20 @@ fn ordinal(day: i64) -> &'static str {
     }
 }
 
-fn str_to_date(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let (given, pattern) = (text(&args[0]), text(&args[1]));
-        let (given, pattern) = (given.unwrap_or_default(), pattern.unwrap_or_default());
-        let mut reader = Reader::new(&given);
-        if reader.read(&pattern).is_none() {
-            return Ok(Value::Null);
-        }
-        Ok(reader.finish().map_or(Value::Null, Value::Text))
+/// `mysql_get_format(type, standard)`
+fn get_format(args: &[Value]) -> Option<&'static str> {
+    let [date, time, both] = match text(&args[1])?.to_ascii_uppercase().as_str() {
+        "USA" => ["%m.%d.%Y", "%h:%i:%s %p", "%Y-%m-%d %H.%i.%s"],
+        "JIS" | "ISO" => ["%Y-%m-%d", "%H:%i:%s", "%Y-%m-%d %H:%i:%s"],
+        "EUR" => ["%d.%m.%Y", "%H.%i.%s", "%Y-%m-%d %H.%i.%s"],
+        "INTERNAL" => ["%Y%m%d", "%H%i%s", "%Y%m%d%H%i%s"],
+        _ => return None,
+    };
+    Some(match args[0].as_text()? {
+        "DATE" => date,
+        "TIME" => time,
+        _ => both,
     })
-}
-
-struct Reader<'t> {
-    rest: &'t str,
-    found: Moment,
-    afternoon: Option<bool>,
-    day_of_year: Option<i64>,
-    has_date: bool,
-    has_time: bool,
-}
-
-impl<'t> Reader<'t> {
-    fn new(rest: &'t str) -> Self {
-        Self {
-            rest,
-            found: Moment::default(),
-            afternoon: None,
-            day_of_year: None,
-            has_date: false,
-            has_time: false,
-        }
-    }
-
-    fn read(&mut self, pattern: &str) -> Option<()> {
-        let mut letters = pattern.chars();
-        while let Some(letter) = letters.next() {
-            self.rest = self.rest.trim_start();
-            match letter {
-                // What the text ends before is zero.
-                '%' if self.rest.is_empty() => self.note(letters.next()?),
-                _ if self.rest.is_empty() => {}
-                '%' => self.part(letters.next()?)?,
-                c if c.is_whitespace() => {}
-                c => self.rest = self.rest.strip_prefix(c)?,
-            }
-        }
-        Some(())
-    }
-
-    fn note(&mut self, letter: char) {
-        self.has_date |= "YymcdeMbDjaW".contains(letter);
-        self.has_time |= "HkhIliSsfpTr".contains(letter);
-    }
-
-    fn part(&mut self, letter: char) -> Option<()> {
-        self.note(letter);
-        match letter {
-            'Y' => self.found.year = self.number(4)?,
-            'y' => {
-                let year = self.number(2)?;
-                self.found.year = year + if year < 70 { 2000 } else { 1900 };
-            }
-            'm' | 'c' => self.found.month = self.number(2)?,
-            'd' | 'e' => self.found.day = self.number(2)?,
-            'D' => {
-                self.found.day = self.number(2)?;
-                self.rest = self.rest.get(2..)?;
-            }
-            'M' | 'b' => self.found.month = self.name(letter == 'b', month_name, 1)?,
-            'a' | 'W' => {
-                self.name(letter == 'a', |day| (day < 7).then(|| day_name(day)), 0)?;
-            }
-            'j' => self.day_of_year = Some(self.number(3)?),
-            'H' | 'k' | 'h' | 'I' | 'l' => self.found.hour = self.number(2)?,
-            'i' => self.found.minute = self.number(2)?,
-            'S' | 's' => self.found.second = self.number(2)?,
-            'f' => {
-                let width = self
-                    .rest
-                    .bytes()
-                    .take_while(u8::is_ascii_digit)
-                    .count()
-                    .min(6);
-                let number = self.number(6)?;
-                self.found.micros = number * 10_i64.pow(6 - u32::try_from(width).ok()?);
-            }
-            'p' => {
-                let half = self.rest.get(..2)?.to_ascii_uppercase();
-                self.afternoon = Some(match half.as_str() {
-                    "AM" => false,
-                    "PM" => true,
-                    _ => return None,
-                });
-                self.rest = &self.rest[2..];
-            }
-            'T' => self.read("%H:%i:%S")?,
-            'r' => self.read("%h:%i:%S %p")?,
-            '%' => self.rest = self.rest.strip_prefix('%')?,
-            _ => return None,
-        }
-        Some(())
-    }
-
-    fn number(&mut self, most: usize) -> Option<i64> {
-        let digits = self.rest.bytes().take_while(u8::is_ascii_digit).count();
-        let (number, rest) = self.rest.split_at(digits.min(most));
-        self.rest = rest;
-        number.parse().ok()
-    }
-
-    /// One of the names that `name_of` gives from `first` on, or its first three letters.
-    fn name(
-        &mut self,
-        short: bool,
-        name_of: impl Fn(i64) -> Option<&'static str>,
-        first: i64,
-    ) -> Option<i64> {
-        let names = (first..).map_while(|n| Some((n, name_of(n)?)));
-        for (number, name) in names {
-            let name = if short { &name[..3] } else { name };
-            let head = self.rest.get(..name.len());
-            if head.is_some_and(|head| head.eq_ignore_ascii_case(name)) {
-                self.rest = &self.rest[name.len()..];
-                return Some(number);
-            }
-        }
-        None
-    }
-
-    fn finish(mut self) -> Option<String> {
-        if let Some(afternoon) = self.afternoon {
-            self.found.hour = self.found.hour % 12 + if afternoon { 12 } else { 0 };
-        }
-        if let Some(day) = self.day_of_year {
-            let days = days_of(self.found.year, 1, 1) + day - 1;
-            let (_, month, day) = super::dates::civil(days);
-            (self.found.month, self.found.day) = (month, day);
-        }
-        if !self.found.is_storable() {
-            return None;
-        }
-        Some(match (self.has_date, self.has_time) {
-            (_, false) => self.found.date(),
-            (false, true) => self.found.time(self.found.digits()),
-            _ => self.found.to_string(),
-        })
-    }
 }
 
 #[cfg(test)]

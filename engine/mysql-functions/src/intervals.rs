@@ -1,176 +1,133 @@
 //! Computing with days: `DATE_ADD`, `DATEDIFF`, `TIMESTAMPDIFF`, seconds since 1970.
 
-use super::convert::{integer, number, text};
-use super::dates::{DAY_US, Moment, days_in_month, print_span};
+use super::convert::{integer, text};
+use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, is_in_time_range, push_fraction};
+use super::time_arguments::{Digits, date, day, or_null, overflow, seconds, time};
+use super::times::unit_parts;
 use super::zones::Zone;
-use super::{Function, Outcome, function, read_date, unless_null};
+use super::{Function, Outcome, function};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    function("mysql_add", (3, 3), add),
+    // mysql_add(DATE, DATETIME or TIME, amount, unit, digits)
+    function("mysql_add", (3, 4), |a| {
+        let is_time =
+            |text: &str| text.contains(':') && !text.get(1..).unwrap_or("-").contains(['-', ' ']);
+        or_null(|| match a[0].as_text().is_some_and(is_time) {
+            true => add_to_time(a),
+            false => add_to_date(a),
+        })
+    }),
+    // The same for a string, which is a date even if it looks like a time.
+    function("mysql_add_to_date", (3, 4), |a| or_null(|| add_to_date(a))),
     function("mysql_datediff", (2, 2), |a| {
-        two(a, |a, b| Some(Value::Integer(a.days()? - b.days()?)))
+        two(a, |a, b| {
+            Some(Value::Integer(a.day_number() - b.day_number()))
+        })
     }),
     function("mysql_diff", (3, 3), difference),
-    function("mysql_timediff", (2, 2), timediff),
-    function("mysql_addtime", (2, 2), addtime),
-    function("mysql_unix", (2, 2), unix),
-    function("mysql_from_unix", (2, 2), from_unix),
-    function("mysql_sec_to_time", (1, 1), |a| {
-        unless_null(a, |a| {
-            let seconds = number(&a[0]).unwrap_or(0.0);
-            let digits = if seconds.fract() == 0.0 { 0 } else { 6 };
-            Ok(Value::Text(print_span((seconds * 1e6) as i64, digits)))
-        })
-    }),
-    function("mysql_time_to_sec", (1, 1), |a| {
-        let span = a.first().and_then(read_date::span);
-        Ok(span.map_or(Value::Null, |us| Value::Integer(us / 1_000_000)))
-    }),
-    function("mysql_convert_tz", (3, 3), convert_tz),
+    function("mysql_unix", (2, 3), |a| or_null(|| unix(a))),
+    function("mysql_from_unix", (2, 3), |a| or_null(|| from_unix(a))),
+    function("mysql_convert_tz", (3, 4), |a| or_null(|| convert_tz(a))),
 ];
 
-/// An interval: months and microseconds, one of which is zero in all that MySQL knows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Span {
-    months: i64,
-    micros: i64,
-    has_time: bool,
+/// The last time that MySQL 8 converts between zones, early in the year 3001.
+const UNIX_MAX_US: i64 = 32_536_771_199_999_999;
+
+/// An amount that is too large stays the largest number.
+#[derive(Debug, Clone, Copy)]
+enum Interval {
+    Months(i64),
+    Days(i64),
+    Micros(i64),
 }
 
-/// `mysql_add(day, amount, unit)`: a day stays one as long as no time is added to it.
-fn add(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let unit = text(&args[2]).unwrap_or_default();
-        let moved = span(&args[1], &unit).and_then(|span| moved(&args[0], span));
-        Ok(moved.map_or(Value::Null, Value::Text))
+/// A day stays one as long as no time is added to it.
+fn add_to_date(args: &[Value]) -> Option<String> {
+    let read = day(&args[0])?;
+    let by = interval(&args[1], &args[2])?;
+    let moment = moved(read.moment, by).or_else(|| overflow("datetime"))?;
+    Some(match read.has_time || matches!(by, Interval::Micros(_)) {
+        true => Digits::of(args.get(3)).moment(moment),
+        false => moment.date(),
     })
 }
 
-fn moved(to: &Value, by: Span) -> Option<String> {
-    let is_time = |text: &str| text.contains(':') && !text.get(1..).unwrap_or("-").contains('-');
-    let is_day = !matches!(to, Value::Text(text) if is_time(text));
-    let Some(read) = read_date::moment(to).filter(|_| is_day) else {
-        // A time of day moves, too.
-        let span = read_date::span(to).filter(|_| by.months == 0)?;
-        return Some(read_date::span_text(span + by.micros));
-    };
-    let has_time = read.has_time || by.has_time;
-    let mut moment = read.moment;
-    if by.months != 0 {
-        let months = moment.year * 12 + moment.month - 1 + by.months;
-        (moment.year, moment.month) = (months.div_euclid(12), months.rem_euclid(12) + 1);
-        moment.day = moment.day.min(days_in_month(moment.year, moment.month));
-    }
-    let micros = moment.to_micros()?.checked_add(by.micros)?;
-    let moment = Moment::from_micros(micros)?;
-    Some(if has_time {
-        moment.to_string()
-    } else {
-        moment.date()
-    })
-}
-
-/// Reads an amount: a number, or the parts of a compound unit with anything between them.
-fn span(amount: &Value, unit: &str) -> Option<Span> {
-    let unit = unit.to_ascii_uppercase();
-    let simple = |micros: i64, has_time| {
-        let amount = if unit == "SECOND" {
-            (number(amount)? * 1e6).round()
-        } else {
-            return Some(Span {
-                months: 0,
-                micros: integer(amount)?.checked_mul(micros)?,
-                has_time,
+fn moved(from: Moment, by: Interval) -> Option<Moment> {
+    let micros = match by {
+        Interval::Months(months) => {
+            let months = months.checked_add(from.year * 12 + from.month - 1)?;
+            let (year, month) = (months.div_euclid(12), months.rem_euclid(12) + 1);
+            let day = from.day.min(days_in_month(year, month));
+            return (0..=9999).contains(&year).then_some(Moment {
+                year,
+                month,
+                day,
+                ..from
             });
-        };
-        Some(Span {
-            months: 0,
-            micros: amount as i64,
-            has_time,
-        })
+        }
+        Interval::Days(days) => days.checked_mul(DAY_US)?,
+        Interval::Micros(micros) => micros,
     };
-    let months = |each: i64| {
-        let months = integer(amount)?
-            .checked_mul(each)
-            .filter(|m| m.abs() < 200_000)?;
-        Some(Span {
-            months,
-            micros: 0,
-            has_time: false,
-        })
-    };
-    match unit.as_str() {
-        "YEAR" => months(12),
-        "QUARTER" => months(3),
-        "MONTH" => months(1),
-        "WEEK" => simple(7 * DAY_US, false),
-        "DAY" => simple(DAY_US, false),
-        "HOUR" => simple(3_600_000_000, true),
-        "MINUTE" => simple(60_000_000, true),
-        "SECOND" => simple(1_000_000, true),
-        "MICROSECOND" => simple(1, true),
-        _ => compound(&text(amount)?, &unit),
+    Moment::from_micros(from.to_micros()?.checked_add(micros)?).filter(|moved| moved.year > 0)
+}
+
+fn add_to_time(args: &[Value]) -> Option<String> {
+    let sum = time(&args[0])?.saturating_add(match interval(&args[1], &args[2])? {
+        Interval::Months(_) => return overflow("time"),
+        Interval::Days(days) => days.saturating_mul(DAY_US),
+        Interval::Micros(micros) => micros,
+    });
+    match is_in_time_range(sum) {
+        true => Some(Digits::of(args.get(3)).time(sum)),
+        false => overflow("time"),
     }
 }
 
-fn compound(amount: &str, unit: &str) -> Option<Span> {
-    const PARTS: [(&str, i64); 5] = [
-        ("DAY", DAY_US),
-        ("HOUR", 3_600_000_000),
-        ("MINUTE", 60_000_000),
-        ("SECOND", 1_000_000),
-        ("MICROSECOND", 1),
-    ];
-    let sign = if amount.trim_start().starts_with('-') {
-        -1
-    } else {
-        1
-    };
-    let mut numbers: Vec<i64> = amount
-        .split(|c: char| !c.is_ascii_digit())
-        .filter(|part| !part.is_empty())
-        .map(|part| part.parse().ok())
-        .collect::<Option<_>>()?;
-    let (from, to) = unit.split_once('_')?;
-    if (from, to) == ("YEAR", "MONTH") {
-        let months = match numbers.as_slice() {
-            [years, months] => years * 12 + months,
-            [months] => *months,
-            _ => return None,
-        };
-        return Some(Span {
-            months: sign * months,
-            micros: 0,
-            has_time: false,
-        });
-    }
-    // Behind other parts, microseconds are a fraction: `1.5` has 500,000.
-    let last = amount
-        .rsplit(|c: char| !c.is_ascii_digit())
-        .find(|part| !part.is_empty());
-    if let ("MICROSECOND", Some(last), Some(micros)) = (to, last, numbers.last_mut()) {
-        *micros = format!("{last:0<6.6}").parse().ok()?;
-    }
-    let place = |name: &str| PARTS.iter().position(|(known, _)| *known == name);
-    let parts = &PARTS[place(from)?..=place(to)?];
-    // With fewer numbers than parts the smallest parts are meant.
-    let skipped = parts.len().checked_sub(numbers.len())?;
-    let parts = parts[skipped..].iter().zip(&numbers);
-    let mut parts = parts.map(|((_, each), number)| each.checked_mul(*number));
-    let micros = parts.try_fold(0_i64, |sum, part| sum.checked_add(part?))?;
-    Some(Span {
-        months: 0,
-        micros: sign * micros,
-        has_time: true,
+fn interval(amount: &Value, unit: &Value) -> Option<Interval> {
+    let times = |each: i64| Some(integer(amount)?.saturating_mul(each));
+    Some(match text(unit)?.to_ascii_uppercase().as_str() {
+        "YEAR" => Interval::Months(times(12)?),
+        "QUARTER" => Interval::Months(times(3)?),
+        "MONTH" => Interval::Months(times(1)?),
+        "YEAR_MONTH" => Interval::Months(compound(&text(amount)?, &[12, 1])?),
+        "WEEK" => Interval::Days(times(7)?),
+        "DAY" => Interval::Days(times(1)?),
+        "SECOND" => Interval::Micros(seconds(amount)?),
+        unit => Interval::Micros(match unit_parts(unit)? {
+            [each] => times(*each)?,
+            sizes => compound(&text(amount)?, sizes)?,
+        }),
     })
+}
+
+/// Numbers with anything between them. If there are fewer than sizes, the smallest parts are meant.
+fn compound(amount: &str, sizes: &[i64]) -> Option<i64> {
+    let mut numbers = amount
+        .rsplit(|c: char| !c.is_ascii_digit())
+        .filter(|part| !part.is_empty());
+    let mut sum = 0_i64;
+    for (size, digits) in sizes.iter().rev().zip(&mut numbers) {
+        // Behind seconds, microseconds are a fraction: `1.5` has 500,000.
+        let number = match *size == 1 && sizes.contains(&SECOND_US) {
+            true => format!("{digits:0<6.6}").parse(),
+            false => digits.parse(),
+        };
+        sum = sum.saturating_add(size.saturating_mul(number.unwrap_or(i64::MAX)));
+    }
+    // DATE_SUB puts its own sign before that of the amount.
+    let signs = amount
+        .chars()
+        .filter(|c| *c != ' ')
+        .take_while(|c| *c == '-');
+    match numbers.next() {
+        Some(_) => overflow("interval"),
+        None => Some(if signs.count() % 2 == 1 { -sum } else { sum }),
+    }
 }
 
 fn two(args: &[Value], run: impl FnOnce(Moment, Moment) -> Option<Value>) -> Outcome {
-    let found = read_date::moment(&args[0]).zip(read_date::moment(&args[1]));
-    Ok(found
-        .and_then(|(a, b)| run(a.moment, b.moment))
-        .unwrap_or(Value::Null))
+    or_null(|| run(day(&args[0])?.moment, day(&args[1])?.moment))
 }
 
 /// `mysql_diff(unit, from, to)`: whole units.
@@ -202,74 +159,41 @@ fn difference(args: &[Value]) -> Outcome {
     })
 }
 
-fn timediff(args: &[Value]) -> Outcome {
-    let whole = |value: &Value| read_date::moment(value).filter(|read| read.has_time);
-    let micros = match (whole(&args[0]), whole(&args[1])) {
-        (Some(a), Some(b)) => a.moment.to_micros().zip(b.moment.to_micros()),
-        (None, None) => read_date::span(&args[0]).zip(read_date::span(&args[1])),
-        _ => None,
-    };
-    Ok(micros.map_or(Value::Null, |(a, b)| {
-        Value::Text(read_date::span_text(a - b))
-    }))
-}
-
-fn addtime(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let moved = read_date::span(&args[1]).and_then(|micros| {
-            moved(
-                &args[0],
-                Span {
-                    months: 0,
-                    micros,
-                    has_time: true,
-                },
-            )
-        });
-        Ok(moved.map_or(Value::Null, Value::Text))
-    })
-}
-
-/// `mysql_unix(moment, zone)`: seconds since 1970 of a moment in a zone.
-fn unix(args: &[Value]) -> Outcome {
+/// `mysql_unix(moment, zone, digits)`: seconds since 1970. With digits it is a text, since a double may lack the last.
+fn unix(args: &[Value]) -> Option<Value> {
     let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));
-    let read = read_date::moment(&args[0]);
-    if matches!(args[0], Value::Null) {
-        return Ok(Value::Null);
-    }
-    let micros = read.and_then(|read| read.moment.to_micros());
-    let seconds = micros.map(|us| zone.utc(us)).filter(|us| *us >= 0);
-    Ok(match seconds {
-        None => Value::Integer(0),
-        Some(us) if us % 1_000_000 == 0 => Value::Integer(us / 1_000_000),
-        Some(us) => Value::Real(us as f64 / 1e6),
+    let micros = date(&args[0])?.moment.to_micros().map(|us| zone.utc(us));
+    let micros = micros
+        .filter(|us| (0..=UNIX_MAX_US).contains(us))
+        .unwrap_or(0);
+    Some(match Digits::of(args.get(2)).0 {
+        Some(digits) => {
+            let mut text = (micros / SECOND_US).to_string();
+            push_fraction(&mut text, micros % SECOND_US, digits);
+            Value::Text(text)
+        }
+        None if micros % SECOND_US == 0 => Value::Integer(micros / SECOND_US),
+        None => Value::Real(micros as f64 / 1e6),
     })
 }
 
-/// `mysql_from_unix(seconds, zone)`
-fn from_unix(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let micros = match &args[0] {
-            Value::Integer(seconds) => seconds.checked_mul(1_000_000),
-            other => number(other).map(|seconds| (seconds * 1e6).round() as i64),
-        };
-        let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));
-        let moment = micros
-            .filter(|us| (0..=32_536_771_199_999_999).contains(us))
-            .and_then(|us| Moment::from_micros(zone.local(us)));
-        Ok(moment.map_or(Value::Null, |moment| Value::Text(moment.to_string())))
-    })
+/// `mysql_from_unix(seconds, zone, digits)`
+fn from_unix(args: &[Value]) -> Option<String> {
+    let micros = seconds(&args[0]).filter(|us| (0..=UNIX_MAX_US).contains(us))?;
+    let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));
+    Some(Digits::of(args.get(2)).moment(Moment::from_micros(zone.local(micros))?))
 }
 
-fn convert_tz(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let zone = |value: &Value| Zone::named(&text(value)?);
-        let found = read_date::moment(&args[0]).zip(zone(&args[1]).zip(zone(&args[2])));
-        let moved = found.and_then(|(read, (from, to))| {
-            Moment::from_micros(to.local(from.utc(read.moment.to_micros()?)))
-        });
-        Ok(moved.map_or(Value::Null, |moment| Value::Text(moment.to_string())))
-    })
+/// `mysql_convert_tz(moment, from, to, digits)`. Outside the range of UNIX_TIMESTAMP a moment stays as it is.
+fn convert_tz(args: &[Value]) -> Option<String> {
+    let zone = |value: &Value| Zone::named(&text(value)?);
+    let (from, to) = (zone(&args[1])?, zone(&args[2])?);
+    let given = day(&args[0])?.moment;
+    let moved = match from.utc(given.to_micros()?) {
+        utc @ 0..=UNIX_MAX_US => Moment::from_micros(to.local(utc))?,
+        _ => given,
+    };
+    Some(Digits::of(args.get(3)).moment(moved))
 }
 
 pub use super::zones::zone_seconds;

@@ -31,6 +31,7 @@ mod json_functions;
 pub mod keys;
 pub mod latin1;
 mod numbers;
+pub mod parse_date;
 mod parts;
 pub mod patterns;
 pub mod prefixes;
@@ -39,6 +40,8 @@ mod search;
 mod soundex;
 mod statistics;
 mod texts;
+pub mod time_arguments;
+mod times;
 pub mod upserts;
 mod variables;
 pub mod warnings;
@@ -56,6 +59,7 @@ pub use search::indexed_words;
 pub fn all() -> impl Iterator<Item = &'static Function> {
     [
         parts::FUNCTIONS,
+        times::FUNCTIONS,
         format::FUNCTIONS,
         intervals::FUNCTIONS,
         texts::FUNCTIONS,

@@ -1,86 +1,77 @@
 //! Parts of a day: `YEAR(x)`, `WEEK(x, 3)`, `LAST_DAY(x)`.
 
-use super::convert::integer;
-use super::dates::{Moment, civil, days_in_month, days_of, print_span};
+use super::convert::{integer, text};
+use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, days_of, with_century};
+use super::time_arguments::{Digits, allows, date, date_if, day, incorrect, or_null};
 use super::{Function, Outcome, function, read_date, unless_null};
 use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    function("mysql_date", (1, 1), |a| {
-        of(a, |m| Some(Value::Text(m.date())))
+    // mysql_date(value, modes)
+    function("mysql_date", (1, 2), |a| {
+        or_null(|| Some(date_if(&a[0], |m| allows(a.get(1), m))?.moment.date()))
     }),
-    function("mysql_moment", (1, 2), whole),
-    function("mysql_time", (1, 1), time),
-    function("mysql_year", (1, 1), |a| number(a, |m| Some(m.year))),
-    function("mysql_month", (1, 1), |a| number(a, |m| Some(m.month))),
-    function("mysql_day", (1, 1), |a| number(a, |m| Some(m.day))),
-    function("mysql_hour", (1, 1), |a| {
-        of_span(a, |us| us.abs() / 3_600_000_000)
-    }),
-    function("mysql_minute", (1, 1), |a| {
-        of_span(a, |us| us.abs() / 60_000_000 % 60)
-    }),
-    function("mysql_second", (1, 1), |a| {
-        of_span(a, |us| us.abs() / 1_000_000 % 60)
-    }),
-    function("mysql_microsecond", (1, 1), |a| {
-        of_span(a, |us| us.abs() % 1_000_000)
-    }),
+    function("mysql_moment", (1, 3), whole),
+    function("mysql_year", (1, 1), |a| of_date(a, |m| Some(m.year))),
+    function("mysql_month", (1, 1), |a| of_date(a, |m| Some(m.month))),
+    function("mysql_day", (1, 1), |a| of_date(a, |m| Some(m.day))),
     function("mysql_quarter", (1, 1), |a| {
-        number(a, |m| Some((m.month + 2) / 3))
+        of_date(a, |m| Some((m.month + 2) / 3))
     }),
     function("mysql_dayofweek", (1, 1), |a| {
-        number(a, |m| Some(weekday(m)? + 1))
+        of_day(a, |m| Some(weekday(m)? + 1))
     }),
     function("mysql_weekday", (1, 1), |a| {
-        number(a, |m| Some((weekday(m)? + 6) % 7))
+        of_day(a, |m| Some((weekday(m)? + 6) % 7))
     }),
-    function("mysql_dayofyear", (1, 1), |a| number(a, day_of_year)),
+    function("mysql_dayofyear", (1, 1), |a| of_day(a, day_of_year)),
     function("mysql_week", (1, 2), |a| {
         let mode = a.get(1).and_then(integer).unwrap_or(0);
-        number(&a[..1], |m| Some(week(m, mode)?.1))
+        of_day(a, |m| Some(week(m, mode)?.1))
     }),
     function("mysql_yearweek", (1, 2), |a| {
         let mode = a.get(1).and_then(integer).unwrap_or(0);
-        number(&a[..1], |m| {
-            let (year, week) = week(m, mode | 2)?;
-            Some(year * 100 + week)
+        of_day(a, |m| {
+            week(m, mode | 2).map(|(year, week)| year * 100 + week)
         })
     }),
     function("mysql_last_day", (1, 1), |a| {
-        of(a, |m| {
-            m.is_in_calendar().then(|| {
-                let day = days_in_month(m.year, m.month);
-                Value::Text(Moment { day, ..m }.date())
-            })
+        or_null(|| {
+            let m = date_if(&a[0], |m| m.month > 0)?.moment;
+            let day = days_in_month(m.year, m.month);
+            Some(Moment { day, ..m }.date())
         })
     }),
     function("mysql_to_days", (1, 1), |a| {
-        number(a, |m| Some(m.days()? + EPOCH))
+        of_day(a, |m| Some(m.day_number() + EPOCH))
+    }),
+    function("mysql_to_seconds", (1, 1), |a| {
+        of_day(a, |m| {
+            Some((m.day_number() + EPOCH) * 86_400 + m.time_micros() / SECOND_US)
+        })
     }),
     function("mysql_from_days", (1, 1), |a| {
-        unless_null(a, |a| {
-            let (year, month, day) = civil(integer(&a[0]).unwrap_or(0).clamp(0, 3_652_424) - EPOCH);
-            let found = Moment {
-                year,
-                month,
-                day,
-                ..Moment::default()
-            };
-            Ok(Value::Text(found.date()))
+        or_null(|| {
+            let found = of_days(integer(&a[0])?.saturating_sub(EPOCH));
+            Some(found.filter(|m| m.year > 0).unwrap_or_default().date())
         })
     }),
     function("mysql_monthname", (1, 1), |a| {
-        of(a, |m| Some(Value::from(month_name(m.month)?)))
+        of_date(a, |m| month_name(m.month))
     }),
     function("mysql_dayname", (1, 1), |a| {
-        of(a, |m| {
-            Some(Value::from(DAYS[usize::try_from(weekday(m)?).ok()?]))
-        })
+        of_day(a, |m| weekday(m).map(day_name))
     }),
     function("mysql_as_number", (1, 1), as_number),
-    function("mysql_makedate", (2, 2), makedate),
+    function("mysql_as_year", (1, 1), |a| or_null(|| as_year(&a[0]))),
+    function("mysql_makedate", (2, 2), |a| or_null(|| makedate(a))),
+    function("mysql_period_add", (2, 2), |a| unless_null(a, period_add)),
+    function("mysql_period_diff", (2, 2), |a| {
+        unless_null(a, |a| {
+            Ok((months_of(&a[0], "period_diff")? - months_of(&a[1], "period_diff")?).into())
+        })
+    }),
 ];
 
 /// Days from year 0 to 1970, as `TO_DAYS` counts.
@@ -123,18 +114,23 @@ pub(super) fn day_name(weekday: i64) -> &'static str {
 
 /// 0 is Sunday.
 pub(super) fn weekday(moment: Moment) -> Option<i64> {
-    Some((moment.days()? + 4).rem_euclid(7))
+    (moment.year > 0 || moment.month > 0).then(|| (moment.day_number() + 4).rem_euclid(7))
 }
 
 /// 1 is the first of January.
 pub(super) fn day_of_year(moment: Moment) -> Option<i64> {
-    Some(moment.days()? - days_of(moment.year, 1, 1) + 1)
+    let new_year = Moment {
+        month: 1,
+        day: 1,
+        ..moment
+    };
+    (moment.month > 0).then(|| moment.day_number() - new_year.day_number() + 1)
 }
 
 /// The year that a week belongs to, and its number. Modes add up: 1 for weeks from Monday on, 2 for the
 /// last week of the year before instead of week 0, 4 for the other rule of which week is the first.
 pub(super) fn week(moment: Moment, mode: i64) -> Option<(i64, i64)> {
-    let days = moment.days()?;
+    let days = (!moment.is_zero_date()).then(|| moment.day_number())?;
     let year = moment.year;
     let first = first_week(year, mode);
     let has_zero = mode & 2 == 0;
@@ -153,7 +149,7 @@ pub(super) fn week(moment: Moment, mode: i64) -> Option<(i64, i64)> {
 }
 
 /// The day on which week 1 begins: the first whole week, or the first with most of its days in the year.
-fn first_week(year: i64, mode: i64) -> i64 {
+pub(super) fn first_week(year: i64, mode: i64) -> i64 {
     let from_monday = mode & 1 != 0;
     let wants_whole = (mode & 4 != 0) == from_monday;
     let new_year = days_of(year, 1, 1);
@@ -162,22 +158,20 @@ fn first_week(year: i64, mode: i64) -> i64 {
     new_year - passed + if counts { 0 } else { 7 }
 }
 
-fn of(args: &[Value], part: impl FnOnce(Moment) -> Option<Value>) -> Outcome {
-    let found = args.first().and_then(read_date::moment);
-    Ok(found
-        .and_then(|read| part(read.moment))
-        .unwrap_or(Value::Null))
+fn of_date<T: Into<Value>>(args: &[Value], part: impl FnOnce(Moment) -> Option<T>) -> Outcome {
+    or_null(|| part(date(&args[0])?.moment))
 }
 
-fn number(args: &[Value], part: impl FnOnce(Moment) -> Option<i64>) -> Outcome {
-    of(args, |moment| part(moment).map(Value::Integer))
+fn of_day<T: Into<Value>>(args: &[Value], part: impl FnOnce(Moment) -> Option<T>) -> Outcome {
+    or_null(|| part(day(&args[0])?.moment))
 }
 
-fn of_span(args: &[Value], part: impl FnOnce(i64) -> i64) -> Outcome {
-    let span = args.first().and_then(read_date::span);
-    Ok(span.map_or(Value::Null, |span| Value::Integer(part(span))))
+/// The day that is so many after the beginning of 1970.
+pub(super) fn of_days(days: i64) -> Option<Moment> {
+    Moment::from_micros(days.checked_mul(DAY_US)?)
 }
 
+/// `mysql_moment(value, digits, modes)`
 fn whole(args: &[Value]) -> Outcome {
     let digits = args.get(1).and_then(integer);
     if let Some(how @ (read_date::COMPARED | read_date::COMPARED_STRICTLY)) = digits {
@@ -185,29 +179,15 @@ fn whole(args: &[Value]) -> Outcome {
             how == read_date::COMPARED_STRICTLY && !text.chars().all(|c| "0-:. ".contains(c))
         };
         return unless_null(args, |args| {
-            match (
-                read_date::compared(&args[0]),
-                super::convert::text(&args[0]),
-            ) {
+            match (read_date::compared(&args[0]), text(&args[0])) {
                 (None, Some(text)) if is_refused(&text) => Err(errors::TRUNCATED_WRONG_VALUE
                     .text(&format!("Incorrect datetime value: '{text:.128}'"))),
                 (found, _) => Ok(Value::Text(found.unwrap_or_default().whole(6))),
             }
         });
     }
-    of(args, |m| {
-        let digits = digits
-            .and_then(|d| usize::try_from(d).ok())
-            .unwrap_or(m.digits());
-        Some(Value::Text(m.rounded(digits).whole(digits)))
-    })
-}
-
-fn time(args: &[Value]) -> Outcome {
-    let span = args.first().and_then(read_date::span);
-    Ok(span.map_or(Value::Null, |us| {
-        Value::Text(print_span(us, if us % 1_000_000 == 0 { 0 } else { 6 }))
-    }))
+    let read = date_if(&args[0], |m| allows(args.get(2), m));
+    or_null(|| Some(Digits::of(args.get(1)).moment(read?.moment)))
 }
 
 /// A day or a moment as the number that it is where numbers are wanted: 20240203040506.
@@ -231,28 +211,57 @@ fn as_number(args: &[Value]) -> Outcome {
     })
 }
 
-fn makedate(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let (year, day) = (
-            integer(&args[0]).unwrap_or(0),
-            integer(&args[1]).unwrap_or(0),
-        );
-        if day <= 0 || !(0..=9999).contains(&year) {
-            return Ok(Value::Null);
-        }
-        let (year, month, day) = civil(days_of(year, 1, 1) + day.min(4_000_000) - 1);
-        let found = Moment {
-            year,
-            month,
-            day,
-            ..Moment::default()
-        };
-        Ok(if year > 9999 {
-            Value::Null
-        } else {
-            Value::Text(found.date())
-        })
-    })
+/// `CAST(value AS YEAR)`. As a string, zero is the year 2000.
+fn as_year(value: &Value) -> Option<i64> {
+    let written = value.as_text().map(str::trim_start);
+    if written.is_some_and(|text| !text.starts_with(|c: char| c.is_ascii_digit())) {
+        return incorrect("YEAR", value);
+    }
+    match integer(value)? {
+        0 if written.is_none() => Some(0),
+        short @ 0..100 => Some(with_century(short)),
+        year @ 1901..=2155 => Some(year),
+        _ => incorrect("YEAR", value),
+    }
+}
+
+fn makedate(args: &[Value]) -> Option<String> {
+    let year = match integer(&args[0])? {
+        short @ 0..100 => with_century(short),
+        year @ 100..=9999 => year,
+        _ => return None,
+    };
+    let day = integer(&args[1]).filter(|day| *day > 0)?;
+    Some(of_days(days_of(year, 1, 1).checked_add(day - 1)?)?.date())
+}
+
+/// Months from year 0 to a period, which is `YYMM` or `YYYYMM`.
+fn months_of(period: &Value, function: &str) -> Result<i64, String> {
+    let period = integer(period).unwrap_or(0);
+    match (period / 100, period % 100) {
+        (year @ 0..100, month @ 1..=12) => Ok(with_century(year) * 12 + month - 1),
+        (year, month @ 1..=12) => Ok(year * 12 + month - 1),
+        _ => Err(wrong_period(function)),
+    }
+}
+
+fn wrong_period(function: &str) -> String {
+    errors::WRONG_ARGUMENTS.text(&format!("Incorrect arguments to {function}"))
+}
+
+fn period_add(args: &[Value]) -> Outcome {
+    let months = months_of(&args[0], "period_add")?.saturating_add(integer(&args[1]).unwrap_or(0));
+    let period = match months {
+        ..0 => None,
+        0 => Some(0),
+        1..1200 => Some(with_century(months / 12) * 100 + months % 12 + 1),
+        _ => (months / 12)
+            .checked_mul(100)
+            .and_then(|year| year.checked_add(months % 12 + 1)),
+    };
+    period
+        .map(Value::Integer)
+        .ok_or_else(|| wrong_period("period_add"))
 }
 
 #[cfg(test)]

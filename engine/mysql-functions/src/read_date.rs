@@ -3,7 +3,8 @@
 //! MySQL takes any punctuation between the parts, one digit for two, years of two digits, and numbers
 //! without any separator at all.
 
-use super::dates::{Moment, print_span};
+use super::dates::{Moment, SECOND_US, is_in_time_range, print_span, with_century};
+use super::{convert, wide};
 use crate::value::Value;
 
 /// What was read.
@@ -42,42 +43,49 @@ pub fn compared(value: &Value) -> Option<Moment> {
 
 /// The parts as they are written, whether or not there is such a day.
 fn parts_of(value: &Value) -> Option<Read> {
-    match value {
-        Value::Null => None,
-        Value::Integer(number) => from_number(*number),
-        Value::Real(number) if *number < 0.0 => None,
-        Value::Real(number) => {
-            let mut read = from_number(number.trunc() as i64)?;
-            if read.has_time {
-                let printed = number.to_string();
-                let rest = printed.trim_start_matches(|c| c != '.');
-                read.moment.micros = Parts { rest }.fraction();
-            }
-            Some(read)
+    match number_parts(value) {
+        Some((whole, micros)) => {
+            let read = from_number(whole).filter(|_| micros >= 0)?;
+            Some(if read.has_time {
+                read.with_fraction(micros)
+            } else {
+                read
+            })
         }
-        Value::Text(text) => parts_of_text(text),
-        Value::Blob(bytes) => parts_of_text(std::str::from_utf8(bytes).ok()?),
+        None => parts_of_text(&convert::text(value)?),
+    }
+}
+
+/// The whole part of a number and its millionths, both with its sign. `None` for a string.
+fn number_parts(value: &Value) -> Option<(i64, i64)> {
+    let printed = match value {
+        Value::Integer(whole) => return Some((*whole, 0)),
+        Value::Real(number) => number.to_string(),
+        Value::Blob(_) if wide::of_blob(value).is_some() => convert::text(value)?.into_owned(),
+        _ => return None,
+    };
+    let mut parts = Parts { rest: &printed };
+    let sign = parts.sign();
+    let whole = parts.number().map_or(i64::MAX, |(whole, _)| whole);
+    Some((sign * whole, sign * parts.fraction()))
+}
+
+impl Read {
+    /// The fraction may have been rounded up to a second.
+    fn with_fraction(mut self, micros: i64) -> Self {
+        self.moment.micros = micros.min(SECOND_US - 1);
+        if micros == SECOND_US && self.moment.is_storable() {
+            self.moment = self.moment.rounded(0);
+        }
+        self
     }
 }
 
 fn parts_of_text(text: &str) -> Option<Read> {
     let text = text.trim();
-    if text.len() >= 5 && text.bytes().all(|b| b.is_ascii_digit()) {
-        return compact(text);
-    }
-    if let Some((day, time)) = text.split_once('T')
-        && day.len() == 8
-        && time.len() == 6
-        && (day.bytes().chain(time.bytes())).all(|b| b.is_ascii_digit())
-    {
-        return compact(&format!("{day}{time}"));
-    }
     let (digits, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
-    if matches!(digits.len(), 12 | 14) && rest.starts_with('.') {
-        let (mut read, mut parts) = (compact(digits)?, Parts { rest });
-        read.moment.micros = parts.fraction();
-        read.is_whole = parts.rest.is_empty();
-        return Some(read);
+    if digits.len() >= 5 {
+        return compact_with(digits, rest);
     }
     let mut parts = Parts { rest: text };
     let (year, width) = parts.number()?;
@@ -90,16 +98,16 @@ fn parts_of_text(text: &str) -> Option<Read> {
         day,
         ..Moment::default()
     };
-    let mut has_time = false;
-    if let Some(hour) = parts.after(|c| c == 'T' || c.is_ascii_whitespace()) {
+    let (mut has_time, mut micros) = (false, 0);
+    if let Some(hour) = parts.after(|c| c == 'T' || c.is_ascii_whitespace() || is_between(c)) {
         has_time = true;
         found.hour = hour;
         found.minute = parts.after(is_between).unwrap_or(0);
         found.second = parts.after(is_between).unwrap_or(0);
-        found.micros = parts.fraction();
+        micros = parts.fraction();
     }
     if width <= 2 && found != Moment::default() {
-        found.year = two_digits(year);
+        found.year = with_century(year);
     }
     let offset = parts.offset();
     if let Some(offset) = offset
@@ -108,11 +116,35 @@ fn parts_of_text(text: &str) -> Option<Read> {
     {
         found = Moment::from_micros(micros - offset * 60_000_000)?;
     }
-    Some(Read {
-        moment: found,
-        has_time,
-        is_whole: parts.rest.trim().is_empty(),
-    })
+    Some(
+        Read {
+            moment: found,
+            has_time,
+            is_whole: parts.rest.trim().is_empty(),
+        }
+        .with_fraction(micros),
+    )
+}
+
+/// Digits without separators, and what follows them.
+fn compact_with(digits: &str, rest: &str) -> Option<Read> {
+    let mut parts = Parts { rest };
+    let mut read = match rest
+        .strip_prefix('T')
+        .and_then(|rest| rest.split_at_checked(6))
+    {
+        Some((time, rest)) if time.bytes().all(|b| b.is_ascii_digit()) => {
+            parts.rest = rest;
+            compact(&format!("{digits}{time}"))?
+        }
+        _ if rest.starts_with(['-', ':', '/']) => return None,
+        _ => compact(digits)?,
+    };
+    if read.has_time {
+        read = read.with_fraction(parts.fraction());
+    }
+    read.is_whole = parts.rest.is_empty();
+    Some(read)
 }
 
 /// A number is a day, or a day and a time, by how large it is. Without a century the year is one from 1970 on.
@@ -125,7 +157,7 @@ fn from_number(number: i64) -> Option<Read> {
         10_000_101..=99_991_231 => (number, 0),
         101_000_000..=691_231_235_959 => (number / TIME + 20_000_000, number % TIME),
         700_101_000_000..=991_231_235_959 => (number / TIME + 19_000_000, number % TIME),
-        10_000_101_000_000..=99_991_231_235_959 => (number / TIME, number % TIME),
+        991_231_235_960..=99_991_231_235_959 => (number / TIME, number % TIME),
         _ => return None,
     };
     let found = Moment {
@@ -156,7 +188,7 @@ fn compact(digits: &str) -> Option<Read> {
     let (year, has_time) = (at(0, next)?, digits.len() > next + 4);
     let is_short = next == 2 && digits.bytes().any(|digit| digit != b'0');
     let found = Moment {
-        year: if is_short { two_digits(year) } else { year },
+        year: if is_short { with_century(year) } else { year },
         month: part(0),
         day: part(1),
         hour: part(2),
@@ -178,67 +210,125 @@ pub fn span(value: &Value) -> Option<i64> {
 
 /// The same, and whether nothing was left behind it.
 pub(super) fn span_and_end(value: &Value) -> Option<(i64, bool)> {
-    let text = match value {
-        Value::Null => return None,
-        Value::Text(text) => text.trim().to_owned(),
-        Value::Blob(bytes) => std::str::from_utf8(bytes).ok()?.trim().to_owned(),
-        Value::Integer(number) => number.to_string(),
-        Value::Real(number) => number.to_string(),
-    };
-    // Too many digits for hours, minutes and seconds are a date.
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let is_number = matches!(value, Value::Integer(_) | Value::Real(_));
-    if digits >= if is_number { 8 } else { 12 } && !text.contains(':') {
-        return moment(value).map(|read| (read.moment.time_micros(), read.is_whole));
+    clock(value).map(|(clock, is_whole)| (clock.span(), is_whole))
+}
+
+/// The text of `TIME '…'`, which has to be a TIME and nothing more.
+pub fn literal_span(text: &str) -> Option<i64> {
+    let (span, is_whole) = span_and_end(&text.into())?;
+    (is_whole && is_in_time_range(span)).then_some(span)
+}
+
+/// What a value is where a time is wanted.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Clock {
+    /// Microseconds, perhaps more than a TIME holds.
+    Span(i64),
+    Day(Read),
+}
+
+impl Clock {
+    pub fn span(self) -> i64 {
+        match self {
+            Self::Span(micros) => micros,
+            Self::Day(read) => read.moment.time_micros(),
+        }
     }
-    let dashes = text.bytes().skip(1).filter(|b| *b == b'-').count();
-    // Of a day alone MySQL reads the year, as minutes and seconds.
-    if dashes >= 2 && text.len() > 11 {
-        return from_text(&text).map(|read| (read.moment.time_micros(), read.is_whole));
-    }
-    let (sign, text) = match text.strip_prefix('-') {
-        Some(rest) => (-1, rest),
-        None => (1, text.as_str()),
+}
+
+/// Longer than the calendar, and short of an overflow.
+const HOURS_MAX: i64 = 100_000_000;
+
+/// A span, or a day with its time, and whether nothing was left behind it. Of a string that is only a day MySQL reads
+/// the year, as minutes and seconds.
+pub(super) fn clock(value: &Value) -> Option<(Clock, bool)> {
+    let is_day = match number_parts(value) {
+        Some((10_000_000..=99_991_231_235_959, _)) => true,
+        Some((whole, _)) if whole.unsigned_abs() > 8_385_959 => {
+            return Some((
+                Clock::Span(whole.signum() * span_of(HOURS_MAX, 0, 0)?),
+                true,
+            ));
+        }
+        Some(_) => false,
+        None => has_day_and_time(convert::text(value)?.trim()),
     };
+    match is_day {
+        true => moment(value).map(|read| (Clock::Day(read), read.is_whole)),
+        false => duration(value).map(|(span, is_whole)| (Clock::Span(span), is_whole)),
+    }
+}
+
+fn has_day_and_time(text: &str) -> bool {
     let mut parts = Parts { rest: text };
-    let (mut first, width) = parts.number()?;
-    let mut days = 0;
-    if let Some(hour) = parts.after(|c| c == ' ') {
-        (days, first) = (first, hour);
+    match parts.number() {
+        Some((_, 12..)) => !parts.rest.starts_with(':'),
+        Some((_, 5..)) => parts.rest.starts_with('T'),
+        Some(_) => {
+            (0..2).all(|_| parts.after(is_between).is_some())
+                && (parts.rest.starts_with('T') || parts.after(char::is_whitespace).is_some())
+        }
+        None => false,
     }
-    // Far beyond the largest TIME, and short of an overflow.
-    let (days, hours) = (days.min(1_000_000), |hours: i64| {
-        hours.min(1_000_000) * 3_600
-    });
-    let seconds = if parts.rest.starts_with(':') {
-        let minute = parts.after(|c| c == ':')?;
-        let second = parts.after(|c| c == ':').unwrap_or(0);
-        if minute > 59 || second > 59 {
-            return None;
-        }
-        hours(first) + minute * 60 + second
-    } else if width > 2 {
-        let (minute, second) = (first / 100 % 100, first % 100);
-        if minute > 59 || second > 59 {
-            return None;
-        }
-        hours(first / 10_000) + minute * 60 + second
-    } else if days > 0 {
-        hours(first)
-    } else {
-        first.min(1_000_000_000)
+}
+
+/// A span that is never taken for a day, and whether nothing was left behind it.
+pub(super) fn duration(value: &Value) -> Option<(i64, bool)> {
+    let packed = |number: i64| span_of(number / 10_000, number / 100 % 100, number % 100);
+    if let Some((whole, micros)) = number_parts(value) {
+        return Some((
+            whole.signum() * packed(whole.saturating_abs())? + micros,
+            true,
+        ));
+    }
+    let text = convert::text(value)?;
+    let mut parts = Parts { rest: text.trim() };
+    let sign = parts.sign();
+    let (first, _) = parts.number()?;
+    // One last digit is not an hour.
+    let may_have_hour = parts.rest.trim_start().len() > 1;
+    let hour = parts.after(|c| c == ' ' && may_have_hour);
+    let whole = match (hour, parts.after(|c| c == ':')) {
+        (None, None) => packed(first)?,
+        (_, minute) => span_of(
+            hour.map_or(first, |hour| first.saturating_mul(24).saturating_add(hour)),
+            minute.unwrap_or(0),
+            parts.after(|c| c == ':').unwrap_or(0),
+        )?,
     };
-    let micros = (days * 86_400 + seconds) * 1_000_000 + parts.fraction();
-    Some((sign * micros, parts.rest.is_empty()))
+    let micros = whole + parts.fraction();
+    let has_exponent =
+        parts.rest.starts_with(['e', 'E']) && parts.after(|c| "eE+-".contains(c)).is_some();
+    (!has_exponent).then_some((sign * micros, parts.rest.is_empty()))
+}
+
+/// Of parts that are not negative.
+pub(super) fn span_of(hours: i64, minute: i64, second: i64) -> Option<i64> {
+    (minute < 60 && second < 60)
+        .then(|| ((hours.min(HOURS_MAX) * 60 + minute) * 60 + second) * SECOND_US)
 }
 
 /// A span as text, with a fraction where there is one.
 pub fn span_text(micros: i64) -> String {
-    print_span(micros, if micros % 1_000_000 == 0 { 0 } else { 6 })
+    let is_whole = micros % SECOND_US == 0 && is_in_time_range(micros);
+    print_span(micros, if is_whole { 0 } else { 6 })
 }
 
-fn two_digits(year: i64) -> i64 {
-    year + if year < 70 { 2000 } else { 1900 }
+/// The digits behind the second that a string has if it is read as a time.
+pub fn fraction_digits(text: &str) -> u8 {
+    let Some((whole, fraction)) = text.rsplit_once('.') else {
+        return 0;
+    };
+    // Points can also stand between the parts of a date.
+    let numbers = whole.split(|c: char| !c.is_ascii_digit()).count();
+    match whole.contains('.') && numbers < 6 {
+        true => 0,
+        false => fraction
+            .bytes()
+            .take(6)
+            .take_while(u8::is_ascii_digit)
+            .count() as u8,
+    }
 }
 
 fn is_between(c: char) -> bool {
@@ -250,6 +340,16 @@ struct Parts<'t> {
 }
 
 impl Parts<'_> {
+    fn sign(&mut self) -> i64 {
+        let sign = if self.rest.starts_with('-') { -1 } else { 1 };
+        self.rest = self
+            .rest
+            .strip_prefix(['+', '-'])
+            .unwrap_or(self.rest)
+            .trim_start();
+        sign
+    }
+
     /// A number and how many digits it has.
     fn number(&mut self) -> Option<(i64, usize)> {
         let width = self.rest.bytes().take_while(u8::is_ascii_digit).count();
@@ -271,19 +371,15 @@ impl Parts<'_> {
         number.map(|(number, _)| number)
     }
 
-    /// `.123456` in microseconds.
+    /// `.123456` in microseconds, rounded: at most a whole second.
     fn fraction(&mut self) -> i64 {
         let Some(rest) = self.rest.strip_prefix('.') else {
             return 0;
         };
         let width = rest.bytes().take_while(u8::is_ascii_digit).count();
-        let digits: String = rest[..width]
-            .chars()
-            .chain("000000".chars())
-            .take(6)
-            .collect();
+        let digits = rest[..width].bytes().chain([b'0'; 7]).take(7);
         self.rest = &rest[width..];
-        digits.parse().unwrap_or(0)
+        (digits.fold(0, |sum, digit| sum * 10 + i64::from(digit - b'0')) + 5) / 10
     }
 
     /// `+02:00` or `Z`, in minutes.
@@ -302,7 +398,7 @@ impl Parts<'_> {
         let hour = self.number().map(|(hour, _)| hour);
         let minute = self.after(|c| c == ':');
         match (hour, minute) {
-            (Some(hour), Some(minute)) => Some(sign * (hour * 60 + minute)),
+            (Some(hour @ ..=14), Some(minute @ ..60)) => Some(sign * (hour * 60 + minute)),
             _ => {
                 self.rest = before;
                 None

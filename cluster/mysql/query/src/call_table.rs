@@ -1,19 +1,13 @@
 //! Calls that are one expression of their arguments.
 //!
 //! In a template `$1` is the first argument as it is, `#1` the same as a number and `&1` as text; `*` stands
-//! for all of them as text. `@1` is the first one as a time of day, `~1` as a number with all its digits,
+//! for all of them as text. `~1` is the first one as a number with all its digits,
 //! and `^1` as an integer.
 
-use tidegate_mysql_schema::column_type::Class::{
-    self, Date, Double, Integer, Json, Moment, Text, Time,
-};
+use tidegate_mysql_schema::column_type::Class::{self, Double, Integer, Json, Text};
 
 /// Name, fewest and most arguments, template, class of the result.
 pub type Row = (&'static str, usize, usize, &'static str, Class);
-
-/// Those whose arguments are dates.
-pub const OF_DAYS: &str = "date_format date year month day dayofmonth quarter dayofweek weekday dayofyear week \
-    weekofyear yearweek last_day to_days monthname dayname datediff";
 
 /// All of them.
 pub const CALLS: &[Row] = &[
@@ -90,55 +84,6 @@ pub const CALLS: &[Row] = &[
     ("degrees", 1, 1, "degrees(#1)", Double),
     ("pi", 0, 0, "pi()", Double),
     ("sign", 1, 1, "sign(#1)", Integer),
-    ("date_format", 2, 2, "mysql_date_format($1, &2)", Text),
-    ("time_format", 2, 2, "mysql_time_format(@1, &2)", Text),
-    ("str_to_date", 2, 2, "mysql_str_to_date(&1, &2)", Text),
-    ("date", 1, 1, "mysql_date($1)", Date),
-    ("time", 1, 1, "mysql_time(@1)", Time),
-    ("timestamp", 1, 1, "mysql_moment($1)", Moment),
-    (
-        "timestamp",
-        2,
-        2,
-        "mysql_addtime(mysql_moment($1), $2)",
-        Moment,
-    ),
-    ("year", 1, 1, "mysql_year($1)", Integer),
-    ("month", 1, 1, "mysql_month($1)", Integer),
-    ("day", 1, 1, "mysql_day($1)", Integer),
-    ("dayofmonth", 1, 1, "mysql_day($1)", Integer),
-    ("hour", 1, 1, "mysql_hour(@1)", Integer),
-    ("minute", 1, 1, "mysql_minute(@1)", Integer),
-    ("second", 1, 1, "mysql_second(@1)", Integer),
-    ("microsecond", 1, 1, "mysql_microsecond(@1)", Integer),
-    ("quarter", 1, 1, "mysql_quarter($1)", Integer),
-    ("dayofweek", 1, 1, "mysql_dayofweek($1)", Integer),
-    ("weekday", 1, 1, "mysql_weekday($1)", Integer),
-    ("dayofyear", 1, 1, "mysql_dayofyear($1)", Integer),
-    ("week", 1, 1, "mysql_week($1)", Integer),
-    ("week", 2, 2, "mysql_week($1, #2)", Integer),
-    ("weekofyear", 1, 1, "mysql_week($1, 3)", Integer),
-    ("yearweek", 1, 1, "mysql_yearweek($1)", Integer),
-    ("yearweek", 2, 2, "mysql_yearweek($1, #2)", Integer),
-    ("last_day", 1, 1, "mysql_last_day($1)", Date),
-    ("to_days", 1, 1, "mysql_to_days($1)", Integer),
-    ("from_days", 1, 1, "mysql_from_days(#1)", Date),
-    ("monthname", 1, 1, "mysql_monthname($1)", Text),
-    ("dayname", 1, 1, "mysql_dayname($1)", Text),
-    ("makedate", 2, 2, "mysql_makedate(#1, #2)", Date),
-    ("datediff", 2, 2, "mysql_datediff($1, $2)", Integer),
-    ("timediff", 2, 2, "mysql_timediff($1, $2)", Time),
-    ("addtime", 2, 2, "mysql_addtime($1, $2)", Text),
-    (
-        "subtime",
-        2,
-        2,
-        "mysql_addtime($1, mysql_timediff('00:00:00', $2))",
-        Text,
-    ),
-    ("sec_to_time", 1, 1, "mysql_sec_to_time(#1)", Time),
-    ("time_to_sec", 1, 1, "mysql_time_to_sec(@1)", Integer),
-    ("convert_tz", 3, 3, "mysql_convert_tz($1, &2, &3)", Moment),
     ("json_valid", 1, 1, "mysql_json_valid(&1)", Integer),
     ("json_extract", 2, 999, "mysql_json_extract(*)", Json),
     ("json_unquote", 1, 1, "mysql_json_unquote(&1)", Text),

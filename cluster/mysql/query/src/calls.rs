@@ -12,13 +12,12 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 use super::Translator;
 use super::aggregates::is_aggregate;
-use super::call_table::{CALLS, OF_DAYS};
-use super::convert::Purpose;
+use super::call_table::CALLS;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_arguments};
 use super::typed::{Shape, Typed, not_as_wide};
 use super::value_calls::{counting_case, field};
-use super::value_type::{Collation, Type};
+use super::value_type::Collation;
 
 impl Translator<'_> {
     pub(super) fn call(&mut self, function: &Function) -> Result<Typed, MysqlError> {
@@ -84,6 +83,9 @@ impl Translator<'_> {
         {
             return Ok(Some(typed));
         }
+        if let Some(typed) = self.call_with_unit(name, args)? {
+            return Ok(Some(typed));
+        }
         let found = match (name, args) {
             ("values", [Expr::Identifier(column)]) if self.new_row().is_some() => {
                 self.excluded_column(&column.value)?
@@ -94,37 +96,11 @@ impl Translator<'_> {
                 self.excluded_column(&parts[parts.len() - 1].value)?
             }
             ("rand", [seed]) => self.seeded_random(seed)?,
-            ("get_format", _) => return Err(MysqlError::unsupported("the function GET_FORMAT()")),
-            ("any_value", [value]) => {
-                let reads = self.reads_of_groups();
-                let value = self.expression(value)?;
-                self.note_reads_within(reads, None);
-                self.one_of(&[&value], |_| value.operand()).over([&value])
-            }
             ("row", _) => return Err(not_as_wide(1)),
             ("values", _) => {
                 return Err(MysqlError::unsupported(
                     "VALUES() outside of ON DUPLICATE KEY UPDATE",
                 ));
-            }
-            ("date_add" | "adddate" | "date_sub" | "subdate", [day, Expr::Interval(interval)]) => {
-                let day = self.expression(day)?;
-                self.add_interval(&day, interval, name.contains("sub"))?
-            }
-            ("adddate" | "subdate", [day, amount]) => {
-                let (day, amount) = (self.expression(day)?, self.expression(amount)?);
-                self.added(&day, &amount, "DAY", name == "subdate")
-            }
-            ("timestampdiff", [unit, from, to]) => {
-                let unit = unit_name(unit)?;
-                let (from, to) = (self.expression(from)?, self.expression(to)?);
-                let sql = compose("mysql_diff('{unit}', {}, {})", &[&unit, &from.sql, &to.sql]);
-                Typed::new(sql, Integer).over([&from, &to])
-            }
-            ("timestampadd", [unit, amount, day]) => {
-                let unit = unit_name(unit)?;
-                let (amount, day) = (self.expression(amount)?, self.expression(day)?);
-                self.added(&day, &amount, &unit, false)
             }
             _ => return Ok(None),
         };
@@ -137,6 +113,9 @@ impl Translator<'_> {
         name: &str,
         args: &[Typed],
     ) -> Result<Typed, MysqlError> {
+        if let Some(made) = self.date_call(name, args)? {
+            return Ok(made.over(args));
+        }
         let converted = bits_as_bytes(name, args);
         let args = converted.as_deref().unwrap_or(args);
         let Some((strings, args)) = string_arguments(name, args) else {
@@ -165,19 +144,7 @@ impl Translator<'_> {
                 Typed::new(compose("length({})", &[&a.blob()]), Integer)
             }
             ("char_length" | "character_length", [a]) => char_length(a),
-            ("timestamp", [a]) if a.class == Class::Moment => self.one_of(&[a], |_| a.operand()),
             ("char", [_, ..]) | ("chr", [_]) => self.char_call(args),
-            ("time", [a]) if a.class.is_time() => {
-                let mut time = Type::of(Class::Time);
-                time.kind.decimals = a.kind.decimals;
-                let value = self.convert(a, &time, Purpose::Cast);
-                Typed::of(self.limited_to(value, &time), time)
-            }
-            ("timediff", [a, b]) if a.class == Class::Date && b.class == Class::Date => {
-                let sql = compose("mysql_timediff({}, {})", &[&a.clock(), &b.clock()]);
-                Typed::new(sql, Class::Time)
-            }
-            ("str_to_date", [_, _]) => self.parsed_time(args)?,
             ("format", [a, places]) if a.may_be_digits() || a.is_long_constant() => {
                 let digits = if a.may_be_digits() {
                     a.text()
@@ -237,7 +204,6 @@ impl Translator<'_> {
                 self.plain_call(name, &[&[a.as_sent()], rest].concat())?
             }
             ("field", [wanted, all @ ..]) if !all.is_empty() => field(wanted, all),
-            ("unix_timestamp", _) | ("from_unixtime", _) => self.unix(name, args)?,
             _ if name.starts_with("json_") => match self.json_call(name, args) {
                 Some(typed) => typed,
                 None => self.by_table(name, args)?,
@@ -245,25 +211,6 @@ impl Translator<'_> {
             _ => self.by_table(name, args)?,
         };
         Ok(made.over(args))
-    }
-
-    /// STR_TO_DATE. A date with zeros is NULL where `sql_mode` forbids it.
-    fn parsed_time(&mut self, args: &[Typed]) -> Result<Typed, MysqlError> {
-        let mut parsed = self.by_table("str_to_date", args)?;
-        parsed.is_parsed_time = true;
-        let modes = self.context.modes;
-        if modes.no_zero_in_date && parsed.is_repeatable() {
-            parsed.sql = compose(
-                "(CASE WHEN instr({value}, '-00') = 0 THEN {value} END)",
-                &[&parsed.sql],
-            );
-        } else if modes.no_zero_date {
-            parsed.sql = compose(
-                "nullif(nullif({}, '0000-00-00'), '0000-00-00 00:00:00')",
-                &[&parsed.sql],
-            );
-        }
-        Ok(parsed)
     }
 
     fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
@@ -281,25 +228,11 @@ impl Translator<'_> {
         let Some((_, _, _, template, class)) = row else {
             return Err(wrong_count(name));
         };
-        // Where a date is wanted, a TIME is one of today.
-        let mut args = args.to_vec();
-        if OF_DAYS.split(' ').any(|known| known == name) {
-            for arg in args.iter_mut().filter(|arg| arg.class == Class::Time) {
-                let mut moment = Type::of(Class::Moment);
-                moment.kind.decimals = arg.kind.decimals;
-                *arg = self.cast_value(arg, moment);
-            }
-        }
-        let args = &args;
         let sql = match name {
             "unhex" | "from_base64" => fill(template, args).marked(Trait::Decodes),
-            "addtime" | "subtime" | "timestamp" | "convert_tz" => {
-                fill(template, args).marked(Trait::Fraction)
-            }
             _ => fill(template, args),
         };
-        let mut made = Typed::new(sql, *class);
-        made.holds_time = matches!(name, "addtime" | "subtime" | "str_to_date");
+        let made = Typed::new(sql, *class);
         let keeps_case = args.first().is_some_and(|arg| match class {
             Text => arg.is_binary() && arg.class == Text,
             // Bytes that are made of a constant yield to the collation of a column.
@@ -372,13 +305,12 @@ fn fill(template: &'static str, args: &[Typed]) -> Sql {
         );
     }
     let (mut parts, mut rest) = (Vec::new(), template);
-    while let Some(at) = rest.find(['$', '#', '^', '&', '@', '~']) {
+    while let Some(at) = rest.find(['$', '#', '^', '&', '~']) {
         let [letter, digit] = [rest.as_bytes()[at], rest.as_bytes()[at + 1]];
         let arg = &args[usize::from(digit - b'1')];
         parts.push(Sql::fixed(&rest[..at]));
         parts.push(match letter {
             b'$' => arg.argument(),
-            b'@' => arg.clock(),
             b'^' => arg.count(),
             b'~' if arg.may_be_digits() => arg.argument(),
             b'#' | b'~' => arg.number(),
@@ -387,14 +319,6 @@ fn fill(template: &'static str, args: &[Typed]) -> Sql {
         rest = &rest[at + 2..];
     }
     parts.into_iter().chain([Sql::fixed(rest)]).collect()
-}
-
-fn unit_name(unit: &Expr) -> Result<String, MysqlError> {
-    let Expr::Identifier(unit) = unit else {
-        return Err(MysqlError::unsupported("this unit"));
-    };
-    let unit = unit.value.to_ascii_uppercase();
-    Ok(unit.strip_prefix("SQL_TSI_").unwrap_or(&unit).to_owned())
 }
 
 /// The arguments as expressions.

@@ -67,7 +67,8 @@ impl Translator<'_> {
         }
         let length = declared.size.unwrap_or(u64::from(u32::MAX));
         let limit = match to.class {
-            Class::Moment => return Ok(self.cast_value(value, to)),
+            Class::Moment | Class::Time => return Ok(self.cast_value(value, to)),
+            Class::Integer if declared.word == "year" => return Ok(self.as_year(value)),
             Class::Decimal if self.has_newest_functions() => {
                 let (number, size) = (
                     self.convert(value, &to, Purpose::Cast),
@@ -84,7 +85,6 @@ impl Translator<'_> {
                 ColumnLimit::Decimal(size.unwrap_or(10), to.kind.decimals.into(), true)
             }
             Class::Double => ColumnLimit::Double,
-            Class::Time => ColumnLimit::Time(size.unwrap_or(0)),
             Class::Text => ColumnLimit::Letters(length),
             Class::Bytes => ColumnLimit::Bytes(length, declared.word == "binary"),
             Class::Integer | Class::Date | Class::Json | Class::Null => {

@@ -61,8 +61,7 @@ impl Translator<'_> {
                 _ if value.holds_time => {
                     // MySQL stores the result of date arithmetic, and casts it to an integer, as the text that it is.
                     let is_cast = matches!(purpose, Purpose::Cast) && to.class == Class::Integer;
-                    let is_text =
-                        (is_cast || matches!(purpose, Purpose::Store)) && !value.is_parsed_time;
+                    let is_text = is_cast || matches!(purpose, Purpose::Store);
                     let read = match is_text {
                         true => Typed::new(value.operand(), Class::Text),
                         false => Typed::new(value.number(), Class::Double),
@@ -209,21 +208,16 @@ impl Translator<'_> {
     fn convert_to_day(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         use Family as F;
         let readable = match value.family() {
-            F::Time => {
-                let today = self.bind(Parameter::Today);
-                let moment = compose("mysql_addtime(mysql_moment({}), {})", &[&today, &value.sql]);
-                Typed::new(moment, Class::Moment).with_decimals(value.kind.decimals)
-            }
+            F::Time => Typed::new(self.date_argument(value), Class::Moment)
+                .with_decimals(value.kind.decimals),
             F::Year if !matches!(purpose, Purpose::Store) => {
                 let day = compose("(substr(10000 + {}, 2) || '-00-00')", &[&value.operand()]);
                 Typed::new(day, Class::Date)
             }
             F::Json => Typed::new(value.unquoted(), Class::Text),
             F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes(),
+            F::Decimal if value.may_be_digits() => value.clone(),
             // A double cannot hold a datetime with its fraction.
-            F::Decimal if value.digits().is_none() && value.may_be_digits() => {
-                Typed::new(value.argument(), Class::Decimal)
-            }
             F::Decimal if value.is_long_constant() || value.digits().is_some() => {
                 Typed::new(value.with_all_digits(), Class::Text)
             }
@@ -237,18 +231,26 @@ impl Translator<'_> {
             Purpose::Compare(other) => self.moment_beside(&readable, other),
             Purpose::Store => self.in_its_form(&readable),
             Purpose::Merge if has_form => value.operand(),
-            Purpose::Cast | Purpose::Merge => match to.class == Class::Date {
-                true => compose("mysql_date({})", &[&readable.sql]),
-                false => compose("mysql_moment({}, {})", &[&readable.sql, &digits]),
-            },
+            Purpose::Cast | Purpose::Merge => {
+                let modes = match value.class.is_time() {
+                    true => Sql::EMPTY,
+                    false => self.optional(self.zero_modes()),
+                };
+                match to.class == Class::Date {
+                    true => compose("mysql_date({}{})", &[&readable.sql, &modes]),
+                    false => compose("mysql_moment({}, {}{})", &[&readable.sql, &digits, &modes]),
+                }
+            }
         }
     }
 
     fn convert_to_time(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         use Family as F;
         let readable = match value.family() {
-            F::Date => compose("({} || ' 00:00:00')", &[&value.operand()]),
-            F::Json => value.unquoted(),
+            F::Date | F::Json => self.time_argument(value),
+            F::Text if value.holds_time && !matches!(purpose, Purpose::Store) => {
+                self.time_argument(value)
+            }
             F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes().sql,
             F::Decimal if value.is_long_constant() => value.with_all_digits(),
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.operand(),
@@ -257,7 +259,10 @@ impl Translator<'_> {
         };
         match purpose {
             Purpose::Store => readable,
-            Purpose::Cast => compose("mysql_time({})", &[&readable]),
+            Purpose::Cast if self.has_newest_functions() => {
+                compose("mysql_time({}, {})", &[&readable, &to.kind.decimals])
+            }
+            Purpose::Cast => self.limited_to(compose("mysql_time({})", &[&readable]), to),
             Purpose::Merge if value.kind.decimals == to.kind.decimals => readable,
             Purpose::Merge => self.limited_to(readable, to),
             // As texts, 101 hours would come before 12.
@@ -420,14 +425,6 @@ impl Typed {
         }
     }
 
-    /// As a time of day: a day alone has none.
-    pub fn clock(&self) -> Sql {
-        match self.class == Class::Date {
-            true => compose("({} || ' 00:00:00')", &[&self.operand()]),
-            false => self.sql.clone(),
-        }
-    }
-
     /// As an argument that is an integer: the nearest one of 64 bits.
     pub fn count(&self) -> Sql {
         match self.class {
@@ -459,7 +456,7 @@ impl Typed {
         }
     }
 
-    fn unquoted(&self) -> Sql {
+    pub(super) fn unquoted(&self) -> Sql {
         compose("mysql_json_unquote({})", &[&self.sql])
     }
 }

@@ -312,7 +312,13 @@ impl Translator<'_> {
             return Ok(number.shaped(Shape::Number(given)));
         }
         let content = self.statement.contents.get(given).copied();
-        let content = (content.filter(|it| *it != Content::Unanchored)).unwrap_or(Content::Plain);
+        let content = (content.filter(|it| {
+            !matches!(
+                it,
+                Content::Unanchored | Content::Fraction(_) | Content::Format(_)
+            )
+        }))
+        .unwrap_or(Content::Plain);
         if content == Content::Latin1 {
             return Ok(in_latin1(sql));
         }

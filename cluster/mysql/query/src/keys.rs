@@ -111,9 +111,6 @@ impl Translator<'_> {
         if !left.is_string() || !right.is_string() {
             return self.wide_between(left, right);
         }
-        if let Some(times) = self.beside_parsed_time(left, right) {
-            return Some(times);
-        }
         let is_stored = |side: &Typed| side.sql.as_stored().is_some();
         let strings = Strings::of([left, right]);
         match self.collation_between(&[left, right]) {

@@ -192,21 +192,6 @@ impl Translator<'_> {
         })
     }
 
-    /// The result of STR_TO_DATE and another string. The format, which is bound later, makes them dates or times.
-    pub(super) fn beside_parsed_time(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
-        let parsed = [left, right].into_iter().find(|side| side.is_parsed_time)?;
-        let read = |side: &Typed| {
-            compose(
-                "(CASE WHEN instr({}, '-') THEN {} ELSE mysql_time({}) END)",
-                &[&parsed.sql, &self.longest_moment(side), &side.sql],
-            )
-        };
-        [left, right]
-            .iter()
-            .all(|side| side.is_string() && side.is_repeatable())
-            .then(|| (read(left), read(right)))
-    }
-
     /// In a strict write, a condition that is true, or fails if `other` cannot be read as a value like `time`.
     pub(super) fn time_check(
         &mut self,
@@ -333,19 +318,13 @@ impl Translator<'_> {
 
     /// `DATE '…'`, `TIME '…'` and `TIMESTAMP '…'`, in the form of their type.
     pub(super) fn time_constant(&mut self, text: &str, class: Class) -> Result<Typed, MysqlError> {
-        let fraction = text.rsplit_once('.').filter(|_| text.contains(':'));
-        let digits = fraction.map_or(0, |(_, digits)| digits.len().min(6));
+        let digits = usize::from(read_date::fraction_digits(text));
+        let read = read_date::from_text(text).filter(|read| read.is_whole);
         let (written, name) = match class {
-            Class::Date => (
-                read_date::from_text(text).map(|read| read.moment.date()),
-                "DATE",
-            ),
-            Class::Moment => (
-                read_date::from_text(text).map(|read| read.moment.whole(digits)),
-                "DATETIME",
-            ),
+            Class::Date => (read.map(|read| read.moment.date()), "DATE"),
+            Class::Moment => (read.map(|read| read.moment.whole(digits)), "DATETIME"),
             Class::Time => (
-                read_date::span(&text.into()).map(|span| print_span(span, digits)),
+                read_date::literal_span(text).map(|span| print_span(span, digits)),
                 "TIME",
             ),
             _ => (Some(text.to_owned()), ""),

@@ -65,8 +65,7 @@ impl Translator<'_> {
 fn widest_type(typed: &Typed) -> ColumnType {
     let digits = u64::from(typed.kind.decimals);
 
-    let may_have_more = typed.shape == Shape::Made
-        && (typed.class == Class::Time || typed.sql.has(Trait::Fraction));
+    let may_have_more = typed.shape == Shape::Made && typed.sql.has(Trait::Fraction);
     let fraction = match may_have_more {
         true => Some(6),
         false => (1..=6).contains(&digits).then_some(digits),

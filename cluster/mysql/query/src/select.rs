@@ -494,7 +494,6 @@ pub(super) fn field((name, typed): Output) -> Field {
         &name,
         Type {
             is_hex: false,
-            is_parsed_time: false,
             holds_time: false,
             ..typed.ty
         },

@@ -1,6 +1,6 @@
 //! Expressions with a grammar of their own: CAST, EXTRACT, TRIM, INTERVAL, words that are calls.
 
-use sqlparser::ast::{CeilFloorKind, DateTimeField, Expr, Interval, TrimWhereField};
+use sqlparser::ast::{CeilFloorKind, DateTimeField, Expr, TrimWhereField};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
@@ -144,14 +144,15 @@ impl Translator<'_> {
                     Class::Date,
                 ));
             }
-            "utc_time" => {
-                let now = self.bind(Parameter::UtcNow(0));
-                return Some(Typed::new(
-                    compose("substr({now}, 12)", &[&now]),
-                    Class::Time,
-                ));
+            "curtime" | "current_time" if digits == 0 => (Parameter::TimeOfDay, Class::Time),
+            "curtime" | "current_time" | "utc_time" => {
+                let now = self.bind(match name {
+                    "utc_time" => Parameter::UtcNow(digits),
+                    _ => Parameter::Now(digits),
+                });
+                let time = Typed::new(compose("substr({now}, 12)", &[&now]), Class::Time);
+                return Some(time.with_decimals(digits));
             }
-            "curtime" | "current_time" => (Parameter::TimeOfDay, Class::Time),
             "current_user" | "user" | "session_user" | "system_user" => {
                 (Parameter::User, Class::Text)
             }
@@ -163,113 +164,6 @@ impl Translator<'_> {
                 .with_decimals(digits)
                 .shaped(Shape::Constant),
         )
-    }
-
-    pub(super) fn add_interval(
-        &mut self,
-        day: &Typed,
-        interval: &Interval,
-        back: bool,
-    ) -> Result<Typed, MysqlError> {
-        let unit = interval.leading_field.as_ref().map(unit_of);
-        let unit = unit.ok_or_else(|| MysqlError::unsupported("INTERVAL without a unit"))?;
-        if !UNITS.contains(&unit.as_str()) {
-            let message = format!("You have an error in your SQL syntax near '{unit}'");
-            return Err(MysqlError::of(errors::PARSE_ERROR, message));
-        }
-        let amount = self.expression(&interval.value)?;
-        Ok(self.added(day, &amount, &unit, back))
-    }
-
-    /// `mysql_add(day, amount, unit)`
-    pub(super) fn added(&mut self, day: &Typed, amount: &Typed, unit: &str, back: bool) -> Typed {
-        let is_simple = !unit.contains('_');
-        let amount_text = match (back, is_simple) {
-            (false, true) if unit != "SECOND" => amount.count(),
-            (true, true) if unit != "SECOND" => compose("-{}", &[&amount.count()]),
-            (false, _) => amount.operand(),
-            (true, true) => compose("-{}", &[&amount.number()]),
-            (true, false) => compose("'-' || {}", &[&amount.text()]),
-        };
-        let is_day = matches!(
-            unit,
-            "DAY" | "WEEK" | "MONTH" | "QUARTER" | "YEAR" | "YEAR_MONTH"
-        );
-        let class = match day.class {
-            Class::Date if is_day => Class::Date,
-            Class::Date | Class::Moment => Class::Moment,
-            Class::Time => Class::Time,
-            _ => Class::Text,
-        };
-        // A number that is no date would be read as a time.
-        let start = match day.class.is_number() && day.is_repeatable() {
-            true => compose(
-                "CASE WHEN mysql_date({n}) NOTNULL THEN {n} END",
-                &[&day.sql],
-            ),
-            false => day.sql.clone(),
-        };
-        let sql = compose(
-            "mysql_add({}, {amount_text}, '{unit}')",
-            &[&start, &amount_text, &unit],
-        );
-        let digits = match (class, amount.class) {
-            (Class::Moment, _) if unit.ends_with("MICROSECOND") => 6,
-            (Class::Moment, Class::Decimal) if unit == "SECOND" => {
-                day.kind.decimals.max(amount.kind.decimals).min(6)
-            }
-            (Class::Moment, _) => day.kind.decimals,
-            _ => 0,
-        };
-        let sql = match digits {
-            0 => sql,
-            digits => compose("mysql_moment({sql}, {digits})", &[&sql, &digits]),
-        };
-        let mut moved = Typed::new(sql, class).over([day, amount]);
-        moved.holds_time = class == Class::Text;
-        moved.with_decimals(digits)
-    }
-
-    fn extract(&mut self, field: &DateTimeField, inner: &Typed) -> Result<Typed, MysqlError> {
-        let unit = unit_of(field).to_ascii_lowercase();
-        // Units of two words are their digits side by side.
-        let digits = match unit.as_str() {
-            "year_month" => "%Y%m",
-            "day_hour" => "%e%H",
-            "day_minute" => "%e%H%i",
-            "day_second" => "%e%H%i%s",
-            "hour_minute" => "%k%i",
-            "hour_second" => "%k%i%s",
-            "minute_second" => "%i%s",
-            _ => "",
-        };
-        if !digits.is_empty() {
-            let sql = compose(
-                "CAST(mysql_date_format({}, '{digits}') AS INTEGER)",
-                &[&inner.sql, &digits],
-            );
-            return Ok(Typed::new(sql, Class::Integer).over([inner]));
-        }
-        let known = [
-            "year",
-            "month",
-            "day",
-            "hour",
-            "minute",
-            "second",
-            "microsecond",
-            "quarter",
-            "week",
-        ];
-        if !known.contains(&unit.as_str()) {
-            return Err(MysqlError::unsupported(&format!("EXTRACT({unit})")));
-        }
-        let of = match unit.as_str() {
-            "hour" | "minute" | "second" | "microsecond" => inner.clock(),
-            _ => inner.sql.clone(),
-        };
-        let sql = compose("mysql_{unit}({of})", &[&unit, &of]);
-        Ok(Typed::new(sql, Class::Integer).over([inner]))
     }
 
     fn substring(
@@ -332,38 +226,5 @@ fn introduced(prefix: &str, inner: Typed) -> Typed {
             ..Type::of(class)
         },
         ..inner
-    }
-}
-
-/// What may stand behind INTERVAL and a number.
-const UNITS: [&str; 20] = [
-    "MICROSECOND",
-    "SECOND",
-    "MINUTE",
-    "HOUR",
-    "DAY",
-    "WEEK",
-    "MONTH",
-    "QUARTER",
-    "YEAR",
-    "SECOND_MICROSECOND",
-    "MINUTE_MICROSECOND",
-    "MINUTE_SECOND",
-    "HOUR_MICROSECOND",
-    "HOUR_SECOND",
-    "HOUR_MINUTE",
-    "DAY_MICROSECOND",
-    "DAY_SECOND",
-    "DAY_MINUTE",
-    "DAY_HOUR",
-    "YEAR_MONTH",
-];
-
-/// `DAY`, `HOUR_MINUTE`
-pub(super) fn unit_of(field: &DateTimeField) -> String {
-    match field {
-        DateTimeField::Custom(name) => name.value.to_ascii_uppercase(),
-        DateTimeField::Week(_) => "WEEK".into(),
-        other => other.to_string().to_ascii_uppercase(),
     }
 }

@@ -1,14 +1,11 @@
 //! Calls whose SQL depends on the types of their arguments.
 
-use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::forms::DECIMAL;
 
 use super::Translator;
-use super::calls::wrong_count;
 use super::keys;
-use super::sql::{Joined, Sql, Trait, compose};
+use super::sql::{Joined, Sql, compose};
 use super::strings::Strings;
 use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Type};
@@ -60,55 +57,6 @@ impl Translator<'_> {
             _ => of(&Typed::operand),
         };
         Typed::of(sql, ty)
-    }
-
-    /// UNIX_TIMESTAMP and FROM_UNIXTIME, which know the session's zone.
-    pub(super) fn unix(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
-        let zone = |translator: &mut Self| match translator.zone() {
-            Some((name, Zone::Named(_))) => name,
-            _ => translator.bind(Parameter::Zone),
-        };
-        Ok(match (name, args) {
-            ("unix_timestamp", []) => Typed::new(self.bind(Parameter::UnixNow), Class::Integer),
-            ("unix_timestamp", [moment]) => {
-                let (value, zone) = match self.in_utc(&moment.sql).filter(|_| moment.is_day()) {
-                    Some(utc) => (utc, Sql::number(0)),
-                    None => (moment.sql.clone(), zone(self)),
-                };
-                let digits = if moment.class == Class::Moment {
-                    moment.kind.decimals.min(6)
-                } else {
-                    0
-                };
-                let class = if digits > 0 {
-                    Class::Decimal
-                } else {
-                    Class::Integer
-                };
-                Typed::new(compose("mysql_unix({}, {zone})", &[&value, &zone]), class)
-                    .with_decimals(digits)
-            }
-            ("from_unixtime", [seconds]) => {
-                let zone = zone(self);
-                Typed::new(
-                    compose("mysql_from_unix({}, {zone})", &[&seconds.number(), &zone])
-                        .marked(Trait::Fraction),
-                    Class::Moment,
-                )
-            }
-            ("from_unixtime", [seconds, format]) => {
-                let zone = zone(self);
-                let moment = compose("mysql_from_unix({}, {zone})", &[&seconds.number(), &zone]);
-                Typed::new(
-                    compose(
-                        "mysql_date_format({moment}, {})",
-                        &[&moment, &format.text()],
-                    ),
-                    Class::Text,
-                )
-            }
-            _ => return Err(wrong_count(name)),
-        })
     }
 
     /// Calls that make JSON of values: each is followed by what it is.

@@ -27,8 +27,6 @@ pub struct Type {
     pub magnitude: Option<u8>,
     /// Of a column that is part of an index.
     pub is_in_key: bool,
-    /// The result of STR_TO_DATE: a text that compares as the date or the time that it is.
-    pub is_parsed_time: bool,
     /// A text that a date function made. As a number it has the digits of all its parts.
     pub holds_time: bool,
 }
@@ -97,7 +95,6 @@ impl Type {
             form: Form::Plain,
             magnitude: None,
             is_in_key: false,
-            is_parsed_time: false,
             holds_time: false,
         }
     }

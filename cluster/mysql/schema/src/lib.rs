@@ -41,6 +41,7 @@ pub mod spelling;
 pub mod table_change;
 #[doc(hidden)]
 pub mod testing;
+pub mod time_contents;
 pub mod titles;
 pub mod types;
 pub mod upgrade;

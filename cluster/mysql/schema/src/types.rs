@@ -6,6 +6,7 @@ use tidegate_mysql_functions::convert::{self, from_bytes, leading_number};
 use tidegate_mysql_functions::dates::Moment as Instant;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Fit;
+use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::read_date;
 use tidegate_sql::value::Value;
 
@@ -161,6 +162,10 @@ pub enum Content {
     Integer,
     /// A longer one. Any other number is a double.
     LongInteger,
+    /// Plain text with so many digits behind its point, in a statement with a date function.
+    Fraction(u8),
+    /// Plain text that as the format of STR_TO_DATE gives this type, in a statement with that function.
+    Format(Parsed),
 }
 
 impl Content {

@@ -13,6 +13,7 @@ use tidegate_mysql_dialect::{
     Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, Variant, plan_variant,
 };
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::time_contents::TimeContents;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::words;
@@ -273,7 +274,9 @@ impl Session {
     ) -> Arc<Plan> {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
         let has_like = std::sync::LazyLock::new(|| shape.to_ascii_lowercase().contains("like"));
+        let times = TimeContents::new(shape);
         let content = |value: &Value| match value {
+            _ if let Some(content) = times.of(value) => content,
             Value::Text(text)
                 if text.starts_with(['%', '_']) && *has_like && !text.contains('\0') =>
             {

@@ -1,0 +1,129 @@
+//! The arguments of date functions, and the digits behind the second that they give a result.
+
+use tidegate_mysql_functions::read_date::fraction_digits;
+use tidegate_mysql_functions::time_arguments::{NO_ZERO_DATE, NO_ZERO_IN_DATE};
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{Content, Parameter};
+
+use super::Translator;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Shape, Typed};
+use super::value_type::Family;
+
+/// In the place of a count of digits: six if the value has a fraction, and otherwise none.
+pub(super) const AS_NEEDED: u8 = 7;
+
+impl Translator<'_> {
+    /// Where a date is wanted. A TIME is one of today.
+    pub(super) fn date_argument(&mut self, value: &Typed) -> Sql {
+        match value.class {
+            Class::Time => {
+                let today = self.bind(Parameter::Today);
+                compose("mysql_addtime(mysql_moment({}), {})", &[&today, &value.sql])
+            }
+            Class::Json => value.unquoted(),
+            _ => value.operand(),
+        }
+    }
+
+    /// Where a time is wanted. A DATE has midnight, which a string that is only a day has not.
+    pub(super) fn time_argument(&self, value: &Typed) -> Sql {
+        match value.class {
+            Class::Date => compose("({} || ' 00:00:00')", &[&value.operand()]),
+            Class::Json => value.unquoted(),
+            _ if value.holds_time && self.has_newest_functions() => {
+                compose("mysql_with_time({})", &[&value.sql])
+            }
+            _ => value.operand(),
+        }
+    }
+
+    /// The digits of a value that is read as a date or a time.
+    pub(super) fn time_digits(&self, value: &Typed) -> u8 {
+        match (value.class, self.written_text(value)) {
+            (_, Some(text)) => fraction_digits(text),
+            (Class::Text, _) if let Some(content) = self.content_of(value) => match content {
+                Content::Fraction(digits) => digits,
+                _ => 0,
+            },
+            (Class::Integer | Class::Date | Class::Null, _) => 0,
+            (Class::Moment | Class::Time, _) if value.sql.has(Trait::Fraction) => AS_NEEDED,
+            (Class::Moment | Class::Time | Class::Decimal, _) => value.kind.decimals.min(6),
+            _ if value.holds_time => value.kind.decimals.min(AS_NEEDED),
+            // MySQL computes a constant to see its digits.
+            _ if value.shape == Shape::Made && value.is_constant() => AS_NEEDED,
+            (Class::Double, _) => value.kind.decimals.min(6),
+            _ => 6,
+        }
+    }
+
+    /// Those of a number of seconds.
+    pub(super) fn second_digits(&self, value: &Typed) -> u8 {
+        match value.family() {
+            Family::Hex => 0,
+            Family::Text | Family::Bytes => 6,
+            _ => self.time_digits(value),
+        }
+    }
+
+    /// What the plan knows of a parameter.
+    pub(super) fn content_of(&self, value: &Typed) -> Option<Content> {
+        let Shape::Given(at) = value.shape else {
+            return None;
+        };
+        self.statement.contents.get(at).copied()
+    }
+
+    /// A string that is part of the statement's shape.
+    pub(super) fn written_text(&self, value: &Typed) -> Option<&str> {
+        match self.statement.parameters.get(value.sql.as_parameter()?)? {
+            Parameter::Value(constant) => constant.as_text(),
+            _ => None,
+        }
+    }
+
+    /// The dates with zeros that `sql_mode` forbids.
+    pub(super) fn zero_modes(&self) -> u8 {
+        let modes = self.context.modes;
+        u8::from(modes.no_zero_date) * NO_ZERO_DATE
+            + u8::from(modes.no_zero_in_date) * NO_ZERO_IN_DATE
+    }
+
+    /// A last argument that is left out if it is zero, or if the primary's release does not take it.
+    pub(super) fn optional(&self, argument: u8) -> Sql {
+        match argument > 0 && self.has_newest_functions() {
+            true => compose(", {}", &[&argument]),
+            false => Sql::EMPTY,
+        }
+    }
+
+    /// A call whose result has so many digits. A string shows them only if it has a fraction.
+    pub(super) fn timed(&self, function: &str, args: &[Sql], class: Class, digits: u8) -> Typed {
+        let is_text = class == Class::Text;
+        let fixed = if is_text || digits == AS_NEEDED {
+            0
+        } else {
+            digits
+        };
+        let mut sql = compose(
+            "mysql_{}({}{})",
+            &[&function, &args.joined(", "), &self.optional(fixed)],
+        );
+        if digits == AS_NEEDED {
+            sql = sql.marked(Trait::Fraction);
+        } else if fixed > 0 && class == Class::Moment && !self.has_newest_functions() {
+            sql = compose("mysql_moment({}, {})", &[&sql, &fixed]);
+        }
+        let mut made = Typed::new(sql, class).with_decimals(if is_text { digits } else { fixed });
+        made.holds_time = is_text;
+        made
+    }
+}
+
+/// Where a number of seconds is wanted, with all its digits.
+pub(super) fn seconds(value: &Typed) -> Sql {
+    match value.family() {
+        Family::Decimal | Family::Text if !value.holds_time => value.operand(),
+        _ => value.number(),
+    }
+}

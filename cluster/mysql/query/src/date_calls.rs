@@ -1,0 +1,288 @@
+//! Date functions whose arguments are plain values.
+
+use Class::{Date, Decimal, Integer, Moment, Text, Time};
+use tidegate_mysql_functions::parse_date::Parsed;
+use tidegate_mysql_functions::zones::Zone;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
+
+use super::Translator;
+use super::calls::wrong_count;
+use super::date_arguments::{AS_NEEDED, seconds};
+use super::sql::{Joined, Sql, Trait, compose};
+use super::typed::{Shape, Typed};
+use super::value_type::Type;
+
+/// Those that are one call of `mysql_NAME`. An argument is a `d`ate, a `t`ime, an `i`nteger or a `s`tring.
+const PLAIN: &[(&str, &str, Class)] = &[
+    ("date_format", "ds", Text),
+    ("datediff", "dd", Integer),
+    ("day", "d", Integer),
+    ("dayname", "d", Text),
+    ("dayofweek", "d", Integer),
+    ("dayofyear", "d", Integer),
+    ("from_days", "i", Date),
+    ("hour", "t", Integer),
+    ("last_day", "d", Date),
+    ("makedate", "ii", Date),
+    ("microsecond", "t", Integer),
+    ("minute", "t", Integer),
+    ("month", "d", Integer),
+    ("monthname", "d", Text),
+    ("period_add", "ii", Integer),
+    ("period_diff", "ii", Integer),
+    ("quarter", "d", Integer),
+    ("second", "t", Integer),
+    ("time_format", "ts", Text),
+    ("to_days", "d", Integer),
+    ("to_seconds", "d", Integer),
+    ("week", "d", Integer),
+    ("week", "di", Integer),
+    ("weekday", "d", Integer),
+    ("year", "d", Integer),
+    ("yearweek", "d", Integer),
+    ("yearweek", "di", Integer),
+];
+
+/// The others.
+const TYPED: &str = "addtime convert_tz date dayofmonth from_unixtime maketime sec_to_time str_to_date subtime time \
+    time_to_sec timediff timestamp unix_timestamp weekofyear";
+
+/// With more digits behind the point, the seconds since 1970 do not fit a double.
+const UNIX_DOUBLE_DIGITS: u8 = 4;
+
+impl Translator<'_> {
+    /// `None` for the name of another function.
+    pub(super) fn date_call(
+        &mut self,
+        name: &str,
+        args: &[Typed],
+    ) -> Result<Option<Typed>, MysqlError> {
+        if !PLAIN
+            .iter()
+            .map(|row| row.0)
+            .chain(TYPED.split(' '))
+            .any(|known| known == name)
+        {
+            return Ok(None);
+        }
+        Ok(Some(match (name, args) {
+            ("dayofmonth", [_]) => self.plain_date_call("day", args)?,
+            ("weekofyear", [day]) => {
+                self.plain_date_call("week", &[day.clone(), Typed::new("3", Integer)])?
+            }
+            ("date", [value]) => self.cast_value(value, Type::of(Date)),
+            ("time", [value]) => self.timed(
+                name,
+                &[self.time_argument(value)],
+                Time,
+                self.time_digits(value),
+            ),
+            ("timestamp", [value]) => self.timestamp(value),
+            ("addtime" | "subtime" | "timestamp", [start, time]) => {
+                self.add_time(name, start, time)
+            }
+            ("timediff", [a, b]) => self.timediff(a, b),
+            ("sec_to_time", [count]) => {
+                self.timed(name, &[seconds(count)], Time, self.second_digits(count))
+            }
+            ("maketime", [hour, minute, second]) => {
+                let parts = [hour.count(), minute.count(), seconds(second)];
+                self.timed(name, &parts, Time, self.second_digits(second))
+            }
+            ("time_to_sec", [time]) => self.in_seconds(name, &[self.time_argument(time)], time),
+            ("convert_tz", [moment, from, to]) => {
+                let parts = [self.date_argument(moment), from.text(), to.text()];
+                self.timed(name, &parts, Moment, self.time_digits(moment))
+            }
+            ("str_to_date", [text, format]) => {
+                self.str_to_date(text, format, self.parsed_by(format))
+            }
+            ("unix_timestamp", []) => Typed::new(self.bind(Parameter::UnixNow), Integer),
+            ("unix_timestamp", [moment]) => self.unix_timestamp(moment),
+            ("from_unixtime", [count]) => self.local_time(count),
+            ("from_unixtime", [count, format]) => {
+                let moment = self.local_time(count);
+                self.plain_date_call("date_format", &[moment, format.clone()])?
+            }
+            ("date_format", [_, _, _]) => {
+                return Err(MysqlError::unsupported("DATE_FORMAT() with a locale"));
+            }
+            _ => self.plain_date_call(name, args)?,
+        }))
+    }
+
+    pub(super) fn plain_date_call(
+        &mut self,
+        name: &str,
+        args: &[Typed],
+    ) -> Result<Typed, MysqlError> {
+        let row = PLAIN
+            .iter()
+            .find(|row| row.0 == name && row.1.len() == args.len());
+        let (_, kinds, class) = row.ok_or_else(|| wrong_count(name))?;
+        let parts = Vec::from_iter(kinds.chars().zip(args).map(|(kind, arg)| match kind {
+            'd' => self.date_argument(arg),
+            't' => self.time_argument(arg),
+            'i' => arg.count(),
+            _ => arg.text(),
+        }));
+        Ok(Typed::new(
+            compose("mysql_{}({})", &[&name, &parts.joined(", ")]),
+            *class,
+        )
+        .over(args))
+    }
+
+    fn timestamp(&mut self, value: &Typed) -> Typed {
+        match self.time_digits(value) {
+            _ if value.class == Moment => self.one_of(&[value], |_| value.operand()),
+            AS_NEEDED => {
+                let date = self.date_argument(value);
+                self.timed("moment", &[date], Moment, AS_NEEDED)
+            }
+            digits => {
+                let mut to = Type::of(Moment);
+                to.kind.decimals = digits;
+                self.cast_value(value, to)
+            }
+        }
+    }
+
+    /// `CAST(value AS YEAR)`
+    pub(super) fn as_year(&mut self, value: &Typed) -> Typed {
+        let sql = match value.class {
+            Date | Moment | Time => compose("mysql_year({})", &[&self.date_argument(value)]),
+            Text if value.members.is_none() => compose("mysql_as_year({})", &[&value.sql]),
+            _ => compose("mysql_as_year({})", &[&value.count()]),
+        };
+        Typed::new(sql, Integer).over([value])
+    }
+
+    fn add_time(&mut self, name: &str, start: &Typed, time: &Typed) -> Typed {
+        let digits = self.time_digits(start).max(self.time_digits(time));
+        let (start, class) = match start.class {
+            _ if name == "timestamp" => (
+                compose("mysql_moment({})", &[&self.date_argument(start)]),
+                Moment,
+            ),
+            Date | Moment => (self.time_argument(start), Moment),
+            Time => (start.operand(), Time),
+            _ => (self.time_argument(start), Text),
+        };
+        let time = self.time_argument(time);
+        let (function, time) = match name {
+            "subtime" if self.has_newest_functions() => (name, time),
+            "subtime" => (
+                "addtime",
+                compose("mysql_timediff('00:00:00', {})", &[&time]),
+            ),
+            _ => ("addtime", time),
+        };
+        self.timed(function, &[start, time], class, digits)
+    }
+
+    fn timediff(&self, a: &Typed, b: &Typed) -> Typed {
+        // A DATE has no distance from a DATETIME. As a number it stays only a day.
+        let sides = [a, b].map(|side| {
+            match side.class == Date && a.class != b.class && !a.holds_time && !b.holds_time {
+                true => side.number(),
+                false => self.time_argument(side),
+            }
+        });
+        self.timed(
+            "timediff",
+            &sides,
+            Time,
+            self.time_digits(a).max(self.time_digits(b)),
+        )
+    }
+
+    /// A call that gives the seconds of `time`, with its digits.
+    fn in_seconds(&self, function: &str, args: &[Sql], time: &Typed) -> Typed {
+        let digits = self.time_digits(time);
+        let is_wide = function == "unix" && digits > UNIX_DOUBLE_DIGITS && digits != AS_NEEDED;
+        let last = self.optional(if function != "unix" || is_wide {
+            digits
+        } else {
+            0
+        });
+        let sql = compose("mysql_{}({}{})", &[&function, &args.joined(", "), &last]);
+        match digits {
+            0 => Typed::new(sql, Integer),
+            AS_NEEDED => Typed::new(sql, Class::Double),
+            _ if is_wide && self.has_newest_functions() => {
+                Typed::of_digits(sql.marked(Trait::Wide), digits)
+            }
+            _ => Typed::new(sql, Decimal).with_decimals(digits),
+        }
+    }
+
+    fn zone_argument(&mut self) -> Sql {
+        match self.zone() {
+            Some((name, Zone::Named(_))) => name,
+            _ => self.bind(Parameter::Zone),
+        }
+    }
+
+    fn unix_timestamp(&mut self, moment: &Typed) -> Typed {
+        let args = match self.in_utc(&moment.sql).filter(|_| moment.is_day()) {
+            Some(utc) => [utc, Sql::number(0)],
+            None => [self.date_argument(moment), self.zone_argument()],
+        };
+        self.in_seconds("unix", &args, moment)
+    }
+
+    /// FROM_UNIXTIME. As in MariaDB, the whole seconds of a string or a double get no zeros.
+    fn local_time(&mut self, count: &Typed) -> Typed {
+        let digits = match self.second_digits(count) {
+            6 if count.class != Decimal && !count.class.is_time() => AS_NEEDED,
+            digits => digits,
+        };
+        let args = [seconds(count), self.zone_argument()];
+        self.timed("from_unix", &args, Moment, digits)
+    }
+
+    /// The type that a format gives STR_TO_DATE, if the plan knows the format.
+    fn parsed_by(&self, format: &Typed) -> Option<Parsed> {
+        match self.content_of(format) {
+            Some(Content::Format(parsed)) => Some(parsed),
+            _ => self.written_text(format).map(Parsed::by),
+        }
+    }
+
+    pub(super) fn str_to_date(
+        &self,
+        text: &Typed,
+        format: &Typed,
+        parsed: Option<Parsed>,
+    ) -> Typed {
+        let (class, digits) = match parsed {
+            Some(Parsed::Date) => (Date, 0),
+            Some(Parsed::Time(digits)) => (Time, digits),
+            Some(Parsed::Moment(digits)) => (Moment, digits),
+            // The text of a computed constant's result shows which type it has.
+            None if format.is_constant() && !matches!(format.shape, Shape::Given(_)) => {
+                (Text, AS_NEEDED)
+            }
+            None => (Moment, 6),
+        };
+        let last = match parsed.is_none() && class == Moment && self.has_newest_functions() {
+            true => compose(", {}, 1", &[&self.zero_modes()]),
+            false => self.optional(self.zero_modes()),
+        };
+        let mut sql = compose(
+            "mysql_str_to_date({}, {}{})",
+            &[&text.text(), &format.text(), &last],
+        );
+        if !self.has_newest_functions() && self.zero_modes() > 0 && text.is_repeatable() {
+            sql = compose(
+                "(CASE WHEN instr({value}, '-00') = 0 THEN {value} END)",
+                &[&sql],
+            );
+        }
+        let mut made = Typed::new(sql, class).with_decimals(digits);
+        made.holds_time = class == Text;
+        made.over([text, format])
+    }
+}

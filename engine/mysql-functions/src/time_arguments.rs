@@ -1,0 +1,135 @@
+//! The arguments and results of date functions. What cannot be read raises a warning, and makes the result NULL.
+
+use super::convert::{numeric, text, warn_truncated};
+use super::dates::{Moment, SECOND_US, is_in_time_range, nearest_span, print_span};
+use super::read_date::{self, Clock, Read};
+use super::{Outcome, errors, warnings, wide};
+use crate::value::Value;
+
+/// In the `modes` of a function: `0000-00-00` is no date.
+pub const NO_ZERO_DATE: u8 = 1;
+/// Nor is another one whose month or day is zero.
+pub const NO_ZERO_IN_DATE: u8 = 2;
+
+/// The result of a function that is NULL wherever it gives up.
+pub(super) fn or_null<T: Into<Value>>(run: impl FnOnce() -> Option<T>) -> Outcome {
+    Ok(run().map_or(Value::Null, Into::into))
+}
+
+/// Warns of a value that is not of this kind, unless it is NULL.
+pub(super) fn incorrect<T>(kind: &str, value: &Value) -> Option<T> {
+    let given = text(value)?;
+    warnings::warn(errors::TRUNCATED_WRONG_VALUE, || {
+        format!("Incorrect {kind} value: '{given:.128}'")
+    });
+    None
+}
+
+/// Warns of a result beyond the range of its kind.
+pub(super) fn overflow<T>(kind: &str) -> Option<T> {
+    warnings::warn(errors::DATETIME_FUNCTION_OVERFLOW, || {
+        format!("Datetime function: {kind} field overflow")
+    });
+    None
+}
+
+/// A date, whose parts may be zero.
+pub(super) fn date(value: &Value) -> Option<Read> {
+    date_if(value, |_| true)
+}
+
+/// A day of the calendar.
+pub(super) fn day(value: &Value) -> Option<Read> {
+    date_if(value, Moment::is_in_calendar)
+}
+
+pub(super) fn date_if(value: &Value, is_allowed: impl FnOnce(Moment) -> bool) -> Option<Read> {
+    let read = read_date::moment(value).filter(|read| is_allowed(read.moment));
+    let read = read.or_else(|| incorrect("datetime", value))?;
+    if !read.is_whole {
+        warn_truncated(
+            if read.has_time { "datetime" } else { "date" },
+            &text(value)?,
+        );
+    }
+    Some(read)
+}
+
+/// False for a date with zeros that these modes forbid.
+pub(super) fn allows(modes: Option<&Value>, date: Moment) -> bool {
+    let mode = match date.is_zero_date() {
+        true => NO_ZERO_DATE,
+        false if date.month == 0 || date.day == 0 => NO_ZERO_IN_DATE,
+        false => 0,
+    };
+    modes.and_then(Value::as_integer).unwrap_or(0) & i64::from(mode) == 0
+}
+
+/// A number of seconds in microseconds.
+pub(super) fn seconds(value: &Value) -> Option<i64> {
+    if let Value::Integer(whole) = numeric(value) {
+        return Some(whole.saturating_mul(SECOND_US));
+    }
+    let number = wide::exact(value)?.rounded(6);
+    match number.is_wider_than(12) {
+        true => Some(if number.is_negative() {
+            -i64::MAX
+        } else {
+            i64::MAX
+        }),
+        false => number.print(6).replace('.', "").parse().ok(),
+    }
+}
+
+/// The digits of a result behind the second, which are a function's optional last argument. Without it, a result has
+/// six if it has a fraction.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Digits(pub Option<usize>);
+
+impl Digits {
+    pub fn of(argument: Option<&Value>) -> Self {
+        Self(argument.and_then(|it| Some(usize::try_from(it.as_integer()?).ok()?.min(6))))
+    }
+
+    /// An argument that is a TIME, or a day with its time.
+    pub fn clock(self, value: &Value) -> Option<Clock> {
+        let (clock, is_whole) = read_date::clock(value).or_else(|| incorrect("time", value))?;
+        if !is_whole || !is_in_time_range(clock.span()) {
+            warn_truncated("time", &text(value)?);
+        }
+        Some(match clock {
+            Clock::Span(micros) => Clock::Span(nearest_span(micros, self.of_span(micros))),
+            Clock::Day(_) => clock,
+        })
+    }
+
+    fn of_span(self, micros: i64) -> usize {
+        let has_fraction = micros % SECOND_US != 0 && is_in_time_range(micros);
+        self.0.unwrap_or(if has_fraction { 6 } else { 0 })
+    }
+
+    /// A result that is a TIME.
+    pub fn time(self, micros: i64) -> String {
+        if !is_in_time_range(micros) {
+            let seconds = micros / SECOND_US;
+            let (minute, second) = (seconds.abs() / 60 % 60, seconds.abs() % 60);
+            warn_truncated(
+                "time",
+                &format!("{}:{minute:02}:{second:02}", seconds / 3_600),
+            );
+        }
+        let digits = self.of_span(micros);
+        print_span(nearest_span(micros, digits), digits)
+    }
+
+    /// A result that is a DATETIME.
+    pub fn moment(self, moment: Moment) -> String {
+        let digits = self.0.unwrap_or(moment.digits());
+        moment.rounded(digits).whole(digits)
+    }
+}
+
+/// An argument that is a TIME, in microseconds.
+pub(super) fn time(value: &Value) -> Option<i64> {
+    Digits::default().clock(value).map(Clock::span)
+}
