@@ -2,10 +2,19 @@
 //!
 //! Numbers stay the text that they were, so none loses a digit.
 
+mod edit;
+pub(crate) mod path;
+pub(crate) mod scalars;
+pub(crate) mod search;
+
 use std::fmt::Write;
 
+use crate::TEXT_MAX;
+use crate::exact::Exact;
+use path::Leg;
+
 /// How deep documents may be, as in MySQL.
-const DEPTH_MAX: usize = 100;
+pub(crate) const DEPTH_MAX: usize = 100;
 
 /// A JSON value.
 #[derive(Debug, Clone, PartialEq)]
@@ -48,16 +57,36 @@ impl Json {
     }
 
     /// An object of pairs: the last of equal keys stays.
-    pub fn object(pairs: Vec<(String, Self)>) -> Self {
-        let mut all: Vec<(String, Self)> = Vec::with_capacity(pairs.len());
-        for (key, value) in pairs {
-            match all.iter_mut().find(|(known, _)| *known == key) {
-                Some(known) => known.1 = value,
-                None => all.push((key, value)),
-            }
+    pub fn object(mut pairs: Vec<(String, Self)>) -> Self {
+        pairs.reverse();
+        pairs.sort_by(|(a, _), (b, _)| (a.len(), a).cmp(&(b.len(), b)));
+        pairs.dedup_by(|(a, _), (b, _)| a == b);
+        Self::Object(pairs)
+    }
+
+    fn pairs(&self) -> &[(String, Self)] {
+        match self {
+            Self::Object(pairs) => pairs,
+            _ => &[],
         }
-        all.sort_by(|(a, _), (b, _)| a.len().cmp(&b.len()).then_with(|| a.cmp(b)));
-        Self::Object(all)
+    }
+
+    fn member(&self, key: &str) -> Option<&Self> {
+        Some(&self.pairs()[place_of(self.pairs(), key).ok()?].1)
+    }
+
+    fn children(&self) -> impl Iterator<Item = &Self> {
+        let elements = match self {
+            Self::Array(all) => all.as_slice(),
+            _ => &[],
+        };
+        elements
+            .iter()
+            .chain(self.pairs().iter().map(|(_, value)| value))
+    }
+
+    pub(crate) fn depth(&self) -> usize {
+        1 + self.children().map(Self::depth).max().unwrap_or(0)
     }
 
     /// What MySQL's `JSON_TYPE` says.
@@ -91,7 +120,7 @@ impl Json {
     /// Equal; numbers by what they count.
     pub fn is_same(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Number(a), Self::Number(b)) => a == b || a.parse::<f64>() == b.parse::<f64>(),
+            (Self::Number(a), Self::Number(b)) => a == b || Exact::read(a) == Exact::read(b),
             (Self::Array(a), Self::Array(b)) => {
                 a.len() == b.len() && a.iter().zip(b).all(|(a, b)| a.is_same(b))
             }
@@ -122,88 +151,46 @@ impl Json {
 
     /// Everything that the path leads to.
     pub fn find<'j>(&'j self, path: &[Step]) -> Vec<&'j Self> {
-        let mut found = vec![self];
-        for step in path {
-            found = found
-                .into_iter()
-                .flat_map(|value| value.children(step))
-                .collect();
-        }
-        found
-    }
-
-    fn children(&self, step: &Step) -> Vec<&Self> {
-        match (self, step) {
-            (Self::Object(pairs), Step::Key(key)) => {
-                let pairs = pairs.iter().filter(|(known, _)| known == key);
-                pairs.map(|(_, value)| value).collect()
-            }
-            (Self::Object(pairs), Step::AnyKey) => pairs.iter().map(|(_, value)| value).collect(),
-            (Self::Array(all), Step::AnyIndex) => all.iter().collect(),
-            (Self::Array(all), step) => {
-                let at = step.index(all.len());
-                at.and_then(|at| all.get(at)).into_iter().collect()
-            }
-            // A single value is an array of one.
-            (value, Step::Index(0) | Step::FromEnd(0)) => vec![value],
-            _ => Vec::new(),
-        }
+        self.along(&Vec::from_iter(path.iter().map(Leg::of_step)), true)
     }
 
     /// Changes the place that a path leads to. `change` gets what is there and says what shall be.
     pub fn change(&mut self, path: &[Step], change: &mut dyn FnMut(Option<&Self>) -> Option<Self>) {
-        let Some((step, rest)) = path.split_first() else {
-            if let Some(new) = change(Some(self)) {
-                *self = new;
+        let legs = Vec::from_iter(path.iter().map(Leg::of_step));
+        let old = self.at(&legs);
+        match (change(old.as_deref()), old) {
+            (Some(new), Some(old)) => *old = new,
+            (Some(new), None) => self.add(&legs, new),
+            (None, _) => self.remove(&legs),
+        }
+    }
+
+    /// One value on each line. It stops once the text is longer than a result may be.
+    pub fn print_indented(&self, level: usize, out: &mut String) -> Option<()> {
+        let (open, close) = match self {
+            Self::Array(all) if !all.is_empty() => ('[', ']'),
+            Self::Object(pairs) if !pairs.is_empty() => ('{', '}'),
+            _ => {
+                self.print(out);
+                return (out.len() <= TEXT_MAX).then_some(());
             }
-            return;
         };
-        if !rest.is_empty() {
-            match (self, step) {
-                (Self::Object(pairs), Step::Key(key)) => {
-                    if let Some((_, value)) = pairs.iter_mut().find(|(known, _)| known == key) {
-                        value.change(rest, change);
-                    }
-                }
-                (Self::Array(all), step) => {
-                    let at = step.index(all.len());
-                    if let Some(value) = at.and_then(|at| all.get_mut(at)) {
-                        value.change(rest, change);
-                    }
-                }
-                _ => {}
+        let indent = "  ".repeat(level);
+        for (at, child) in self.children().enumerate() {
+            out.push(if at == 0 { open } else { ',' });
+            out.extend(["\n  ", &indent]);
+            if let Some((key, _)) = self.pairs().get(at) {
+                quote(key, out);
+                out.push_str(": ");
             }
-            return;
+            child.print_indented(level + 1, out)?;
         }
-        self.change_child(step, change);
+        out.extend(["\n", &indent]);
+        out.push(close);
+        Some(())
     }
 
-    fn change_child(&mut self, step: &Step, change: &mut dyn FnMut(Option<&Self>) -> Option<Self>) {
-        match (&mut *self, step) {
-            (Self::Object(pairs), Step::Key(key)) => {
-                let at = pairs.iter().position(|(known, _)| known == key);
-                let new = change(at.map(|at| &pairs[at].1));
-                let mut pairs = std::mem::take(pairs);
-                if let Some(at) = at {
-                    pairs.remove(at);
-                }
-                pairs.extend(new.map(|new| (key.clone(), new)));
-                *self = Self::object(pairs);
-            }
-            (Self::Array(all), step) => {
-                let at = step.index(all.len()).filter(|at| *at < all.len());
-                match (change(at.map(|at| &all[at])), at) {
-                    (Some(new), Some(at)) => all[at] = new,
-                    (Some(new), None) => all.push(new),
-                    (None, Some(at)) => drop(all.remove(at)),
-                    (None, None) => {}
-                }
-            }
-            _ => {}
-        }
-    }
-
-    fn print(&self, out: &mut String) {
+    pub(crate) fn print(&self, out: &mut String) {
         match self {
             Self::Null => out.push_str("null"),
             Self::Bool(on) => out.push_str(if *on { "true" } else { "false" }),
@@ -239,50 +226,14 @@ impl std::fmt::Display for Json {
     }
 }
 
-impl Step {
-    fn index(&self, length: usize) -> Option<usize> {
-        match self {
-            Self::Index(at) => Some(*at),
-            Self::FromEnd(back) => length.checked_sub(back + 1),
-            _ => None,
-        }
-    }
+/// Where an object has this key, or would have it.
+fn place_of(pairs: &[(String, Json)], key: &str) -> Result<usize, usize> {
+    pairs.binary_search_by(|(known, _)| (known.len(), known.as_str()).cmp(&(key.len(), key)))
 }
 
-/// Reads `$.a."b c"[0]`.
+/// Reads `$.a."b c"[0]`. A [`Step`] cannot be a range or `**`.
 pub fn parse_path(text: &str) -> Option<Vec<Step>> {
-    let mut rest = text.trim().strip_prefix('$')?;
-    let mut steps = Vec::new();
-    while !rest.is_empty() {
-        if let Some(after) = rest.strip_prefix(".*") {
-            steps.push(Step::AnyKey);
-            rest = after;
-        } else if let Some(after) = rest.strip_prefix(".\"") {
-            let mut reader = Reader { rest: &rest[1..] };
-            steps.push(Step::Key(reader.text()?));
-            let _ = after;
-            rest = reader.rest;
-        } else if let Some(after) = rest.strip_prefix('.') {
-            let end = after.find(['.', '[']).unwrap_or(after.len());
-            let (name, after) = after.split_at(end);
-            if name.is_empty() {
-                return None;
-            }
-            steps.push(Step::Key(name.trim().to_owned()));
-            rest = after;
-        } else {
-            let (inside, after) = rest.strip_prefix('[')?.split_once(']')?;
-            let inside = inside.trim();
-            steps.push(match inside.strip_prefix("last") {
-                _ if inside == "*" => Step::AnyIndex,
-                Some("") => Step::FromEnd(0),
-                Some(back) => Step::FromEnd(back.trim().strip_prefix('-')?.trim().parse().ok()?),
-                None => Step::Index(inside.parse().ok()?),
-            });
-            rest = after;
-        }
-    }
-    Some(steps)
+    path::read(text)?.into_iter().map(Leg::into_step).collect()
 }
 
 /// A text with quotes and escapes.
@@ -411,7 +362,7 @@ fn unicode(letters: &mut std::str::Chars<'_>) -> Option<char> {
         let digits: String = letters.by_ref().take(4).collect();
         u32::from_str_radix(&digits, 16)
             .ok()
-            .filter(|_| digits.len() == 4)
+            .filter(|_| digits.len() == 4 && !digits.starts_with('+'))
     };
     let first = four()?;
     if !(0xD800..0xDC00).contains(&first) {
@@ -424,7 +375,7 @@ fn unicode(letters: &mut std::str::Chars<'_>) -> Option<char> {
     *letters = after;
     let digits: String = letters.by_ref().take(4).collect();
     let second = u32::from_str_radix(&digits, 16).ok()?.checked_sub(0xDC00)?;
-    char::from_u32(0x1_0000 + ((first - 0xD800) << 10) + second)
+    char::from_u32(0x1_0000 + ((first - 0xD800) << 10) + second).filter(|_| second < 0x400)
 }
 
 #[cfg(test)]

@@ -2,7 +2,9 @@
 
 use super::binary::utf8;
 use super::convert::{integer, print_double, text};
-use super::json::{Json, Step, parse_path, quote};
+use super::json::path::{self, Cell, Leg};
+use super::json::search::search;
+use super::json::{DEPTH_MAX, Json, quote};
 use super::{Function, MANY, Outcome, TEXT_MAX, function, too_large, unless_null};
 use crate::errors;
 use crate::value::Value;
@@ -24,6 +26,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Ok(Value::Text(
                 match text.starts_with('"').then(|| Json::parse(&text)) {
                     Some(Some(Json::Text(inner))) => inner,
+                    Some(None) if text.len() > 1 && text.ends_with('"') => {
+                        return Err(invalid_text());
+                    }
                     _ => text.into_owned(),
                 },
             ))
@@ -37,38 +42,48 @@ pub(super) const FUNCTIONS: &[Function] = &[
         })
     }),
     function("mysql_json_contains", (2, 3), |a| {
-        unless_null(a, |a| {
-            let (whole, wanted) = (document(&a[0])?, document(&a[1])?);
-            let steps = a.get(2).map_or(Ok(Vec::new()), path)?;
-            let found = whole.find(&steps);
-            Ok(found
-                .first()
-                .map_or(Value::Null, |json| flag(json.contains(&wanted))))
+        with_document(a, |whole| {
+            let wanted = document(&a[1])?;
+            let legs = a.get(2).map_or(Ok(Vec::new()), single_path)?;
+            let found = whole.along(&legs, true).pop();
+            Ok(found.map_or(Value::Null, |json| flag(json.contains(&wanted))))
         })
     }),
     function("mysql_json_contains_path", (3, MANY), |a| {
-        unless_null(a, |a| {
-            let json = document(&a[0])?;
-            let wants_all = text(&a[1]).unwrap_or_default().eq_ignore_ascii_case("all");
-            let paths = a[2..].iter().map(path).collect::<Result<Vec<_>, _>>()?;
-            let mut found = paths.iter().map(|path| !json.find(path).is_empty());
-            Ok(flag(if wants_all {
-                found.all(|is| is)
-            } else {
-                found.any(|is| is)
-            }))
+        with_document(a, |json| {
+            let wants_all = wants_all(&a[1])?;
+            for legs in &a[2..] {
+                if json.along(&path(legs)?, true).is_empty() == wants_all {
+                    return Ok(flag(!wants_all));
+                }
+            }
+            Ok(flag(wants_all))
         })
     }),
     function("mysql_json_length", (1, 2), |a| {
-        one(a, |json| {
-            let length = match json {
-                Json::Array(all) => all.len(),
-                Json::Object(pairs) => pairs.len(),
+        with_document(a, |json| {
+            let legs = a.get(1).map_or(Ok(Vec::new()), path)?;
+            let length = match &json.along(&legs, true)[..] {
+                [] => return Ok(Value::Null),
+                all if legs.iter().any(Leg::is_wildcard) => all.len(),
+                [Json::Array(all)] => all.len(),
+                [Json::Object(pairs)] => pairs.len(),
                 _ => 1,
             };
-            Value::Integer(i64::try_from(length).unwrap_or(i64::MAX))
+            Ok(Value::Integer(length as i64))
         })
     }),
+    function("mysql_json_depth", (1, 1), |a| {
+        one(a, |json| Value::Integer(json.depth() as i64))
+    }),
+    function("mysql_json_pretty", (1, 1), |a| {
+        with_document(a, |json| {
+            let mut text = String::new();
+            json.print_indented(0, &mut text).ok_or_else(too_large)?;
+            Ok(Value::Text(text))
+        })
+    }),
+    function("mysql_json_search", (4, MANY), search),
     function("mysql_json_keys", (1, 2), |a| {
         one(a, |json| match json {
             Json::Object(pairs) => {
@@ -84,98 +99,145 @@ pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_json_set(document, how, path, value, is_json, …): 1 inserts, 2 replaces, 3 does both.
     function("mysql_json_set", (5, MANY), set),
     function("mysql_json_remove", (2, MANY), |a| {
-        unless_null(a, |a| {
-            let mut json = document(&a[0])?;
-            for steps in &a[1..] {
-                json.change(&path(steps)?, &mut |_| None);
+        with_document(a, |mut json| {
+            for legs in &a[1..] {
+                match &single_path(legs)?[..] {
+                    [] => {
+                        return Err(errors::JSON_VACUOUS_PATH
+                            .text("The path expression '$' is not allowed in this context."));
+                    }
+                    legs => json.remove(legs),
+                }
             }
-            Ok(Value::Text(json.to_string()))
+            printed(&json)
         })
     }),
+    // These two take (document, path, value, is_json, …).
     function("mysql_json_append", (4, MANY), append),
+    function("mysql_json_array_insert", (4, MANY), array_insert),
     function("mysql_json_array", (0, MANY), |a| {
         let all = a.chunks_exact(2).map(|pair| made(&pair[0], &pair[1]));
-        Ok(Value::Text(
-            Json::Array(all.collect::<Result<_, _>>()?).to_string(),
-        ))
+        printed(&Json::Array(all.collect::<Result<_, _>>()?))
     }),
     function("mysql_json_object", (0, MANY), |a| {
         let pairs = a.chunks_exact(3).map(|pair| {
-            utf8(&pair[0])?;
+            string(&pair[0])?;
             let key = text(&pair[0]).ok_or_else(|| {
                 errors::JSON_DOCUMENT_NULL_KEY
                     .text("JSON documents may not contain NULL member names.")
             })?;
             Ok((key.into_owned(), made(&pair[1], &pair[2])?))
         });
-        Ok(Value::Text(
-            Json::object(pairs.collect::<Result<_, String>>()?).to_string(),
-        ))
+        printed(&Json::object(pairs.collect::<Result<_, String>>()?))
     }),
     // mysql_joined(rows, separator, directions): GROUP_CONCAT with ORDER BY or DISTINCT.
     function("mysql_joined", (3, 3), joined),
-    function("mysql_json_merge_patch", (2, MANY), |a| {
-        unless_null(a, |a| {
-            let mut all = a.iter().map(document);
-            let first = all.next().unwrap_or(Ok(Json::Null))?;
-            let merged = all.try_fold(first, |merged, next| {
-                Ok::<_, String>(patched(merged, next?))
-            })?;
-            Ok(Value::Text(merged.to_string()))
+    function("mysql_json_merge_patch", (2, MANY), merge_patch),
+    function("mysql_json_merge", (2, MANY), |a| {
+        with_document(a, |mut json| {
+            for next in &a[1..] {
+                json = json.merged(document(next)?);
+            }
+            printed(&json)
         })
     }),
 ];
 
-fn flag(on: bool) -> Value {
+pub(crate) fn flag(on: bool) -> Value {
     Value::Integer(i64::from(on))
 }
 
-fn document(value: &Value) -> Result<Json, String> {
-    let text = utf8(value)?;
-    Json::parse(&text).ok_or_else(|| {
-        errors::INVALID_JSON_TEXT_IN_PARAM.text(
-            "Invalid JSON text in argument 1 to function json: \"Invalid value.\" at position 0.",
-        )
-    })
+fn invalid_text() -> String {
+    errors::INVALID_JSON_TEXT_IN_PARAM.text("Invalid JSON text in an argument of a function.")
 }
 
-fn path(value: &Value) -> Result<Vec<Step>, String> {
-    parse_path(&utf8(value)?)
+pub(crate) fn document(value: &Value) -> Result<Json, String> {
+    Json::parse(&utf8(value)?).ok_or_else(invalid_text)
+}
+
+/// Runs on the first argument, unless any is NULL.
+pub(crate) fn with_document(args: &[Value], run: impl FnOnce(Json) -> Outcome) -> Outcome {
+    unless_null(args, |args| run(document(&args[0])?))
+}
+
+/// A result, unless it could not be read again.
+pub(crate) fn printed(json: &Json) -> Outcome {
+    if json.depth() > DEPTH_MAX + 1 {
+        return Err(
+            errors::JSON_DOCUMENT_TOO_DEEP.text("The JSON document exceeds the maximum depth.")
+        );
+    }
+    Ok(Value::Text(json.to_string()))
+}
+
+pub(crate) fn path(value: &Value) -> Result<Vec<Leg>, String> {
+    path::read(&utf8(value)?)
         .ok_or_else(|| errors::INVALID_JSON_PATH.text("Invalid JSON path expression."))
 }
 
+fn single_path(value: &Value) -> Result<Vec<Leg>, String> {
+    let legs = path(value)?;
+    if legs.iter().any(Leg::is_wildcard) {
+        return Err(errors::INVALID_JSON_PATH_WILDCARD
+            .text("This JSON path may not contain *, ** or a range."));
+    }
+    Ok(legs)
+}
+
+pub(crate) fn wants_all(value: &Value) -> Result<bool, String> {
+    match text(value)
+        .unwrap_or_default()
+        .to_ascii_lowercase()
+        .as_str()
+    {
+        word @ ("one" | "all") => Ok(word == "all"),
+        _ => {
+            Err(errors::JSON_BAD_ONE_OR_ALL_ARG
+                .text("The oneOrAll argument must be 'one' or 'all'."))
+        }
+    }
+}
+
 fn one(args: &[Value], of: impl FnOnce(&Json) -> Value) -> Outcome {
-    unless_null(args, |args| {
-        let json = document(&args[0])?;
-        let steps = args.get(1).map_or(Ok(Vec::new()), path)?;
-        Ok(json
-            .find(&steps)
-            .first()
-            .map_or(Value::Null, |json| of(json)))
+    with_document(args, |json| {
+        let legs = args.get(1).map_or(Ok(Vec::new()), single_path)?;
+        Ok(json.along(&legs, true).pop().map_or(Value::Null, of))
     })
 }
 
 /// Several paths, or one that may lead to several places, give an array.
 fn extract(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let json = document(&args[0])?;
-        let paths = args[1..].iter().map(path).collect::<Result<Vec<_>, _>>()?;
-        let found: Vec<&Json> = paths.iter().flat_map(|path| json.find(path)).collect();
-        let may_be_several = paths.len() > 1
-            || paths
-                .iter()
-                .flatten()
-                .any(|step| matches!(step, Step::AnyKey | Step::AnyIndex));
-        Ok(match found.as_slice() {
-            [] => Value::Null,
-            [only] if !may_be_several => Value::Text(only.to_string()),
-            all => Value::Text(Json::Array(all.iter().copied().cloned().collect()).to_string()),
+    with_document(args, |json| {
+        let (mut text, mut is_array) = (String::new(), args.len() > 2);
+        for legs in &args[1..] {
+            let legs = path(legs)?;
+            is_array |= legs.iter().any(Leg::is_wildcard);
+            for found in json.along(&legs, true) {
+                if text.len() > TEXT_MAX {
+                    return Err(too_large());
+                }
+                text.push_str(if text.is_empty() { "" } else { ", " });
+                found.print(&mut text);
+            }
+        }
+        Ok(match is_array {
+            _ if text.is_empty() => Value::Null,
+            true => Value::Text(format!("[{text}]")),
+            false => Value::Text(text),
         })
     })
 }
 
+fn string(value: &Value) -> Result<Json, String> {
+    let refusal = |_| {
+        errors::NOT_SUPPORTED_YET
+            .text("A JSON string cannot hold bytes that are not UTF-8; use HEX() or TO_BASE64()")
+    };
+    Ok(Json::Text(utf8(value).map_err(refusal)?.into_owned()))
+}
+
 /// A value as JSON: a text is a string, unless it is marked as JSON.
-fn made(value: &Value, is_json: &Value) -> Result<Json, String> {
+pub(crate) fn made(value: &Value, is_json: &Value) -> Result<Json, String> {
     Ok(match value {
         Value::Null => Json::Null,
         other if integer(is_json) == Some(IS_JSON) => document(other)?,
@@ -183,45 +245,72 @@ fn made(value: &Value, is_json: &Value) -> Result<Json, String> {
         Value::Integer(i) if integer(is_json) == Some(2) => Json::Bool(*i != 0),
         Value::Integer(i) => Json::Number(i.to_string()),
         Value::Real(r) => Json::Number(print_double(*r)),
-        other => Json::Text(utf8(other)?.into_owned()),
+        other => string(other)?,
+    })
+}
+
+/// `changes` are a path, a value and its mark, any number of times.
+fn changed(
+    original: &Value,
+    changes: &[Value],
+    apply: impl Fn(&mut Json, &[Leg], Json) -> Result<(), String>,
+) -> Outcome {
+    with_document(std::slice::from_ref(original), |mut json| {
+        for [legs, value, mark] in changes.as_chunks().0 {
+            if *legs == Value::Null {
+                return Ok(Value::Null);
+            }
+            apply(&mut json, &single_path(legs)?, made(value, mark)?)?;
+        }
+        printed(&json)
     })
 }
 
 fn set(args: &[Value]) -> Outcome {
-    if matches!(args[0], Value::Null) {
-        return Ok(Value::Null);
-    }
     let how = integer(&args[1]).unwrap_or(3);
-    let mut json = document(&args[0])?;
-    for change in args[2..].chunks_exact(3) {
-        let new = made(&change[1], &change[2])?;
-        json.change(&path(&change[0])?, &mut |old| match old {
-            Some(_) if how & 2 != 0 => Some(new.clone()),
-            None if how & 1 != 0 => Some(new.clone()),
-            old => old.cloned(),
-        });
-    }
-    Ok(Value::Text(json.to_string()))
+    changed(&args[0], &args[2..], |json, legs, new| {
+        match json.at(legs) {
+            Some(old) if how & 2 != 0 => *old = new,
+            None if how & 1 != 0 => json.add(legs, new),
+            _ => {}
+        }
+        Ok(())
+    })
 }
 
-/// `mysql_json_append(document, path, value, is_json, …)`
 fn append(args: &[Value]) -> Outcome {
-    if matches!(args[0], Value::Null) {
-        return Ok(Value::Null);
+    changed(&args[0], &args[1..], |json, legs, new| {
+        if let Some(array) = json.at(legs) {
+            array.insert(Cell::FromStart(usize::MAX), new);
+        }
+        Ok(())
+    })
+}
+
+fn array_insert(args: &[Value]) -> Outcome {
+    changed(&args[0], &args[1..], |json, legs, new| {
+        let [parent @ .., Leg::Cell(cell)] = legs else {
+            return Err(errors::INVALID_JSON_PATH_ARRAY_CELL
+                .text("This JSON path must end in a cell of an array."));
+        };
+        if let Some(array @ Json::Array(_)) = json.at(parent) {
+            array.insert(*cell, new);
+        }
+        Ok(())
+    })
+}
+
+/// A patch that is no object replaces all that came before it, even NULL.
+fn merge_patch(args: &[Value]) -> Outcome {
+    let read = |arg: &Value| (*arg != Value::Null).then(|| document(arg)).transpose();
+    let mut merged = read(&args[0])?;
+    for next in &args[1..] {
+        merged = match read(next)? {
+            Some(patch @ Json::Object(_)) => merged.map(|merged| merged.patched(patch)),
+            other => other,
+        };
     }
-    let mut json = document(&args[0])?;
-    for change in args[1..].chunks_exact(3) {
-        let new = made(&change[1], &change[2])?;
-        json.change(&path(&change[0])?, &mut |old| match old? {
-            Json::Array(all) => {
-                let mut all = all.clone();
-                all.push(new.clone());
-                Some(Json::Array(all))
-            }
-            single => Some(Json::Array(vec![single.clone(), new.clone()])),
-        });
-    }
-    Ok(Value::Text(json.to_string()))
+    merged.as_ref().map_or(Ok(Value::Null), printed)
 }
 
 /// Each row is a text and what it is sorted by. The directions begin with `d` for distinct texts, and have a
@@ -270,25 +359,6 @@ fn joined(args: &[Value]) -> Outcome {
         return Err(too_large());
     }
     Ok(Value::Text(texts.join(&separator)))
-}
-
-/// By RFC 7396: null takes a key away.
-fn patched(to: Json, patch: Json) -> Json {
-    let Json::Object(patch) = patch else {
-        return patch;
-    };
-    let mut pairs = match to {
-        Json::Object(pairs) => pairs,
-        _ => Vec::new(),
-    };
-    for (key, new) in patch {
-        let at = pairs.iter().position(|(known, _)| *known == key);
-        let old = at.map_or(Json::Null, |at| pairs.remove(at).1);
-        if new != Json::Null {
-            pairs.push((key, patched(old, new)));
-        }
-    }
-    Json::object(pairs)
 }
 
 #[cfg(test)]

@@ -4,13 +4,16 @@
 //! is a parameter of the statement instead, so that the engine may compute a call once. Their names begin
 //! with `mysql_`, and the gate keeps them out of the schema: a file must stay one that SQLite reads.
 //! Only those of `upserts` and `variables` remember something, for the length of a row or of a query.
+//! UUID_SHORT reads the clock, so the translator gives it a random argument.
 //!
 //! Days and times are texts, as MySQL prints them, zero dates included.
 //!
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::functions`.
 
 mod binary;
+mod ciphers;
 pub mod collation;
+mod compression;
 pub mod convert;
 pub mod dates;
 mod decimals;
@@ -43,6 +46,7 @@ mod texts;
 pub mod time_arguments;
 mod times;
 pub mod upserts;
+mod uuids;
 mod variables;
 pub mod warnings;
 pub mod wide;
@@ -73,6 +77,10 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         soundex::FUNCTIONS,
         digests::FUNCTIONS,
         json_functions::FUNCTIONS,
+        json::scalars::FUNCTIONS,
+        ciphers::FUNCTIONS,
+        compression::FUNCTIONS,
+        uuids::FUNCTIONS,
         fit::FUNCTIONS,
         expect::FUNCTIONS,
         upserts::FUNCTIONS,
@@ -89,6 +97,13 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
 /// True for the name of one of them.
 pub fn is_known(name: &str) -> bool {
     all().any(|function| function.name.eq_ignore_ascii_case(name))
+}
+
+/// For a function that calls another.
+fn named(name: &str) -> Result<&'static Function, String> {
+    all()
+        .find(|function| function.name == name)
+        .ok_or_else(|| errors::SP_DOES_NOT_EXIST.text(name))
 }
 
 /// For tests: a call by name.

@@ -131,6 +131,11 @@ impl Activity {
         self.lock().has_session_locks
     }
 
+    /// True once the running statement was killed, or has reached its time limit.
+    pub fn must_stop(&self) -> bool {
+        self.lock().stop.message().is_some()
+    }
+
     /// True once the session was killed.
     pub fn is_terminated(&self) -> bool {
         self.0.is_terminated.load(Ordering::Acquire)

@@ -20,6 +20,8 @@ use sqlparser::tokenizer::TokenWithSpan;
 use parsing::{parse, tokens};
 pub use stored_programs::refusal_of_body;
 pub use tidegate_mysql_query::Variant;
+#[doc(hidden)]
+pub use tidegate_mysql_query::estimated_rows;
 use tidegate_mysql_query::{Input, filtered, with_current_views};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
 #[doc(hidden)]
@@ -82,9 +84,9 @@ fn plan_tokens(
     tokens: Vec<TokenWithSpan>,
     context: &Context<'_>,
 ) -> Result<Plan, MysqlError> {
-    if let Some((start, as_tree)) = parsing::explained_statement(&tokens) {
+    if let Some((start, format)) = parsing::explained_statement(&tokens) {
         let plan = plan_tokens(input, tokens[start..].to_vec(), context)?;
-        return query_plan::explained(plan, as_tree);
+        return query_plan::explained_as(plan, format);
     }
     if let Some(plan) = stored_programs::plan(input.shape, &tokens, context) {
         return plan;

@@ -64,7 +64,7 @@ impl Translator<'_> {
             let (key, value) = (self.expression(key)?, self.expression(value)?);
             let object = compose(
                 "json_group_object({}, {}){}",
-                &[&key.text(), &as_json_value(&value), over],
+                &[&key.text(), &value.in_json(), over],
             );
             let sql = compose("mysql_json(nullif({}, '{}'))", &[&object, &"{}"]);
             return Ok(Typed {
@@ -114,7 +114,7 @@ impl Translator<'_> {
             }
             "sum" | "avg" => self.summed(name, &arg, !over.is_empty(), &of),
             "json_arrayagg" => {
-                let array = of("json_group_array", as_json_value(&arg));
+                let array = of("json_group_array", arg.in_json());
                 Typed::new(
                     compose("mysql_json(nullif({}, '[]'))", &[&array]),
                     Class::Json,
@@ -252,13 +252,6 @@ impl Translator<'_> {
             aggregate: true,
             ..strings.result(sql)
         })
-    }
-}
-
-fn as_json_value(typed: &Typed) -> Sql {
-    match typed.class {
-        Class::Json => compose("json({})", &[&typed.sql]),
-        _ => typed.in_json(),
     }
 }
 

@@ -98,6 +98,11 @@ pub const CALLS: &[Row] = &[
     ),
     ("json_length", 1, 2, "mysql_json_length(*)", Integer),
     ("json_keys", 1, 2, "mysql_json_keys(*)", Json),
+    ("json_depth", 1, 1, "mysql_json_depth(&1)", Integer),
+    ("json_pretty", 1, 1, "mysql_json_pretty(&1)", Text),
+    ("json_overlaps", 2, 2, "mysql_json_overlaps(*)", Integer),
+    ("json_merge", 2, 999, "mysql_json_merge(*)", Json),
+    ("json_merge_preserve", 2, 999, "mysql_json_merge(*)", Json),
     ("json_type", 1, 1, "mysql_json_type(&1)", Text),
     ("json_remove", 2, 999, "mysql_json_remove(*)", Json),
     (

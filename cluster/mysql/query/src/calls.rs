@@ -53,6 +53,9 @@ impl Translator<'_> {
         if is_aggregate(&name) {
             return self.aggregate_of_its_query(&name, list);
         }
+        if name == "json_value" {
+            return self.json_value(list);
+        }
         if !list.clauses.is_empty() || list.duplicate_treatment.is_some() {
             return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         }
@@ -96,6 +99,7 @@ impl Translator<'_> {
                 self.excluded_column(&parts[parts.len() - 1].value)?
             }
             ("rand", [seed]) => self.seeded_random(seed)?,
+            ("default", [column]) => self.default_call(column)?,
             ("row", _) => return Err(not_as_wide(1)),
             ("values", _) => {
                 return Err(MysqlError::unsupported(
@@ -204,10 +208,8 @@ impl Translator<'_> {
                 self.plain_call(name, &[&[a.as_sent()], rest].concat())?
             }
             ("field", [wanted, all @ ..]) if !all.is_empty() => field(wanted, all),
-            _ if name.starts_with("json_") => match self.json_call(name, args) {
-                Some(typed) => typed,
-                None => self.by_table(name, args)?,
-            },
+            _ if let Some(typed) = self.json_call(name, args)? => typed,
+            _ if let Some(typed) = self.other_call(name, args)? => typed,
             _ => self.by_table(name, args)?,
         };
         Ok(made.over(args))

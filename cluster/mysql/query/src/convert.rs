@@ -57,6 +57,12 @@ impl Translator<'_> {
     pub fn convert(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         use Family as F;
         match to.family() {
+            _ if value.is_document() && to.class.is_number() => {
+                self.convert(&value.json_as(to.class), to, purpose)
+            }
+            F::Json if matches!(purpose, Purpose::Cast) => {
+                compose("mysql_json({})", &[&value.json_text()])
+            }
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => match purpose {
                 _ if value.holds_time => {
                     // MySQL stores the result of date arithmetic, and casts it to an integer, as the text that it is.
@@ -338,7 +344,6 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
             Purpose::Store if has_members && value.class == Class::Decimal => value.number(),
             Purpose::Store if has_members => value.sql.clone(),
             Purpose::Store => value.digits().cloned().unwrap_or_else(|| value.text()),
-            Purpose::Cast if is_json => compose("mysql_json({})", &[&value.text()]),
             Purpose::Cast | Purpose::Merge => compose("mysql_text({})", &[&value.text()]),
         },
         (F::Json, Purpose::Compare(_)) if !is_json => value.unquoted(),
@@ -354,7 +359,6 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
             | F::Null,
             _,
         ) => match purpose {
-            Purpose::Cast if is_json => compose("mysql_json({})", &[&value.sql]),
             Purpose::Cast => compose("mysql_text({})", &[&value.sql]),
             Purpose::Compare(_) | Purpose::Store | Purpose::Merge => value.operand(),
         },
@@ -377,6 +381,7 @@ impl Typed {
                 &[value],
             ),
             F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
+            F::Json if self.is_document() => self.json_as(Class::Double).sql,
             F::Text | F::Bytes | F::Json => compose("mysql_number({})", &[value]),
             F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
                 compose("mysql_number({})", &[self.digits().unwrap_or(value)])

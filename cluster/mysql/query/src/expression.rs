@@ -25,10 +25,11 @@ impl Translator<'_> {
             bare = inner;
         }
         let reads = self.reads_of_groups();
-        let typed = self
+        let mut typed = self
             .nested_once_more(|this| this.node(bare))?
             .with_form_of_digits()
             .with_magnitude_of(bare);
+        self.note_for_json(bare, &mut typed);
         self.spend(EXPRESSION + typed.size())?;
         self.note_reads_within(reads, Some(&typed.sql));
         Ok(self.key_of_rollup(&typed).unwrap_or(typed))

@@ -47,6 +47,7 @@ impl Typed {
     /// What it is sorted and grouped by, if that is not the value.
     pub fn own_key(&self) -> Option<Sql> {
         match (self.sql.as_stored(), self.class) {
+            _ if self.is_document() => Some(self.json_key()),
             (Some(_), Class::Bytes) => Some(self.stored_bytes()),
             (Some(stored), Class::Moment) if self.kind.decimals == 0 => Some(stored.clone()),
             _ => Some(self.clone().exact_if_computed().key(&self.mark()?)),
@@ -109,7 +110,8 @@ impl Translator<'_> {
     /// Both sides of a comparison, if they are compared by keys.
     pub(super) fn keys_between(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
         if !left.is_string() || !right.is_string() {
-            return self.wide_between(left, right);
+            return super::json::keys_between(left, right)
+                .or_else(|| self.wide_between(left, right));
         }
         let is_stored = |side: &Typed| side.sql.as_stored().is_some();
         let strings = Strings::of([left, right]);

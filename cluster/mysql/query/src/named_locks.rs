@@ -1,4 +1,4 @@
-//! GET_LOCK and its relatives.
+//! GET_LOCK and its relatives, and SLEEP.
 //!
 //! A call may wait, so the engine cannot compute it. A step before the query computes its arguments, the server makes
 //! the call, and the query gets the result as a parameter. That is right only for a call that is evaluated exactly
@@ -18,7 +18,8 @@ use super::scope::Scope;
 use super::typed::Typed;
 
 /// Each function, with the number of its arguments.
-const FUNCTIONS: [(&str, usize); 5] = [
+const FUNCTIONS: [(&str, usize); 6] = [
+    ("sleep", 1),
     ("get_lock", 2),
     ("release_lock", 1),
     ("release_all_locks", 0),

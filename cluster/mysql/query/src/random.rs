@@ -36,8 +36,7 @@ impl Translator<'_> {
                         &[&digest],
                     )
                 };
-                let fresh = || Sql::fixed(DIGITS).marked(Trait::Random);
-                (marked(self.draw().unwrap_or_else(fresh)), Class::Text)
+                (marked(self.random_digits()), Class::Text)
             }
             "rand" => {
                 // 52 bits, over 2^52.
@@ -81,6 +80,15 @@ impl Translator<'_> {
     }
 
     /// 32 random hexadecimal digits for this call and the current row.
+    pub(super) fn random_digits(&mut self) -> Sql {
+        if let Some(variables) = &mut self.statement.variables {
+            variables.is_random = true;
+        }
+        self.draw()
+            .unwrap_or_else(|| Sql::fixed(DIGITS).marked(Trait::Random))
+    }
+
+    /// The same where they are computed from the row.
     fn draw(&mut self) -> Option<Sql> {
         let (row, calls) = self.scopes.last_mut()?.draws.as_mut()?;
         *calls += 1;

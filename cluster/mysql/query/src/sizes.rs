@@ -82,7 +82,8 @@ impl Translator<'_> {
     }
 }
 
-fn rows_of(table: &Table) -> String {
+/// A query for the number of its rows.
+pub fn rows_of(table: &Table) -> String {
     let (name, id) = (names::quote(&table.name), row_id(table));
     format!(
         "SELECT CASE WHEN count(*) < {COUNTED_ROWS_MAX} THEN count(*) ELSE CAST(min(1e12, count(*) * \

@@ -95,6 +95,7 @@ impl Translator<'_> {
                 match_value,
                 opt_search_modifier,
             } => self.relevance(columns, &match_value.value, opt_search_modifier.as_ref()),
+            Expr::MemberOf(test) => self.member_of(test),
             Expr::Interval(_) => Err(MysqlError::unsupported("INTERVAL outside of a sum")),
             Expr::Tuple(_) => Err(MysqlError::of(
                 errors::OPERAND_COLUMNS,

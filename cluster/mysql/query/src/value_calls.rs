@@ -7,7 +7,7 @@ use super::Translator;
 use super::keys;
 use super::sql::{Joined, Sql, compose};
 use super::strings::Strings;
-use super::typed::{Shape, Typed};
+use super::typed::Typed;
 use super::value_type::{Collation, Type};
 
 impl Translator<'_> {
@@ -57,44 +57,6 @@ impl Translator<'_> {
             _ => of(&Typed::operand),
         };
         Typed::of(sql, ty)
-    }
-
-    /// Calls that make JSON of values: each is followed by what it is.
-    pub(super) fn json_call(&mut self, name: &str, args: &[Typed]) -> Option<Typed> {
-        let (function, first, how) = match name {
-            "json_array" => ("mysql_json_array", 0, None),
-            "json_object" if args.len().is_multiple_of(2) => {
-                let pairs = args.chunks(2);
-                let pairs =
-                    pairs.map(|pair| compose("{}, {}", &[&pair[0].text(), &marked(&pair[1])]));
-                let all: Vec<Sql> = pairs.collect();
-                return Some(Typed::new(
-                    compose("mysql_json_object({})", &[&all.joined(", ")]),
-                    Class::Json,
-                ));
-            }
-            "json_insert" => ("mysql_json_set", 1, Some(1)),
-            "json_replace" => ("mysql_json_set", 1, Some(2)),
-            "json_set" => ("mysql_json_set", 1, Some(3)),
-            "json_array_append" => ("mysql_json_append", 1, None),
-            _ => return None,
-        };
-        if first == 1 && (args.len() < 3 || args.len().is_multiple_of(2)) {
-            return None;
-        }
-        let mut parts: Vec<Sql> = args[..first].iter().map(Typed::text).collect();
-        parts.extend(how.map(|how: u8| Sql::number(how)));
-        if first == 0 {
-            parts.extend(args.iter().map(marked));
-        } else {
-            let pairs = args[first..].chunks(2);
-            parts
-                .extend(pairs.map(|pair| compose("{}, {}", &[&pair[0].text(), &marked(&pair[1])])));
-        }
-        Some(Typed::new(
-            compose("{function}({})", &[&function, &parts.joined(", ")]),
-            Class::Json,
-        ))
     }
 }
 
@@ -165,14 +127,4 @@ pub(super) fn field(wanted: &Typed, all: &[Typed]) -> Typed {
         &[&texts.collect::<Vec<_>>().joined(", ")],
     );
     Typed::new(sql, Class::Integer)
-}
-
-/// A value and how it becomes JSON: 1 when it is JSON already, 2 for a truth value.
-fn marked(value: &Typed) -> Sql {
-    let mark: u8 = match (value.class, &value.shape) {
-        (Class::Json, _) => 1,
-        (_, Shape::Truth(_)) => 2,
-        _ => 0,
-    };
-    compose("{}, {mark}", &[&value.in_json(), &mark])
 }

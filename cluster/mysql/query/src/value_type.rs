@@ -27,6 +27,10 @@ pub struct Type {
     pub magnitude: Option<u8>,
     /// Of a column that is part of an index.
     pub is_in_key: bool,
+    /// The result of a test, which is `true` or `false` in JSON.
+    pub is_truth: bool,
+    /// The primary can order JSON and read it as a number.
+    pub has_json_functions: bool,
     /// A text that a date function made. As a number it has the digits of all its parts.
     pub holds_time: bool,
 }
@@ -95,6 +99,8 @@ impl Type {
             form: Form::Plain,
             magnitude: None,
             is_in_key: false,
+            is_truth: false,
+            has_json_functions: false,
             holds_time: false,
         }
     }

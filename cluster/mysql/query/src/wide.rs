@@ -82,14 +82,6 @@ impl Typed {
             false => self.sql.clone(),
         }
     }
-
-    /// As a number that JSON holds, which may be a double.
-    pub fn in_json(&self) -> Sql {
-        match self.may_be_digits() {
-            true => self.number(),
-            false => self.sql.clone(),
-        }
-    }
 }
 
 impl Translator<'_> {

@@ -99,6 +99,12 @@ impl Dialect for Grammar {
                 return Some(parser.parse_identifier().map(Expr::Identifier));
             }
             Token::Word(word) if word.quote_style.is_some() => return None,
+            Token::Word(word)
+                if word.value.eq_ignore_ascii_case("JSON_VALUE")
+                    && parser.peek_nth_token_ref(1).token == Token::LParen =>
+            {
+                return Some(crate::json_value::parse(parser));
+            }
             Token::Word(word) if word.keyword == Keyword::BINARY => false,
             Token::Word(word) if matches!(&*word.value, "_binary" | "_hex") => {
                 return bytes(parser);

@@ -30,6 +30,7 @@ mod following;
 mod generated;
 pub mod grammar;
 pub mod introducer;
+mod json_value;
 pub mod keys;
 pub mod limits;
 pub mod mark;

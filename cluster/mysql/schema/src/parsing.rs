@@ -7,6 +7,7 @@ use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer, Whitespace};
 
 use tidegate_mysql_functions::errors;
 
+use crate::catalogue::query_plan::Format;
 use crate::grammar::{GRAMMAR, GRAMMAR_WITH_PIPES, syntax};
 use crate::types::{Modes, MysqlError};
 use crate::{limits, rare_forms};
@@ -282,15 +283,20 @@ fn joined_in_brackets(tokens: &mut [TokenWithSpan]) {
     }
 }
 
-/// For an EXPLAIN of a statement: where that begins, and whether it has `FORMAT=TREE`.
-pub fn explained_statement(tokens: &[TokenWithSpan]) -> Option<(usize, bool)> {
+/// For an EXPLAIN of a statement: where that begins, and its format.
+pub fn explained_statement(tokens: &[TokenWithSpan]) -> Option<(usize, Format)> {
     let is_any = |at: usize, words: &[&str]| words.iter().any(|word| is(tokens, at, word));
-    let has_format = is(tokens, 1, "FORMAT") && is_any(3, &["TRADITIONAL", "TREE"]);
+    let has_format = is(tokens, 1, "FORMAT") && is_any(3, &["TRADITIONAL", "TREE", "JSON"]);
     let start = if has_format { 4 } else { 1 };
     let is_explained = is_any(0, &["EXPLAIN", "DESCRIBE", "DESC"])
         && is_any(
             start,
             &["SELECT", "WITH", "INSERT", "REPLACE", "UPDATE", "DELETE"],
         );
-    is_explained.then(|| (start, has_format && is(tokens, 3, "TREE")))
+    let format = match has_format {
+        true if is(tokens, 3, "TREE") => Format::Tree,
+        true if is(tokens, 3, "JSON") => Format::Json,
+        _ => Format::Table,
+    };
+    is_explained.then_some((start, format))
 }

@@ -25,6 +25,7 @@ mod connection;
 pub mod counts;
 mod duplicate;
 mod error;
+mod explain;
 mod foreign_keys;
 mod handshake;
 mod listener;
@@ -39,6 +40,7 @@ mod run;
 mod session;
 mod set;
 mod shared_snapshots;
+mod sleep;
 mod takeover;
 mod temporary;
 mod transaction;
@@ -59,6 +61,8 @@ pub use temporary::sweep;
 
 use plans::Plans;
 use temporary::Claims;
+use tidegate_engine::activity;
+use tidegate_engine::store::Synchronous;
 use tidegate_front::Frontend;
 use tidegate_front::guards::Guards;
 use tidegate_node::config::MysqlConfig;
@@ -106,14 +110,35 @@ impl MysqlServer {
         let commands = all.commands().into_iter();
         let queries = commands.filter(|(name, _)| matches!(*name, "query" | "execute"));
         let queries = queries.map(|(_, count)| count).sum();
+        let (sessions, ended) = (
+            activity::list(activity::Viewer::Admin),
+            activity::slow_log::counts(),
+        );
+        let running = sessions.iter().filter(|session| session.is_running).count();
+        let waiting = sessions
+            .iter()
+            .filter(|session| session.blocked_by.is_some())
+            .count();
+        let command = |wanted| {
+            all.commands()
+                .iter()
+                .find(|(name, _)| *name == wanted)
+                .map_or(0, |(_, count)| *count)
+        };
         let status = [
             ("Bytes_received", read(&all.bytes_received)),
             ("Bytes_sent", read(&all.bytes_sent)),
+            ("Com_stmt_execute", command("execute")),
+            ("Com_stmt_prepare", command("prepare")),
             ("Connections", read(&all.accepted)),
+            ("Innodb_row_lock_current_waits", waiting as u64),
+            ("Max_execution_time_exceeded", ended.timed_out),
             ("Max_used_connections", read(&all.connections_most)),
             ("Queries", queries),
             ("Questions", queries),
+            ("Slow_queries", ended.slow),
             ("Threads_connected", read(&all.connections)),
+            ("Threads_running", running as u64),
             ("Uptime", self.started.elapsed().as_secs()),
         ];
         status
@@ -124,7 +149,10 @@ impl MysqlServer {
     /// What of the server's variables the configuration decides.
     fn variables(&self) -> Vec<(&'static str, String)> {
         let port = self.config.address.map(|address| address.port());
-        vec![
+        let has_slow_log = activity::slow_log::threshold().is_some();
+        let mut all = vec![
+            ("slow_query_log", u8::from(has_slow_log).to_string()),
+            ("tmpdir", std::env::temp_dir().display().to_string()),
             ("long_query_time", long_query_time()),
             ("max_allowed_packet", self.config.packet_max.to_string()),
             ("max_connections", self.config.connections_max.to_string()),
@@ -133,14 +161,29 @@ impl MysqlServer {
                 self.front.transactions().as_str().to_owned(),
             ),
             ("port", port.unwrap_or_default().to_string()),
-        ]
+        ];
+        if let Some(engine) = self.front.engine.get() {
+            let options = engine.options();
+            let flushes = match options.synchronous {
+                Synchronous::Full => "1",
+                Synchronous::Normal => "2",
+            };
+            all.extend([
+                ("datadir", options.data_dir.join("").display().to_string()),
+                (
+                    "innodb_buffer_pool_size",
+                    (u64::from(options.cache_kib) << 10).to_string(),
+                ),
+                ("innodb_flush_log_at_trx_commit", flushes.to_owned()),
+            ]);
+        }
+        all
     }
 }
 
 /// What `long_query_time` is in a new session: the node's threshold, or else MySQL's greatest value.
 fn long_query_time() -> String {
-    let seconds = tidegate_engine::activity::slow_log::threshold()
-        .map_or(31_536_000.0, |time| time.as_secs_f64());
+    let seconds = activity::slow_log::threshold().map_or(31_536_000.0, |time| time.as_secs_f64());
     format!("{seconds:.6}")
 }
 

@@ -231,6 +231,9 @@ impl Session {
     /// The result of the call that this row describes; see [`Step::calls_lock_function`].
     pub(super) async fn call_lock_function(&mut self, row: &[Value]) -> Result<Value, MysqlError> {
         let function = row.first().and_then(Value::as_text).unwrap_or_default();
+        if let ("sleep", [_, seconds]) = (function, row) {
+            return self.sleep(seconds).await;
+        }
         let name = match row.get(1) {
             Some(name) => lock_name(name)?,
             None => String::new(),

@@ -311,7 +311,11 @@ impl Session {
         if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
             self.variables
                 .set_database_charset(definitions.charset().resolved());
-            let variables = [self.variables.shown(), self.server.status()].concat();
+            let mut variables = self.variables.shown();
+            // It looks at every session.
+            if words(shape, 3).iter().any(|word| word.is("STATUS")) {
+                variables.extend(self.server.status());
+            }
             return make(&self.server, key, &variables, definitions);
         }
         if shape.len() <= INLINE_BYTES_MAX {

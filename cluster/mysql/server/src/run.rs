@@ -9,9 +9,7 @@
 use std::sync::Arc;
 
 use tidegate_engine::{ResultSet, Value};
-use tidegate_mysql_dialect::{
-    Answers, Column, MysqlError, Place, Plan, ProcessList, Step, query_plan, wire,
-};
+use tidegate_mysql_dialect::{Answers, Column, MysqlError, Place, Plan, ProcessList, Step, wire};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::bulk::{Piece, pieces};
 use tidegate_mysql_wire::literals::Statement;
@@ -517,7 +515,8 @@ impl Session {
             }
             Ok(mut result) if step.explains() => {
                 if let Answers::Rows(columns) = &step.answers {
-                    result.rows = query_plan::rows(&result.rows, columns);
+                    result.rows =
+                        Box::pin(self.explanation(&step.sql, &result.rows, columns)).await?;
                 }
                 self.note(&step.answers, result, given, outcome)
             }

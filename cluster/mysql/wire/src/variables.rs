@@ -27,6 +27,8 @@ const VALUE_BYTES_MAX: usize = 2 << 10;
 enum Rule {
     /// It is a fact of this server.
     Fact,
+    /// A fact that is `0` or `1`.
+    FixedSwitch,
     /// It is kept and shown, and nothing depends on it.
     Free,
     /// One of these, in small letters. Anything else would mean something that is not done here.
@@ -51,7 +53,22 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("auto_increment_offset", "1", Rule::Only(&["1"])),
     ("autocommit", "1", Rule::Switch),
     ("big_tables", "0", Rule::Switch),
-    ("binlog_format", "ROW", Rule::Fact),
+    (
+        "binlog_format",
+        "ROW",
+        Rule::Only(&["row", "statement", "mixed"]),
+    ),
+    (
+        "binlog_row_image",
+        "FULL",
+        Rule::Only(&["full", "minimal", "noblob"]),
+    ),
+    (
+        "block_encryption_mode",
+        "aes-128-ecb",
+        Rule::Only(&["aes-128-ecb"]),
+    ),
+    ("bulk_insert_buffer_size", "8388608", Rule::Number),
     ("character_set_client", "utf8mb4", Rule::Charset),
     ("character_set_connection", "utf8mb4", Rule::Charset),
     ("character_set_database", "utf8mb4", Rule::Charset),
@@ -62,9 +79,14 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("collation_connection", "utf8mb4_0900_ai_ci", Rule::Free),
     ("collation_database", "utf8mb4_0900_ai_ci", Rule::Free),
     ("collation_server", "utf8mb4_0900_ai_ci", Rule::Free),
+    ("completion_type", "NO_CHAIN", Rule::Only(&["no_chain"])),
+    ("datadir", "", Rule::Fact),
     ("default_storage_engine", "InnoDB", Rule::Free),
     ("default_tmp_storage_engine", "InnoDB", Rule::Free),
+    ("default_week_format", "0", Rule::Only(&["0"])),
     ("div_precision_increment", "4", Rule::Only(&["4"])),
+    ("eq_range_index_dive_limit", "200", Rule::Number),
+    ("event_scheduler", "DISABLED", Rule::Fact),
     (
         "explicit_defaults_for_timestamp",
         "1",
@@ -72,6 +94,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ),
     ("foreign_key_checks", "1", Rule::Switch),
     ("ft_min_word_len", "3", Rule::Fact),
+    ("general_log", "0", Rule::FixedSwitch),
     ("group_concat_max_len", "18446744073709551615", Rule::Number),
     ("gtid_executed", "", Rule::Fact),
     ("gtid_mode", "OFF", Rule::Fact),
@@ -81,20 +104,31 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("information_schema_stats_expiry", "0", Rule::Number),
     ("init_connect", "", Rule::Fact),
     ("innodb_autoinc_lock_mode", "1", Rule::Fact),
+    ("innodb_buffer_pool_size", "0", Rule::Fact),
     ("innodb_default_row_format", "dynamic", Rule::Fact),
     ("innodb_file_per_table", "ON", Rule::Fact),
+    ("innodb_flush_log_at_trx_commit", "1", Rule::Fact),
     ("innodb_ft_min_token_size", "3", Rule::Fact),
     ("innodb_lock_wait_timeout", "50", Rule::Number),
     ("innodb_page_size", "16384", Rule::Fact),
+    ("innodb_read_only", "0", Rule::FixedSwitch),
+    ("innodb_rollback_on_timeout", "0", Rule::FixedSwitch),
+    ("innodb_stats_on_metadata", "0", Rule::FixedSwitch),
+    ("innodb_stats_persistent", "0", Rule::FixedSwitch),
     ("innodb_strict_mode", "1", Rule::Switch),
     ("innodb_version", "8.0.36", Rule::Fact),
     ("interactive_timeout", "28800", Rule::Number),
+    ("join_buffer_size", "262144", Rule::Number),
+    ("key_buffer_size", "0", Rule::Fact),
     ("lc_messages", "en_US", Rule::Free),
     ("lc_time_names", "en_US", Rule::Only(&["en_us"])),
     ("license", env!("CARGO_PKG_LICENSE"), Rule::Fact),
+    ("local_infile", "0", Rule::FixedSwitch),
     ("lock_wait_timeout", TABLE_LOCK_WAIT_DEFAULT, Rule::Number),
-    ("log_bin", "0", Rule::Fact),
-    ("log_bin_trust_function_creators", "0", Rule::Fact),
+    ("log_bin", "0", Rule::FixedSwitch),
+    ("log_bin_trust_function_creators", "0", Rule::FixedSwitch),
+    ("log_replica_updates", "0", Rule::FixedSwitch),
+    ("log_slave_updates", "0", Rule::FixedSwitch),
     ("long_query_time", "10.000000", Rule::Seconds),
     ("lower_case_table_names", "2", Rule::Fact),
     ("max_allowed_packet", "67108864", Rule::Fact),
@@ -108,21 +142,36 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ),
     ("max_sort_length", "1024", Rule::Number),
     ("max_statement_time", "0.000000", Rule::Seconds),
+    ("max_user_connections", "0", Rule::Fact),
     ("net_buffer_length", "16384", Rule::Number),
     ("net_read_timeout", "30", Rule::Number),
     ("net_write_timeout", "60", Rule::Number),
+    ("optimizer_prune_level", "1", Rule::Number),
+    ("optimizer_search_depth", "62", Rule::Number),
     ("optimizer_switch", "", Rule::Free),
-    ("performance_schema", "0", Rule::Fact),
+    ("performance_schema", "0", Rule::FixedSwitch),
     ("port", "3306", Rule::Fact),
     ("protocol_version", "10", Rule::Fact),
     ("query_cache_size", "0", Rule::Free),
     ("query_cache_type", "OFF", Rule::Free),
-    ("read_only", "0", Rule::Fact),
+    ("range_optimizer_max_mem_size", "8388608", Rule::Number),
+    ("read_buffer_size", "131072", Rule::Number),
+    ("read_only", "0", Rule::FixedSwitch),
+    ("read_rnd_buffer_size", "262144", Rule::Number),
     ("server_id", "1", Rule::Fact),
+    ("skip_name_resolve", "1", Rule::FixedSwitch),
+    ("slow_query_log", "0", Rule::FixedSwitch),
     ("sort_buffer_size", "262144", Rule::Number),
     ("sql_auto_is_null", "0", Rule::Only(&["0", "off"])),
     ("sql_big_selects", "1", Rule::Switch),
+    ("sql_buffer_result", "0", Rule::Switch),
+    (
+        "sql_generate_invisible_primary_key",
+        "0",
+        Rule::Only(&["0", "off"]),
+    ),
     ("sql_log_bin", "1", Rule::Switch),
+    ("sql_log_off", "0", Rule::Switch),
     ("sql_mode", sql_mode::DEFAULT, Rule::Mode),
     ("sql_notes", "1", Rule::Switch),
     ("sql_quote_show_create", "1", Rule::Only(&["1", "on"])),
@@ -131,8 +180,10 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("sql_select_limit", "18446744073709551615", Rule::Number),
     ("sql_warnings", "0", Rule::Switch),
     ("storage_engine", "InnoDB", Rule::Free),
-    ("super_read_only", "0", Rule::Fact),
+    ("super_read_only", "0", Rule::FixedSwitch),
+    ("sync_binlog", "0", Rule::Fact),
     ("system_time_zone", "UTC", Rule::Fact),
+    ("thread_cache_size", "0", Rule::Fact),
     (
         "tidegate_transactions",
         "serial",
@@ -141,6 +192,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("time_zone", "SYSTEM", Rule::Zone),
     ("timestamp", "0", Rule::Free),
     ("tmp_table_size", "16777216", Rule::Number),
+    ("tmpdir", "", Rule::Fact),
     ("transaction_isolation", "REPEATABLE-READ", Rule::Free),
     ("transaction_read_only", "0", Rule::Switch),
     ("tx_isolation", "REPEATABLE-READ", Rule::Free),
@@ -238,20 +290,15 @@ impl Variables {
 
     /// The same as SHOW VARIABLES prints them: a switch is ON or OFF.
     pub fn shown(&self) -> Vec<(String, String)> {
-        const FIXED_SWITCHES: [&str; 5] = [
-            "log_bin",
-            "log_bin_trust_function_creators",
-            "performance_schema",
-            "read_only",
-            "super_read_only",
-        ];
         let shown = self
             .system
             .iter()
             .zip(KNOWN)
             .map(|((name, value), (.., rule))| {
-                let is_switch = matches!(rule, Rule::Switch | Rule::Only([_, "on" | "off"]))
-                    || FIXED_SWITCHES.contains(&name.as_str());
+                let is_switch = matches!(
+                    rule,
+                    Rule::Switch | Rule::FixedSwitch | Rule::Only([_, "on" | "off"])
+                );
                 let value = match switch(value).filter(|_| is_switch) {
                     Some("1") => "ON",
                     Some(_) => "OFF",
@@ -333,7 +380,7 @@ impl Variables {
         let text = value.map_or_else(|| default.to_owned(), text_of);
         let set = match rule {
             _ if text == self.system[at].1 => return Ok(()),
-            Rule::Fact => {
+            Rule::Fact | Rule::FixedSwitch => {
                 let message = format!("Variable '{name}' is a read only variable");
                 return Err(MysqlError::of(errors::INCORRECT_GLOBAL_LOCAL_VAR, message));
             }

@@ -5,6 +5,8 @@
 //! sum works on it.
 
 mod columns;
+mod estimates;
+mod json_plan;
 mod keys;
 mod lists;
 pub mod processes;

@@ -1,15 +1,38 @@
-//! EXPLAIN: the engine's query plan in MySQL's columns. Estimates are NULL, because the engine reports none.
+//! EXPLAIN: the engine's query plan in MySQL's columns.
 
 use tidegate_sql::forms::KEY_FUNCTION;
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
-use super::{Listing, number, some};
-use crate::types::{Answers, Column, EXPLAIN, MysqlError, Plan, Step};
+use super::estimates::{Reading, named_tables};
+use super::{Listing, json_plan, number, some};
+use crate::definition::Table;
+use crate::keys::KeyKind;
+use crate::types::{Answers, Column, Definitions, EXPLAIN, MysqlError, Plan, Step};
+
+/// The length of the column of a JSON plan, by which a step tells that format from the tree.
+const JSON_LENGTH: u32 = (1 << 24) - 1;
+
+/// What follows `FORMAT=`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub enum Format {
+    Table,
+    Tree,
+    Json,
+}
+
+/// [`explained_as`] a table or a tree.
+pub fn explained(plan: Plan, as_tree: bool) -> Result<Plan, MysqlError> {
+    explained_as(plan, if as_tree { Format::Tree } else { Format::Table })
+}
 
 /// The plan that explains the main step of another one, and runs none.
-pub fn explained(plan: Plan, as_tree: bool) -> Result<Plan, MysqlError> {
-    let columns = columns(as_tree);
+pub fn explained_as(plan: Plan, format: Format) -> Result<Plan, MysqlError> {
+    let mut columns = columns(format != Format::Table);
+    if format == Format::Json {
+        columns[0].kind.length = JSON_LENGTH;
+    }
     let Plan::Run(steps) = plan else {
         let rows = rows(&[], &columns);
         return Ok(Plan::Rows { columns, rows });
@@ -42,54 +65,111 @@ struct Access<'p> {
     table: Option<&'p str>,
     kind: Option<&'static str>,
     key: Option<&'p str>,
+    /// `(a=? AND b>?)`
+    bounds: &'p str,
+    key_length: Option<u64>,
+    rows: Option<i64>,
     extra: Vec<&'p str>,
 }
 
-/// The rows for those of `EXPLAIN QUERY PLAN`: id, parent, an unused one, and a sentence.
+/// The rows for those of `EXPLAIN QUERY PLAN`, without estimates.
 pub fn rows(plan: &[Vec<Value>], columns: &[Column]) -> Vec<Vec<Value>> {
-    let lines = Vec::from_iter(plan.iter().filter_map(|row| match row.as_slice() {
-        [id, parent, _, detail] => {
-            Some((id.as_integer()?, parent.as_integer()?, detail.as_text()?))
-        }
-        _ => None,
-    }));
-    if columns.len() == 1 {
-        return vec![vec![tree(&lines).into()]];
-    }
-    let mut accesses: Vec<Access<'_>> = Vec::new();
-    for &(id, parent, detail) in &lines {
-        let first = accesses.iter_mut().find(|known| known.parent == parent);
-        match (Access::read(parent, detail), first) {
-            (Some(access), _) => accesses.push(access),
-            _ if lines.iter().any(|line| line.1 == id) => {}
-            (None, Some(first)) => first.extra.push(remark(detail)),
-            (None, None) => accesses.push(Access {
-                parent,
-                extra: vec![remark(detail)],
-                ..Access::default()
-            }),
-        }
-    }
-    if accesses.is_empty() {
-        accesses.push(Access::default());
-    }
-    accesses.sort_by_key(|access| access.parent);
-    let mut selects = Vec::from_iter(accesses.iter().map(|access| access.parent));
-    selects.dedup();
-    let row = |access: &Access<'_>| {
-        let at = selects.partition_point(|select| *select < access.parent);
-        let around = lines.iter().find(|line| line.0 == access.parent);
-        let role = match around.map_or("", |line| line.2) {
-            _ if selects.len() == 1 => "SIMPLE",
-            _ if at == 0 => "PRIMARY",
-            around if around.starts_with("CORRELATED") => "DEPENDENT SUBQUERY",
-            around if around.starts_with("UNION") => "UNION",
-            around if around.contains("SUBQUERY") => "SUBQUERY",
-            _ => "DERIVED",
+    Explanation::read(plan, columns).rows()
+}
+
+/// The engine's plan on its way to the client.
+pub struct Explanation<'p> {
+    format: Format,
+    lines: Vec<(i64, i64, &'p str)>,
+    accesses: Vec<Access<'p>>,
+}
+
+impl<'p> Explanation<'p> {
+    /// Reads the rows of `EXPLAIN QUERY PLAN`: id, parent, an unused one, and a sentence.
+    pub fn read(plan: &'p [Vec<Value>], columns: &[Column]) -> Self {
+        let lines = Vec::from_iter(plan.iter().filter_map(|row| match row.as_slice() {
+            [id, parent, _, detail] => {
+                Some((id.as_integer()?, parent.as_integer()?, detail.as_text()?))
+            }
+            _ => None,
+        }));
+        let format = match columns {
+            [only] if only.kind.length == JSON_LENGTH => Format::Json,
+            [_] => Format::Tree,
+            _ => Format::Table,
         };
-        access.row(at + 1, role)
-    };
-    accesses.iter().map(row).collect()
+        let mut accesses: Vec<Access<'_>> = Vec::new();
+        for &(id, parent, detail) in &lines {
+            let first = accesses.iter_mut().find(|known| known.parent == parent);
+            match (Access::read(parent, detail), first) {
+                (Some(access), _) => accesses.push(access),
+                _ if lines.iter().any(|line| line.1 == id) => {}
+                (None, Some(first)) => first.extra.push(remark(detail)),
+                (None, None) => accesses.push(Access {
+                    parent,
+                    extra: vec![remark(detail)],
+                    ..Access::default()
+                }),
+            }
+        }
+        if accesses.is_empty() {
+            accesses.push(Access::default());
+        }
+        accesses.sort_by_key(|access| access.parent);
+        Self {
+            format,
+            lines,
+            accesses,
+        }
+    }
+
+    /// Adds the lengths of keys. For each table, gives a query that estimates the rows read, and where its result goes.
+    pub fn estimate(
+        &mut self,
+        sql: &str,
+        definitions: &Definitions,
+        rows_of: fn(&Table) -> String,
+    ) -> Vec<(String, &mut Option<i64>)> {
+        if self.format == Format::Tree {
+            return Vec::new();
+        }
+        let named = named_tables(sql, definitions);
+        let queries = self.accesses.iter_mut().filter_map(|access| {
+            let reading = access.reading(&named, definitions)?;
+            access.key_length = reading.key_length();
+            Some((reading.rows(&rows_of(reading.table)), &mut access.rows))
+        });
+        queries.collect()
+    }
+
+    /// What the client gets.
+    pub fn rows(&self) -> Vec<Vec<Value>> {
+        match self.format {
+            Format::Table => self.table(),
+            Format::Tree => vec![vec![tree(&self.lines).into()]],
+            Format::Json => vec![vec![json_plan::document(&self.table()).into()]],
+        }
+    }
+
+    fn table(&self) -> Vec<Vec<Value>> {
+        let (lines, accesses) = (&self.lines, &self.accesses);
+        let mut selects = Vec::from_iter(accesses.iter().map(|access| access.parent));
+        selects.dedup();
+        let row = |access: &Access<'_>| {
+            let at = selects.partition_point(|select| *select < access.parent);
+            let around = lines.iter().find(|line| line.0 == access.parent);
+            let role = match around.map_or("", |line| line.2) {
+                _ if selects.len() == 1 => "SIMPLE",
+                _ if at == 0 => "PRIMARY",
+                around if around.starts_with("CORRELATED") => "DEPENDENT SUBQUERY",
+                around if around.starts_with("UNION") => "UNION",
+                around if around.contains("SUBQUERY") => "SUBQUERY",
+                _ => "DERIVED",
+            };
+            access.row(at + 1, role)
+        };
+        accesses.iter().map(row).collect()
+    }
 }
 
 impl<'p> Access<'p> {
@@ -111,6 +191,7 @@ impl<'p> Access<'p> {
         };
         let key = match index {
             None => (!using.is_empty()).then_some("PRIMARY"),
+            Some("primary") => Some("PRIMARY"),
             Some(name) if name.starts_with("sqlite_autoindex_") => Some("PRIMARY"),
             Some(name) if name.starts_with("ephemeral_") => Some("<auto_key>"),
             Some(name) => Some(name.split_once('.').map_or(name, |(_, key)| key)),
@@ -127,12 +208,47 @@ impl<'p> Access<'p> {
             kind: Some(kind),
             key,
             extra: Vec::from_iter(using.starts_with("COVERING").then_some("Using index")),
+            bounds,
+            ..Self::default()
         })
+    }
+
+    /// `None` for a subquery's rows, an index that the engine builds, and a name that stands for several tables.
+    fn reading<'d>(
+        &self,
+        named: &[(String, &'d Table)],
+        definitions: &'d Definitions,
+    ) -> Option<Reading<'d>> {
+        let name = self.table.filter(|_| self.key != Some("<auto_key>"))?;
+        let mut tables = named
+            .iter()
+            .filter(|(alias, _)| names::same(alias, name))
+            .map(|(_, table)| *table);
+        let table = tables.next().or_else(|| definitions.table(name))?;
+        let key = table.keys.iter().find(|key| match self.key {
+            Some("PRIMARY") => key.kind == KeyKind::Primary,
+            name => name.is_some_and(|name| names::same(name, &key.name)),
+        });
+        let bounds = self
+            .bounds
+            .split_inclusive('?')
+            .filter_map(|bound| bound.strip_suffix("=?"));
+        tables
+            .all(|other| other.name == table.name)
+            .then(|| Reading {
+                table,
+                key,
+                equal: bounds
+                    .filter(|column| !column.ends_with(['<', '>']))
+                    .count(),
+                is_range: self.kind == Some("range"),
+            })
     }
 
     fn row(&self, id: usize, role: &str) -> Vec<Value> {
         let extra = self.extra.join("; ");
         let extra = Some(extra.as_str()).filter(|extra| !extra.is_empty());
+        let length = self.key_length.map(|length| length.to_string());
         let texts = [
             Some(role),
             self.table,
@@ -140,13 +256,15 @@ impl<'p> Access<'p> {
             self.kind,
             self.key,
             self.key,
+            length.as_deref(),
             None,
-            None,
-            None,
-            None,
-            extra,
         ];
-        std::iter::once(number(id)).chain(texts.map(some)).collect()
+        let rest = [
+            self.rows.map_or(Value::Null, Value::Integer),
+            Value::Null,
+            some(extra),
+        ];
+        [&[number(id)][..], &texts.map(some), &rest].concat()
     }
 }
 

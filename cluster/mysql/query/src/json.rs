@@ -1,0 +1,269 @@
+//! How values become JSON, and how JSON is compared and read as a number.
+
+use sqlparser::ast::{
+    BinaryOperator as Op, DataType, Expr, FunctionArgumentClause, FunctionArgumentList, MemberOf,
+    SelectItem, SetExpr, UnaryOperator, Value,
+};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::column_limits::fit_for;
+use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
+use tidegate_mysql_schema::types::MysqlError;
+
+use super::Translator;
+use super::calls::{arguments, wrong_count};
+use super::sql::{Joined, Sql, compose};
+use super::typed::Typed;
+use super::value_type::{Collation, Family, Type};
+
+/// The marks that tell our functions what a value is.
+const PLAIN: u8 = 0;
+const DOCUMENT: u8 = 1;
+const TRUTH: u8 = 2;
+
+/// Functions whose result is `true` or `false` in JSON.
+const PREDICATES: &str = "isnull is_uuid is_ipv4 is_ipv6 is_ipv4_compat is_ipv4_mapped json_valid json_contains \
+    json_contains_path json_overlaps regexp_like";
+
+impl Typed {
+    fn with_mark(&self) -> (Sql, u8) {
+        match self.family() {
+            Family::Json => (self.sql.clone(), DOCUMENT),
+            Family::Integer if self.is_truth => (self.sql.clone(), TRUTH),
+            Family::Bit => {
+                let bytes = self.clone().with_bits_as_bytes();
+                (
+                    compose("('base64:type16:' || mysql_to_base64({}))", &[&bytes.sql]),
+                    PLAIN,
+                )
+            }
+            Family::Integer if self.may_be_digits() => (self.argument(), DOCUMENT),
+            // Without its origin it has no ZEROFILL.
+            Family::Decimal => (
+                Self {
+                    origin: None,
+                    ..self.clone()
+                }
+                .text(),
+                DOCUMENT,
+            ),
+            _ => (self.sql.clone(), PLAIN),
+        }
+    }
+
+    /// The two arguments by which a function takes it into a document.
+    fn marked(&self) -> Sql {
+        let (value, mark) = self.with_mark();
+        compose("{}, {}", &[&value, &mark])
+    }
+
+    /// As an argument of the engine's JSON aggregates, which would print a double with 15 digits.
+    pub(super) fn in_json(&self) -> Sql {
+        match self.with_mark() {
+            (value, PLAIN) if self.class == Class::Double => {
+                compose("json(mysql_text({}))", &[&value])
+            }
+            (value, PLAIN) => value,
+            _ => compose("json({})", &[&self.json_text()]),
+        }
+    }
+
+    /// For `CAST(… AS JSON)`: a string is a document, and any other value becomes one.
+    pub(super) fn json_text(&self) -> Sql {
+        let (value, mark) = self.with_mark();
+        let template = match self.family() {
+            _ if mark == TRUTH => "CASE {} WHEN 1 THEN 'true' WHEN 0 THEN 'false' END",
+            Family::Float | Family::Double if self.is_repeatable() => {
+                "(mysql_text({x}) || iif(({x}) = round({x}) AND abs({x}) < 1e15, '.0', ''))"
+            }
+            Family::Date | Family::Bit => "mysql_json_quote({})",
+            Family::Moment => "mysql_json_quote(mysql_moment({}, 6))",
+            Family::Time => "mysql_json_quote(mysql_time_format({}, '%H:%i:%s.%f'))",
+            _ => return value,
+        };
+        compose(template, &[&value])
+    }
+
+    /// True for JSON in a statement that may call the functions for its order and its number.
+    pub(super) fn is_document(&self) -> bool {
+        self.class == Class::Json && self.has_json_functions
+    }
+
+    pub(super) fn json_key(&self) -> Sql {
+        compose("mysql_json_key({})", &[&self.marked()])
+    }
+
+    /// What a document is on its way to a number of this class; any other value as it is.
+    pub(super) fn json_as(&self, class: Class) -> Self {
+        let (template, class) = match class {
+            _ if !self.is_document() => return self.clone(),
+            Class::Integer => ("mysql_json_number({}, 1)", Class::Text),
+            Class::Decimal => ("mysql_json_number({}, 0)", Class::Text),
+            _ => ("mysql_json_number({})", Class::Double),
+        };
+        Self::new(compose(template, &[&self.sql]), class).over([self])
+    }
+}
+
+/// Both sides of a comparison of a document with another one, or with a number.
+pub(super) fn keys_between(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
+    let is_pair =
+        |a: &Typed, b: &Typed| a.is_document() && (b.class == Class::Json || b.class.is_number());
+    (is_pair(left, right) || is_pair(right, left)).then(|| (left.json_key(), right.json_key()))
+}
+
+impl Translator<'_> {
+    /// Adds to an expression's type what only JSON asks for.
+    pub(super) fn note_for_json(&self, expr: &Expr, ty: &mut Type) {
+        ty.is_truth = is_predicate(expr);
+        ty.has_json_functions = self.has_newest_functions();
+    }
+
+    /// The JSON functions that look at the types of their arguments; `None` for another.
+    pub(super) fn json_call(
+        &mut self,
+        name: &str,
+        args: &[Typed],
+    ) -> Result<Option<Typed>, MysqlError> {
+        let pairs = |args: &[Typed]| {
+            let (pairs, []) = args.as_chunks() else {
+                return Err(wrong_count(name));
+            };
+            let pair = |[key, value]: &[Typed; 2]| {
+                compose(
+                    "{}, {}",
+                    &[&key.clone().with_bits_as_bytes().text(), &value.marked()],
+                )
+            };
+            Ok(Vec::from_iter(pairs.iter().map(pair)).joined(", "))
+        };
+        let changed = |template| match args {
+            [document, changes @ ..] if !changes.is_empty() => {
+                Ok(compose(template, &[&document.text(), &pairs(changes)?]))
+            }
+            _ => Err(wrong_count(name)),
+        };
+        let each = |of: fn(&Typed) -> Sql| Vec::from_iter(args.iter().map(of)).joined(", ");
+        let sql = match (name, args) {
+            ("json_array", _) => compose("mysql_json_array({})", &[&each(Typed::marked)]),
+            ("json_object", _) => compose("mysql_json_object({})", &[&pairs(args)?]),
+            ("json_insert", _) => changed("mysql_json_set({}, 1, {})")?,
+            ("json_replace", _) => changed("mysql_json_set({}, 2, {})")?,
+            ("json_set", _) => changed("mysql_json_set({}, 3, {})")?,
+            ("json_array_append", _) => changed("mysql_json_append({}, {})")?,
+            ("json_array_insert", _) => changed("mysql_json_array_insert({}, {})")?,
+            ("json_search", [_, _, pattern, ..]) => {
+                let collation = match pattern.mark().filter(|_| pattern.is_collated) {
+                    Some(mark) => self.bind_text(&mark),
+                    None => Sql::null(),
+                };
+                compose(
+                    "mysql_json_search({}, {})",
+                    &[&collation, &each(Typed::text)],
+                )
+            }
+            ("json_search", _) => return Err(wrong_count(name)),
+            ("json_quote", [value]) if value.class.is_number() => {
+                return Err(MysqlError::of(
+                    errors::INCORRECT_TYPE,
+                    "Incorrect type for argument 1 in function json_quote.",
+                ));
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(Typed::new(sql, Class::Json)))
+    }
+
+    pub(super) fn member_of(&mut self, test: &MemberOf) -> Result<Typed, MysqlError> {
+        let (value, array) = (self.expression(&test.value)?, self.expression(&test.array)?);
+        if array.class.is_number() {
+            return Err(MysqlError::of(
+                errors::INVALID_TYPE_FOR_JSON,
+                "MEMBER OF needs JSON or a string that holds it.",
+            ));
+        }
+        let sql = compose(
+            "mysql_json_member({}, {})",
+            &[&value.marked(), &array.text()],
+        );
+        Ok(Typed::new(sql, Class::Integer).over([&value, &array]))
+    }
+
+    /// JSON_VALUE as the grammar has respelled it. The CAST around it gives it its type.
+    pub(super) fn json_value(&mut self, list: &FunctionArgumentList) -> Result<Typed, MysqlError> {
+        let args = self.expressions(arguments(list)?)?;
+        if args.len() != 6 {
+            return Err(wrong_count("json_value"));
+        }
+        let column = match &list.clauses[..] {
+            [FunctionArgumentClause::JsonReturningClause(it)] => Some(column_of(&it.data_type)?),
+            _ => None,
+        };
+        let kind = match column.as_ref().map(|column| column.kind.class()) {
+            Some(Class::Integer) => "'integer'",
+            Some(Class::Json) => "'json'",
+            Some(class) if class.is_number() => "'number'",
+            Some(class) if class.is_time() => "'time'",
+            _ => "'text'",
+        };
+        let rule = column.map(|column| fit_for(&column, &self.context.modes, true).print());
+        let rule = rule.map_or(Sql::null(), |rule| self.bind_text(&rule));
+        let mut all = Vec::from_iter(args.iter().map(Typed::text));
+        all.splice(2..2, [Sql::fixed(kind), rule]);
+        let sql = compose("mysql_text(mysql_json_value({}))", &[&all.joined(", ")]);
+        Ok(Typed::new(sql, Class::Text)
+            .with_collation(Collation::Binary)
+            .over(&args))
+    }
+}
+
+/// A column that takes the values of this type of a CAST.
+fn column_of(returned: &DataType) -> Result<ColumnDefinition, MysqlError> {
+    let kind = ColumnType::read(match returned {
+        DataType::Signed | DataType::SignedInteger => &DataType::BigInt(None),
+        DataType::Unsigned | DataType::UnsignedInteger => &DataType::BigIntUnsigned(None),
+        DataType::Char(None) | DataType::Binary(None) => &DataType::LongText,
+        other => other,
+    })?;
+    let mut column = ColumnDefinition::new("json_value", kind);
+    column.form = match column.kind.class() {
+        Class::Decimal => Form::Decimal,
+        _ if column.kind.unsigned => Form::Unsigned,
+        _ => Form::Plain,
+    };
+    Ok(column)
+}
+
+fn is_predicate(expr: &Expr) -> bool {
+    use Expr as E;
+    match expr {
+        E::Nested(inner) => is_predicate(inner),
+        E::Value(it) => matches!(it.value, Value::Boolean(_)),
+        E::UnaryOp { op, .. } => matches!(op, UnaryOperator::Not | UnaryOperator::BangNot),
+        E::BinaryOp { op, .. } => {
+            matches!(
+                op,
+                Op::Eq | Op::NotEq | Op::Lt | Op::LtEq | Op::Gt | Op::GtEq
+            ) || matches!(op, Op::Spaceship | Op::And | Op::Or | Op::Xor)
+        }
+        E::Function(call) => {
+            let name = bare(&call.name);
+            PREDICATES
+                .split(' ')
+                .any(|known| known.eq_ignore_ascii_case(&name))
+        }
+        E::Subquery(query) if let SetExpr::Select(select) = &*query.body => {
+            match &select.projection[..] {
+                [SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. }] => {
+                    is_predicate(expr)
+                }
+                _ => false,
+            }
+        }
+        E::IsNull(_) | E::IsNotNull(_) | E::IsUnknown(_) | E::IsNotUnknown(_) => true,
+        E::IsTrue(_) | E::IsNotTrue(_) | E::IsFalse(_) | E::IsNotFalse(_) => true,
+        E::Between { .. } | E::In { .. } | E::Like { .. } | E::RLike { .. } => true,
+        E::Exists { .. } | E::AnyOp { .. } | E::AllOp { .. } | E::MemberOf(_) => true,
+        _ => false,
+    }
+}

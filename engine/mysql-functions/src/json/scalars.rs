@@ -1,0 +1,194 @@
+//! JSON where SQL's own types are wanted: in comparisons, as numbers, and in JSON_VALUE.
+
+use std::collections::HashSet;
+
+use super::Json;
+use crate::convert::{integer, leading_number, number, text};
+use crate::exact::{DOUBLE_DIGITS, Exact};
+use crate::json_functions::{document, flag, made, path, with_document};
+use crate::value::Value;
+use crate::{Function, Outcome, errors, function, unless_null, warnings};
+
+pub(crate) const FUNCTIONS: &[Function] = &[
+    // mysql_json_key(value, mark): bytes that are equal and ordered as the values are.
+    function("mysql_json_key", (2, 2), |a| {
+        // Another client can have stored any text.
+        let read = || made(&a[0], &a[1]).or_else(|_| made(&a[0], &Value::Null));
+        unless_null(a, |_| Ok(Value::Blob(read()?.key())))
+    }),
+    // mysql_json_number(document[, is_whole]): a number, or with `is_whole` the text of its digits.
+    function("mysql_json_number", (1, 2), |a| unless_null(a, as_number)),
+    // mysql_json_member(value, mark, array)
+    function("mysql_json_member", (3, 3), |a| {
+        unless_null(a, |a| {
+            let (wanted, all) = (made(&a[0], &a[1])?, document(&a[2])?.into_elements());
+            Ok(flag(all.iter().any(|one| one.is_same(&wanted))))
+        })
+    }),
+    function("mysql_json_overlaps", (2, 2), |a| {
+        with_document(a, |json| Ok(flag(overlaps(json, document(&a[1])?))))
+    }),
+    function("mysql_json_value", (8, 8), value),
+];
+
+impl Json {
+    fn key(&self) -> Vec<u8> {
+        let mut key = Vec::new();
+        self.write_key(&mut key);
+        key
+    }
+
+    /// The rank of the type, the content, and a zero, which sorts before any further content.
+    fn write_key(&self, key: &mut Vec<u8>) {
+        let write_text = |text: &str, key: &mut Vec<u8>| {
+            key.push(3);
+            // UTF-8 has no byte 255.
+            key.extend(text.bytes().map(|byte| byte + 1));
+        };
+        match self {
+            Self::Null => key.push(1),
+            Self::Number(digits) => {
+                key.push(2);
+                key.extend(Exact::read(digits).key());
+            }
+            Self::Text(text) => write_text(text, key),
+            Self::Object(pairs) => {
+                key.push(4);
+                key.extend((pairs.len() as u64).to_be_bytes());
+                for (name, value) in pairs {
+                    write_text(name, key);
+                    key.push(0);
+                    value.write_key(key);
+                }
+            }
+            Self::Array(all) => {
+                key.push(5);
+                all.iter().for_each(|one| one.write_key(key));
+            }
+            Self::Bool(on) => key.push(6 + u8::from(*on)),
+        }
+        key.push(0);
+    }
+
+    /// The digits of the number that it is, or that its string begins with, and whether nothing else was there.
+    fn digits(&self, is_whole: bool) -> (String, bool) {
+        match self {
+            Self::Bool(on) => (u8::from(*on).to_string(), true),
+            Self::Number(digits) if is_whole => (rounded(digits), true),
+            Self::Number(digits) => (digits.clone(), true),
+            Self::Text(text) => {
+                let head = text
+                    .split(|c| is_whole && matches!(c, '.' | 'e' | 'E'))
+                    .next()
+                    .unwrap_or_default();
+                match leading_number(head) {
+                    (_, true) => (head.trim().to_owned(), head.len() == text.len()),
+                    (found, false) => (
+                        crate::convert::text(&found)
+                            .unwrap_or_default()
+                            .into_owned(),
+                        false,
+                    ),
+                }
+            }
+            Self::Null | Self::Array(_) | Self::Object(_) => ("0".into(), false),
+        }
+    }
+}
+
+/// MySQL reads a fraction as a double, whose halves go to the even neighbour.
+fn rounded(digits: &str) -> String {
+    let exact = Exact::read(digits);
+    let whole = match digits.parse::<f64>() {
+        Ok(number) if exact.significant() <= DOUBLE_DIGITS => {
+            Exact::of_double(number.round_ties_even())
+        }
+        _ => exact.rounded(0),
+    };
+    whole
+        .whole()
+        .map_or_else(|| digits.to_owned(), |whole| whole.to_string())
+}
+
+fn overlaps(a: Json, b: Json) -> bool {
+    if let (Json::Object(pairs), Json::Object(_)) = (&a, &b) {
+        return pairs
+            .iter()
+            .any(|(key, own)| b.member(key).is_some_and(|other| own.is_same(other)));
+    }
+    let keys: HashSet<_> = a.into_elements().iter().map(Json::key).collect();
+    b.into_elements()
+        .iter()
+        .any(|one| keys.contains(&one.key()))
+}
+
+fn as_number(args: &[Value]) -> Outcome {
+    let json = document(&args[0]).unwrap_or(Json::Null);
+    let (digits, is_valid) = json.digits(args.get(1) == Some(&Value::Integer(1)));
+    if !is_valid {
+        warnings::warn(errors::INVALID_JSON_VALUE_FOR_CAST, || {
+            "Invalid JSON value for CAST to a number".into()
+        });
+    }
+    let digits = Value::Text(digits);
+    Ok(match args.len() {
+        1 => Value::Real(
+            number(&digits)
+                .unwrap_or_default()
+                .clamp(f64::MIN, f64::MAX),
+        ),
+        _ => digits,
+    })
+}
+
+/// `mysql_json_value(document, path, kind, rule, fails_on_empty, default, fails_on_error, default)`: a text that a
+/// CAST then converts. The rule is that of a column of the returned type, or NULL.
+fn value(args: &[Value]) -> Outcome {
+    let fails = |at: usize| integer(&args[at]) == Some(1);
+    let instead = |at: usize, error: String| match fails(at) {
+        true => Err(error),
+        false => Ok(args[at + 1].clone()),
+    };
+    unless_null(&args[..2], |_| {
+        let legs = path(&args[1])?;
+        let json = match document(&args[0]) {
+            Ok(json) => json,
+            Err(error) => {
+                warnings::warn(errors::INVALID_JSON_TEXT_IN_PARAM, || {
+                    "Invalid JSON text in argument 1 to function json_value".into()
+                });
+                return instead(6, error);
+            }
+        };
+        match json.along(&legs, true)[..] {
+            [] => instead(
+                4,
+                errors::MISSING_JSON_VALUE.text("JSON_VALUE found no value at this path"),
+            ),
+            [only] => returned(only, &text(&args[2]).unwrap_or_default(), &args[3])
+                .or_else(|error| instead(6, error)),
+            _ => instead(
+                6,
+                errors::MULTIPLE_JSON_VALUES.text("JSON_VALUE found several values at this path"),
+            ),
+        }
+    })
+}
+
+fn returned(found: &Json, kind: &str, rule: &Value) -> Outcome {
+    let (text, is_valid) = match (kind, found) {
+        (_, Json::Null) => return Ok(Value::Null),
+        ("integer" | "number", _) => found.digits(kind == "integer"),
+        ("text" | "time", Json::Text(text)) => (text.clone(), true),
+        _ => (found.to_string(), kind != "time"),
+    };
+    if !is_valid {
+        return Err(errors::INVALID_JSON_VALUE_FOR_CAST
+            .text("Invalid JSON value for the type that JSON_VALUE returns"));
+    }
+    let text = Value::Text(text);
+    if *rule != Value::Null {
+        crate::named("mysql_fit")?.call(&[text.clone(), rule.clone()])?;
+    }
+    Ok(text)
+}
