@@ -40,6 +40,7 @@ fn new_form(statement: &Stmt) -> Option<&'static str> {
         {
             Some(forms::FEATURE)
         }
+        _ if markers::prefixes(statement).is_some() => Some(forms::FEATURE),
         _ if crate::search::SearchTable::of_stand_in(statement).is_some() => Some("FTS5"),
         Stmt::CreateIndex {
             where_clause: Some(condition),

@@ -39,6 +39,7 @@ mod parts;
 pub mod patterns;
 pub mod prefixes;
 pub mod read_date;
+pub mod rules;
 mod search;
 mod soundex;
 mod statistics;
@@ -83,6 +84,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         uuids::FUNCTIONS,
         fit::FUNCTIONS,
         expect::FUNCTIONS,
+        rules::FUNCTIONS,
         upserts::FUNCTIONS,
         keys::FUNCTIONS,
         latin1::FUNCTIONS,

@@ -45,6 +45,11 @@ pub fn warn(code: Code, message: impl FnOnce() -> String) {
     raise(Level::Warning, code, message);
 }
 
+/// True while a statement of the MySQL listener runs.
+pub(crate) fn is_collecting() -> bool {
+    CURRENT.with_borrow(Option::is_some)
+}
+
 /// Raises a note.
 pub fn note(code: Code, message: impl FnOnce() -> String) {
     raise(Level::Note, code, message);

@@ -3,8 +3,9 @@
 //! The last word of a column's declared type names its form, as in `"varchar(20) form2_text_general"`. So the form
 //! stays with the column through every change of its table, whichever client makes it.
 
-use turso_parser::ast::ColumnDefinition;
+use turso_parser::ast::{ColumnDefinition, Expr};
 
+use crate::columns::{column_name, constant};
 use crate::names;
 
 /// How a mark begins. Columns of version 1 have none.
@@ -38,31 +39,54 @@ pub fn has_key(mark: &str) -> bool {
     mark.starts_with(TEXT_PREFIX) || mark == DECIMAL
 }
 
-/// A column's key, as an index has it.
-pub fn key_sql(column: &str, mark: &str) -> String {
-    let (column, mark) = (names::quote(column), names::literal(mark));
-    format!("{KEY_FUNCTION}({column}, {mark})")
+/// A part of a hidden index: a column or its first `length` characters, and then the key of that. `substr` ends at a
+/// NUL, so a text with one in its prefix is taken whole.
+pub fn part_sql(column: &str, length: u64, mark: Option<&str>) -> String {
+    let mut sql = names::quote(column);
+    if length > 0 {
+        sql = format!("iif(length({sql}) < {length}, {sql}, substr({sql}, 1, {length}))");
+    }
+    match mark.filter(|mark| has_key(mark)) {
+        Some(mark) => format!("{KEY_FUNCTION}({sql}, {})", names::literal(mark)),
+        None => sql,
+    }
 }
 
-/// The engine's message of a violated index of keys, as that of an index of the columns: `… failed: t.a, t.b`.
+/// The column and the length that [`part_sql`] was given.
+pub fn part_of(expr: &Expr) -> Option<(String, u64)> {
+    let Expr::FunctionCall { name, args, .. } = expr else {
+        return Some((column_name(expr)?, 0));
+    };
+    match (name.as_str(), args.as_slice()) {
+        (KEY_FUNCTION, [inner, _]) | ("iif", [_, _, inner]) => part_of(inner),
+        ("substr", [column, _, length]) => {
+            Some((column_name(column)?, constant(length)?.parse().ok()?))
+        }
+        _ => None,
+    }
+}
+
+/// The engine's message of a violated hidden index, as that of an index of the columns: `… failed: t.a, t.b`.
 pub fn violation_of_columns(message: &str) -> Option<String> {
-    let call = format!("{KEY_FUNCTION} (");
+    let calls = [&format!("{KEY_FUNCTION} ("), "iif (length ("];
     let (head, rest) = message.split_once("failed: ")?;
+    let first = calls.iter().filter_map(|call| rest.find(call)).min()?;
     let (table, list) = match rest.split_once(".(") {
         Some((table, list)) => (table, &list[..list.rfind(')')?]),
-        None => rest.split_at(rest.find(&format!(".{call}"))?),
+        None => (rest[..first].strip_suffix('.')?, &rest[first..]),
     };
-    if !list.contains(&call) {
-        return None;
+    let (mut columns, mut depth) = (Vec::new(), 0);
+    for piece in list.split(", ") {
+        if depth == 0 {
+            let bare = calls
+                .iter()
+                .fold(piece, |rest, call| rest.trim_start_matches(call));
+            let column = bare.split_once(") < ").map_or(bare, |(column, _)| column);
+            columns.push(format!("{table}.{}", column.trim_matches('"')));
+        }
+        depth = (depth + piece.matches('(').count()).saturating_sub(piece.matches(')').count());
     }
-    let parts = list.trim_start_matches('.').split(", ");
-    let columns = parts.filter(|part| !part.starts_with(&format!("'{PREFIX}")));
-    let columns = columns.map(|part| match part.strip_prefix(&call) {
-        Some(column) => format!("{table}.{}", column.trim_matches('"')),
-        None => format!("{table}.{part}"),
-    });
-    let columns = Vec::from_iter(columns).join(", ");
-    Some(format!("{head}failed: {columns}"))
+    Some(format!("{head}failed: {}", columns.join(", ")))
 }
 
 #[cfg(test)]
@@ -77,5 +101,7 @@ mod tests {
         assert_eq!(told(&format!("t.{key}")).as_deref(), Some("t.a"));
         assert_eq!(told(&format!("t.(n, {key})")).as_deref(), Some("t.n, t.a"));
         assert_eq!(told("t.(n, a)"), None);
+        let prefix = "t.(iif (length (s) < 3, s, substr (s, 1, 3)), b)";
+        assert_eq!(told(prefix).as_deref(), Some("t.s, t.b"));
     }
 }

@@ -13,6 +13,7 @@
 pub mod affinity;
 pub mod builtins;
 pub mod columns;
+pub mod constraints;
 pub mod ddl;
 pub mod defaults;
 pub mod error;

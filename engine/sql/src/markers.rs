@@ -15,11 +15,12 @@ use crate::stored_text::layout;
 
 const GENERATED: &str = "mysql_generated_";
 const DEFAULT: &str = "'default'";
+const PREFIX: &str = "'prefix'";
 
-/// A constraint that always holds, and says that the first column is computed from the others.
-pub fn generated_sql(number: usize, columns: &[String]) -> String {
+/// A constraint which says that the first column is computed from the others. `test` is true, or fails.
+pub fn generated_sql(number: usize, columns: &[String], test: &str) -> String {
     let columns = Vec::from_iter(columns.iter().map(|name| names::quote(name))).join(", ");
-    format!("CONSTRAINT {GENERATED}{number} CHECK (1 OR 0 IN ({columns}))")
+    format!("CONSTRAINT {GENERATED}{number} CHECK ({test} OR 0 IN ({columns}))")
 }
 
 /// The columns that [`generated_sql`] was given.
@@ -63,6 +64,36 @@ pub fn default(statement: &Stmt) -> Option<(String, Expr)> {
         return None;
     }
     Some((column_name(&column.expr)?, literal(&constant(text)?)?))
+}
+
+/// The condition of an index without rows, which says that the unique index of the same columns holds for their
+/// prefixes too. A length of 0 stands for the whole value.
+pub fn prefix_condition(lengths: &[u64]) -> String {
+    let lengths = Vec::from_iter(lengths.iter().map(u64::to_string));
+    format!("{PREFIX} = '{}'", lengths.join(" "))
+}
+
+/// The lengths that [`prefix_condition`] was given.
+pub fn prefixes(statement: &Stmt) -> Option<Vec<u64>> {
+    let Stmt::CreateIndex {
+        columns,
+        where_clause: Some(condition),
+        ..
+    } = statement
+    else {
+        return None;
+    };
+    let Expr::Binary(word, Operator::Equals, text) = &**condition else {
+        return None;
+    };
+    if !matches!(&**word, Expr::Literal(Literal::String(word)) if word == PREFIX) {
+        return None;
+    }
+    let lengths: Option<Vec<u64>> = constant(text)?
+        .split(' ')
+        .map(|it| it.parse().ok())
+        .collect();
+    lengths.filter(|lengths| lengths.len() == columns.len())
 }
 
 /// A CREATE TABLE with this default for a column.

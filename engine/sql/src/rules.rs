@@ -171,50 +171,6 @@ impl Rules {
     }
 }
 
-/// The columns in the UNIQUE constraints of a WITHOUT ROWID table. None if it has a generated column or a conflict
-/// clause, which an upsert of its own rows would not treat as an UPDATE does.
-pub fn unique_without_rowid(sql: &str) -> Vec<String> {
-    let upper = sql.to_ascii_uppercase();
-    let has_clause = upper.split_whitespace().any(|word| word == "CONFLICT");
-    let statement = (upper.contains("ROWID") && !has_clause).then(|| parse_one(sql));
-    let Some(Ok(Stmt::CreateTable {
-        body:
-            CreateTableBody::ColumnsAndConstraints {
-                columns,
-                constraints,
-                options,
-            },
-        ..
-    })) = statement
-    else {
-        return Vec::new();
-    };
-    let mut unique = Vec::new();
-    for column in &columns {
-        for named in &column.constraints {
-            match named.constraint {
-                ColumnConstraint::Generated { .. } => return Vec::new(),
-                ColumnConstraint::Unique(_) => unique.push(column.col_name.as_str().to_owned()),
-                _ => {}
-            }
-        }
-    }
-    for named in &constraints {
-        if let TableConstraint::Unique { columns, .. } = &named.constraint {
-            unique.extend(columns.iter().filter_map(|part| column_of(&part.expr)));
-        }
-    }
-    options.without_rowid_text.map_or(Vec::new(), |_| unique)
-}
-
-fn column_of(term: &Expr) -> Option<String> {
-    match term {
-        Expr::Id(name) | Expr::Name(name) => Some(name.as_str().to_owned()),
-        Expr::Collate(inner, _) => column_of(inner),
-        _ => None,
-    }
-}
-
 fn names_of(columns: &[IndexedColumn]) -> Vec<String> {
     let names = columns.iter().map(|column| column.col_name.as_str());
     names.map(str::to_owned).collect()

@@ -6,6 +6,7 @@ use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, Sc
 use tc::types::IOResultOr;
 use turso_core as tc;
 
+use super::replacement::Checked;
 use super::translate::{from_core, to_core};
 use crate::functions::{Function, MANY, Sum, all};
 use crate::supervision::may_allocate;
@@ -69,6 +70,40 @@ impl ScalarFunction for Call {
 
 impl ScalarCall for Call {
     fn step(&mut self, _: &Arc<tc::Connection>, args: &[tc::Register]) -> IOResultOr<tc::Value> {
+        self.run(args)
+    }
+}
+
+/// `printf`, through which a CHECK calls these functions: `printf(NULL, 'name', …)` (ADR 310).
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Carrier(pub(super) Checked);
+
+impl ScalarFunction for Carrier {
+    type Call = Self;
+
+    fn create_call(&self) -> tc::Result<Self> {
+        Ok(*self)
+    }
+}
+
+impl ScalarCall for Carrier {
+    fn step(
+        &mut self,
+        connection: &Arc<tc::Connection>,
+        args: &[tc::Register],
+    ) -> IOResultOr<tc::Value> {
+        if let [format, name, rest @ ..] = args
+            && let (tc::Value::Null, tc::Value::Text(name)) = (format.get_value(), name.get_value())
+            && let Some(function) = crate::functions::rules::named(name.as_str())
+        {
+            return Call { function }.run(rest);
+        }
+        self.0.step(connection, args)
+    }
+}
+
+impl Call {
+    fn run(self, args: &[tc::Register]) -> IOResultOr<tc::Value> {
         let Function {
             name, least, most, ..
         } = self.function;

@@ -13,6 +13,7 @@ use tidegate_sql::forms::KEY_FUNCTION;
 use turso_core as tc;
 use turso_parser::ast;
 
+use super::dialect::Carrier;
 use super::replacement::Replacement;
 use super::{corrected, held, json, json_tables, sized};
 
@@ -44,8 +45,18 @@ impl Functions {
         let function = |replacement: Replacement| {
             let (name, _, _, checked) = replacement;
             let (arity, is_deterministic) = (FunctionArity::Variadic, name != "randomblob");
-            tc::ExternalFunc::new_native_scalar(name.into(), arity, is_deterministic, checked)
-                .map(|function| (replacement, Arc::new(function)))
+            let made = match name {
+                "printf" => {
+                    tc::ExternalFunc::new_native_scalar(name.into(), arity, true, Carrier(checked))
+                }
+                _ => tc::ExternalFunc::new_native_scalar(
+                    name.into(),
+                    arity,
+                    is_deterministic,
+                    checked,
+                ),
+            };
+            made.map(|function| (replacement, Arc::new(function)))
         };
         let functions = lists.concat().into_iter().map(function);
         functions.collect::<tc::Result<_>>().map(Self)

@@ -3,8 +3,10 @@
 //! Every index of such a column has a companion with the column's key in its place. It is an auxiliary object: it
 //! replicates and enforces UNIQUE for all clients, who see only the index of the columns. So a dump or a restored file
 //! is plain SQLite, and loading or importing it makes the companions again.
+//!
+//! A unique key on a prefix is such a companion too, of the index that marks it (ADR 310).
 
-use tidegate_sql::forms;
+use tidegate_sql::{forms, markers};
 use turso_parser::ast::{CreateTableBody, Expr, SortOrder, SortedColumn, Stmt};
 
 use super::{parse_one, texts};
@@ -14,17 +16,31 @@ use crate::error::Result;
 use crate::names;
 
 /// An index, by what it holds.
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 struct Content {
     is_unique: bool,
     parts: Vec<Part>,
 }
 
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 struct Part {
     /// In lower case.
     column: String,
     is_descending: bool,
+    /// Of its prefix; 0 for the whole value.
+    length: u64,
+}
+
+impl Content {
+    fn has_prefix(&self) -> bool {
+        self.parts.iter().any(|part| part.length > 0)
+    }
+
+    /// True for the unique index of whole values that a marker of prefixes belongs to.
+    fn is_marked_by(&self, marker: &Self) -> bool {
+        let [own, marked] = [self, marker].map(|it| it.parts.iter().map(|part| &part.column));
+        self.is_unique && !self.has_prefix() && own.eq(marked)
+    }
 }
 
 /// The table whose indexes a statement may change. Ask before it runs.
@@ -47,8 +63,13 @@ pub(crate) fn table_of(connection: &mut Connection, statement: &Stmt) -> Result<
 /// Makes the companions of all tables, in a file that has no log yet.
 pub(crate) fn make_all(connection: &mut Connection) -> Result<()> {
     for object in texts::objects(connection, None)? {
-        if object.kind == "table" && object.sql.contains(forms::PREFIX) {
-            for sql in changes(connection, &object.name)? {
+        let is_marked = match object.kind.as_str() {
+            "table" => object.sql.contains(forms::PREFIX),
+            "index" => parse_one(&object.sql).is_ok_and(|it| markers::prefixes(&it).is_some()),
+            _ => false,
+        };
+        if is_marked {
+            for sql in changes(connection, &object.table)? {
                 connection.execute(&sql, &[])?;
             }
         }
@@ -59,31 +80,34 @@ pub(crate) fn make_all(connection: &mut Connection) -> Result<()> {
 /// The statements that give a table the companions of its indexes, and no others.
 pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<String>> {
     let marks = marks(connection, table)?;
-    if marks.is_empty() {
-        return Ok(Vec::new());
-    }
+
     let mark_of = |part: &Part| marks.iter().find(|(column, _)| *column == part.column);
-    let (mut existing, mut wanted) = (Vec::new(), Vec::<(String, Content)>::new());
-    for (name, content) in indexes(connection, table)? {
-        if name.starts_with(&prefix()) {
-            existing.push((name, content));
-        } else if content.parts.iter().any(|part| mark_of(part).is_some())
-            && wanted.iter().all(|(_, known)| *known != content)
+    let all = indexes(connection, table)?.into_iter();
+    let (existing, declared): (Vec<_>, Vec<_>) = all.partition(|it| it.0.starts_with(&prefix()));
+    let (mut outdated, mut wanted) = (Vec::new(), Vec::<(String, Content)>::new());
+    for index @ (_, content) in &declared {
+        if content.has_prefix() && !declared.iter().any(|(_, it)| it.is_marked_by(content)) {
+            outdated.push(index);
+        } else if (content.has_prefix() || content.parts.iter().any(|part| mark_of(part).is_some()))
+            && wanted.iter().all(|(_, known)| known != content)
         {
-            wanted.push((name, content));
+            wanted.push(index.clone());
         }
     }
     let is_in = |all: &[(String, Content)], one| all.iter().any(|(_, known)| known == one);
     let unwanted = existing.iter().filter(|(_, one)| !is_in(&wanted, one));
-    let unwanted = unwanted.map(|(name, _)| format!("DROP INDEX {}", names::quote(name)));
+    let unwanted = unwanted
+        .chain(outdated)
+        .map(|(name, _)| format!("DROP INDEX {}", names::quote(name)));
     let mut statements = Vec::from_iter(unwanted);
+    if wanted.iter().all(|(_, one)| is_in(&existing, one)) {
+        return Ok(statements);
+    }
     let missing = wanted.iter().filter(|(_, one)| !is_in(&existing, one));
     for (number, (name, content)) in (last_number(connection)? + 1..).zip(missing) {
         let parts = content.parts.iter().map(|part| {
-            let value = match mark_of(part) {
-                Some((column, mark)) => forms::key_sql(column, mark),
-                None => names::quote(&part.column),
-            };
+            let mark = mark_of(part).map(|(_, mark)| mark.as_str());
+            let value = forms::part_sql(&part.column, part.length, mark);
             value + if part.is_descending { " DESC" } else { "" }
         });
         statements.push(format!(
@@ -137,36 +161,42 @@ fn indexes(connection: &mut Connection, table: &str) -> Result<Vec<(String, Cont
     for row in connection.query_all(sql, &[table.into()])? {
         let name = row[0].as_text().unwrap_or_default();
         match row[1].as_text().map(parse_one).transpose()? {
-            Some(Stmt::CreateIndex {
-                unique: is_unique,
-                columns,
-                where_clause: None,
-                ..
-            }) => {
-                let parts: Option<Vec<Part>> = columns.iter().map(part).collect();
-                found.extend(parts.map(|parts| (name.to_owned(), Content { is_unique, parts })));
+            Some(statement) => {
+                found.extend(content(name, &statement).map(|it| (name.to_owned(), it)))
             }
-            Some(_) => {}
             None => found.push(("PRIMARY".to_owned(), of_constraint(connection, name)?)),
         }
     }
     Ok(found)
 }
 
-fn part(sorted: &SortedColumn) -> Option<Part> {
-    let column = match &*sorted.expr {
-        Expr::FunctionCall { name, args, .. } if name.as_str() == forms::KEY_FUNCTION => {
-            args.first()?
-        }
-        other => other,
-    };
-    let (Expr::Id(name) | Expr::Name(name)) = column else {
+fn content(name: &str, statement: &Stmt) -> Option<Content> {
+    let Stmt::CreateIndex {
+        unique,
+        columns,
+        where_clause,
+        ..
+    } = statement
+    else {
         return None;
     };
-    Some(Part {
-        column: fold(name.as_str()),
-        is_descending: sorted.order == Some(SortOrder::Desc),
-    })
+    let part = |sorted: &SortedColumn| {
+        let is_column = matches!(*sorted.expr, Expr::Id(_) | Expr::Name(_));
+        let (column, length) = forms::part_of(&sorted.expr)?;
+        (is_column || names::is_auxiliary(name)).then(|| Part {
+            column: fold(&column),
+            is_descending: sorted.order == Some(SortOrder::Desc),
+            length,
+        })
+    };
+    let mut parts: Vec<Part> = columns.iter().map(part).collect::<Option<_>>()?;
+    if where_clause.is_some() {
+        for (part, length) in parts.iter_mut().zip(markers::prefixes(statement)?) {
+            part.length = length;
+        }
+    }
+    let is_unique = *unique || where_clause.is_some();
+    Some(Content { is_unique, parts })
 }
 
 fn of_constraint(connection: &mut Connection, index: &str) -> Result<Content> {
@@ -176,6 +206,7 @@ fn of_constraint(connection: &mut Connection, index: &str) -> Result<Content> {
         parts.push(Part {
             column: fold(row.text(2)?),
             is_descending: false,
+            length: 0,
         });
         Ok(())
     })?;

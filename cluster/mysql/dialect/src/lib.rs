@@ -94,7 +94,7 @@ fn plan_tokens(
     if let Some(ddl) = ddl::read(&tokens, context.modes)? {
         return translate::define(input, &ddl, context);
     }
-    if let Some(plan) = upkeep::plan(&tokens, context) {
+    if let Some(plan) = upkeep::plan(&tokens, context, translate::broken_rows) {
         return plan;
     }
     let is_shown = show::VERBS.iter().any(|verb| parsing::is(&tokens, 0, verb));

@@ -8,6 +8,8 @@ mod collation;
 mod column;
 mod defaults;
 mod form;
+mod references;
+mod rules;
 
 use std::fmt::Write;
 
@@ -31,6 +33,7 @@ pub use column::{
 };
 
 pub use form::Form;
+pub use rules::LOOSE_ATTRIBUTE;
 
 /// The collation that the parser gives for `VARCHAR(9) BINARY`; the table puts the character set in front of it.
 pub const BINARY_ATTRIBUTE: &str = "_bin";
@@ -100,6 +103,9 @@ impl Table {
             table.constraint(constraint)?;
         }
         table.settle()?;
+        if rules::asks_for_loose(create) {
+            table.loosen();
+        }
         Ok(table)
     }
 
@@ -224,7 +230,11 @@ impl Table {
             _ => return Err(MysqlError::unsupported("this constraint")),
         };
         let parts = columns.iter().map(key_part).collect::<Result<_, _>>()?;
-        self.keys.push(Key::new(name, kind, parts));
+        let origin = references::origin(constraint);
+        self.keys.push(Key {
+            origin,
+            ..Key::new(name, kind, parts)
+        });
         Ok(())
     }
 
@@ -238,6 +248,13 @@ impl Table {
             }
         }
         self.index_references();
+        self.settle_keys()?;
+        self.name_references();
+        Ok(())
+    }
+
+    /// The same for the keys alone.
+    pub fn settle_keys(&mut self) -> Result<(), MysqlError> {
         self.keys.sort_by_key(|key| key.kind != KeyKind::Primary);
         let primaries = self.keys.iter().filter(|key| key.kind == KeyKind::Primary);
         if primaries.count() > 1 {
@@ -262,11 +279,6 @@ impl Table {
                 self.keys[at].name = "PRIMARY".into();
             } else if key.name.is_empty() {
                 self.keys[at].name = self.free_name(&key.parts[0].0, at);
-            }
-        }
-        for at in 0..self.foreign_keys.len() {
-            if self.foreign_keys[at].name.is_empty() {
-                self.foreign_keys[at].name = format!("{}_ibfk_{}", self.name, at + 1);
             }
         }
         Ok(())
@@ -320,30 +332,7 @@ impl Table {
         self.checks().count() < before
     }
 
-    /// A foreign key has an index: where none begins with its columns, one is made.
-    fn index_references(&mut self) {
-        for reference in &self.foreign_keys {
-            let is_indexed = self.keys.iter().any(|key| {
-                let parts = key.parts.iter().map(|part| &part.0);
-                key.is_index()
-                    && key.parts.len() >= reference.columns.len()
-                    && parts.zip(&reference.columns).all(|(a, b)| same(a, b))
-            });
-            if !is_indexed {
-                let parts = reference
-                    .columns
-                    .iter()
-                    .map(|column| (column.clone(), None));
-                self.keys.push(Key::new(
-                    reference.name.clone(),
-                    KeyKind::Plain,
-                    parts.collect(),
-                ));
-            }
-        }
-    }
-
-    fn free_name(&self, first: &str, at: usize) -> String {
+    pub(crate) fn free_name(&self, first: &str, at: usize) -> String {
         let taken = |name: &str| {
             let others = self
                 .keys
@@ -410,8 +399,12 @@ impl Table {
 
     /// The text of `SHOW CREATE TABLE`. `next_id` is what the table will give next, where that is told.
     pub fn show(&self, next_id: Option<i64>) -> String {
+        self.text(next_id, Key::show)
+    }
+
+    fn text(&self, next_id: Option<i64>, key: fn(&Key) -> String) -> String {
         let mut lines: Vec<String> = self.columns.iter().map(|c| self.show_column(c)).collect();
-        lines.extend(self.keys.iter().map(Key::show));
+        lines.extend(self.keys.iter().map(key));
         lines.extend(self.foreign_keys.iter().map(ForeignKey::show));
         let mut checks: Vec<String> = self.checks().map(Check::show).collect();
         checks.sort();

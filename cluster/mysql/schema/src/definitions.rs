@@ -13,7 +13,7 @@ use std::sync::Arc;
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
 use tidegate_sql::columns::{declared_columns, declared_index};
-use tidegate_sql::rules::{Reference, Rules, unique_without_rowid};
+use tidegate_sql::rules::{Reference, Rules};
 use tidegate_sql::value::Value;
 use tidegate_sql::{forms, names};
 
@@ -48,8 +48,6 @@ pub struct Definitions {
     index_names: Arc<BTreeSet<String>>,
     /// The indexes that mark a changed default, by the names of the table and the column in lower case.
     default_markers: Arc<BTreeMap<[String; 2], String>>,
-    /// Table and column, in lower case, of the UNIQUE constraints of WITHOUT ROWID tables.
-    unique: Arc<BTreeSet<[String; 2]>>,
     /// By table, a rule of its text that no definition can say.
     unsaid: Arc<BTreeMap<String, &'static str>>,
     /// By their names in lower case.
@@ -119,9 +117,12 @@ impl View {
 /// The text of a table's row.
 pub fn stored_text(table: &Table) -> String {
     let mut plain = table.clone();
-    match plain.retain_checks(|_| false) {
-        true => with_comment(&plain.show(None), &table.show(None)),
-        false => table.show(None),
+    plain.keys.retain(|key| !key.is_constraint());
+    let whole = plain.with_origins();
+    plain.retain_checks(|_| false);
+    match plain.show(None) {
+        plain if plain == whole => whole,
+        plain => with_comment(&plain, &whole),
     }
 }
 
@@ -247,10 +248,6 @@ impl Definitions {
             if kind == "table" {
                 let rules = found.rules_beside_checks(&name, &sql);
                 found.take_rules(&name, rules);
-                for column in unique_without_rowid(&sql) {
-                    Arc::make_mut(&mut found.unique)
-                        .insert([name.to_lowercase(), column.to_lowercase()]);
-                }
             } else if kind == "index" && !sql.is_empty() && !found.is_own_index(&table, &name) {
                 Arc::make_mut(&mut found.indexes).push(Index { table, name, sql });
             }
@@ -262,7 +259,7 @@ impl Definitions {
     fn is_own_index(&self, table: &str, index: &str) -> bool {
         let mut keys = self.stored(table).into_iter().flat_map(|table| &table.keys);
         is_named_after(index, table)
-            || keys.any(|key| key.index.as_deref() == Some(index))
+            || keys.any(|key| key.index.iter().chain(&key.marker).any(|it| it == index))
             || self.default_markers(table).any(|(_, name)| name == index)
     }
 
@@ -294,11 +291,19 @@ impl Definitions {
         all.find(is_free).unwrap_or_default()
     }
 
+    /// The same for the marker of a key's prefixes, if it needs one.
+    pub fn free_marker_name(&self, table: &Table, key: &Key) -> Option<String> {
+        table
+            .held_prefixes(key)
+            .map(|_| self.free_index_name(table, &format!("{}.prefix", key.name)))
+    }
+
     /// Names the indexes of a table that is about to be made.
     pub fn name_indexes(&self, table: &mut Table) {
         table.keys.iter_mut().for_each(|key| key.index = None);
         for at in 0..table.keys.len() {
             table.keys[at].index = Some(self.free_index_name(table, &table.keys[at].name));
+            table.keys[at].marker = self.free_marker_name(table, &table.keys[at]);
         }
     }
 
@@ -320,7 +325,11 @@ impl Definitions {
             table.checks().any(|check| check.name == name)
         });
         table.retain_checks(|check| enforced.contains(&check.name));
-        rules.unwrap_or_default()
+        let rules = rules.unwrap_or_default();
+        if rules.other.is_some() || table.checks().next().is_some() {
+            table.follow_constraints(sql);
+        }
+        rules
     }
 
     fn take_rules(&mut self, name: &str, rules: Rules) {
@@ -365,12 +374,6 @@ impl Definitions {
             on_delete: reference.on_delete,
             on_update: reference.on_update,
         })
-    }
-
-    /// True for a column in a UNIQUE constraint of a WITHOUT ROWID table, which is not among its keys.
-    pub fn is_unique(&self, table: &str, column: &str) -> bool {
-        self.unique
-            .contains(&[table.to_lowercase(), column.to_lowercase()])
     }
 
     /// A rule of a table that would be lost if it were made again from its definition.
@@ -677,5 +680,8 @@ fn index_key(name: &str, table: &str, sql: &str) -> Option<Key> {
         },
         parts: parts.collect(),
         index: is_named_after(name, table).then(|| name.to_owned()),
+        marker: None,
+        is_loose: false,
+        origin: super::keys::KeyOrigin::Declared,
     })
 }

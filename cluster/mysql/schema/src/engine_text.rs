@@ -1,8 +1,8 @@
 //! Columns and indexes in the engine's SQL.
 
 use tidegate_mysql_functions::errors;
-use tidegate_sql::names;
 use tidegate_sql::value::Value;
+use tidegate_sql::{markers, names};
 
 use crate::column_type::Class;
 use crate::definition::{ColumnDefinition, DefaultValue, Form, Table, hex_literal};
@@ -67,7 +67,22 @@ pub fn index_steps(table: &Table) -> Vec<Step> {
         .keys
         .iter()
         .filter(|key| key.kind != KeyKind::Spatial && !is_table_itself(key));
-    keys.map(|key| ddl(index_sql(table, key))).collect()
+    let markers = table.keys.iter().filter_map(|key| marker_step(table, key));
+    keys.map(|key| ddl(index_sql(table, key)))
+        .chain(markers)
+        .collect()
+}
+
+/// The step that makes a key unique on its prefixes. It follows that of the key's index.
+pub fn marker_step(table: &Table, key: &Key) -> Option<Step> {
+    let condition = markers::prefix_condition(&table.held_prefixes(key)?);
+    let name =
+        (key.marker.clone()).unwrap_or_else(|| format!("{}.{}.prefix", table.name, key.name));
+    let (name, table) = (names::quote(&name), names::quote(&table.name));
+    Some(ddl(format!(
+        "CREATE INDEX {name} ON {table} ({}) WHERE {condition}",
+        columns_of(key)
+    )))
 }
 
 /// The CREATE INDEX of a key.
@@ -111,8 +126,8 @@ pub fn next_id_steps(table: &str, next: i64) -> [Step; 2] {
     ]
 }
 
-/// Takes a key out of the definition, and gives the step that drops its index, if it has one.
-pub fn drop_key(table: &mut Table, name: &str) -> Result<Option<Step>, MysqlError> {
+/// Takes a key out of the definition, and gives the steps that drop its indexes.
+pub fn drop_key(table: &mut Table, name: &str) -> Result<Vec<Step>, MysqlError> {
     let at = table
         .keys
         .iter()
@@ -121,7 +136,21 @@ pub fn drop_key(table: &mut Table, name: &str) -> Result<Option<Step>, MysqlErro
         let message = format!("Can't DROP '{name}'; check that column/key exists");
         return Err(MysqlError::of(errors::CANT_DROP_FIELD_OR_KEY, message));
     };
-    Ok(table.keys.remove(at).index.as_deref().map(drop_index))
+    if table.keys[at].is_constraint() {
+        return Err(MysqlError::unsupported(
+            "dropping or renaming a UNIQUE constraint that was given in SQLite syntax",
+        ));
+    }
+    Ok(drop_indexes(&table.keys.remove(at)))
+}
+
+/// The steps that drop what the engine has of a key.
+pub fn drop_indexes(key: &Key) -> Vec<Step> {
+    key.marker
+        .iter()
+        .chain(&key.index)
+        .map(|name| drop_index(name))
+        .collect()
 }
 
 /// The step that drops an index.

@@ -6,7 +6,7 @@
 use sqlparser::parser::Parser;
 use tidegate_sql::builtins::FULLTEXT_CONDITION;
 use tidegate_sql::columns::DeclaredIndex;
-use tidegate_sql::names;
+use tidegate_sql::{markers, names};
 
 use super::column_type::ColumnType;
 use super::definition::{ColumnDefinition, Form, Table};
@@ -73,6 +73,7 @@ impl Stored {
             }
         }
         self.follow_keys(described, &mut defined);
+        self.find_markers(&mut defined);
         defined.compare_as(described);
         defined.name.clone_from(&described.name);
         defined
@@ -186,6 +187,28 @@ impl Stored {
             }
         }
         table.keys.sort_by_key(|key| !is_primary(key));
+    }
+
+    /// A unique key on a prefix is loose unless an index marks it.
+    fn find_markers(&self, table: &mut Table) {
+        let mut free = Vec::from_iter(
+            self.indexes
+                .iter()
+                .filter_map(|(name, it)| Some((name, it.as_ref()?))),
+        );
+        for at in 0..table.keys.len() {
+            let Some(lengths) = table.unique_prefixes(&table.keys[at]) else {
+                continue;
+            };
+            let (key, condition) = (
+                &mut table.keys[at],
+                Some(markers::prefix_condition(&lengths)),
+            );
+            let found = (free.iter())
+                .position(|(_, it)| it.condition == condition && key.begins_with(&it.columns));
+            key.marker = found.map(|at| free.remove(at).0.clone());
+            key.is_loose = key.marker.is_none();
+        }
     }
 
     /// Gives each key the index with its columns that a MySQL client made. After a rename the two have different names.

@@ -44,6 +44,26 @@ pub struct Key {
     pub parts: Vec<(String, Option<u64>)>,
     /// The name of its index in the engine, which keeps that when the key or the table is renamed.
     pub index: Option<String>,
+    /// The name of the index that marks its prefixes as unique.
+    pub marker: Option<String>,
+    /// It is unique on a prefix, but compares whole values, as earlier releases made it.
+    pub is_loose: bool,
+    /// What made it.
+    pub origin: KeyOrigin,
+}
+
+/// What made a key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyOrigin {
+    /// A client asked for it.
+    Declared,
+    /// A foreign key had no index. It goes when a declared one serves.
+    ForeignKey,
+    /// A UNIQUE constraint in the text of another client's table.
+    Constraint {
+        /// An upsert of that table's own rows differs from an UPDATE.
+        is_irregular: bool,
+    },
 }
 
 /// A foreign key.
@@ -70,6 +90,8 @@ pub struct Check {
     pub name: String,
     /// In MySQL's SQL, without brackets around it.
     pub condition: String,
+    /// The engine has only its translation to SQLite's functions, as earlier releases made it.
+    pub is_loose: bool,
 }
 
 impl Check {
@@ -89,6 +111,7 @@ impl Check {
                 .map(|name| name.value.clone())
                 .unwrap_or_default(),
             condition: bare.to_string(),
+            is_loose: false,
         };
         // The parser's printer loses some escapes, and the meaning of `||` depends on the session.
         let tokens = read.tokens();
@@ -155,7 +178,27 @@ impl Key {
             kind,
             parts,
             index: None,
+            marker: None,
+            is_loose: false,
+            origin: KeyOrigin::Declared,
         }
+    }
+
+    /// True for one that another client wrote into its table's text.
+    pub fn is_constraint(&self) -> bool {
+        matches!(self.origin, KeyOrigin::Constraint { .. })
+    }
+
+    /// True when it can be the index of a foreign key on these columns.
+    pub fn begins_with(&self, columns: &[String]) -> bool {
+        self.is_index()
+            && self.parts.len() >= columns.len()
+            && (self.parts.iter().zip(columns)).all(|(a, b)| a.0.eq_ignore_ascii_case(b))
+    }
+
+    /// The names of its columns.
+    pub fn columns(&self) -> Vec<String> {
+        self.parts.iter().map(|part| part.0.clone()).collect()
     }
 
     /// As `SHOW CREATE TABLE` writes it.

@@ -24,6 +24,8 @@ pub struct Change {
     pub rebuild: bool,
     /// The table's new name.
     pub rename: Option<String>,
+    /// The names of the foreign keys that were dropped. The statement may give them again.
+    pub dropped_references: Vec<String>,
     /// New and changed columns get the current stored forms.
     has_current_forms: bool,
     /// Columns that have made room for others, each with its name for the time being.
@@ -53,6 +55,7 @@ impl Change {
             steps: Vec::new(),
             rebuild: false,
             rename: None,
+            dropped_references: Vec::new(),
             aside: Vec::new(),
             has_current_forms: definitions.has_current_forms() && old.has_current_forms(),
         })
@@ -103,8 +106,10 @@ impl Change {
         }
     }
 
-    /// `FORCE`: all columns get the current stored forms.
+    /// `FORCE`: all columns get the current stored forms, and all constraints become exact.
     pub fn upgrade(&mut self, definitions: &Definitions) {
+        self.rebuild |= self.new.checks().any(|check| check.is_loose);
+        self.new.tighten();
         let forms = |table: &Table| Vec::from_iter(table.columns.iter().map(|column| column.form));
         let before = forms(&self.new);
         upgrade::set_forms(&mut self.new, definitions);
@@ -304,6 +309,11 @@ impl Change {
         // Rows get the last default that the statement gives their new column.
         self.rebuild |= self.from[at].is_none() && old.default != column.default;
         self.rebuild |= !self.is_only_words(&old, &column) || !column.checks.is_empty();
+        // A prefix that was the whole value stays so.
+        let parts = self.new.keys.iter_mut().flat_map(|key| &mut key.parts);
+        for (_, length) in parts.filter(|part| names::same(&part.0, &column.name)) {
+            length.take_if(|length| !old.exceeds(*length) && column.exceeds(*length));
+        }
         // As in MySQL 8, they belong to the table.
         column.checks.extend(old.checks);
         let new_name = column.name.clone();

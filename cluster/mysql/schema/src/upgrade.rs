@@ -4,17 +4,16 @@
 //! converts it, or changes nothing.
 
 use tidegate_mysql_functions::errors;
-use tidegate_sql::names;
+use tidegate_sql::{forms, names};
 
-use crate::catalogue::Listing;
 use crate::column_type::quote_name;
 use crate::definition::{Form, Table};
 use crate::engine_text::ddl;
 use crate::keys::{ForeignKey, Key, KeyKind};
-use crate::types::{Answers, Context, Definitions, MysqlError, Plan, Step};
+use crate::types::{Definitions, MysqlError, Step};
 
 /// Groups of colliding rows that CHECK TABLE lists for one key.
-const LISTED_MAX: usize = 1_000;
+pub const LISTED_MAX: usize = 1_000;
 /// Characters of one group.
 const GROUP_CHARS_MAX: usize = 400;
 
@@ -30,7 +29,11 @@ pub fn set_forms(table: &mut Table, definitions: &Definitions) {
 }
 
 /// Fails on a primary of release 0.1.0, which would take a mark for a part of a type's name.
+/// For a table with exact constraints it fails on 0.2.0 too.
 pub fn probe(table: &Table) -> Option<Step> {
+    if table.has_exact_rules() {
+        return Some(ddl("SELECT mysql_exact_rules() LIMIT 0"));
+    }
     let has_mark = table
         .columns
         .iter()
@@ -104,22 +107,25 @@ pub fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
     collisions(old, new).map(check).collect()
 }
 
-/// For each unique key that compares otherwise in `new`, a query of `old` for the groups of rows that collide there.
+/// For each unique key with a prefix or another form in `new`, a query of `old` for the groups of rows that collide there.
 fn collisions<'t>(old: &'t Table, new: &'t Table) -> impl Iterator<Item = (&'t Key, String)> {
     let unique = |key: &&Key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
     new.keys.iter().filter(unique).filter_map(move |key| {
         let (mut groups, mut values, mut present) = (Vec::new(), Vec::new(), Vec::new());
-        let mut changes = false;
-        for (name, _) in &key.parts {
+        let lengths = new.unique_prefixes(key);
+let mut changes = lengths.is_some();
+for (at, (name, _)) in key.parts.iter().enumerate() {
             let (before, after) = (old.find(name)?, new.find(name)?);
             let column = format!("\"t\".{}", names::quote(name));
             changes |= before.form != after.form;
-            groups.push(match after.form {
-                Form::Collated(collation) => format!("mysql_key({column}, '{collation}')"),
-                Form::Bytes => format!("CAST({column} AS BLOB)"),
-                _ => column.clone(),
-            });
-            values.push(match after.form {
+            let part = forms::part_sql(name, lengths.as_ref().map_or(0, |all| all[at]), None);
+groups.push(match after.form {
+    Form::Collated(collation) => format!("mysql_key({part}, '{collation}')"),
+    Form::Bytes => format!("CAST({part} AS BLOB)"),
+    _ if !new.is_binary(after) => format!("{part} COLLATE NOCASE"),
+    _ => part,
+});
+values.push(match after.form {
                 Form::Bytes => format!("quote(CAST({column} AS BLOB))"),
                 _ => format!("quote({column})"),
             });
@@ -137,42 +143,36 @@ fn collisions<'t>(old: &'t Table, new: &'t Table) -> impl Iterator<Item = (&'t K
     })
 }
 
-/// `CHECK TABLE … FOR UPGRADE`
-pub fn check_for_upgrade(tables: &[&Table], context: &Context<'_>) -> Plan {
-    let mut parts = Vec::new();
-    for old in tables {
-        let mut new = (*old).clone();
-        new.set_forms(true);
-        let kept = kept_by_foreign_keys(&new, context.definitions);
-        set_forms(&mut new, context.definitions);
-        let name = names::literal(&format!("{}.{}", context.database, old.name));
-        let mut tell = |kind: &str, text: String| {
-            parts.push(format!("SELECT {name}, 'check', '{kind}', {text}"));
-        };
-        for (key, rows) in collisions(old, &new) {
-            let head = names::literal(&format!("Duplicate entries for key '{}': ", key.name));
-            tell("error", format!("{head} || \"rows\" FROM ({rows})"));
-        }
-        for column in &kept {
-            let text = format!(
-                "Column '{column}' keeps its stored form because of a foreign key. Drop the key, convert both \
-                 tables, and add it again"
-            );
-            tell("note", names::literal(&text));
-        }
-        let mut both = old.columns.iter().zip(&new.columns);
-        if both.all(|(old, new)| old.form == new.form) {
-            tell("status", "'OK'".into());
-        } else {
-            let table = quote_name(&old.name);
-            let text = format!("Table upgrade required. Run ALTER TABLE {table} FORCE");
-            tell("error", names::literal(&text));
-        }
+/// For CHECK TABLE: the messages about the rows of `old` that collide in `new`, each as the rest of a SELECT.
+pub(crate) fn duplicates(old: &Table, new: &Table) -> Vec<String> {
+    let message = |(key, rows): (&Key, String)| {
+        let head = names::literal(&format!("Duplicate entries for key '{}': ", key.name));
+        format!("{head} || \"rows\" FROM ({rows})")
+    };
+    collisions(old, new).map(message).collect()
+}
+
+/// The messages of `CHECK TABLE … FOR UPGRADE`, with their kinds.
+pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static str, String)> {
+    let mut new = old.clone();
+    new.set_forms(true);
+    let kept = kept_by_foreign_keys(&new, definitions);
+    set_forms(&mut new, definitions);
+    let mut all = Vec::from_iter(duplicates(old, &new).into_iter().map(|it| ("error", it)));
+    for column in &kept {
+        let text = format!(
+            "Column '{column}' keeps its stored form because of a foreign key. Drop the key, convert both \
+             tables, and add it again"
+        );
+        all.push(("note", names::literal(&text)));
     }
-    let columns = Listing::new("Table Op Msg_type Msg_text").wire_columns();
-    Plan::Run(vec![Step {
-        answers: Answers::Rows(columns),
-        is_ddl: false,
-        ..ddl(parts.join(" UNION ALL "))
-    }])
+    let mut both = old.columns.iter().zip(&new.columns);
+    if both.all(|(old, new)| old.form == new.form) && !old.has_loose_rules() {
+        all.push(("status", "'OK'".into()));
+    } else {
+        let table = quote_name(&old.name);
+        let text = format!("Table upgrade required. Run ALTER TABLE {table} FORCE");
+        all.push(("error", names::literal(&text)));
+    }
+    all
 }

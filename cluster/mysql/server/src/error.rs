@@ -165,6 +165,11 @@ fn of_statement(ours: &str, database: &str) -> MysqlError {
         let end = rest.find([' ', ',', ')']).unwrap_or(rest.len());
         Some(rest[..end].trim_matches(['"', '`', '\'', ':']))
     };
+    if ours.contains("foreign key mismatch") {
+        return MysqlError::unsupported(&format!(
+            "a foreign key to columns that are not a unique key: add a UNIQUE key on exactly those columns, or drop the foreign key ({ours})"
+        ));
+    }
     if let Some(table) = behind("no such table: ") {
         let table = called(table.strip_prefix("main.").unwrap_or(table));
         return MysqlError::of(

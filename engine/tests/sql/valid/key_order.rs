@@ -204,14 +204,3 @@ fn an_update_follows_the_index_that_it_searches() {
         );
     }
 }
-
-#[test]
-fn the_unique_columns_that_a_mysql_client_can_update_in_order_are_known() {
-    let of = |rest: &str| {
-        let sql = format!("CREATE TABLE w (k PRIMARY KEY, p UNIQUE, q{rest}");
-        tidegate_sql::rules::unique_without_rowid(&sql).join(" ")
-    };
-    assert_eq!(of(", UNIQUE (q COLLATE NOCASE)) WITHOUT ROWID"), "p q");
-    assert_eq!(of(" AS (p)) WITHOUT ROWID"), "");
-    assert_eq!(of(", rowid)"), "");
-}

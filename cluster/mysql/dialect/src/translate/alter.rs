@@ -7,12 +7,15 @@
 use sqlparser::ast::{AlterTableOperation as Op, RenameTableNameKind, TableConstraint};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
-use tidegate_mysql_schema::engine_text::{default_sql, drop_index, drop_key, next_id_steps};
+use tidegate_mysql_schema::engine_text::{
+    default_sql, drop_index, drop_key, marker_step, next_id_steps,
+};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::table_change::{Change, unknown_key};
-use tidegate_mysql_schema::types::{MysqlError, Plan};
+use tidegate_mysql_schema::types::{MysqlError, Plan, Step};
 use tidegate_sql::{markers, names};
 
+use super::checks::rules_sql;
 use super::create::check_names;
 use super::{Writer, ddl, upgrade};
 use crate::ddl::{Alteration, Clause};
@@ -44,6 +47,7 @@ impl Writer<'_> {
             change.rebuild |= markers.next().is_some() || change.new.generated().next().is_some();
         }
         self.change_defaults(&old, &mut change);
+        self.change_rules(&old, &mut change)?;
         // Dumps send `DISABLE KEYS` for each table, which must not cost a change of the schema.
         if is_idle && !change.rebuild && change.new == old {
             return Ok(Plan::Nothing);
@@ -61,13 +65,17 @@ impl Writer<'_> {
             return Err(MysqlError::of(errors::CANT_REMOVE_ALL_FIELDS, message));
         }
         new.settle()?;
+        self.loosen_for_primary(&mut new);
         check_names(&new)?;
         self.check_generated(&new, Some(&old))?;
         self.check_keys_stay(&new)?;
         upgrade::check_foreign_keys(&new, self.context.definitions)?;
         if rebuild {
+            new.take_superseded_keys();
             steps = self.rebuild(&old, &new, &from)?;
             self.context.definitions.name_indexes(&mut new);
+        } else {
+            steps.extend(self.missing_markers(&new));
         }
         if alter.options.force && alter.clauses.is_empty() {
             steps.splice(..0, upgrade::collision_checks(&old, &new));
@@ -149,6 +157,47 @@ impl Writer<'_> {
         change.steps.extend(made);
     }
 
+    /// What the clauses mean for constraints that they do not name.
+    fn change_rules(&self, old: &Table, change: &mut Change) -> Result<(), MysqlError> {
+        let mut columns = change.new.columns.iter().zip(&change.from);
+        let is_widened = columns.any(|(column, from)| {
+            (from.as_ref().and_then(|name| old.find(name))).is_some_and(|it| it.kind != column.kind)
+        });
+        // A condition was translated for the types of its columns.
+        change.rebuild = change.rebuild || is_widened && rules_sql(old) != rules_sql(&change.new);
+        let mut kept = change.new.clone();
+        kept.foreign_keys.retain(|key| {
+            !change
+                .dropped_references
+                .iter()
+                .any(|it| names::same(it, &key.name))
+        });
+        match self.context.foreign_key_checks {
+            true => kept.check_references_indexed(old),
+            false => Ok(()),
+        }
+    }
+
+    /// The steps that make new keys unique on their prefixes, and those that were loose.
+    fn missing_markers(&self, table: &Table) -> Vec<Step> {
+        let step = |key: &Key| {
+            let marker = self.context.definitions.free_marker_name(table, key);
+            marker_step(
+                table,
+                &Key {
+                    marker,
+                    ..key.clone()
+                },
+            )
+        };
+        table
+            .keys
+            .iter()
+            .filter(|key| key.marker.is_none())
+            .filter_map(step)
+            .collect()
+    }
+
     fn rename_key(&self, change: &mut Change, from: &str, to: &str) -> Result<(), MysqlError> {
         let mut keys = change.new.keys.iter();
         let key = keys.find(|key| names::same(&key.name, from)).cloned();
@@ -160,20 +209,18 @@ impl Writer<'_> {
             ));
         }
         let dropped = drop_key(&mut change.new, from)?;
-        let is_index = key.kind != KeyKind::Spatial;
-        let made = self.add_key(
-            &mut change.new,
-            Key::new(to.to_owned(), key.kind, key.parts),
-        )?;
+        let renamed = Key {
+            is_loose: key.is_loose,
+            ..Key::new(to.to_owned(), key.kind, key.parts)
+        };
+        let made = self.add_key(&mut change.new, renamed)?;
         match change.new.keys.last_mut() {
             Some(renamed)
                 if key.index.is_some() && self.context.definitions.keeps_index_names() =>
             {
-                renamed.index = key.index;
+                (renamed.index, renamed.marker) = (key.index, key.marker);
             }
-            _ => change
-                .steps
-                .extend(dropped.into_iter().chain(is_index.then_some(made))),
+            _ => change.steps.extend(dropped.into_iter().chain(made)),
         }
         Ok(())
     }
@@ -251,6 +298,7 @@ impl Writer<'_> {
                 if change.new.foreign_keys.len() == before {
                     return Err(unknown_key(&name.value));
                 }
+                change.dropped_references.push(name.value.clone());
                 change.rebuild = true;
                 Ok(())
             }
@@ -278,9 +326,7 @@ impl Writer<'_> {
             return Ok(());
         }
         if let Some(key) = with.keys.pop() {
-            let is_index = key.kind != KeyKind::Spatial;
-            let step = self.add_key(&mut change.new, key)?;
-            change.steps.extend(is_index.then_some(step));
+            change.steps.extend(self.add_key(&mut change.new, key)?);
         }
         Ok(())
     }

@@ -11,7 +11,7 @@ use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Bond, Typed};
 use tidegate_mysql_query::variables::uses;
 use tidegate_mysql_schema::definition::{Table, bare};
-use tidegate_mysql_schema::keys::{Key, KeyKind};
+use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Plan, Step};
 use tidegate_sql::names;
@@ -61,7 +61,7 @@ impl Writer<'_> {
         update: &Update,
     ) -> Result<Plan, MysqlError> {
         self.allow_chosen_id(update.assignments.iter().map(|set| &set.value));
-        let (sets, condition, order) = self.seeing(table, alias, |this| {
+        let (mut sets, condition, order) = self.seeing(table, alias, |this| {
             // Before SET, which changes what the columns' names mean.
             let condition = this.filter(Within::Where, update.selection.as_ref())?;
             let condition = match (condition, update.limit.as_ref()) {
@@ -97,6 +97,9 @@ impl Writer<'_> {
         let key = self
             .key_for_order(table, &sets)
             .filter(|_| !order.is_empty());
+        if key.is_none() {
+            self.guard_sets(table, alias, &mut sets);
+        }
         let sets = self.assignments(table, alias, &sets)?;
         if let Some(key) = key {
             return Ok(self.update_in_order((table, alias), key, sets, condition, &order));
@@ -129,7 +132,10 @@ impl Writer<'_> {
 
     /// The primary key of a table whose rows have to be changed in order, as by `SET place = place + 1` on a unique key.
     fn key_for_order<'t>(&self, table: &'t Table, sets: &[Set]) -> Option<&'t Key> {
-        let is_unique = |key: &&Key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
+        let is_unique = |key: &&Key| {
+            matches!(key.kind, KeyKind::Primary | KeyKind::Unique)
+                && key.origin != KeyOrigin::Constraint { is_irregular: true }
+        };
         let parts = || {
             table
                 .keys
@@ -142,13 +148,12 @@ impl Writer<'_> {
             set.value
                 .as_ref()
                 .is_some_and(|value| value.has(Trait::Column))
-                && (definitions.is_unique(&table.name, &set.column.name)
-                    || parts().any(|(name, _)| {
-                        names::same(name, &set.column.name)
-                            || [name, &set.column.name]
-                                .iter()
-                                .all(|it| table.is_in_generation(it))
-                    }))
+                && parts().any(|(name, _)| {
+                    names::same(name, &set.column.name)
+                        || [name, &set.column.name]
+                            .iter()
+                            .all(|it| table.is_in_generation(it))
+                })
         });
         // These would see the INSERT, or change a row before its turn.
         let has_effects = definitions.triggers(&table.name).next().is_some()
@@ -338,6 +343,7 @@ impl Writer<'_> {
         from: &Sql,
         condition: Option<Sql>,
     ) -> Result<Plan, MysqlError> {
+        self.guard_sets(table, alias, &mut sets);
         let id = row_id(table);
         let mut items = vec![compose("{}.{id} AS \"id\"", &[&names::quote(alias), &id])];
         for (at, value) in sets

@@ -1,26 +1,32 @@
-//! CHECK constraints, as constraints of the engine's table.
+//! CHECK constraints and the tests of generated columns, as constraints of the engine's table.
 //!
-//! So they hold for all clients. The condition is translated like any other, and must come out as SQL that every
-//! release and C SQLite can run: its constants are converted now, and a function of ours is refused.
+//! So they hold for all clients. A condition is translated like any other, and its constants are converted now. It must
+//! have a form that every release and C SQLite can run; where that is not exact, the exact one stands beside it (ADR 310).
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
-use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::{errors, rules};
 use tidegate_mysql_query::expectations::Variant;
-use tidegate_mysql_schema::definition::{Table, hex_literal};
+use tidegate_mysql_query::sql::{Sql, compose};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table, hex_literal};
 use tidegate_mysql_schema::grammar::syntax;
 use tidegate_mysql_schema::keys::Check;
 use tidegate_mysql_schema::parsing::{is, parser};
 use tidegate_mysql_schema::types::{
     Answers, Context, Definitions, Modes, Moment, MysqlError, Parameter,
 };
-use tidegate_sql::names;
+use tidegate_sql::constraints::{CALL, exact_condition};
 use tidegate_sql::value::Value;
+use tidegate_sql::{markers, names};
 
 use super::{Input, Scoped, Site, Within, Writer};
 
 const FUNCTIONS: [&str; 10] = [
     "CAST", "abs", "coalesce", "instr", "length", "lower", "nullif", "replace", "rtrim", "substr",
 ];
+
+/// Further ones that an exact condition may name. C SQLite has to know them, but does not run them.
+const EXACT_FUNCTIONS: &str = "char hex ifnull iif json json_extract json_quote json_type json_valid like ltrim max min \
+    printf round sign trim typeof unicode upper";
 
 /// No constant depends on it.
 const NO_SESSION: Moment<'static> = Moment {
@@ -34,8 +40,29 @@ const NO_SESSION: Moment<'static> = Moment {
     kept: &[],
 };
 
+/// All of them, for the table's text.
+pub(super) fn rules_sql(table: &Table) -> Result<Vec<String>, MysqlError> {
+    let mut rules = Vec::new();
+    for (number, (column, generated)) in (1..).zip(table.generated()) {
+        let test = differs_from_generated(table, column, CALL).map(|differs| {
+            let error = names::literal(&format!("wrong value for the generated column {}", column.name));
+            format!("CASE WHEN {CALL}'mysql_other_client') THEN {CALL}'mysql_forbid', {differs}, {error}) ELSE 1 END")
+        });
+        let columns = [vec![column.name.clone()], generated.inputs()].concat();
+        rules.push(markers::generated_sql(
+            number,
+            &columns,
+            test.as_deref().unwrap_or("1"),
+        ));
+    }
+    for check in table.checks() {
+        rules.push(check_sql(table, check)?);
+    }
+    Ok(rules)
+}
+
 /// `CONSTRAINT "name" CHECK (…)`
-pub(super) fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlError> {
+fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlError> {
     if table
         .auto_increment()
         .is_some_and(|id| check.uses(&id.name))
@@ -46,22 +73,87 @@ pub(super) fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlErr
         );
         return Err(MysqlError::of(errors::CHECK_REFERS_AUTO_INCREMENT, message));
     }
+    let portable = condition_sql(table, check, None)?;
+    let Some(mut sql) = portable.filter(|_| !check.name.contains('\0')) else {
+        return Err(MysqlError::unsupported(&format!(
+            "CHECK ({:.200}): it needs a conversion or a function that SQLite lacks",
+            check.condition
+        )));
+    };
+    if !check.is_loose
+        && table.needs_exact(check)
+        && let Ok(Some(exact)) = condition_sql(table, check, Some(CALL))
+    {
+        sql = exact_condition(&exact, &sql);
+    }
+    Ok(format!(
+        "CONSTRAINT {} CHECK ({sql})",
+        names::quote(&check.name)
+    ))
+}
+
+/// The condition of a CHECK. `call` begins each call of a MySQL function; without it there are only those of SQLite.
+pub(super) fn condition_sql(
+    table: &Table,
+    check: &Check,
+    call: Option<&str>,
+) -> Result<Option<String>, MysqlError> {
     let (tokens, given) = with_parameters(check);
     let condition = parser(tokens, Modes::DEFAULT)
         .parse_expr()
         .map_err(|error| syntax(&error))?;
+    standing_alone(table, (&given, &[]), call, |writer, table| {
+        Ok(writer
+            .seeing(table, "", |this| this.condition(&condition))?
+            .sql)
+    })
+}
+
+/// True for a row whose generated column has another value than its expression. `None` if that depends on the session.
+pub(super) fn differs_from_generated(
+    table: &Table,
+    column: &ColumnDefinition,
+    call: &str,
+) -> Option<String> {
+    let generated = column.generated.as_ref()?;
+    let under = |variables: &[(String, String)]| {
+        let sql = standing_alone(table, (&[], variables), Some(call), |writer, table| {
+            writer.store_into(table);
+            let value = writer.generated_value((table, ""), (column, generated), &[], false)?;
+            Ok(compose(
+                "{} COLLATE BINARY IS NOT ({})",
+                &[&Sql::column("", &column.name), &value],
+            ))
+        });
+        sql.ok().flatten()
+    };
+    let other = [
+        ("time_zone", "+01:00"),
+        ("collation_connection", "utf8mb4_bin"),
+    ];
+    let other = under(&other.map(|(name, value)| (name.into(), value.into())));
+    under(&[]).filter(|sql| Some(sql) == other.as_ref())
+}
+
+/// An expression of one row, as text without parameters.
+fn standing_alone(
+    table: &Table,
+    (given, variables): (&[Value], &[(String, String)]),
+    call: Option<&str>,
+    translate: impl FnOnce(&mut Writer<'_>, &Table) -> Result<Sql, MysqlError>,
+) -> Result<Option<String>, MysqlError> {
     let context = Context {
         database: "",
         modes: Modes::DEFAULT,
         found_rows: false,
         foreign_key_checks: false,
         numbers: &[],
-        variables: &[],
+        variables,
         definitions: &Definitions::default(),
     };
     let site = Site {
         clause: Within::Check,
-        is_in_schema: true,
+        is_in_schema: call.is_none(),
         refuses_zero: true,
         ..Site::READ
     };
@@ -70,23 +162,19 @@ pub(super) fn check_sql(table: &Table, check: &Check) -> Result<String, MysqlErr
         ..Input::NONE
     };
     let mut writer = Writer::new(&context, input, site);
-    let condition = writer.seeing(table, "", |this| this.condition(&condition))?;
-    let step = writer.step(condition.sql, Answers::Nothing);
+    // No index serves it.
+    let table = Table {
+        keys: Vec::new(),
+        ..table.clone()
+    };
+    let sql = translate(&mut writer, &table)?;
+    let step = writer.step(sql, Answers::Nothing);
     let constants: Option<Vec<String>> = step
         .parameters
         .iter()
-        .map(|one| constant(one, &given))
+        .map(|one| constant(one, given))
         .collect();
-    match constants.and_then(|constants| inlined(&step.sql, &constants)) {
-        Some(sql) if !check.name.contains('\0') => Ok(format!(
-            "CONSTRAINT {} CHECK ({sql})",
-            names::quote(&check.name)
-        )),
-        _ => Err(MysqlError::unsupported(&format!(
-            "CHECK ({:.200}): it needs a conversion or a function that SQLite lacks",
-            check.condition
-        ))),
-    }
+    Ok(constants.and_then(|constants| inlined(&step.sql, &constants, call)))
 }
 
 /// The condition with parameters for its strings, and without the table's name in front of columns.
@@ -131,7 +219,7 @@ fn constant(parameter: &Parameter, given: &[Value]) -> Option<String> {
 }
 
 /// The text with its parameters written out. `None` if it has a subquery or calls another function.
-fn inlined(sql: &str, constants: &[String]) -> Option<String> {
+fn inlined(sql: &str, constants: &[String], call: Option<&str>) -> Option<String> {
     let (mut out, mut rest) = (String::new(), sql);
     while let Some(first) = rest.chars().next() {
         let behind = &rest[first.len_utf8()..];
@@ -144,7 +232,22 @@ fn inlined(sql: &str, constants: &[String]) -> Option<String> {
         let token;
         (token, rest) = rest.split_at(first.len_utf8() + more);
         let is_call = first.is_ascii_alphabetic() && rest.starts_with('(');
-        if token == "SELECT" || (is_call && !FUNCTIONS.contains(&token)) {
+        let own = rules::named(if token == "octet_length" {
+            "mysql_octets"
+        } else {
+            token
+        });
+        if let (true, Some(call), Some(own)) = (is_call, call, own) {
+            rest = &rest[1..];
+            let comma = if rest.starts_with(')') { "" } else { ", " };
+            out.extend([call, "'", own.name, "'", comma]);
+            continue;
+        }
+        let is_known = || {
+            FUNCTIONS.contains(&token)
+                || call.is_some() && EXACT_FUNCTIONS.split(' ').any(|known| known == token)
+        };
+        if token == "SELECT" || (is_call && !is_known()) {
             return None;
         }
         out.push_str(match token.strip_prefix('?') {

@@ -5,14 +5,14 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::engine_text::{
-    column_sql, columns_of, drop_index, index_sql, index_steps, next_id_steps,
+    column_sql, columns_of, drop_index, drop_indexes, index_sql, index_steps, next_id_steps,
 };
-use tidegate_mysql_schema::keys::{Key, KeyKind};
+use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{Context, MysqlError, Parameter, Place, Plan, Step, Temporary};
-use tidegate_sql::{markers, names};
+use tidegate_sql::names;
 
-use super::checks::check_sql;
+use super::checks::rules_sql;
 use super::{Writer, ddl, upgrade};
 
 impl Writer<'_> {
@@ -109,6 +109,9 @@ impl Writer<'_> {
                     .flat_map(|column| &mut column.checks);
                 checks.for_each(|check| check.name.clear());
                 table.settle_checks()?;
+                for key in table.keys.iter_mut().filter(|key| key.is_constraint()) {
+                    key.origin = KeyOrigin::Declared;
+                }
                 table
             }
             None => Table {
@@ -129,10 +132,15 @@ impl Writer<'_> {
             }
         }
         self.check_generated(&table, None)?;
+        table.take_superseded_keys();
+        self.loosen_for_primary(&mut table);
         self.context.definitions.name_indexes(&mut table);
         if create.temporary {
             // They are called after the name that the session will choose.
-            table.keys.iter_mut().for_each(|key| key.index = None);
+            table
+                .keys
+                .iter_mut()
+                .for_each(|key| (key.index, key.marker) = (None, None));
         }
         Ok(match create.temporary {
             true => Plan::Temporary(Temporary::Create(Box::new(table))),
@@ -155,20 +163,24 @@ impl Writer<'_> {
         steps
     }
 
-    /// Adds a key to the definition, and gives the step that makes its index.
-    pub(super) fn add_key(&self, table: &mut Table, key: Key) -> Result<Step, MysqlError> {
+    /// A primary of an earlier release would not keep an exact constraint.
+    pub(super) fn loosen_for_primary(&self, table: &mut Table) {
+        if !self.has_newest_functions() {
+            table.loosen();
+        }
+    }
+
+    /// Adds a key to the definition, and gives the steps that make its index.
+    pub(super) fn add_key(&self, table: &mut Table, key: Key) -> Result<Vec<Step>, MysqlError> {
         let name = key.name.clone();
-        if !name.is_empty()
-            && table
-                .keys
-                .iter()
-                .any(|known| names::same(&known.name, &name))
-        {
+        table.keys.push(key);
+        let mut steps = Vec::from_iter(table.take_superseded_keys().iter().flat_map(drop_indexes));
+        let mut others = table.keys.iter().rev().skip(1);
+        if !name.is_empty() && others.any(|known| names::same(&known.name, &name)) {
             let message = format!("Duplicate key name '{name}'");
             return Err(MysqlError::of(errors::DUP_KEYNAME, message));
         }
-        table.keys.push(key);
-        table.settle()?;
+        table.settle_keys()?;
         check_names(table)?;
         let at = table.keys.len() - 1;
         let index = self
@@ -176,7 +188,10 @@ impl Writer<'_> {
             .definitions
             .free_index_name(table, &table.keys[at].name);
         table.keys[at].index = Some(index);
-        Ok(ddl(index_sql(table, &table.keys[at])))
+        if table.keys[at].kind != KeyKind::Spatial {
+            steps.push(ddl(index_sql(table, &table.keys[at])));
+        }
+        Ok(steps)
     }
 
     pub(super) fn drop_tables(
@@ -396,13 +411,7 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
         }
         parts.push(part);
     }
-    for (number, (column, generated)) in (1..).zip(table.generated()) {
-        let columns = [vec![column.name.clone()], generated.inputs()].concat();
-        parts.push(markers::generated_sql(number, &columns));
-    }
-    for check in table.checks() {
-        parts.push(check_sql(table, check)?);
-    }
+    parts.extend(rules_sql(table)?);
     Ok(format!(
         "CREATE TABLE {} ({})",
         names::quote(name),

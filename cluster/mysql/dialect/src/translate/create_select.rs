@@ -35,6 +35,7 @@ impl Writer<'_> {
             .iter_mut()
             .try_for_each(ColumnDefinition::settle_default)?;
         self.check_generated(&table, None)?;
+        self.loosen_for_primary(&mut table);
         self.context.definitions.name_indexes(&mut table);
         let columns = Vec::from_iter(wanted.iter().filter_map(|name| table.find(name).cloned()));
         self.store_into(&table);

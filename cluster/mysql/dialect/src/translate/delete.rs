@@ -78,6 +78,7 @@ impl Writer<'_> {
                     .map(Some),
             }
         })?;
+        let condition = self.guard_delete(table, alias, condition);
         let filter = condition.map_or(Sql::EMPTY, |condition| {
             compose(" WHERE {condition}", &[&condition])
         });
@@ -133,7 +134,7 @@ impl Writer<'_> {
         let parameters = std::mem::take(&mut self.statement.parameters);
         if let [(table, rows)] = by_table.as_slice() {
             self.statement.parameters = parameters;
-            let sql = delete_rows(table, &rows.joined(" UNION "));
+            let sql = self.delete_rows(table, &rows.joined(" UNION "));
             return Ok(Plan::Run(vec![self.counted(sql)]));
         }
         let mut steps: Vec<Step> = Vec::new();
@@ -147,7 +148,7 @@ impl Writer<'_> {
         }
         for (at, (table, _)) in by_table.iter().enumerate() {
             let kept = self.bind(Parameter::Kept(at));
-            let sql = delete_rows(
+            let sql = self.delete_rows(
                 table,
                 &compose("SELECT value FROM json_each({kept})", &[&kept]),
             );
@@ -195,13 +196,15 @@ impl Writer<'_> {
         }
         Ok(Plan::Run(steps))
     }
-}
 
-fn delete_rows(table: &Table, rows: &Sql) -> Sql {
-    compose(
-        "DELETE FROM {} WHERE {} IN ({rows})",
-        &[&names::quote(&table.name), &row_id(table), &rows],
-    )
+    fn delete_rows(&self, table: &Table, rows: &Sql) -> Sql {
+        let condition = compose("{} IN ({})", &[&row_id(table), rows]);
+        let condition = self.guard_delete(table, &table.name, Some(condition));
+        compose(
+            "DELETE FROM {} WHERE {}",
+            &[&names::quote(&table.name), &condition.unwrap_or_default()],
+        )
+    }
 }
 
 fn factor_name(tables: &TableWithJoins) -> Option<String> {

@@ -123,7 +123,7 @@ impl Writer<'_> {
         Ok(given.split_off(first))
     }
 
-    fn generated_value(
+    pub(super) fn generated_value(
         &mut self,
         (table, alias): (&Table, &str),
         (column, generated): (&ColumnDefinition, &Generated),

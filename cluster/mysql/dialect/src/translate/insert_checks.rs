@@ -10,6 +10,7 @@ use tidegate_mysql_schema::types::{Answers, Content, MysqlError, Step};
 use tidegate_sql::names;
 
 use super::Writer;
+use super::references::equal_in;
 
 /// The names of the new rows and of another table in these queries.
 const NEW: &str = "\"mysql_new\"";
@@ -142,7 +143,10 @@ impl Writer<'_> {
             for (column, other) in columns.into_iter().zip(&key.parent_columns) {
                 let new = self.value_in(&rows, column)?;
                 missing.push(format!("{new} IS NULL"));
-                equal.push(format!("{OTHER}.{} = {new}", names::quote(other)));
+                // A row that has its parent only by the collation is no orphan. The engine refuses it.
+                let indexed = format!("{OTHER}.{}", names::quote(other));
+                let compared = parent.find(other).unwrap_or(column);
+                equal.push(equal_in(compared, &indexed.into(), &new.into()).to_string());
             }
             tests.push(format!(
                 "({} OR EXISTS (SELECT 1 FROM {} AS {OTHER} WHERE {}))",

@@ -1,6 +1,7 @@
 //! Plans for statements that change rows or tables.
 
 mod alter;
+mod broken_rows;
 mod change;
 mod checks;
 mod create;
@@ -13,6 +14,7 @@ mod insert_checks;
 mod insert_ids;
 mod options;
 mod rebuild;
+mod references;
 mod rename;
 mod stored;
 mod upsert;
@@ -29,6 +31,7 @@ use tidegate_mysql_schema::engine_text::ddl;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 use tidegate_mysql_schema::{parsing, upgrade};
 
+pub use broken_rows::broken_rows;
 pub use create::{create_steps, drop_steps};
 pub use views::define_view;
 use writer::Writer;

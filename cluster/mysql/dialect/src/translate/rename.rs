@@ -4,7 +4,7 @@ use sqlparser::ast::ObjectName;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::Table;
 use tidegate_mysql_schema::definitions::TABLE;
-use tidegate_mysql_schema::engine_text::{drop_index, index_steps};
+use tidegate_mysql_schema::engine_text::{drop_indexes, index_steps};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{MysqlError, Place, Plan, Step, unknown_table};
 use tidegate_sql::names;
@@ -91,12 +91,8 @@ impl Writer<'_> {
             for index in definitions.indexes_of_others(&table.name) {
                 own.keys.retain(|key| Some(key) != index.key_in(table));
             }
-            before.extend(
-                own.keys
-                    .iter()
-                    .filter_map(|key| key.index.as_deref())
-                    .map(drop_index),
-            );
+            own.keys.retain(|key| !key.is_constraint());
+            before.extend(own.keys.iter().flat_map(drop_indexes));
             definitions.name_indexes(&mut own);
             after.extend(index_steps(&own));
         }

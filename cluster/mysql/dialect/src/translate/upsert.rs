@@ -19,7 +19,7 @@ use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::MysqlError;
-use tidegate_sql::{forms, names};
+use tidegate_sql::names;
 
 use super::generated::Given;
 use super::insert::{is_default, target};
@@ -333,12 +333,5 @@ fn current(alias: &str, column: &ColumnDefinition) -> Sql {
 
 /// A unique key as the index has it that finds all of its duplicates.
 fn target_of(table: &Table, key: &Key) -> String {
-    let parts = key.parts.iter().map(|(name, _)| {
-        let mark = table.find(name).and_then(|column| column.form.mark());
-        match mark.filter(|mark| forms::has_key(mark)) {
-            Some(mark) => forms::key_sql(name, &mark),
-            None => names::quote(name),
-        }
-    });
-    Vec::from_iter(parts).join(", ")
+    table.compared_parts(key, table.held_prefixes(key).as_deref())
 }

@@ -280,6 +280,10 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
     if context.modes.ansi_quotes {
         text = with_ansi_quotes(&text);
     }
+    if table.has_loose_rules() {
+        let attribute = crate::definition::LOOSE_ATTRIBUTE;
+        text += &format!(" /*!80021 SECONDARY_ENGINE_ATTRIBUTE='{attribute}' */");
+    }
     if is_temporary(&table.name) {
         text.insert_str("CREATE ".len(), "TEMPORARY ");
     }

@@ -137,6 +137,7 @@ fn as_parsed(options: Options) -> CreateTableOptions {
     let pairs = [
         ("CHARSET", options.default.name),
         ("COLLATE", options.default.collation),
+        ("LOOSE", options.is_loose.then(String::new)),
         ("AUTO_INCREMENT", options.next_id.map(|id| id.to_string())),
     ];
     let mut all = Vec::from_iter(pairs.into_iter().filter_map(pair));

@@ -8,7 +8,7 @@ use crate::reader::{Read, Reader};
 use crate::types::MysqlError;
 
 /// Options with a value that say how a table is stored or changed. There is one way of each here.
-const STORAGE: [&str; 27] = [
+const STORAGE: [&str; 26] = [
     "ALGORITHM",
     "AUTOEXTEND_SIZE",
     "AVG_ROW_LENGTH",
@@ -29,7 +29,6 @@ const STORAGE: [&str; 27] = [
     "PAGE_COMPRESSION_LEVEL",
     "PASSWORD",
     "ROW_FORMAT",
-    "SECONDARY_ENGINE_ATTRIBUTE",
     "STATS_AUTO_RECALC",
     "STATS_PERSISTENT",
     "STATS_SAMPLE_PAGES",
@@ -70,6 +69,8 @@ pub struct Options {
     pub next_id: Option<i64>,
     /// `FORCE`
     pub force: bool,
+    /// It has the [attribute](crate::definition::LOOSE_ATTRIBUTE) of loose constraints.
+    pub is_loose: bool,
 }
 
 impl Reader {
@@ -92,6 +93,8 @@ impl Reader {
             if !self.value()?.eq_ignore_ascii_case("N") {
                 return Err(MysqlError::unsupported("ENCRYPTION (encrypt the disk)"));
             }
+        } else if self.take("SECONDARY_ENGINE_ATTRIBUTE") {
+            options.is_loose = self.value()? == crate::definition::LOOSE_ATTRIBUTE;
         } else if self.take_one(&STORAGE) {
             self.value()?;
         } else {
