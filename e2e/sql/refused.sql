@@ -80,7 +80,7 @@ CREATE VIEW int_names AS SELECT name FROM sqlite_schema;
 
 -- ## writing to sqlite_sequence in a form that could reach its own row
 -- expect: refused sequence_table_write
-INSERT INTO sqlite_sequence SELECT 'x', 1;
+UPDATE sqlite_sequence SET name = 'x';
 
 -- ## other schemas
 -- expect: refused other_schema
@@ -327,6 +327,11 @@ CREATE TRIGGER wr_u AFTER DELETE ON wr BEGIN INSERT INTO wr(a) VALUES (1), (2) O
 -- ## random() in a row value behind CASE
 -- expect: refused evaluated_twice
 SELECT CASE (random(), 1) WHEN (1, 1) THEN 1 WHEN (2, 1) THEN 2 END;
+
+-- ## the hidden row id as a target beside a unique key
+CREATE TABLE wr_hidden(v UNIQUE);
+-- expect: refused row_id_target
+INSERT INTO wr_hidden(rowid, v) VALUES (1, 0) ON CONFLICT (rowid) DO NOTHING;
 
 -- ## last_insert_rowid() in the second row of an upsert with OR FAIL
 CREATE TABLE wr_ids(id INTEGER PRIMARY KEY, v);

@@ -274,6 +274,18 @@ SELECT * FROM c ORDER BY v
 DROP TABLE c
 DROP TABLE p
 
+CREATE TABLE cased(s TEXT[])
+INSERT INTO cased VALUES ('ab'), ('Ab'), ('aB')
+PRAGMA case_sensitive_like = true
+SELECT s, s LIKE 'a%' FROM cased
+BEGIN
+DELETE FROM cased WHERE s LIKE '%B'
+SELECT s FROM cased WHERE s LIKE 'A%'
+COMMIT
+PRAGMA case_sensitive_like = false
+SELECT s FROM cased WHERE s LIKE 'A%'
+DROP TABLE cased
+
 CREATE TABLE moved(id INTEGER PRIMARY KEY, a)
 CREATE VIEW of_moved AS SELECT a FROM moved
 INSERT INTO moved VALUES (1, 'kept')

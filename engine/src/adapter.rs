@@ -30,6 +30,7 @@ mod json_tables;
 mod kept_queries;
 mod keyed_writes;
 mod keys;
+mod like_patterns;
 mod listing;
 mod log_file;
 mod moments;

@@ -12,6 +12,7 @@ use crate::error::{Error, Result};
 use crate::names;
 use crate::result::Params;
 use crate::session::Session;
+use crate::statement_gate::is_outdated_trigger;
 
 /// A trigger, and what is to become of it.
 struct Stored {
@@ -93,9 +94,9 @@ impl Engine {
         let facts = self.shared().facts.get();
         let rows = found.rows.into_iter().map(|row| {
             let text = |at: usize| row[at].as_text().unwrap_or_default().to_owned();
-            let state = match facts.mended_trigger(&text(3)) {
-                Ok(None) => State::Current,
-                Ok(Some(_)) => State::Old,
+            let state = match is_outdated_trigger(&text(3), &text(2), facts.of_gate()) {
+                Ok(false) => State::Current,
+                Ok(true) => State::Old,
                 Err(Error::Refused { message, .. }) => State::Refused(message),
                 Err(_) => State::Current,
             };

@@ -37,19 +37,20 @@ statement (EXPLAIN shows how) or rejects it.
 - The LIMIT of a recursive WITH table cannot have a subquery.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
 - While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables, so that a parent can be
-  rebuilt. COMMIT fails if they are left as orphans.
+  rebuilt ([why](adr/0301-two-differences-stay-as-released.md)).
+  COMMIT fails if they are left as orphans. To apply ON DELETE actions, delete the parent's rows first.
 - Some errors roll back the whole transaction, and the message says so. Examples are integer overflow in
   `abs` and `sum`, malformed JSON and a bad JSON path. So does any error of a function, if its statement has already
   changed rows that the engine cannot restore otherwise.
-- A statement that is undone adds nothing to `total_changes()`; SQLite counts what its triggers had completed. After a
-  violated foreign key, a failed upsert or a failed write to an FTS5 table, `last_insert_rowid()` can lack the undone rows.
+- The rows of a statement that fails and is undone do not count for `total_changes()`, and may not for
+  `last_insert_rowid()`. In SQLite both depend on how far the statement came.
 - In `INSERT ... SELECT`, `last_insert_rowid()` has one value for all rows in conditions, in subqueries and beside ORDER BY.
-  In SQLite that depends on the plan. It also has one value in an INSERT into an FTS5 table.
-- In a trigger, `changes()` and `total_changes()` can count the actions of a table's foreign key to itself as rows of the
-  statement that starts them.
+  In SQLite that depends on the plan.
 - `PRAGMA data_version` is the node's position in the log. It also changes with the session's own commits.
   TinyBase polls it to load automatically. Such a load overwrites the edits made while it runs, and a network makes that
   likely: do not combine `startAutoLoad` with frequent edits of the same store.
+- A column of a type such as `INT[]` is stored as `INT ARRAY`, and `restore --file` may write it so. A file with such a
+  column cannot be imported; load its dump instead.
 - `BEGIN CONCURRENT` means `BEGIN IMMEDIATE`. `BEGIN READONLY` rejects writes.
 
 ### Results of functions
@@ -57,22 +58,25 @@ statement (EXPLAIN shows how) or rejects it.
 Functions and operators give SQLite's results, with these exceptions:
 
 - Text is always UTF-8. Other bytes become U+FFFD when a blob is used as text.
-- `||` of two blobs gives a blob, which keeps their bytes. Cast it to TEXT for SQLite's result.
+- `||` of two blobs gives a blob, which keeps their bytes ([why](adr/0301-two-differences-stay-as-released.md)).
+  Cast it to TEXT for SQLite's result.
 - In the schema, and on a column that an index's expression or a generated column reads, the arrows misread JSON5's escape
   for a vertical tab and hexadecimal numbers beyond 63 bits, and `->>` ends a string at an unpaired surrogate. Use
   `json_extract`. The JSON aggregates misread that escape in the JSONB of a view, a trigger or a column of a text or number
   type. Pass it to `json()`.
-- `CAST` to NUMERIC gives NULL for an integer of more than 308 digits. Cast it to REAL.
-- In a default or a CHECK, or when it is neither a literal nor the last parameter, the modifier `utc` is an hour off in the
-  hours around a change of daylight saving time.
-- `timediff` from a time at 24:00 can be wrong, as in SQLite but by another amount. Pass that time to `julianday()`.
+- In the schema and on such a column, `CAST` to NUMERIC gives NULL for an integer of more than 308 digits. Cast it to REAL.
+- In a table's definition and on such a column, `timediff` from 24:00 after the 28th of a month is wrong, as in SQLite.
+  Pass that time to `julianday()`.
+- The modifier `utc` is an hour off around a change of daylight saving time in a CHECK, where SQLite rejects it, in a default
+  that was imported or created by 0.2.0 or earlier, and for a time that calls `random()`. If the modifier is computed,
+  that also holds on such a column and in a view that a trigger reads.
 - `printf` fails for a number with more than 1,000 decimals or 1,000,000 characters.
 - `median` and the percentiles also accept numbers that are stored as text.
 - Results can differ where SQLite leaves them open: for text with NUL or invalid UTF-8, for dates outside the years 0 to 9999,
   for `floor` that does not follow a shift, after the 15th digit of an integer beyond 64 bits that is cast to NUMERIC, and in
   the bytes of equal JSONB from an aggregate.
 - Where SQLite contradicts its manual, the manual counts: modifiers treat a time without a date as one on 2000-01-01, and at
-  24:00 the day of the year is that of the printed date.
+  24:00 the day of the year is that of the printed date, and `timediff` counts no day twice.
 - SQLite promises that a value counts as JSON only if it comes directly from a JSON function or `->`. Here it no longer does
   after CAST AS TEXT, or after a subquery in FROM over `json_each`. Pass it to `json()`.
 
@@ -96,7 +100,9 @@ The first object of each kind below is rejected while a replica [runs 0.1.0](upg
   trigger may take the order of insertion; as in SQLite, only ORDER BY guarantees one. A trigger's UPDATE of a unique
   column is in key order, except with a conflict clause, FROM or a subquery in SET, or on a table with generated columns,
   ON UPDATE actions, a BEFORE INSERT trigger or an UPDATE trigger that writes to it. It is then rejected if the order decides
-  a conflict between two of its rows. Neither applies if its condition or the new key calls `random()` or the like.
+  a conflict between two of its rows. SQLite leaves the order of an UPDATE open, and it is that of insertion in two more
+  cases: in a trigger, if the condition or the new key has RAISE, `random()` or the like; and if one comparison, JSON call
+  or subquery in SET combines correlated and uncorrelated subqueries.
 - **ON CONFLICT REPLACE** and REPLACE in or beside triggers work as in SQLite. Upserts are restricted if
   the table has such a key and a second one.
 - **ON CONFLICT IGNORE.** If an upsert is in a trigger, or can violate a further key that it does not target, it is
@@ -145,8 +151,10 @@ conflict. These forms are rejected:
   ([why](adr/0180-vacuum-and-analyze-do-nothing.md)). [`tidegate compact`](compaction.md) shrinks the file.
 - An imported file keeps the statistics of its last ANALYZE. They are never updated, and can make joins much slower.
   `SELECT * FROM sqlite_stat1` shows them, and `DROP TABLE sqlite_stat1` removes them from all nodes.
-- PRAGMAs that change results, such as `case_sensitive_like`, accept only their default. A Hrana stream can switch
+- PRAGMAs that change results, such as `ignore_check_constraints`, accept only their default. A Hrana stream can switch
   `recursive_triggers` on; statements whose result that could change are then rejected.
+- A Hrana stream can switch `case_sensitive_like` on. It applies to statements and the views that they read, and LIKE
+  then uses no index. A statement that reaches LIKE in a trigger or in a table's definition is rejected.
 - A Hrana stream can switch `legacy_alter_table` on. If foreign keys are off, renaming a table that a key refers to then
   copies the table, and replicates every row.
 

@@ -83,6 +83,7 @@ fn every_other_form_is_refused_for_its_reason_and_leaves_no_trace() {
             "shadow_table",
             "recursive_trigger",
             "legacy_rename",
+            "case_sensitive_like",
         ]
         .contains(&reason)
         {

@@ -17,25 +17,19 @@ fn lacks_root(expr: &Expr) -> bool {
     matches!(expr, Expr::Binary(_, Operator::ArrowRight | Operator::ArrowRightShift, operand) if is_in_brackets(operand))
 }
 
-/// Makes paths of all such operands. False if there is none.
-pub fn add_roots(statement: &mut Stmt) -> bool {
-    let mut has_changed = false;
-    walk::each_mut(statement, Reach::Own, |expr| has_changed |= add_root(expr));
-    has_changed
+/// True for a stored definition with an operand that would be respelled today.
+pub fn has_misread_arrow(statement: &Stmt) -> bool {
+    walk::any(statement, Reach::Own, arrow_operands::is_outdated)
 }
 
 /// True for what statements spell in another way than an index of an earlier release has it.
 pub fn is_respelled(expr: &Expr) -> bool {
-    lacks_root(expr) || arguments::has_computed_format(expr)
+    arrow_operands::is_outdated(expr) || arguments::has_computed_format(expr)
 }
 
-/// Spells an index as statements do. False if it is spelled so already.
+/// Spells an index as a new one is. False if it is spelled so already.
 pub fn respell(index: &mut Stmt) -> bool {
-    let mut has_changed = add_roots(index);
-    walk::each_mut(index, Reach::Own, |expr| {
-        has_changed |= arguments::fix_format(expr)
-    });
-    has_changed
+    settle(index).unwrap_or(false)
 }
 
 /// Rewrites a new schema statement that has no query: the workarounds see to those.

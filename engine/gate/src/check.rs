@@ -1,6 +1,6 @@
 //! The rules that hold for any expression and any table that is read, wherever they stand.
 
-use tidegate_sql::forms;
+use tidegate_sql::{builtins, forms};
 use turso_parser::ast::*;
 
 use super::functions::{
@@ -14,7 +14,7 @@ use super::walk::{self, Reach, Visitor};
 use super::weights::Weigher;
 use super::workarounds::planner::Signs;
 use super::workarounds::{Suspects, in_tables, many_aggregates};
-use super::{objects, pragmas, rewrite, search, settings, vectors};
+use super::{foreign_keys, objects, pragmas, rewrite, search, settings, vectors};
 use crate::error::Result;
 use crate::names;
 
@@ -69,6 +69,11 @@ impl<'f> Inspector<'f> {
         if self.place == Place::Statement && name == forms::KEY_FUNCTION && arguments == 2 {
             return Ok(());
         }
+        if self.place == Place::Statement
+            && [builtins::AS_GLOB, builtins::OR_INFINITY].contains(&name)
+        {
+            return Ok(());
+        }
         self.searches |= !self.facts.searches.is_empty() && search::is_match(name);
         if search::is_auxiliary_function(name) {
             return Ok(());
@@ -114,7 +119,7 @@ impl<'f> Inspector<'f> {
             // Where it does not exist, the engine says so.
         } else if names::is_reserved(name) {
             return Err(sql_error(format!("no such table: {name}")));
-        } else if self.is_pragma_answered(name) {
+        } else if self.is_pragma_answered(name)? {
             return Ok(());
         } else if key(name).starts_with("pragma_") && !is_table_function_allowed(name) {
             return Err(refusals::TABLE_FUNCTION.refuse(name));
@@ -129,11 +134,14 @@ impl<'f> Inspector<'f> {
     }
 
     /// A `pragma_…` function that becomes the SELECT of its answer.
-    fn is_pragma_answered(&mut self, name: &str) -> bool {
+    fn is_pragma_answered(&mut self, name: &str) -> Result<bool> {
+        if self.place == Place::Statement && names::same(name, "pragma_foreign_key_check") {
+            foreign_keys::check_query(self.facts, None)?;
+        }
         let answer = pragmas::as_select(name, self.facts);
         let answer = answer.filter(|_| self.place == Place::Statement);
         self.session_values |= answer.as_deref().is_some_and(settings::is_asked_by);
-        answer.is_some()
+        Ok(answer.is_some())
     }
 
     fn table_function(&mut self, name: &QualifiedName, args: &[Box<Expr>]) -> Result<()> {
@@ -142,7 +150,7 @@ impl<'f> Inspector<'f> {
         if self.facts.search_table(function).is_some() {
             return self.table(name);
         }
-        if args.is_empty() && self.is_pragma_answered(function) {
+        if args.is_empty() && self.is_pragma_answered(function)? {
             return Ok(());
         }
         if names::same(function, vectors::TOP_K) {

@@ -9,9 +9,10 @@ use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    arrow_paths, check, conflict_clauses, ddl, evictions, generated, instead_of, joined_upserts,
-    last_row_id, maintenance, mysql_columns, null_conflicts, objects, pragmas, reach, rewrite,
-    search, settings, steps, texts, traced, unsupported, vectors, walk, without_rowid, workarounds,
+    array_types, arrow_paths, check, conflict_clauses, ddl, evictions, generated, instead_of,
+    joined_upserts, last_row_id, maintenance, mysql_columns, null_conflicts, objects, pragmas,
+    reach, rewrite, row_id_targets, search, sequence_writes, settings, steps, texts, traced,
+    unsupported, vectors, walk, without_rowid, workarounds,
 };
 use crate::error::Result;
 use crate::names;
@@ -66,8 +67,10 @@ fn define(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspecte
         return Ok(plain(Kind::Ddl(DdlInfo::Logged), sql));
     }
     let mut rewritten = ddl::settle_default(statement) | texts::settle(statement, facts)?;
+    rewritten |= array_types::lower(statement) | row_id_targets::lower(statement, facts)?;
     rewritten |= generated::lower(statement)? | without_rowid::lower(statement)?;
     rewritten |= vectors::declare(statement, facts)? | arrow_paths::settle(statement)?;
+    rewritten |= workarounds::local_times::fix_defaults(statement)?;
     let mut touches_session_triggers = false;
     if let Stmt::DropTable { tbl_name, .. } = &*statement {
         let table = tbl_name.name.as_str();
@@ -192,6 +195,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     inspector.rewritten = vectors::expand(statement, facts)?;
     inspector.rewritten |= instead_of::lower_write(statement, facts)?;
     inspector.rewritten |= mysql_columns::add_defaults(statement, facts);
+    inspector.rewritten |= row_id_targets::lower(statement, facts)?;
     let mut target = Command::of(statement).expect("called for statements that write");
     walk::statement(statement, &mut inspector)?;
     inspector.rewritten |= null_conflicts::lower(statement, facts)?;
@@ -201,7 +205,7 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     generated::check_returning(statement, facts)?;
     reach::check_ignore(facts, &target)?;
     if objects::is_sequence_table(&target.table) {
-        check_sequence_write(statement)?;
+        sequence_writes::lower(statement)?;
         inspector.rewritten = true;
     }
     let replaces = matches!(target.action, Action::Insert { replace: true, .. });
@@ -337,61 +341,6 @@ fn check_target(statement: &Stmt) -> Result<bool> {
         return Err(sql_error(format!("no such table: {table}")));
     }
     Ok(!returning.is_empty())
-}
-
-/// Migration tools and dumps write to `sqlite_sequence`. The row of the engine's own log is
-/// kept out of it.
-fn check_sequence_write(statement: &mut Stmt) -> Result<()> {
-    let refused = || Err(refusals::SEQUENCE_TABLE_WRITE.refuse(""));
-    match statement {
-        Stmt::Update(update) => {
-            let mut columns = update.sets.iter().flat_map(|set| &set.col_names);
-            let only_seq = columns.all(|column| names::same(column.as_str(), "seq"));
-            if !only_seq || update.from.is_some() || update.tbl_name.alias.is_some() {
-                return refused();
-            }
-            rewrite::check_sequence_rows(&mut update.where_clause)
-        }
-        Stmt::Delete {
-            tbl_name,
-            where_clause,
-            ..
-        } => {
-            if tbl_name.alias.is_some() {
-                return refused();
-            }
-            rewrite::check_sequence_rows(where_clause)
-        }
-        Stmt::Insert {
-            columns,
-            body: InsertBody::Select(select, None),
-            ..
-        } => {
-            let at = match columns.as_slice() {
-                [] => Some(0),
-                named => named.iter().position(|c| names::same(c.as_str(), "name")),
-            };
-            match (at, &mut select.body.select) {
-                (Some(at), OneSelect::Values(rows)) if select.body.compounds.is_empty() => rows
-                    .iter_mut()
-                    .try_for_each(|row| check_sequence_name(row, at)),
-                _ => refused(),
-            }
-        }
-        _ => refused(),
-    }
-}
-
-fn check_sequence_name(row: &mut [Box<Expr>], at: usize) -> Result<()> {
-    match row.get_mut(at).map(AsMut::as_mut) {
-        Some(Expr::Literal(Literal::String(text))) => {
-            objects::check_name(text.trim_matches('\''))?;
-            // As the engine stores it.
-            text.make_ascii_lowercase();
-            Ok(())
-        }
-        _ => Err(refusals::SEQUENCE_TABLE_WRITE.refuse("")),
-    }
 }
 
 fn check_explained(statement: &Stmt) -> Result<()> {

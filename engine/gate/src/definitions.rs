@@ -9,9 +9,10 @@ use turso_parser::ast::*;
 
 use super::facts_of::{inputs, key_terms, table_facts};
 use super::index_facts::{Indexed, key_parts, leading};
-use super::schema_facts::{Definition, Form, IndexFacts, Object, SchemaFacts, key};
+use super::schema_facts::{Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, key};
 use super::search::SearchTable;
 use super::vectors;
+use super::workarounds::exact_like::depends_on_case;
 
 impl Definition {
     /// `None` for any other statement.
@@ -20,7 +21,10 @@ impl Definition {
             Stmt::CreateTable { tbl_name, body, .. } => {
                 let search = SearchTable::of_stand_in(statement).and_then(Result::ok);
                 let table = Object::Table {
-                    facts: Arc::new(table_facts(tbl_name.name.as_str(), body)),
+                    facts: Arc::new(TableFacts {
+                        depends_on_case: depends_on_case(statement),
+                        ..table_facts(tbl_name.name.as_str(), body)
+                    }),
                     indexed: Arc::new(Indexed::of(body)),
                     search: search.map(Box::new),
                 };

@@ -33,6 +33,11 @@ impl SchemaFacts {
         self.tables().flat_map(|child| self.references_of(child))
     }
 
+    /// The query of `PRAGMA foreign_key_check`, in which a key that does not fit its parent has only orphans.
+    pub fn orphans_query(&self) -> String {
+        orphans_of(self, self.tables().collect())
+    }
+
     /// The tables that a [mixed](Reference::is_mixed) key refers to.
     pub fn parents_of_mixed_keys(&self) -> &[String] {
         self.parents_of_mixed_keys.get_or_init(|| {
@@ -228,6 +233,18 @@ pub(super) fn check_query(facts: &SchemaFacts, table: Option<&str>) -> Result<St
             None => return Err(sql_error(format!("no such table: {name}"))),
         },
     };
+    let mut references = tables.iter().flat_map(|child| facts.references_of(child));
+    match references.find(|it| it.parent().is_none() && facts.table(&it.key.parent).is_some()) {
+        Some(Reference { child, key, .. }) => Err(sql_error(format!(
+            "foreign key mismatch - {} referencing {}",
+            names::quote(&child.name),
+            names::quote(&key.parent)
+        ))),
+        None => Ok(orphans_of(facts, tables)),
+    }
+}
+
+fn orphans_of(facts: &SchemaFacts, tables: Vec<&TableFacts>) -> String {
     let mut orphans = Vec::new();
     for child in tables {
         // SQLite numbers the keys of a table from the last one declared.
@@ -242,7 +259,7 @@ pub(super) fn check_query(facts: &SchemaFacts, table: Option<&str>) -> Result<St
         }
     }
     if orphans.is_empty() {
-        return Ok(NOTHING.to_owned());
+        return NOTHING.to_owned();
     }
-    Ok(orphans.join(" UNION ALL "))
+    orphans.join(" UNION ALL ")
 }

@@ -150,10 +150,7 @@ impl SchemaFacts {
     /// The folded names of the columns that a table's generated columns and the expressions of its indexes read.
     pub(super) fn computed_from<'a>(&'a self, table: &'a str) -> impl Iterator<Item = &'a String> {
         let generated = self.table(table).into_iter().flat_map(|it| &it.generated);
-        let indexes = self
-            .indexes
-            .values()
-            .filter(|it| names::same(&it.table, table));
+        let indexes = self.indexes_of(table);
         (generated.flat_map(|it| &it.inputs)).chain(indexes.flat_map(|it| &it.computed_from))
     }
 

@@ -70,6 +70,12 @@ pub(super) fn lower(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
     Ok(found)
 }
 
+/// True for such an INSERT into an FTS5 table. What is written in its place has triggers or other ids, so the call has one value.
+pub(super) fn is_stale(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
+    let is_search = matches!(statement, Stmt::Insert { tbl_name, .. } if facts.search_table(tbl_name.name.as_str()).is_some());
+    Ok(is_search && lower(statement, facts)?)
+}
+
 /// Refuses such a statement beside tallies: they are triggers, so the engine would compute all rows first.
 pub(super) fn check(statement: &Stmt, tracing: &Tracing) -> Result<()> {
     match statement {

@@ -33,6 +33,7 @@
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::statement_gate`.
 
 mod action_triggers;
+mod array_types;
 pub mod arrow_paths;
 mod buffers;
 mod calls;
@@ -72,11 +73,13 @@ mod reach;
 mod reference;
 mod refusals;
 mod rewrite;
+mod row_id_targets;
 mod scan;
 mod schema_changes;
 mod schema_facts;
 mod schema_source;
 pub mod search;
+mod sequence_writes;
 mod settings;
 mod steps;
 mod syntax;
@@ -114,6 +117,7 @@ pub use reach::{can_reach, has_actions_under_ignore, may_fire_triggers, replaced
 pub use reference::reference;
 pub use refusals::TEMP;
 pub use refusals::{Refusal, all as refusals};
+pub use scan::without_byte_order_mark;
 pub use schema_facts::{ForeignKey, Objection, SchemaFacts, TableFacts};
 pub use schema_source::{SchemaSource, StoredSchema};
 pub use settings::Settings;
@@ -127,6 +131,7 @@ pub use workarounds::upsert_subqueries::inner_queries;
 
 use crate::error::Result;
 use crate::parsing::{parse, parse_after, parse_command};
+use crate::workarounds::exact_like;
 
 /// Follows a write whose session has `PRAGMA recursive_triggers` on. Earlier releases refuse such a text, as two
 /// statements.
@@ -134,6 +139,9 @@ pub const RECURSIVE_TRIGGERS: &str = "\n;PRAGMA recursive_triggers=on/*tidegate*
 
 /// The same for `PRAGMA legacy_alter_table`. Where both are on, this one comes first.
 pub const LEGACY_ALTER_TABLE: &str = "\n;PRAGMA legacy_alter_table=on/*tidegate*/";
+
+/// The same for `PRAGMA case_sensitive_like`, also behind a read. It comes last.
+pub const CASE_SENSITIVE_LIKE: &str = "\n;PRAGMA case_sensitive_like=on/*tidegate*/";
 
 /// Judges exactly one statement. A trailing semicolon and comments are allowed.
 pub fn inspect(sql: &str, facts: &SchemaFacts, limits: &Limits) -> Result<Inspected> {
@@ -146,6 +154,8 @@ pub fn inspect_with_outline(
     facts: &SchemaFacts,
     limits: &Limits,
 ) -> Result<(Inspected, Outline)> {
+    let exact = sql.strip_suffix(CASE_SENSITIVE_LIKE);
+    let sql = exact.unwrap_or(sql);
     let recursive = sql.strip_suffix(RECURSIVE_TRIGGERS);
     let sql = recursive.unwrap_or(sql);
     let legacy = sql.strip_suffix(LEGACY_ALTER_TABLE);
@@ -163,9 +173,16 @@ pub fn inspect_with_outline(
             "the text holds more than one statement".into(),
         ));
     }
-    let (inspected, command) = inspect_piece(&piece, facts, limits)?;
+    let (inspected, command) = match exact {
+        Some(_) => inspect_with_exact_like(&piece, facts, limits)?,
+        None => inspect_piece(&piece, facts, limits)?,
+    };
     let outline = command.as_ref().map(|c| Outline::of(c, &inspected, facts));
     let mut outline = outline.unwrap_or_default();
+    if inspected.uses_session_values && outline.inserts() && !facts.searches.is_empty() {
+        outline.is_for_one_row =
+            last_row_id::is_stale(rewrite::statement_of(&mut parse_piece(&piece)?.0), facts)?;
+    }
     if let (Some(tracing), Some(Cmd::Stmt(statement))) = (&outline.tracing, &command) {
         last_row_id::check(statement, tracing)?;
     }
@@ -232,6 +249,35 @@ pub fn mended_trigger(sql: &str, facts: &SchemaFacts) -> Result<Option<String>> 
     Ok(changed.then(|| statement.to_string()))
 }
 
+/// True when a trigger would be stored in another text today. That of one which is on a view, or writes to one, can only
+/// be made from the `declared` text.
+pub fn is_outdated_trigger(stored: &str, declared: &str, facts: &SchemaFacts) -> Result<bool> {
+    let old = parse(stored)?;
+    if !instead_of::is_lowered(&old) {
+        return Ok(mended_trigger(stored, facts)?.is_some());
+    }
+    let mut new = parse(declared)?;
+    row_id_targets::lower(&mut new, facts)?;
+    search::rewrite(&mut new, facts)?;
+    if !workarounds::fix_stored(&mut new, facts)? {
+        return Ok(false);
+    }
+    instead_of::lower_trigger(&mut new, facts)?;
+    let body = |trigger: Stmt| match trigger {
+        Stmt::CreateTrigger {
+            when_clause,
+            commands,
+            ..
+        } => {
+            let when = when_clause.iter().map(ToString::to_string);
+            when.chain(commands.iter().map(ToString::to_string))
+                .collect()
+        }
+        _ => Vec::new(),
+    };
+    Ok(body(parse(&rewrite::print(&mut Cmd::Stmt(new))?)?) != body(old))
+}
+
 /// Puts the session's values in the place of the functions that ask for them.
 pub fn bind_session_values(sql: &str, values: &SessionValues) -> Result<String> {
     bind_session(sql, values, &Settings::default())
@@ -252,6 +298,33 @@ fn inspect_piece(
         let kind = Kind::Begin(BeginKind::ReadOnly);
         return Ok((classify::plain(kind, "BEGIN".into()), None));
     }
+    let (mut command, text) = parse_piece(piece)?;
+    copies::check(rewrite::statement_of(&mut command), facts)?;
+    let inspected = classify::classify(&mut command, &text, facts)?;
+    Ok((inspected, Some(command)))
+}
+
+fn inspect_with_exact_like(
+    piece: &scan::Piece<'_>,
+    facts: &SchemaFacts,
+    limits: &Limits,
+) -> Result<(Inspected, Option<Cmd>)> {
+    let mut usual = inspect_piece(piece, facts, limits)?;
+    let Some(lowered) = &mut usual.1 else {
+        return Ok(usual);
+    };
+    exact_like::check(rewrite::statement_of(lowered), facts)?;
+    let (mut command, _) = parse_piece(piece)?;
+    if !exact_like::lower(rewrite::statement_of(&mut command), facts)? {
+        return Ok(usual);
+    }
+    let text = rewrite::print(&mut command)?;
+    let inspected = classify::classify(&mut command, &text, facts)?;
+    Ok((inspected, Some(command)))
+}
+
+/// The tree, and a text of it that the engine can read.
+fn parse_piece<'a>(piece: &scan::Piece<'a>) -> Result<(Cmd, Cow<'a, str>)> {
     let parsed = parse_after(piece.before, piece.text);
     let (mut command, mut text) = match parsed {
         Ok(command) => (command, Cow::Borrowed(piece.text)),
@@ -272,9 +345,7 @@ fn inspect_piece(
     if piece.has_foreign_parameter {
         text = Cow::Owned(rewrite::print(&mut command.clone())?);
     }
-    copies::check(rewrite::statement_of(&mut command), facts)?;
-    let inspected = classify::classify(&mut command, &text, facts)?;
-    Ok((inspected, Some(command)))
+    Ok((command, text))
 }
 
 /// `BEGIN READONLY` and `BEGIN TRANSACTION READONLY`, which libSQL clients send. The engine

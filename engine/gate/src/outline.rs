@@ -42,6 +42,8 @@ pub struct Outline {
     pub tracing: Option<Tracing>,
     /// It renames a table, and `PRAGMA legacy_alter_table` can change the result.
     pub is_legacy_rename: bool,
+    /// Each row after its first would get a wrong `last_insert_rowid()`.
+    pub(super) is_for_one_row: bool,
 }
 
 /// What a statement does, whatever clause it begins with.
@@ -116,6 +118,14 @@ impl Outline {
         }
     }
 
+    /// Refuses a statement that has changed so many rows, if it is right only for one. The caller must undo it.
+    pub fn check_changes(&self, changes: i64) -> Result<(), Error> {
+        match self.is_for_one_row && changes > 1 {
+            true => Err(refusals::RUNNING_ID.refuse("")),
+            false => Ok(()),
+        }
+    }
+
     /// True for an INSERT of any kind.
     pub fn inserts(&self) -> bool {
         matches!(self.verb, Verb::Insert | Verb::Upsert)
@@ -170,6 +180,7 @@ impl Outline {
             watched: Watched::of_steps(steps, None, facts),
             tracing: Tracing::of(write, steps, tallies, may_keep_rows, facts),
             is_legacy_rename: false,
+            is_for_one_row: false,
         }
     }
 }

@@ -234,7 +234,7 @@ pub(super) fn as_select(function: &str, facts: &SchemaFacts) -> Option<String> {
         Rule::PragmaList => Some(pragma_list()),
         Rule::Transaction | Rule::ForeignKeys | Rule::DataVersion => Some(settings::query(pragma)),
         Rule::Nothing if pragma == "optimize" => Some("SELECT NULL AS optimize WHERE 0".into()),
-        Rule::ForeignKeyCheck => foreign_keys::check_query(facts, None).ok(),
+        Rule::ForeignKeyCheck => Some(facts.orphans_query()),
         _ => None,
     }
 }

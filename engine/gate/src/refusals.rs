@@ -306,7 +306,7 @@ pub(crate) const SCHEMA_TABLE_WRITE: Refusal = Refusal {
 pub(crate) const SEQUENCE_TABLE_WRITE: Refusal = Refusal {
     reason: "sequence_table_write",
     what: "writing to sqlite_sequence in other forms than UPDATE of seq, DELETE, and \
-              INSERT ... VALUES with a literal table name",
+              INSERT of name and seq",
     why: "the table also holds a row that is Tidegate's own",
     instead: "use one of those forms",
 };
@@ -455,10 +455,25 @@ pub(crate) const EVALUATED_TWICE: Refusal = Refusal {
 
 pub(crate) const RUNNING_ID: Refusal = Refusal {
     reason: "running_row_id",
-    what: "last_insert_rowid() in the later rows of an INSERT with a window function, or of some upserts: those with \
+    what: "last_insert_rowid() in the later rows of an INSERT into an FTS5 table or with a window function, or of some upserts: those with \
            OR FAIL, OR REPLACE or OR ROLLBACK, or that change a row id",
     why: "each row would get the id from before the statement, where SQLite gives it that of the previous row",
     instead: "read last_insert_rowid() first and pass it as a parameter, or insert one row at a time",
+};
+
+pub(crate) const ROW_ID_TARGET: Refusal = Refusal {
+    reason: "row_id_target",
+    what: "ON CONFLICT (rowid) for a table without an INTEGER PRIMARY KEY, if it has a unique key or the upsert is in a trigger",
+    why: "the engine cannot take a row id that is no column as the target of this upsert",
+    instead: "leave the target out, or declare an INTEGER PRIMARY KEY",
+};
+
+pub(crate) const CASE_SENSITIVE_LIKE: Refusal = Refusal {
+    reason: "case_sensitive_like",
+    what: "with `PRAGMA case_sensitive_like` on: a statement that reaches LIKE in a trigger, a table's definition, a unique \
+           index or a view that it writes to, unless the pattern is a literal without letters",
+    why: "with case_sensitive_like on, the LIKE in this object would still ignore case",
+    instead: "switch the setting off for the statement, or use GLOB in the object",
 };
 
 pub(crate) const KEY_ORDER: Refusal = Refusal {
@@ -564,6 +579,8 @@ static ALL: &[Refusal] = &[
     UPSERT_SUBQUERY,
     EVALUATED_TWICE,
     RUNNING_ID,
+    ROW_ID_TARGET,
+    CASE_SENSITIVE_LIKE,
     KEY_ORDER,
     IGNORE_UPSERT,
     RECURSIVE_TYPE,

@@ -27,6 +27,10 @@ use crate::names;
 const NO_TEMP_OBJECTS: &str =
     "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema WHERE 0";
 
+/// The condition for the rows of `sqlite_sequence` that clients can write.
+pub(super) const IS_CLIENTS_SEQUENCE: &str = "lower(substr(name, 1, 9)) <> 'turso_cdc' \
+        AND lower(substr(name, 1, 10)) <> '_tidegate_'";
+
 /// Replaces the functions that answer for a session by that session's values.
 pub(super) fn bind_session(
     sql: &str,
@@ -82,9 +86,7 @@ pub(super) fn list_catalogue(clause: &mut FromClause, facts: &SchemaFacts) -> bo
 /// their declared names.
 pub(super) fn check_sequence_rows(filter: &mut Option<Box<Expr>>) -> Result<()> {
     walk::optional(filter, &mut SequenceNames::default())?;
-    let condition = "lower(substr(name, 1, 9)) <> 'turso_cdc' \
-        AND lower(substr(name, 1, 10)) <> '_tidegate_'";
-    add_condition(filter, parse_expr(condition));
+    add_condition(filter, parse_expr(IS_CLIENTS_SEQUENCE));
     Ok(())
 }
 

@@ -131,6 +131,11 @@ pub(super) fn pieces<'a>(sql: &'a str, limits: &Limits) -> Result<Vec<Piece<'a>>
     Ok(done)
 }
 
+/// Editors put one at the start of a file, and SQLite takes it for white space.
+pub fn without_byte_order_mark(sql: &str) -> &str {
+    sql.trim_start_matches('\u{feff}')
+}
+
 impl Piece<'_> {
     /// Fails when the statement is unreadable, or more than the parser or the engine bear.
     pub fn check(&self, limits: &Limits) -> Result<()> {
@@ -198,7 +203,7 @@ impl<'a> Scan<'a> {
     fn new(sql: &'a str) -> Self {
         Self {
             sql,
-            at: 0,
+            at: sql.len() - without_byte_order_mark(sql).len(),
             line: 1,
             line_at: 0,
         }

@@ -128,6 +128,8 @@ pub struct TableFacts {
     pub(super) key_terms: Vec<Vec<Expr>>,
     /// The places among `keys` of those declared ON CONFLICT IGNORE.
     pub(super) ignoring_keys: Vec<usize>,
+    /// Its definition has a LIKE that `PRAGMA case_sensitive_like` would change.
+    pub(super) depends_on_case: bool,
     /// It was declared WITHOUT ROWID.
     pub(super) is_without_rowid: bool,
     /// The place of the primary key among `keys`.

@@ -9,6 +9,7 @@
 //! - The triggers of a foreign key's action run [with OR ABORT](ActionTriggers).
 //! - Beside FAIL, the triggers of a FULLTEXT index fire first, so that each row which stays is in the index.
 //! - An UPDATE of a WITHOUT ROWID table becomes [an upsert](Ordered), which takes the rows in key order.
+//! - An arrow whose operand could not be respelled calls our function.
 
 use std::collections::BTreeSet;
 
@@ -19,6 +20,7 @@ use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, key
 use super::steps::{self, Cause, Step};
 use super::trigger_body::calls;
 use super::walk::{self, Reach};
+use super::workarounds::arrow_operands::fix_raw;
 use super::workarounds::parsed::{expr_of, select_of};
 use super::workarounds::trigger_key_order::Ordered;
 use super::{joined_upserts, search};
@@ -34,6 +36,8 @@ pub struct Tracing {
     first: BTreeSet<String>,
     /// Of those with [upserts to join](joined_upserts).
     joining: BTreeSet<String>,
+    /// Of those with an arrow that needs our function.
+    with_arrows: BTreeSet<String>,
     of_actions: ActionTriggers,
     ordered: Option<Ordered>,
     /// The CREATE TRIGGER of each that reports rows. They must fire before the others.
@@ -45,6 +49,7 @@ pub struct Tracing {
 impl Tracing {
     /// Its first argument says what happened, or what is asked: `enter` and `leave` with a trigger's name, `begin` with
     /// the target of a statement and `end`, `row` with a target and a new row's id, `next` with a target before a row,
+    /// `open` and `close` with a target and a row's old id around the actions of that row,
     /// `update` before DO UPDATE, `is_idle` with a trigger, `is_target` with a target, `keep` with a name and a value and
     /// `kept` with that name, or the name of a session function.
     pub const FUNCTION: &str = "_tidegate_trace";
@@ -71,20 +76,27 @@ impl Tracing {
         let first = fired().filter(|t| may_keep_rows && t.feeds_words());
         let first = BTreeSet::from_iter(first.map(|t| key(&t.name)));
         let ordered = Ordered::of(steps, ignores, facts);
-        (reports || ordered.is_some() || !of_actions.aborting.is_empty() || !first.is_empty()).then(
-            || Self {
-                reporting: fired().filter(|_| reports).map(|t| key(&t.name)).collect(),
-                first,
-                joining,
-                of_actions,
-                ordered,
-                tallies: match tallies {
-                    true => tallies_of(steps, facts),
-                    false => Vec::new(),
-                },
-                target: target(&write.table, write.action == Action::Delete),
+        let with_arrows = BTreeSet::from_iter(
+            fired()
+                .filter(|t| t.body.has_raw_arrow)
+                .map(|t| key(&t.name)),
+        );
+        let are_plain = [&of_actions.aborting, &first, &with_arrows]
+            .iter()
+            .all(|it| it.is_empty());
+        (reports || ordered.is_some() || !are_plain).then(|| Self {
+            reporting: fired().filter(|_| reports).map(|t| key(&t.name)).collect(),
+            first,
+            joining,
+            with_arrows,
+            of_actions,
+            ordered,
+            tallies: match tallies {
+                true => [brackets_of(steps, facts), tallies_of(steps, facts)].concat(),
+                false => Vec::new(),
             },
-        )
+            target: target(&write.table, write.action == Action::Delete),
+        })
     }
 
     /// True when this trigger takes another form.
@@ -93,9 +105,14 @@ impl Tracing {
         self.ordered
             .as_ref()
             .is_some_and(|it| it.triggers.contains_key(&name))
-            || [&self.reporting, &self.first, &self.of_actions.aborting]
-                .iter()
-                .any(|it| it.contains(&name))
+            || [
+                &self.reporting,
+                &self.first,
+                &self.with_arrows,
+                &self.of_actions.aborting,
+            ]
+            .iter()
+            .any(|it| it.contains(&name))
     }
 
     /// True for a trigger that must fire before the others of its table.
@@ -116,6 +133,9 @@ impl Tracing {
         when: &mut Option<Expr>,
         commands: &mut Vec<TriggerCmd>,
     ) -> Result<()> {
+        if self.with_arrows.contains(&key(trigger)) {
+            fix_arrows(when, commands);
+        }
         if self.joining.contains(&key(trigger)) {
             joined_upserts::apply(commands, Self::FUNCTION)?;
         }
@@ -185,6 +205,15 @@ impl Tracing {
     }
 }
 
+fn fix_arrows(when: &mut Option<Expr>, commands: &mut [TriggerCmd]) {
+    if let Some(when) = when {
+        walk::each_mut(when, Reach::Subqueries, fix_raw);
+    }
+    for command in commands {
+        walk::each_mut(command, Reach::Subqueries, fix_raw);
+    }
+}
+
 /// In the RETURNING of an INSERT, `last_insert_rowid()` changes from row to row. Says whether it is there.
 pub(super) fn lower_returning(statement: &mut Stmt) -> Result<bool> {
     const ASKED: &str = "last_insert_rowid";
@@ -246,6 +275,33 @@ impl TriggerFacts {
             .filter_map(|it| it.table.strip_prefix(search::QUEUE_PREFIX));
         queues.any(|table| table.starts_with(search::WORDS_PREFIX))
     }
+}
+
+/// The rows of an action on its own table have the target of the row that starts it. They are told by coming between
+/// these two triggers.
+fn brackets_of(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Vec<String> {
+    let mut fired = steps.iter().flat_map(|step| step.triggers(facts));
+    let is_asked = fired.any(|it| it.uses_session_values);
+    let actions = steps
+        .iter()
+        .filter(|it| is_asked && it.cause == Cause::ForeignKey);
+    let mut brackets = Vec::new();
+    for (name, event) in BTreeSet::from_iter(actions.map(|it| (&it.table, it.event))) {
+        let Some(table) = facts.table(name).filter(|it| it.refers_to(name)) else {
+            continue;
+        };
+        for (time, what) in [("BEFORE", "open"), ("AFTER", "close")] {
+            brackets.push(format!(
+                "CREATE TRIGGER _tidegate_tally_{what}_{} {time} {event:?} ON {} BEGIN SELECT {}('{what}', {}, OLD.{}); END",
+                brackets.len(),
+                quote(name),
+                Tracing::FUNCTION,
+                literal(&target(name, event == Event::Delete)),
+                quote(table.rowid_name())
+            ));
+        }
+    }
+    brackets
 }
 
 fn tallies_of(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Vec<String> {

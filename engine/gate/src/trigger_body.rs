@@ -4,6 +4,7 @@ use turso_parser::ast::*;
 
 use super::buffers::Buffers;
 use super::walk::{self, Reach};
+use super::workarounds::{arrow_operands, exact_like};
 use crate::names;
 
 /// See the module's head.
@@ -19,6 +20,10 @@ pub(super) struct TriggerBody {
     pub skips_late: bool,
     /// It can give an FTS5 table another command than `delete`.
     pub gives_commands: bool,
+    /// It has a LIKE that `PRAGMA case_sensitive_like` would change.
+    pub depends_on_case: bool,
+    /// It has an arrow whose operand could not be respelled.
+    pub has_raw_arrow: bool,
 }
 
 impl TriggerBody {
@@ -38,6 +43,8 @@ impl TriggerBody {
             asks_total: has(|expr| calls(expr, "total_changes")),
             says_fail: commands.iter().any(fails)
                 || has(|expr| matches!(expr, Expr::Raise(ResolveType::Fail, _))),
+            depends_on_case: exact_like::depends_on_case(trigger),
+            has_raw_arrow: has(arrow_operands::is_raw),
             gives_commands: commands.iter().any(gives_command),
         }
     }

@@ -170,6 +170,21 @@ pub(super) fn cores_of(body: &SelectBody) -> impl Iterator<Item = &OneSelect> {
     std::iter::once(&body.select).chain(body.compounds.iter().map(|c| &c.select))
 }
 
+/// The columns of CREATE TABLE or ADD COLUMN.
+pub(super) fn declared_columns(statement: &mut Stmt) -> &mut [ColumnDefinition] {
+    match statement {
+        Stmt::CreateTable {
+            body: CreateTableBody::ColumnsAndConstraints { columns, .. },
+            ..
+        } => columns,
+        Stmt::AlterTable(AlterTable {
+            body: AlterTableBody::AddColumn(column),
+            ..
+        }) => std::slice::from_mut(column),
+        _ => &mut [],
+    }
+}
+
 /// What a FROM clause reads, from left to right.
 pub(super) fn sources(clause: &mut FromClause) -> impl Iterator<Item = &mut SelectTable> {
     let joined = clause.joins.iter_mut().map(|join| &mut join.table);

@@ -1,6 +1,6 @@
 //! Names of the functions and table functions that the gate writes into statements and the engine implements.
 //!
-//! Clients cannot call them, and no stored or replicated text contains one.
+//! No stored or replicated text contains one. Clients cannot call them, but for [`AS_GLOB`] and [`OR_INFINITY`].
 
 use crate::names;
 
@@ -52,14 +52,18 @@ pub const AS_TEXT: &str = "_tidegate_as_text";
 pub const PREFIX_START: &str = "_tidegate_prefix_start";
 /// `prefix_end(pattern, escape)`: none sorts after it.
 pub const PREFIX_END: &str = "_tidegate_prefix_end";
+/// `as_glob(pattern[, escape])`: the GLOB pattern that matches what a case-sensitive LIKE would.
+pub const AS_GLOB: &str = "_tidegate_as_glob";
 /// `arrow(document, operand)`: SQLite's `->`.
 pub const ARROW: &str = "_tidegate_arrow";
 /// The same for `->>`.
 pub const LONG_ARROW: &str = "_tidegate_long_arrow";
 /// `join(a, b, …)`: SQLite's `||`. Bytes that are not UTF-8 stay a blob.
 pub const JOIN: &str = "_tidegate_join";
+/// `or_infinity(x)`: `CAST(x AS NUMERIC)`, where an integer beyond the range of reals is infinite.
+pub const OR_INFINITY: &str = "_tidegate_or_infinity";
 /// The functions that stand for operators.
-pub const OPERATORS: [&str; 3] = [ARROW, LONG_ARROW, JOIN];
+pub const OPERATORS: [&str; 4] = [ARROW, LONG_ARROW, JOIN, OR_INFINITY];
 /// `query(sql, …)`: the first value of a query that runs inside the statement, with the other arguments as parameters.
 pub const QUERY: &str = "_tidegate_query";
 /// The same, but each text runs only once in a statement.

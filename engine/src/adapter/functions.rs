@@ -9,7 +9,8 @@ use std::sync::Arc;
 use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
 use tidegate_sql::builtins::{
-    AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, OF_MAX, OF_MIN, PAIR, PREFIX_END, PREFIX_START,
+    AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, OF_MAX, OF_MIN, OR_INFINITY, PAIR, PREFIX_END,
+    PREFIX_START,
 };
 use turso_core as tc;
 
@@ -19,6 +20,7 @@ use crate::collation::Collation;
 /// Opens a database with these functions.
 pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
     let mut options = options.extension_function(super::join::function()?);
+    options = options.extension_function(super::like_patterns::function()?);
     let orders = [Collation::Binary, Collation::NoCase, Collation::RTrim];
     for (names, wanted) in [(OF_MAX, Ordering::Greater), (OF_MIN, Ordering::Less)] {
         for (name, text) in names.into_iter().zip(orders) {
@@ -27,7 +29,8 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
             options = options.extension_function(function);
         }
     }
-    let scalars: [(&str, usize, Compute); 7] = [
+    let scalars: [(&str, usize, Compute); 8] = [
+        (OR_INFINITY, 1, |args| or_infinity(&args[0])),
         (PAIR, 2, |args| Pair::pack(&args[0], &args[1])),
         (AS_NUMBER, 1, |args| as_number(&args[0])),
         (AS_TEXT, 1, |args| as_text(&args[0])),
@@ -242,6 +245,14 @@ fn as_number(value: &tc::Value) -> tc::Value {
         (_, Ok(real)) => tc::Value::from_f64(real),
         _ => value.clone(),
     }
+}
+
+fn or_infinity(value: &tc::Value) -> tc::Value {
+    match value.exec_cast("NUMERIC") {
+        Ok(tc::Value::Null) => value.exec_cast("REAL"),
+        number => number,
+    }
+    .unwrap_or_else(|_| value.clone())
 }
 
 fn as_text(value: &tc::Value) -> tc::Value {

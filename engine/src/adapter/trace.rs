@@ -36,6 +36,8 @@ struct Frame {
     last_insert_rowid: i64,
     /// The actions of foreign keys that its statement has begun, from the outermost.
     actions: Vec<Action>,
+    /// The rows whose actions may be running, by target and id, with the count of that target before them.
+    open: BTreeMap<(String, Option<i64>), Vec<i64>>,
     /// The values that one statement of a trigger leaves for the next.
     kept: BTreeMap<String, tc::Value>,
 }
@@ -68,6 +70,32 @@ impl Frame {
             action.is_in_row = is_before;
         }
         ended
+    }
+
+    fn rows_of(&mut self, target: &str) -> Option<&mut i64> {
+        let action = self.actions.iter_mut().find(|it| it.target == target);
+        (self.target == target)
+            .then_some(&mut self.rows)
+            .or(action.map(|it| &mut it.rows))
+    }
+
+    fn open(&mut self, target: &str, id: Option<i64>) {
+        let rows = self.rows_of(target).map_or(0, |rows| *rows);
+        self.open
+            .entry((target.to_owned(), id))
+            .or_default()
+            .push(rows);
+    }
+
+    /// Takes back the rows that were counted for this target since the row was opened, and gives their number.
+    fn close(&mut self, target: &str, id: Option<i64>) -> Option<i64> {
+        let (row, mut counts) = self.open.remove_entry(&(target.to_owned(), id))?;
+        let before = counts.pop()?;
+        // An action can change the very row that has started it.
+        if !counts.is_empty() {
+            self.open.insert(row, counts);
+        }
+        Some(std::mem::replace(self.rows_of(target)?, before) - before)
     }
 
     fn rows_of_actions(&self) -> i64 {
@@ -131,6 +159,8 @@ impl Trace {
                 running.last_insert_rowid = id.unwrap_or(running.last_insert_rowid);
             }
             "row" | "next" => self.total_changes += running.turn_to(name, what == "next"),
+            "open" => running.open(name, id),
+            "close" => self.total_changes += running.close(name, id).unwrap_or(0),
             "is_target" => return Ok((running.target == name).into()),
             "is_idle" => {
                 let mut frames = self.callers.iter().chain([&*running]);
@@ -143,6 +173,7 @@ impl Trace {
                     target: String::new(),
                     rows: 0,
                     actions: Vec::new(),
+                    open: BTreeMap::new(),
                     kept: BTreeMap::new(),
                     ..*running
                 };
@@ -155,6 +186,7 @@ impl Trace {
                 running.changes = std::mem::take(&mut running.rows);
                 self.total_changes += running.changes + running.rows_of_actions();
                 running.actions.clear();
+                running.open.clear();
             }
             "changes" => return Ok(running.changes),
             "total_changes" => return Ok(self.total_changes),

@@ -1,4 +1,4 @@
-//! Tables of an earlier release whose definition has `document ->> '[1]'`.
+//! Tables of an earlier release whose definition has `document ->> '[1]'`, or an operand that may have such a value.
 //!
 //! The gate stores such an operand as a path, which every release reads correctly. No ALTER TABLE changes an expression,
 //! so a primary makes the table again from its declared text.
@@ -12,7 +12,7 @@ use crate::log::logged::Ledger;
 use crate::schema::{parse_one, texts};
 use crate::search::computed::Content;
 use crate::statement_gate::Limits;
-use crate::statement_gate::arrow_paths::add_roots;
+use crate::statement_gate::arrow_paths::has_misread_arrow;
 use crate::threads::commit::{CommitFailure, commit};
 use crate::threads::facts::Facts;
 use crate::threads::remake::Remake;
@@ -44,7 +44,7 @@ impl Engine {
 }
 
 fn is_misread(object: &texts::Object) -> bool {
-    object.kind == "table" && parse_one(&object.sql).is_ok_and(|mut it| add_roots(&mut it))
+    object.kind == "table" && parse_one(&object.sql).is_ok_and(|it| has_misread_arrow(&it))
 }
 
 fn renew(connection: &mut Connection, shared: &Shared, name: &str) -> Result<()> {

@@ -96,11 +96,6 @@ impl Facts {
         self.facts.objections()
     }
 
-    /// The text in which a stored trigger would be stored today, if it is another one.
-    pub(crate) fn mended_trigger(&self, sql: &str) -> Result<Option<String>> {
-        statement_gate::mended_trigger(sql, &self.facts)
-    }
-
     /// The error of a statement as SQLite words it, or the refusal that it stands for.
     pub(crate) fn explain(&self, sql: &str, error: Error) -> Error {
         let refusal = self.facts.unapplied_conflict_clause(sql, &error);

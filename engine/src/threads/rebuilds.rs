@@ -12,12 +12,12 @@
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-use turso_parser::ast::{PragmaBody, Stmt};
+use turso_parser::ast::{PragmaBody, RefAct, Stmt};
 use turso_parser::token::TokenType as T;
 
 use crate::adapter::{Connection, table_exists};
 use crate::ddl::fold;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::names;
 use crate::statement_gate::{self, Kind, Limits, is_on};
 use crate::store::set_foreign_keys;
@@ -53,7 +53,7 @@ pub(crate) struct Rebuild {
 impl Wish {
     /// Reads a statement, if it can be one.
     pub(crate) fn of(sql: &str, limits: &Limits) -> Option<Self> {
-        words(sql)
+        words(statement_gate::without_byte_order_mark(sql))
             .next()
             .filter(|(kind, _)| matches!(kind, T::TK_CREATE | T::TK_PRAGMA | T::TK_SEMI))?;
         let head = &sql.as_bytes()[..sql.len().min(LOOKED_AT_BYTES)];
@@ -182,7 +182,6 @@ impl Rebuild {
         &self,
         connection: &mut Connection,
         facts: &Facts,
-        limits: &Limits,
         before: impl FnOnce() -> Result<(Connection, std::sync::Arc<Facts>)>,
     ) -> Result<()> {
         for name in &self.temporary {
@@ -193,28 +192,43 @@ impl Rebuild {
         if !self.has_gone_unchecked {
             return Ok(());
         }
-        let left = orphans(connection, facts, limits)?;
+        let left = orphans(connection, facts)?;
         if left.is_empty() {
             return Ok(());
         }
-        let (mut committed, facts) = before()?;
-        let known = orphans(&mut committed, &facts, limits)?;
-        let is_new = |(parent, count): (&String, &i64)| *count > *known.get(parent).unwrap_or(&0);
-        match left.iter().any(is_new) {
-            true => Err(keys::violation()),
-            false => Ok(()),
+        let (mut committed, earlier) = before()?;
+        let known = orphans(&mut committed, &earlier)?;
+        let mut grown =
+            (left.iter()).filter(|(parent, count)| **count > *known.get(*parent).unwrap_or(&0));
+        match grown.next() {
+            Some((parent, _)) => Err(violation(parent, facts)),
+            None => Ok(()),
         }
     }
 }
 
+/// Names the way around, where SQLite would have applied an action to the children of a dropped table.
+fn violation(parent: &str, facts: &Facts) -> Error {
+    let acts = facts.of_gate().references().any(|it| {
+        names::same(&it.key.parent, parent)
+            && !matches!(it.key.on_delete, RefAct::NoAction | RefAct::Restrict)
+    });
+    if !acts || facts.of_gate().table(parent).is_some() {
+        return keys::violation();
+    }
+    Error::Sql {
+        code: keys::VIOLATION,
+        message: format!(
+            "FOREIGN KEY constraint failed: under defer_foreign_keys, DROP TABLE applies no ON DELETE action; \
+             delete the rows of {parent} before dropping it"
+        ),
+    }
+}
+
 /// How many rows refer to nothing, by the table that they refer to. The referring one may have been renamed.
-fn orphans(
-    connection: &mut Connection,
-    facts: &Facts,
-    limits: &Limits,
-) -> Result<HashMap<String, i64>> {
-    let check = facts.inspect("PRAGMA foreign_key_check", limits)?;
-    let sql = format!("SELECT parent, count(*) FROM ({}) GROUP BY 1", check.sql);
+fn orphans(connection: &mut Connection, facts: &Facts) -> Result<HashMap<String, i64>> {
+    let check = facts.of_gate().orphans_query();
+    let sql = format!("SELECT parent, count(*) FROM ({check}) GROUP BY 1");
     let mut found = HashMap::new();
     connection.query(&sql, &[], |row| {
         *found.entry(fold(row.text(0)?)).or_default() += row.integer(1)?;

@@ -692,9 +692,8 @@ impl<'a> Transaction<'a> {
         let facts = self.facts()?;
         let shared = self.shared;
         let committed = || Ok((shared.store.reader()?, shared.facts.get()));
-        let limits = &shared.options.limits;
         let rebuild = &self.state.rebuild;
-        rebuild.check(&mut self.connection, &facts, limits, committed)
+        rebuild.check(&mut self.connection, &facts, committed)
     }
 
     fn rollback(&mut self) -> Result<ResultSet> {

@@ -99,6 +99,7 @@ fn write_rows(
     let outcome = keys::run(connection, schema, statement, limits.time_max, attempt);
     let mut values = after.unwrap_or(statement.values);
     let outcome = outcome.and_then(|mut result| {
+        outline.check_changes(values.changes)?;
         result.changes = values.changes.unsigned_abs();
         run_commands(connection, facts, statement, &mut values).map(|()| result)
     });

@@ -168,6 +168,9 @@ SELECT k, percentile(v + 1, 50) FROM t GROUP BY k;
 -- ## Arguments
 SELECT strftime(1e100, 0);
 
+-- ## HugeIntegers
+SELECT CAST(printf('%.400c', '7') AS NUMERIC);
+
 -- ## JoinedBlobs
 SELECT hex('a' || x'ff');
 

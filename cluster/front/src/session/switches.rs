@@ -1,8 +1,10 @@
 //! The PRAGMAs that a Hrana stream can switch on although the engine lacks them.
 //!
-//! While one is on, the stream's writes carry a mark, and the gate refuses those whose result the setting would change.
+//! While one is on, the stream's statements carry a mark. The gate rewrites or refuses those whose result the setting changes.
 
-use tidegate_engine::statement_gate::{LEGACY_ALTER_TABLE, RECURSIVE_TRIGGERS};
+use tidegate_engine::statement_gate::{
+    CASE_SENSITIVE_LIKE, LEGACY_ALTER_TABLE, RECURSIVE_TRIGGERS,
+};
 
 /// One such PRAGMA.
 pub(super) struct Switch {
@@ -13,7 +15,7 @@ pub(super) struct Switch {
 }
 
 /// In the order in which the gate expects their marks.
-pub(super) const ALL: [Switch; 2] = [
+pub(super) const ALL: [Switch; 3] = [
     Switch {
         name: "legacy_alter_table",
         mark: LEGACY_ALTER_TABLE,
@@ -30,6 +32,14 @@ pub(super) const ALL: [Switch; 2] = [
             "SELECT 1 AS recursive_triggers",
         ],
     },
+    Switch {
+        name: "case_sensitive_like",
+        mark: CASE_SENSITIVE_LIKE,
+        queries: [
+            "SELECT 0 AS case_sensitive_like",
+            "SELECT 1 AS case_sensitive_like",
+        ],
+    },
 ];
 
 /// Which of [`ALL`] are on.
@@ -41,7 +51,12 @@ impl Switches {
         self.0.contains(&true)
     }
 
-    /// The text of a write with the marks of those that are on.
+    /// True while `case_sensitive_like` is on.
+    pub(super) fn concern_queries(self) -> bool {
+        matches!(self.0, [.., true])
+    }
+
+    /// The text of a statement with the marks of those that are on.
     pub(super) fn mark(self, sql: &str) -> String {
         let on = ALL.iter().zip(self.0).filter(|(_, is_on)| *is_on);
         on.fold(sql.to_owned(), |sql, (switch, _)| sql + switch.mark)

@@ -1,13 +1,13 @@
 //! The settings of a Hrana stream, and what they make of its statements.
 //!
 //! The engine has no such settings. The node that a client is connected to chooses the text of its BEGIN by whether
-//! its transactions are serial or concurrent, and marks its writes while one of its [`switches`] is on.
+//! its transactions are serial or concurrent, and marks its statements while one of its [`switches`] is on.
 
 use tidegate_engine::Rights;
 use tidegate_engine::locking::{Isolation, is_lock_command, may_be_concurrent};
 use tidegate_engine::result::{Params, ResultSet};
 use tidegate_engine::statement_gate::temporary::creates_table;
-use tidegate_engine::statement_gate::{BeginKind, Kind};
+use tidegate_engine::statement_gate::{BeginKind, Kind, without_byte_order_mark};
 use tidegate_node::config::Transactions;
 
 use super::{Session, switches};
@@ -38,20 +38,24 @@ impl Session {
         }
     }
 
-    /// The text of a write while a switch is on: the gate refuses it if that would change its result.
+    /// The text of a statement whose result a switch that is on can change.
     pub(super) fn marked(&self, sql: &str) -> Option<String> {
-        let writes = || {
-            matches!(
-                self.local.classify(sql),
-                Ok(Kind::Write(_) | Kind::Ddl(_)) | Err(_)
-            )
-        };
-        let is_marked = self.switches.any() && writes() && !creates_table(sql);
+        let concern_queries = self.switches.concern_queries();
+        let is_marked = self.switches.any()
+            && match self.local.classify(sql) {
+                // The engine answers that one before the gate sees it.
+                Ok(Kind::Read) => concern_queries && value_of(sql, "defer_foreign_keys").is_none(),
+                Ok(Kind::Write(_) | Kind::Ddl(_)) | Err(_) => {
+                    concern_queries || !creates_table(sql)
+                }
+                Ok(_) => false,
+            };
         is_marked.then(|| self.switches.mark(sql))
     }
 
     /// The text that runs for a statement of Hrana.
     pub(super) fn text_for<'s>(&mut self, sql: &'s str) -> Result<&'s str, WireError> {
+        let sql = without_byte_order_mark(sql);
         if is_lock_command(sql) {
             let message = "named locks and table locks are available to MySQL clients only";
             return Err(WireError::new("TIDEGATE_REFUSED", message));

@@ -531,7 +531,7 @@ impl Visitor for Pass<'_> {
                 if facts.search_views.contains(&key(name.name.as_str())))
         };
         if walk::sources(from).any(is_view) {
-            self.changed |= views::write_out(from, &self.scope, false)?;
+            self.changed |= views::write_out(from, &self.scope, |_| false)?;
         }
         Ok(())
     }

@@ -19,6 +19,7 @@ use crate::arrow_paths::add_root;
 use crate::calls::{call, is_in_brackets};
 use crate::error::Result;
 use crate::place::Place;
+use crate::trigger_body::calls;
 use crate::walk::{self, Reach};
 
 /// An index with fewer digits fits 31 bits.
@@ -42,6 +43,27 @@ pub(crate) fn fix(expr: &mut Expr, place: Place) -> Result<bool> {
     }
     call_ours(expr);
     Ok(true)
+}
+
+/// True for a stored arrow that [`fix`] would respell.
+pub(crate) fn is_outdated(expr: &Expr) -> bool {
+    is_suspect(expr) && matches!(expr, Expr::Binary(_, _, operand) if can_be_copied(operand))
+}
+
+/// True for a stored arrow that has not got the whole respelling.
+pub(crate) fn is_raw(expr: &Expr) -> bool {
+    let is_complete = |operand: &Expr| {
+        matches!(operand, Expr::Case { when_then_pairs, .. }
+            if matches!(&when_then_pairs[..], [(_, index), _] if calls(index, "max")))
+    };
+    is_suspect(expr) && matches!(expr, Expr::Binary(_, _, operand) if !is_complete(operand))
+}
+
+/// Rewrites such an arrow in the form of a trigger that is not stored.
+pub(crate) fn fix_raw(expr: &mut Expr) {
+    if is_raw(expr) {
+        call_ours(expr);
+    }
 }
 
 pub(super) fn is_arrow(expr: &Expr) -> bool {

@@ -2,9 +2,9 @@
 
 use turso_parser::ast::*;
 
-use super::forms::{bare, is_column, is_volatile, query_of};
+use super::forms::{bare, is_column, is_volatile};
 use super::key_order::may_search;
-use super::no_hash_join::reads_outside;
+use super::no_hash_join::is_correlated;
 use super::planner::conjuncts;
 use super::scope::Scope;
 use crate::names::{self, quote};
@@ -113,10 +113,8 @@ pub(super) fn names_one_row(
             continue;
         };
         for (column, value) in [(left, right), (right, left)] {
-            let varies = walk::any(value, Reach::Own, |part| match query_of(part) {
-                Some(query) => reads_outside(query, scope).unwrap_or(true),
-                None => is_column(part) && scope.column(part).is_some(),
-            });
+            let is_of_row = |part| is_column(part) && scope.column(part).is_some();
+            let varies = walk::any(value, Reach::Own, is_of_row) || is_correlated(value, scope);
             let found = scope
                 .column(column)
                 .filter(|it| it.source == 0 && !varies && !is_volatile(value));

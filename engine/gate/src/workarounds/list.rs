@@ -64,7 +64,7 @@ workarounds! {
     // A FROM clause.
     /// The engine reads a view as it is stored. A SELECT that needs a workaround takes the place of the view's name.
     Views,
-    /// `generate_series` and `strftime` misread some types, and `'utc'` some hours. The arguments make up for that.
+    /// `generate_series` and `strftime` misread some types, and `'utc'` and `timediff` some hours. The arguments make up for that.
     Arguments,
     /// A table function joined with several tables can give no rows. It moves into a subquery.
     TableFunctions,
@@ -100,6 +100,8 @@ workarounds! {
     ArrowDocuments,
     /// A JSON aggregate misprints rare strings of JSONB. Our `json()` prints its result.
     AggregatedBlobs,
+    /// An integer of more than 308 digits is NULL as NUMERIC. It is then cast to REAL.
+    HugeIntegers,
     /// `a -> a` reads past its value. The path gets a `+`.
     Arrows,
     /// A table function's column beside a correlated aggregate keeps every row. The column gets parentheses.

@@ -3,16 +3,20 @@
 //! The engine subtracts the offset that holds when UTC shows the given time. So its result is converted back, and a
 //! further modifier makes up for the difference. In a zone with a fixed offset nothing is rewritten.
 
+use std::ops::Range;
 use std::sync::LazyLock;
 
 use chrono::{DateTime, Local};
 use turso_parser::ast::*;
 
 use super::forms::{bare, is_volatile};
+use super::indexed_expressions::may_be_indexed;
 use super::parsed::expr_of;
+use super::scope::Scope;
 use crate::calls::is_among;
 use crate::error::Result;
 use crate::names;
+use crate::walk::{self, Reach};
 
 /// The modifier as the rewrite spells it, so that a stored trigger is not rewritten again.
 const SETTLED: &str = "'uTc'";
@@ -29,47 +33,123 @@ static OFFSET_CHANGES: LazyLock<bool> = LazyLock::new(|| {
 });
 
 pub(super) fn is_suspect(expr: &Expr) -> bool {
-    modifier_of(expr).is_some()
+    !modifiers(expr, |it| is_utc(it) || may_be_utc(it)).is_empty()
 }
 
-/// Rewrites an expression.
+/// Rewrites an expression in which the modifier is a literal.
 pub(super) fn fix(expr: &mut Expr) -> Result<bool> {
-    let Some((start, at)) = modifier_of(expr) else {
-        return Ok(false);
-    };
-    let mut fixed = expr.clone();
-    let Expr::FunctionCall { args, .. } = &mut fixed else {
-        return Ok(false);
-    };
-    let time = Vec::from_iter(args[start..at].iter().map(ToString::to_string)).join(", ");
-    if time.len() > COPIED_BYTES_MAX || args[start..at].iter().any(|arg| is_volatile(&**arg)) {
+    let mut has_changed = false;
+    while let Some(before) = modifiers(expr, is_utc).into_iter().next()
+        && let Some(fixed) = shifted(expr, before)?
+    {
+        (*expr, has_changed) = (fixed, true);
+    }
+    Ok(has_changed)
+}
+
+/// Rewrites one in which it may be the value of a parameter, a column or the like. SQLite allows no such value in an index.
+pub(super) fn fix_computed(expr: &mut Expr, scope: &Scope<'_>) -> Result<bool> {
+    let places = modifiers(expr, may_be_utc);
+    let has_parameter = || walk::any(&*expr, Reach::Own, |it| matches!(it, Expr::Variable(_)));
+    if places.is_empty()
+        || !has_parameter() && may_be_indexed(expr, scope)
+        || places.len() * expr.to_string().len() > COPIED_BYTES_MAX
+    {
         return Ok(false);
     }
-    let modifier = std::mem::replace(&mut *args[at], expr_of(SETTLED)?);
-    args.insert(at + 1, expr_of(&shift(&time))?.into());
-    *expr = match bare(&modifier) {
-        Expr::Literal(_) => fixed,
-        _ => expr_of(&format!(
-            "CASE lower({modifier}) WHEN 'utc' THEN {fixed} ELSE {expr} END"
-        ))?,
-    };
-    Ok(true)
+    let (mut plain, mut tests) = (expr.clone(), Vec::new());
+    if let Expr::FunctionCall { args, .. } = &mut plain {
+        for before in &places {
+            // The sign keeps a stored trigger from being rewritten again.
+            *args[before.end] = expr_of(&format!("+({})", args[before.end]))?;
+            tests.push(format!("lower({}) = 'utc'", args[before.end]));
+        }
+    }
+    let mut cases = String::new();
+    for (before, test) in places.into_iter().zip(tests) {
+        if let Some(mut fixed) = shifted(&plain, before)? {
+            fix(&mut fixed)?;
+            cases += &format!("WHEN {test} THEN {fixed} ");
+        }
+    }
+    if !cases.is_empty() {
+        fix(&mut plain)?;
+        *expr = expr_of(&format!("CASE {cases}ELSE {plain} END"))?;
+    }
+    Ok(!cases.is_empty())
 }
 
-/// The places of the time value and of the last `'utc'`, or else of the last parameter among the modifiers.
-fn modifier_of(expr: &Expr) -> Option<(usize, usize)> {
+/// Rewrites the defaults of new columns. SQLite allows the modifier in no other part of a table.
+pub(crate) fn fix_defaults(statement: &mut Stmt) -> Result<bool> {
+    let mut has_changed = false;
+    for named in walk::declared_columns(statement)
+        .iter_mut()
+        .flat_map(|it| &mut it.constraints)
+    {
+        if let ColumnConstraint::Default(value) = &mut named.constraint {
+            walk::try_each_mut(value, Reach::Own, |expr| {
+                fix(expr).map(|it| has_changed |= it)
+            })?;
+        }
+    }
+    Ok(has_changed)
+}
+
+/// The call with a corrected `'utc'` behind these arguments, if they can be copied.
+fn shifted(call: &Expr, before: Range<usize>) -> Result<Option<Expr>> {
+    let mut fixed = call.clone();
+    let Expr::FunctionCall { args, .. } = &mut fixed else {
+        return Ok(None);
+    };
+    let (at, copied) = (before.end, &args[before]);
+    let time = Vec::from_iter(copied.iter().map(ToString::to_string)).join(", ");
+    if time.len() > COPIED_BYTES_MAX || is_volatile(copied) {
+        return Ok(None);
+    }
+    *args[at] = expr_of(SETTLED)?;
+    args.insert(at + 1, expr_of(&shift(&time))?.into());
+    Ok(Some(fixed))
+}
+
+/// For each modifier that passes the test: the places of the time value and the modifiers before it.
+fn modifiers(expr: &Expr, test: fn(&Expr) -> bool) -> Vec<Range<usize>> {
     let (true, Expr::FunctionCall { name, args, .. }) = (*OFFSET_CHANGES, expr) else {
-        return None;
+        return Vec::new();
     };
     let start = match name.as_str() {
         name if is_among("date datetime julianday time unixepoch", name) => 0,
-        name => names::same(name, "strftime").then_some(1)?,
+        name if names::same(name, "strftime") => 1,
+        _ => return Vec::new(),
     };
-    let last = |test: fn(&Expr) -> bool| (start + 1..args.len()).rfind(|at| test(bare(&args[*at])));
-    let at =
-        last(|it| is_string(it, "'utc'")).or_else(|| last(|it| matches!(it, Expr::Variable(_))))?;
-    let is_utc_already = at == start + 1 && is_string(&args[start], "'now'");
-    (!is_utc_already && args[at].to_string() != SETTLED).then_some((start, at))
+    let is_utc_already = args.get(start).is_some_and(|it| is_string(it, "'now'"));
+    let places = start + 1 + usize::from(is_utc_already)..args.len();
+    places
+        .filter(|at| test(bare(&args[*at])))
+        .map(|at| start..at)
+        .collect()
+}
+
+fn is_utc(modifier: &Expr) -> bool {
+    is_string(modifier, "'utc'") && modifier.to_string() != SETTLED
+}
+
+fn may_be_utc(modifier: &Expr) -> bool {
+    !matches!(modifier, Expr::Literal(_) | Expr::Unary(..))
+        && may_be_within_utc(modifier)
+        && !is_volatile(modifier)
+}
+
+/// False for the usual `n || ' days'`.
+fn may_be_within_utc(part: &Expr) -> bool {
+    match bare(part) {
+        Expr::Literal(Literal::String(text)) => {
+            "utc".contains(&text.trim_matches('\'').to_ascii_lowercase())
+        }
+        Expr::Binary(left, Operator::Concat, right) => {
+            may_be_within_utc(right) && may_be_within_utc(left)
+        }
+        _ => true,
+    }
 }
 
 fn is_string(expr: &Expr, wanted: &str) -> bool {

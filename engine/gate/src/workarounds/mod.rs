@@ -28,6 +28,7 @@ mod comparisons;
 mod compound_collations;
 mod compound_limits;
 mod compound_values;
+pub(super) mod exact_like;
 mod except_beside_in;
 mod forms;
 mod grouped_order;
@@ -43,7 +44,7 @@ mod left_joins;
 mod lent_tables;
 mod like_escapes;
 mod list;
-mod local_times;
+pub(super) mod local_times;
 pub(super) mod many_aggregates;
 mod no_hash_join;
 mod own_writes;
@@ -51,6 +52,7 @@ mod pairs;
 pub(super) mod parsed;
 mod percentiles;
 pub(super) mod planner;
+mod rare_values;
 mod read_twice;
 mod renaming;
 mod returned_subqueries;
@@ -169,7 +171,7 @@ pub(super) fn may_stand(select: &Select, facts: &SchemaFacts) -> bool {
 fn changes(select: &Select, facts: &SchemaFacts, mends_values: bool) -> bool {
     let mut pass = Pass::new(facts, Place::Statement);
     pass.mends_values = mends_values;
-    pass.mends_documents = false;
+    (pass.mends_documents, pass.mends_times) = (false, false);
     let outcome = walk::select(&mut select.clone(), &mut pass);
     outcome.is_err() || pass.changed
 }
@@ -198,6 +200,8 @@ struct Pass<'f> {
     mends_documents: bool,
     /// Rare operands of `||` and of functions are provided for. No reader of a view is refused for that alone.
     mends_values: bool,
+    /// So are computed modifiers and 24:00. No trigger gets the SELECT of a view for that alone.
+    mends_times: bool,
     /// Bytes of what rewrites have copied.
     copied: usize,
     pairs: pairs::Pairs,
@@ -211,15 +215,19 @@ impl<'f> Pass<'f> {
             changed: false,
             has_many_aggregates: false,
             mends_values: true,
+            mends_times: true,
             mends_documents: place == Place::Statement,
             copied: 0,
             pairs: pairs::Pairs::default(),
         }
     }
 
-    /// Whether views with aggregates are written out. A trigger would keep the SELECT of one that is replaced.
-    fn needs_aggregates(&self) -> bool {
-        self.has_many_aggregates && self.place == Place::Statement
+    /// Whether a view that could stand is written out. A trigger would keep the SELECT of one that is replaced.
+    fn wants_view(&self, view: &str) -> bool {
+        let facts = self.scope.facts;
+        self.place == Place::Statement
+            && (self.has_many_aggregates && facts.has_aggregates(view)
+                || self.mends_times && facts.signs_of_view(view).is_some_and(|it| it.has_odd_time))
     }
 
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
@@ -344,6 +352,12 @@ impl Visitor for Pass<'_> {
             self.changed |=
                 ArrowDocuments.apply(|| Ok(arrow_operands::fix_document(expr, scope)))?;
             self.changed |= AggregatedBlobs.apply(|| Ok(blobs::fix_aggregate(expr, scope)))?;
+            self.changed |= HugeIntegers.apply(|| Ok(rare_values::fix_cast(expr, scope)))?;
+        }
+        if self.mends_times {
+            self.changed |=
+                Arguments.apply(|| Ok(rare_values::fix_time_difference(expr, scope)))?;
+            self.changed |= Arguments.apply(|| local_times::fix_computed(expr, scope))?;
         }
         self.changed |= Arrows.apply(|| Ok(arrows::fix(expr)))?;
         self.changed |= self.mends_values
@@ -358,7 +372,7 @@ impl Visitor for Pass<'_> {
 
     fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {
         self.changed |=
-            Views.apply(|| views::write_out(clause, &self.scope, self.needs_aggregates()))?;
+            Views.apply(|| views::write_out(clause, &self.scope, |view| self.wants_view(view)))?;
         self.changed |= self.mends_values && Arguments.apply(|| arguments::fix_series(clause))?;
         self.changed |= TableFunctions.apply(|| table_functions::fix(clause))?;
         self.changed |= TriggerRows.apply(|| Ok(trigger_rows::fix_sources(clause, &self.scope)))?;

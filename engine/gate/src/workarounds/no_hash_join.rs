@@ -12,10 +12,11 @@ use turso_parser::ast::*;
 
 use super::expr_of;
 use super::forms::bare;
+use super::forms::query_of;
 use super::scope::{self, InScope, Scope};
 use crate::error::Result;
 use crate::names;
-use crate::walk::{self, Visitor};
+use crate::walk::{self, Reach, Tree, Visitor};
 
 /// Rewrites a SELECT whose parts are rewritten.
 pub(super) fn fix(core: &mut OneSelect, scope: &mut Scope<'_>) -> Result<bool> {
@@ -123,6 +124,13 @@ pub(super) fn reads_outside(query: &Select, scope: &mut Scope<'_>) -> Result<boo
     };
     walk::select(&mut query.clone(), &mut outside)?;
     Ok(outside.found)
+}
+
+/// True when one of its subqueries reads a row of the scope.
+pub(super) fn is_correlated(tree: &impl Tree, scope: &mut Scope<'_>) -> bool {
+    walk::any(tree, Reach::Own, |expr| {
+        query_of(expr).is_some_and(|query| reads_outside(query, scope).unwrap_or(true))
+    })
 }
 
 /// Looks for a column of the FROM clauses that enclose a subquery.

@@ -10,7 +10,7 @@ use tidegate_sql::volatility::Volatility;
 use turso_parser::ast::*;
 
 use super::forms::{is_volatile, query_of, volatility};
-use super::no_hash_join::reads_outside;
+use super::no_hash_join::{is_correlated, reads_outside};
 use super::parsed::{clause, expr_of, select_of};
 use super::planner::values;
 use super::scope::Scope;
@@ -116,13 +116,9 @@ fn has_early(value: &Expr, scope: &mut Scope<'_>) -> bool {
     })
 }
 
-fn is_correlated(part: &Expr, scope: &mut Scope<'_>) -> bool {
-    query_of(part).is_some_and(|query| reads_outside(query, scope).unwrap_or(true))
-}
-
 /// True when SQLite computes one part of the value once, and a subquery for each row.
 fn is_mixed(value: &Expr, scope: &mut Scope<'_>) -> bool {
-    walk::any(value, Reach::Own, |part| is_correlated(part, scope)) && has_early(value, scope)
+    is_correlated(value, scope) && has_early(value, scope)
 }
 
 /// True when a parameter can stand for each part that is computed once. It has no affinity, and is not marked as JSON.
@@ -265,7 +261,7 @@ impl<'s, 'f> Parts<'s, 'f> {
                         return Ok(None);
                     }
                     walk::try_each_mut(&mut *set.expr, Reach::Own, |part| {
-                        if query_of(part).is_some() && !is_correlated(part, scope) {
+                        if query_of(part).is_some() && !is_correlated(&*part, scope) {
                             *part = expr_of(&pass(part.to_string()))?;
                         }
                         Ok(())

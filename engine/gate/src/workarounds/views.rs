@@ -10,8 +10,8 @@ use turso_parser::ast::*;
 use super::forms::is_numeric_cast;
 use super::hidden_aliases::named_elsewhere;
 use super::scope::Scope;
-use super::select_of;
 use super::subqueries_beside_in::gives_any_subquery;
+use super::{local_times, rare_values, select_of};
 use crate::error::Result;
 use crate::names;
 use crate::refusals;
@@ -25,6 +25,8 @@ impl ViewSigns {
         walk::each_node(select, Reach::Subqueries, |node| match node {
             Node::Expr(expr) => {
                 signs.has_odd_type |= is_numeric_cast(expr);
+                signs.has_odd_time |=
+                    local_times::is_suspect(expr) || rare_values::is_time_difference(expr);
                 signs.has_subquery |= matches!(
                     expr,
                     Expr::Subquery(_) | Expr::Exists(_) | Expr::InSelect { .. }
@@ -46,20 +48,29 @@ impl ViewSigns {
     }
 }
 
-/// Puts SELECTs in the place of such views. `with_aggregates`: also of those that add to
-/// [too many](super::many_aggregates).
+/// Puts SELECTs in the place of such views, and where that is possible, of those that are wanted.
 pub(crate) fn write_out(
     clause: &mut FromClause,
     scope: &Scope<'_>,
-    with_aggregates: bool,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<bool> {
+    let outside = scope.depth() - 1;
+    replace_each(clause, |name| {
+        select_behind(name, scope, outside, is_wanted(name.name.as_str()))
+    })
+}
+
+/// Puts a SELECT in the place of each name for which `behind` gives one.
+pub(super) fn replace_each(
+    clause: &mut FromClause,
+    behind: impl Fn(&QualifiedName) -> Result<Option<Select>>,
 ) -> Result<bool> {
     let mut changed = false;
-    let outside = scope.depth() - 1;
     for source in walk::sources(clause) {
         let SelectTable::Table(name, alias, _) = &*source else {
             continue;
         };
-        if let Some(select) = select_behind(name, scope, outside, with_aggregates)? {
+        if let Some(select) = behind(name)? {
             let alias = alias.as_ref().map_or(&name.name, As::name).clone();
             *source = SelectTable::Select {
                 select,
@@ -77,7 +88,7 @@ fn select_behind(
     name: &QualifiedName,
     scope: &Scope<'_>,
     outside: usize,
-    with_aggregates: bool,
+    is_wanted: bool,
 ) -> Result<Option<Select>> {
     let text = name.name.as_str();
     let is_hidden = |alias: &String| scope.is_column_within(outside, alias);
@@ -87,7 +98,7 @@ fn select_behind(
         .into_iter()
         .flat_map(|signs| &signs.aliases);
     let has_to_be = scope.facts.is_written_out(text);
-    let is_wanted = aliases.any(is_hidden) || with_aggregates && scope.facts.has_aggregates(text);
+    let is_wanted = aliases.any(is_hidden) || is_wanted;
     if !has_to_be && !is_wanted || name.namespace.is_none() && scope.is_with_table(text) {
         return Ok(None);
     }

@@ -5,9 +5,9 @@
 
 use turso_parser::ast::*;
 
-use super::forms::{bare, is_volatile, query_of};
+use super::forms::{bare, is_volatile};
 use super::latest::{WritingOut, keep_name, name_stars};
-use super::no_hash_join::reads_outside;
+use super::no_hash_join::is_correlated;
 use super::parsed::{clause, expr_of, select_of};
 use super::planner::{conjuncts, prepend, result_meant, summarizes, values};
 use super::read_twice::Reader;
@@ -16,7 +16,7 @@ use crate::error::Result;
 use crate::names::{self, quote};
 use crate::refusals::EVALUATED_TWICE;
 use crate::schema_facts::key;
-use crate::walk::{self, Reach, Tree, Visitor};
+use crate::walk::{self, Visitor};
 use crate::weights::weight_of;
 
 /// True for a table of which no copy may be made.
@@ -220,12 +220,6 @@ fn hide_conditions(
         prepend(filter, term);
     }
     Ok(())
-}
-
-fn is_correlated(tree: &impl Tree, scope: &mut Scope<'_>) -> bool {
-    walk::any(tree, Reach::Own, |expr| {
-        query_of(expr).is_some_and(|query| reads_outside(query, scope).unwrap_or(true))
-    })
 }
 
 /// True when a SELECT, or one that it reads in FROM, has a correlated subquery. The WITH tables `known` have one.

@@ -137,8 +137,8 @@ fn sqlite_sequence_can_be_written_where_its_own_row_is_safe() {
         "internal_table"
     );
     for sql in [
-        "INSERT INTO sqlite_sequence VALUES (?, 5)",
-        "INSERT INTO sqlite_sequence SELECT name, 1 FROM t",
+        "INSERT INTO sqlite_sequence(seq) VALUES (5)",
+        "INSERT INTO sqlite_sequence(name, rowid) SELECT name, 1 FROM t",
         "UPDATE sqlite_sequence SET name = 't'",
     ] {
         assert_eq!(reason(sql), "sequence_table_write", "{sql}");

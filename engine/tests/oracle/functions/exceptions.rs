@@ -16,6 +16,10 @@ pub fn cause(trial: &Trial, ours: &Outcome, theirs: &Outcome) -> Option<&'static
     case.refused()
         .or_else(|| case.accepted())
         .or_else(|| case.open())
+        .or_else(|| {
+            case.joins_blobs()
+                .then_some("as released: two blobs are joined to a blob")
+        })
         .or_else(|| case.wrong())
 }
 
@@ -77,6 +81,7 @@ impl Case<'_> {
             (self.is(DATES) && has("utc") && (has("subsec") || has("subsecond")), "SQLite's fault: utc cancels subsec"),
             (self.is("strftime") && self.miscounts_days(), "SQLite's fault: at 24:00, the day of the year is not that of its date"),
             (self.is(DATES) && self.agrees_with_a_day(), "SQLite's fault: a time alone is shifted otherwise than on 2000-01-01"),
+            (self.counts_a_day_twice() && ask(&sqlite(), "SELECT timediff(?, julianday(?))", &self.trial.args) == *self.ours, "SQLite's fault: timediff from 24:00"),
             (self.is("log") && is_null && self.has_text(|_| true), "SQLite's fault: the logarithm of what is no number"),
             (self.is("group_concat string_agg") && is_window && has(""), "SQLite's fault: an empty text in a window"),
             (self.trial.name.ends_with("group_object") && self.trial.args.contains(&Given::Null) && (is_window || !self.is_theirs_valid()),
@@ -91,9 +96,8 @@ impl Case<'_> {
         let is_rare = |text: &str| ["\\v", "0x8000", "0xffff", "\\\n"].iter().any(|it| text.contains(it));
         let is_stored = script.starts_with("BEGIN");
         first([
-            (self.joins_blobs(), "WRONG: two blobs are joined to a blob"),
             (is_stored && self.has_arrow() && self.has_text(is_rare), "WRONG: rare JSON5 before an arrow in the schema"),
-            (self.is("timediff") && self.has_text(|text| text.contains("24:00")) && self.misses_its_time(), "WRONG: timediff from 24:00, as SQLite's is"),
+            (is_stored && self.counts_a_day_twice(), "WRONG: timediff from 24:00 in a table or an index, as SQLite's is"),
         ])
     }
 
@@ -166,10 +170,11 @@ impl Case<'_> {
         ask(&sqlite(), &sql, &args) == *self.ours
     }
 
-    /// True when SQLite's `timediff` does not lead from the second time to the first, as its manual promises.
-    fn misses_its_time(&self) -> bool {
-        let sql = "SELECT 1 WHERE julianday(?1) IS NOT julianday(julianday(?2), timediff(?1, ?2))";
-        ask(&sqlite(), sql, &self.trial.args).is_ok_and(|rows| !rows.is_empty())
+    /// True when SQLite's `timediff` from 24:00 is not that from the same moment as a number.
+    fn counts_a_day_twice(&self) -> bool {
+        let sql = "SELECT 1 WHERE instr(CAST(?2 AS TEXT), '24:00') AND timediff(?1, ?2) <> timediff(?1, julianday(?2))";
+        self.is("timediff")
+            && ask(&sqlite(), sql, &self.trial.args).is_ok_and(|rows| !rows.is_empty())
     }
 
     fn has_stray_floor(&self) -> bool {

@@ -134,6 +134,15 @@ fn utc_is_right_around_a_change_of_the_clocks() {
             SELECT datetime(column1, (i * 30) || ' minutes') FROM n, (VALUES ('2024-03-31'), ('2024-10-27'), ('no')) ORDER BY 1
         CREATE VIEW shown AS SELECT strftime('%d %H %f', c0, '+0.25 seconds', 'UTC', '+1 day') FROM items
         SELECT * FROM shown
+        CREATE TRIGGER zone AFTER UPDATE OF c2 ON items BEGIN UPDATE items SET part = time(c0, NEW.c2) WHERE id = NEW.id; END
+        UPDATE items SET c2 = iif(id % 5, 'UTC', '+1 hour')
+        CREATE VIEW zoned AS SELECT part, datetime(c0, c2), time(c0, c2, trim('+1 hour')), time(c0, 'utc', 'localtime', 'utc') FROM items
+        SELECT * FROM zoned
+        SELECT datetime((SELECT max(c0) FROM items b WHERE b.id = a.id), c2), time(c0, (SELECT max(c2) FROM items b WHERE b.id = a.id)) FROM items a
+        SELECT datetime(max(c0), c2), time(datetime(datetime(min(c0), c2), c2), c2) FROM items GROUP BY c2 ORDER BY c2
+        SELECT time(lag(c0) OVER (ORDER BY id), c2) FROM items ORDER BY id
+        CREATE TABLE due (a DEFAULT (datetime('2024-03-31 04:00', 'utc')), b DEFAULT (time('2024-03-30 20:00', 'utc')))
+        INSERT INTO due DEFAULT VALUES RETURNING *
         SELECT c1, unixepoch(c0 || 'Z', 'utc'), time(c0, 'localtime', 'utc'), time(c0, 'utc', 'localtime') FROM items",
     );
     for modifier in ["utc", "localtime"] {

@@ -2,9 +2,11 @@
 
 mod fulltext;
 mod key_order;
+mod like;
 mod parameters;
 mod pragmas;
 mod queries;
+mod rare;
 mod upserts;
 
 use std::sync::Arc;
