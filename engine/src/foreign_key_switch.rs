@@ -11,6 +11,12 @@ pub fn with_foreign_keys(write: &str, on: bool) -> String {
     format!("{write} {}", if on { ON } else { OFF })
 }
 
+/// What [`with_foreign_keys`] was given.
+pub(crate) fn without_switch(sql: &str) -> &str {
+    let write = sql.strip_suffix(ON).or_else(|| sql.strip_suffix(OFF));
+    write.map_or(sql, str::trim_end)
+}
+
 /// The switch of a statement, if it has one.
 pub(crate) fn foreign_keys_of(sql: &str) -> Option<bool> {
     (sql.ends_with(ON) || sql.ends_with(OFF)).then(|| sql.ends_with(ON))

@@ -49,6 +49,8 @@ pub mod lease;
 pub mod locking;
 pub mod log;
 pub mod memory;
+#[doc(hidden)]
+pub mod mysql_report;
 mod opaque;
 pub mod options;
 pub mod preflight;

@@ -153,7 +153,7 @@ const MYSQL: &str = "\
     mysql_date_format mysql_datediff mysql_day mysql_dayname mysql_dayofweek mysql_dayofyear \
     mysql_decimal mysql_decimal_cast mysql_decimal_minus mysql_decimal_number mysql_decimal_plus \
     mysql_decimal_sum mysql_decimal_times mysql_decimal_word mysql_decimal_words mysql_diff \
-    mysql_divisor mysql_elt mysql_exact mysql_expect mysql_expect_ascii mysql_expect_number \
+    mysql_differs mysql_divisor mysql_elt mysql_exact mysql_expect mysql_expect_ascii mysql_expect_number \
     mysql_expect_row mysql_expect_signed mysql_expect_unsigned mysql_extreme mysql_field \
     mysql_find_in_set mysql_finite mysql_fit mysql_fixed mysql_format mysql_from_base64 \
     mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc mysql_hex mysql_hour \
@@ -170,13 +170,13 @@ const MYSQL: &str = "\
     mysql_moment mysql_month mysql_monthname mysql_note mysql_noted mysql_number mysql_pad \
     mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
     mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_repeat \
-    mysql_replace mysql_reverse mysql_right mysql_round mysql_sec_to_time mysql_second mysql_sha1 \
+    mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second mysql_sha1 \
     mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
     mysql_substring_index mysql_sum mysql_text mysql_time mysql_time_format mysql_time_to_sec \
     mysql_timediff mysql_to_base64 mysql_to_days mysql_to_latin1 mysql_to_utc mysql_trim \
     mysql_truncate mysql_uncompress mysql_uncompressed_length mysql_unhex mysql_unix mysql_unkeyed \
     mysql_unsigned mysql_upper mysql_uuid_short mysql_uuid_to_bin mysql_variable mysql_variables \
-    mysql_variance mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast \
+    mysql_variance mysql_warn mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast \
     mysql_wide_integer mysql_wide_text mysql_xor mysql_year mysql_yearweek";
 
 /// True for functions that must not be stored in a view, a trigger, an index or a default.

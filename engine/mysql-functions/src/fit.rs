@@ -9,8 +9,8 @@ use super::fit_numbers::OPERAND;
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
 use super::{Function, error_text, function, read_date};
-use crate::errors;
 use crate::value::Value;
+use crate::{errors, report, warnings};
 
 pub(super) const FUNCTIONS: &[Function] = &[function("mysql_fit", (2, 2), |args| {
     let printed = text(&args[1]).unwrap_or_default();
@@ -107,6 +107,16 @@ impl std::fmt::Display for Misfit {
 impl Fit {
     /// The value as it is to be stored. NULL stays NULL.
     pub fn apply(&self, value: Value) -> Result<Value, Misfit> {
+        if value == Value::Null && self.for_null.is_some() {
+            warnings::warn_only(errors::BAD_NULL, || {
+                format!("Column '{}' cannot be null", self.column)
+            });
+            return warnings::quietly(|| self.convert(value));
+        }
+        self.convert(value)
+    }
+
+    fn convert(&self, value: Value) -> Result<Value, Misfit> {
         let value = match (value, self.for_null) {
             (Value::Null, None) => return Ok(Value::Null),
             (Value::Null, Some(_)) if self.room == YEAR => Value::Integer(0),
@@ -152,7 +162,36 @@ impl Fit {
     }
 
     pub(super) fn at_column(&self) -> String {
-        format!("for column '{}' at row 1", self.column)
+        format!("for column '{}' at row {}", self.column, report::row())
+    }
+
+    /// An error in strict mode, and else a warning. A rule without a column only converts.
+    fn object(&self, code: errors::Code, what: impl FnOnce() -> String) -> Result<(), Misfit> {
+        let message = || format!("{} {}", what(), self.at_column());
+        if self.strict {
+            return Err(misfit(code, message()));
+        }
+        if !self.column.is_empty() {
+            warnings::warn_only(code, message);
+        }
+        Ok(())
+    }
+
+    /// For a loss that every mode allows, such as that of trailing spaces or of decimal places.
+    pub(super) fn note_truncated(&self) {
+        if !self.column.is_empty() {
+            warnings::note(errors::DATA_TRUNCATED, || {
+                format!("Data truncated {}", self.at_column())
+            });
+        }
+    }
+
+    /// For a string that is longer than its column.
+    fn cut(&self) -> Result<(), Misfit> {
+        match self.strict {
+            true => Err(self.too_long()),
+            false => self.truncated(Value::Null).map(drop),
+        }
     }
 
     pub(super) fn misfit_value(
@@ -161,37 +200,29 @@ impl Fit {
         value: &Value,
         otherwise: impl FnOnce() -> Value,
     ) -> Result<Value, Misfit> {
-        if !self.strict {
-            return Ok(otherwise());
-        }
         let given = text(value).unwrap_or_default();
         let code = if matches!(kind, "datetime" | "date" | "time") {
+            if !self.strict {
+                return self.truncated(otherwise());
+            }
             errors::TRUNCATED_WRONG_VALUE
         } else {
             errors::TRUNCATED_WRONG_VALUE_FOR_FIELD
         };
-        let message = format!("Incorrect {kind} value: '{given}' {}", self.at_column());
-        Err(misfit(code, message))
+        self.object(code, || format!("Incorrect {kind} value: '{given:.128}'"))?;
+        Ok(otherwise())
     }
 
     pub(super) fn truncated(&self, otherwise: Value) -> Result<Value, Misfit> {
-        if !self.strict {
-            return Ok(otherwise);
-        }
-        Err(misfit(
-            errors::DATA_TRUNCATED,
-            format!("Data truncated {}", self.at_column()),
-        ))
+        self.object(errors::DATA_TRUNCATED, || "Data truncated".into())?;
+        Ok(otherwise)
     }
 
     pub(super) fn out_of_range(&self, otherwise: Value) -> Result<Value, Misfit> {
-        if !self.strict {
-            return Ok(otherwise);
-        }
-        Err(misfit(
-            errors::WARN_DATA_OUT_OF_RANGE,
-            format!("Out of range value {}", self.at_column()),
-        ))
+        self.object(errors::WARN_DATA_OUT_OF_RANGE, || {
+            "Out of range value".into()
+        })?;
+        Ok(otherwise)
     }
 
     /// Bytes that are not UTF-8 are text in a character set that is not known here, so no column of text takes them,
@@ -218,6 +249,10 @@ impl Fit {
 
     fn letters(&self, value: Value, most: u64) -> Result<Value, Misfit> {
         if most >= TRIMMED {
+            let value = match value {
+                Value::Text(text) if text.ends_with(' ') => text.trim_end_matches(' ').into(),
+                other => other,
+            };
             let mut fitted = self.letters(value, most - TRIMMED)?;
             if let Value::Text(text) = &mut fitted {
                 text.truncate(text.trim_end_matches(' ').len());
@@ -237,8 +272,9 @@ impl Fit {
         let Some((end, _)) = given.char_indices().nth(most) else {
             return Ok(Value::Text(given));
         };
-        if self.strict && !given[end..].trim_end_matches(' ').is_empty() {
-            return Err(self.too_long());
+        match given[end..].trim_end_matches(' ') {
+            "" => self.note_truncated(),
+            _ => self.cut()?,
         }
         Ok(Value::from(&given[..end]))
     }
@@ -260,9 +296,7 @@ impl Fit {
         if given.len() <= most {
             return Ok(Value::Text(given));
         }
-        if self.strict {
-            return Err(self.too_long());
-        }
+        self.cut()?;
         let end = (0..=most)
             .rev()
             .find(|end| given.is_char_boundary(*end))
@@ -277,9 +311,7 @@ impl Fit {
             other => bytes(other).unwrap_or_default().into_owned(),
         };
         if given.len() > most {
-            if self.strict {
-                return Err(self.too_long());
-            }
+            self.cut()?;
             given.truncate(most);
         }
         if fill {

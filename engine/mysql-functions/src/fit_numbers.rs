@@ -163,7 +163,7 @@ impl Fit {
         let begins = given
             .trim_start()
             .starts_with(|c: char| c.is_ascii_digit() || c == '-');
-        if begins && self.strict {
+        if begins {
             return self.truncated(number);
         }
         self.misfit_value(kind, value, || number)

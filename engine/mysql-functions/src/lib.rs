@@ -3,7 +3,7 @@
 //! They are pure: values in, a value out, no clock and no session. What changes with time (`NOW`, `RAND`)
 //! is a parameter of the statement instead, so that the engine may compute a call once. Their names begin
 //! with `mysql_`, and the gate keeps them out of the schema: a file must stay one that SQLite reads.
-//! Only those of `upserts` and `variables` remember something, for the length of a row or of a query.
+//! Only those of `report`, `upserts` and `variables` remember something, for the length of a row or of a query.
 //! UUID_SHORT reads the clock, so the translator gives it a random argument.
 //!
 //! Days and times are texts, as MySQL prints them, zero dates included.
@@ -39,6 +39,7 @@ mod parts;
 pub mod patterns;
 pub mod prefixes;
 pub mod read_date;
+pub mod report;
 pub mod rules;
 mod search;
 mod soundex;
@@ -86,6 +87,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         expect::FUNCTIONS,
         rules::FUNCTIONS,
         upserts::FUNCTIONS,
+        report::FUNCTIONS,
         keys::FUNCTIONS,
         latin1::FUNCTIONS,
         wide::FUNCTIONS,

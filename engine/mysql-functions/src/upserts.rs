@@ -8,10 +8,15 @@ use std::cell::Cell;
 
 use super::{Function, function};
 use crate::value::Value;
+use crate::warnings::with_current;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_note", (1, 1), |args| {
         NOTED.set(args[0].as_integer().unwrap_or(0));
+        with_current(|current| match NOTED.get() {
+            1 => current.counts.updated += 1,
+            _ => current.counts.unchanged += 1,
+        });
         Ok(args[0].clone())
     }),
     function("mysql_noted", (1, 1), |_| Ok(Value::Integer(NOTED.take()))),

@@ -5,11 +5,12 @@
 
 use std::cell::RefCell;
 
-use crate::Outcome;
 use crate::errors::Code;
+use crate::report::Counts;
 
 /// How many a statement keeps. Further ones are only counted.
 pub const KEPT_MAX: usize = 64;
+const MESSAGE_BYTES_MAX: usize = 512;
 
 /// How grave a condition is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,23 +26,84 @@ pub enum Level {
 pub struct Warnings {
     /// How many.
     pub count: u64,
+    /// How many of them are notes.
+    pub notes: u64,
     /// The first of them.
     pub kept: Vec<(Level, Code, String)>,
 }
 
+impl Warnings {
+    /// One more.
+    pub fn push(&mut self, level: Level, code: Code, message: impl FnOnce() -> String) {
+        self.push_times(1, level, code, message);
+    }
+
+    /// The same several times.
+    pub fn push_times(
+        &mut self,
+        times: u64,
+        level: Level,
+        code: Code,
+        message: impl FnOnce() -> String,
+    ) {
+        self.count += times;
+        self.notes += if level == Level::Note { times } else { 0 };
+        let room = KEPT_MAX.saturating_sub(self.kept.len());
+        let kept = times.min(room as u64) as usize;
+        if kept > 0 {
+            self.kept.extend(std::iter::repeat_n(
+                (level, code, shortened(&message())),
+                kept,
+            ));
+        }
+    }
+
+    /// Adds those that were raised later.
+    pub fn append(&mut self, later: Self) {
+        self.count += later.count;
+        self.notes += later.notes;
+        self.kept.extend(later.kept);
+        self.kept.truncate(KEPT_MAX);
+    }
+}
+
+/// A message within MySQL's limit.
+pub fn shortened(message: &str) -> String {
+    message[..message.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned()
+}
+
 #[derive(Default)]
-struct Collector {
-    is_strict: bool,
-    failure: Option<String>,
-    raised: Warnings,
+pub(crate) struct Collector {
+    pub(crate) is_strict: bool,
+    /// The first warning that is an error in a strict write.
+    pub(crate) failure: Option<String>,
+    pub(crate) raised: Warnings,
+    pub(crate) counts: Counts,
+    /// `count` and `notes` when the current row began.
+    pub(crate) before_row: (u64, u64),
 }
 
 thread_local! {
     static CURRENT: RefCell<Option<Collector>> = const { RefCell::new(None) };
 }
 
+/// `None` outside a statement of a MySQL client.
+pub(crate) fn with_current<T>(run: impl FnOnce(&mut Collector) -> T) -> Option<T> {
+    CURRENT.with_borrow_mut(|current| current.as_mut().map(run))
+}
+
 /// Raises a warning.
 pub fn warn(code: Code, message: impl FnOnce() -> String) {
+    if with_current(|current| current.failure.is_none()) != Some(true) {
+        return raise(Level::Warning, code, message);
+    }
+    let message = shortened(&message());
+    with_current(|current| current.failure = Some(code.text(&message)));
+    raise(Level::Warning, code, || message);
+}
+
+/// Raises a warning that is no error in a strict write either.
+pub fn warn_only(code: Code, message: impl FnOnce() -> String) {
     raise(Level::Warning, code, message);
 }
 
@@ -56,31 +118,51 @@ pub fn note(code: Code, message: impl FnOnce() -> String) {
 }
 
 fn raise(level: Level, code: Code, message: impl FnOnce() -> String) {
-    let Some(mut current) = CURRENT.take() else {
-        return;
-    };
-    current.raised.count += 1;
-    if current.is_strict && level == Level::Warning {
-        current.failure.get_or_insert_with(|| code.text(&message()));
-    } else if current.raised.kept.len() < KEPT_MAX {
-        current.raised.kept.push((level, code, message()));
+    // The message may ask the collector for the row.
+    let has_room = with_current(|current| current.raised.kept.len() < KEPT_MAX);
+    let message = (has_room == Some(true)).then(message);
+    with_current(|current| {
+        current
+            .raised
+            .push(level, code, || message.unwrap_or_default())
+    });
+}
+
+/// Runs under a collector, or under none. The outer one comes back also after a panic.
+pub(crate) fn under<T>(is_strict: Option<bool>, run: impl FnOnce() -> T) -> (T, Collector) {
+    struct Outer(Option<Collector>);
+    impl Drop for Outer {
+        fn drop(&mut self) {
+            CURRENT.set(self.0.take());
+        }
     }
-    CURRENT.set(Some(current));
+    let _outer = Outer(CURRENT.replace(is_strict.map(|is_strict| Collector {
+        is_strict,
+        ..Collector::default()
+    })));
+    (run(), CURRENT.take().unwrap_or_default())
 }
 
 /// Runs a statement, and gives what it has raised.
 pub fn collect<T>(is_strict: bool, run: impl FnOnce() -> T) -> (T, Warnings) {
-    let outer = CURRENT.replace(Some(Collector {
-        is_strict,
-        ..Collector::default()
-    }));
-    let done = run();
-    (done, CURRENT.replace(outer).unwrap_or_default().raised)
+    let (done, collector) = under(Some(is_strict), run);
+    (done, collector.raised)
+}
+
+/// The same for conversions outside the engine. Nothing fails; the last value is the error for a strict write.
+pub fn collect_with_failure<T>(run: impl FnOnce() -> T) -> (T, Warnings, Option<String>) {
+    let (done, collector) = under(Some(false), run);
+    (done, collector.raised, collector.failure)
+}
+
+/// Runs a conversion that the statement has not asked for, and drops its warnings.
+pub fn quietly<T>(run: impl FnOnce() -> T) -> T {
+    under(None, run).0
 }
 
 /// Runs a function, which fails if it has warned in a strict write.
-pub(crate) fn checked(run: impl FnOnce() -> Outcome) -> Outcome {
+pub fn checked<T>(run: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     let outcome = run();
-    let failure = CURRENT.with_borrow_mut(|current| current.as_mut()?.failure.take());
-    failure.map_or(outcome, Err)
+    let failure = with_current(|current| current.failure.take_if(|_| current.is_strict));
+    failure.flatten().map_or(outcome, Err)
 }

@@ -8,6 +8,8 @@ use turso_core as tc;
 
 use super::replacement::Checked;
 use super::translate::{from_core, to_core};
+use crate::functions::report::has_effect;
+use crate::functions::warnings::checked;
 use crate::functions::{Function, MANY, Sum, all};
 use crate::supervision::may_allocate;
 use crate::value::Value;
@@ -23,7 +25,8 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         };
         let name = function.name.into();
         let scalar = Call { function };
-        let function = tc::ExternalFunc::new_native_scalar(name, arity, true, scalar)?;
+        let is_pure = !has_effect(function.name);
+        let function = tc::ExternalFunc::new_native_scalar(name, arity, is_pure, scalar)?;
         options = options.extension_function(function);
     }
     let sum = tc::ExternalFunc::new_native_aggregate(Sum::NAME.into(), 1, Summing::default())?;
@@ -44,7 +47,7 @@ impl AggregateFunction for Summing {
 impl Aggregate for Summing {
     fn step(&mut self, args: &[tc::Value]) -> IOResultOr<()> {
         if let Some(term) = args.first().and_then(|term| from_core(term).to_value()) {
-            self.0.add(&term).map_err(tc::LimboError::Constraint)?;
+            checked(|| self.0.add(&term)).map_err(tc::LimboError::Constraint)?;
         }
         Ok(tc::IOResult::Done(()))
     }

@@ -3,6 +3,7 @@
 use turso_parser::ast::{Expr, OneSelect, Operator, ResultColumn, Stmt};
 
 use crate::ddl::{fold, parse_one};
+use crate::functions::report::DIFFERS;
 
 /// A column, or a function of one, as an index may hold it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -106,6 +107,9 @@ pub(crate) fn operands(expr: &Expr, operator: Operator) -> Vec<&Expr> {
 /// True for a condition that one of these columns differs from some value. An UPDATE with it finds more rows than it
 /// changes.
 pub(crate) fn asks_for_change(condition: &Expr, is_set: impl Fn(&str) -> bool) -> bool {
+    if matches!(condition, Expr::FunctionCall { name, .. } if name.as_str() == DIFFERS) {
+        return true;
+    }
     operands(condition, Operator::Or).into_iter().all(|test| {
         let (Expr::Binary(column, Operator::IsNot, _) | Expr::NotNull(column)) = test else {
             return false;

@@ -9,7 +9,9 @@ use crate::adapter::{Connection, Counted, trace};
 use crate::change::Seq;
 use crate::error::{Error, Result};
 use crate::log::{DELETE_RECORD, logged};
+use crate::mysql_report;
 use crate::names;
+use crate::result::ResultSet;
 use crate::statement_gate::{Count, Kind, Outline, SchemaFacts, SessionValues, Verb};
 use crate::threads::statement::Statement;
 
@@ -21,6 +23,8 @@ pub(super) struct Mark {
     last_insert_rowid: i64,
     /// Of the log, if the statement can change more rows than its own.
     head: Option<Seq>,
+    /// The same for a MySQL client's REPLACE.
+    replaced_from: Option<Seq>,
     /// The statement is an upsert, and the row id is another session's and not yet in its table.
     may_repeat: bool,
 }
@@ -37,13 +41,34 @@ impl Mark {
         }
         let rowid = connection.last_insert_rowid();
         let head = outline.changes_more.then(|| logged::head(connection));
+        let counts_replaced = outline.resolution == Some(ResolveType::Replace)
+            && statement.inspected.is_strict.is_some();
         Ok(Self {
             last_insert_rowid: rowid,
             head: head.transpose()?,
+            replaced_from: counts_replaced
+                .then(|| logged::head(connection))
+                .transpose()?,
             may_repeat: rowid != statement.values.last_insert_rowid
                 && outline.verb == Verb::Upsert
                 && !has_row(connection, statement, rowid)?,
         })
+    }
+
+    /// Adds the rows that a REPLACE has deleted to its report.
+    pub(super) fn with_replaced(
+        &self,
+        connection: &mut Connection,
+        statement: &Statement,
+        mut result: ResultSet,
+    ) -> Result<ResultSet> {
+        if let (Some(head), Kind::Write(info)) = (self.replaced_from, &statement.inspected.kind) {
+            let mut report = mysql_report::read(&result);
+            report.counts.replaced =
+                deletes_since(connection, head, std::slice::from_ref(&info.table))?.unsigned_abs();
+            mysql_report::attach(&mut result, &report);
+        }
+        Ok(result)
     }
 
     /// The id of the last row that a failed statement has inserted, if there is known to be one.
@@ -143,16 +168,21 @@ fn own_changes(outline: &Outline, counted: Counted) -> i64 {
 
 /// The engine's own total includes log rows and buffered rows.
 fn changes_since(connection: &mut Connection, head: Seq, uncounted: &[String]) -> Result<i64> {
-    let mut changes = logged::head(connection)?.to_sql() - head.to_sql();
-    if !uncounted.is_empty() {
+    let all = logged::head(connection)?.to_sql() - head.to_sql();
+    Ok(all - deletes_since(connection, head, uncounted)?)
+}
+
+fn deletes_since(connection: &mut Connection, head: Seq, tables: &[String]) -> Result<i64> {
+    let mut deletes = 0;
+    if !tables.is_empty() {
         let sql = "SELECT table_name FROM turso_cdc WHERE change_id > ? AND change_type = ?";
         connection.query(sql, &[head.to_sql().into(), DELETE_RECORD.into()], |row| {
             let table = row.text(0)?;
-            changes -= i64::from(uncounted.iter().any(|name| names::same(name, table)));
+            deletes += i64::from(tables.iter().any(|name| names::same(name, table)));
             Ok(())
         })?;
     }
-    Ok(changes)
+    Ok(deletes)
 }
 
 /// Whether the table that the statement writes to has this row.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::adapter::Interval;
 use crate::foreign_key_switch::foreign_keys_of;
+use crate::mysql_report::request_of;
 use crate::statement_gate::{Inspected, KeyedWrite, Outline, Parameters};
 use crate::threads::access::{Access, ReservingInsert};
 use crate::threads::named::Naming;
@@ -40,6 +41,8 @@ pub(crate) struct Known {
     pub(super) keyed: OnceLock<Option<KeyedWrite>>,
     /// Its text switches foreign keys on or off for itself.
     pub(super) foreign_keys: Option<bool>,
+    /// Whether a warning is an error, if its text asks for a [report](crate::mysql_report).
+    pub(super) is_strict: Option<bool>,
     /// What its tree says.
     pub(crate) outline: Outline,
     /// As the client's text numbers and names them. `None` for a text of our own.
@@ -83,6 +86,7 @@ impl Known {
             keyed: OnceLock::new(),
             naming: OnceLock::new(),
             foreign_keys: None,
+            is_strict: None,
             parameters: None,
             outline: Outline::default(),
             class: AtomicU8::new(Class::Long as u8),
@@ -94,6 +98,7 @@ impl Known {
         Self {
             outline,
             foreign_keys: foreign_keys_of(sql),
+            is_strict: request_of(sql),
             parameters: Some(Parameters::of(sql)),
             ..Self::new(inspected)
         }

@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use crate::activity::{KILLED, TIME_LIMIT};
 use crate::adapter::{Bindings, Connection, Row};
 use crate::error::{Error, Result};
+use crate::functions::report::Report;
 use crate::memory::Reservation;
+use crate::mysql_report;
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{KeyedWrite, Kind, SessionValues};
 use crate::supervision::{stop_at, supervise};
@@ -97,7 +99,13 @@ pub(super) fn run_as(
     let deadline = deadline.filter(|_| !limits.time_max.is_zero());
     let outcome = supervise(|| {
         stop_at(deadline, statement.cancel.clone());
-        collect(connection, statement, keyed, limits.result_bytes_max)
+        let (result, report) = Report::of(statement.inspected.is_strict, || {
+            collect(connection, statement, keyed, limits.result_bytes_max)
+        });
+        result.map(|mut result| {
+            mysql_report::attach(&mut result, &report);
+            result
+        })
     });
     connection.set_query_timeout(Duration::ZERO);
     let stopped = statement.cancel.finish();

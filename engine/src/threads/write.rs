@@ -216,7 +216,7 @@ fn run_once(
             connection.execute("ROLLBACK", &[])?;
         }
         connection.set_kept_rows(has_kept_rows);
-        outcome
+        mark.with_replaced(connection, statement, outcome?)
     };
     if !is_watched(statement) {
         return key_order::run(connection, facts.of_gate(), statement, run);

@@ -14,6 +14,7 @@
 
 mod stored_programs;
 mod translate;
+mod translation;
 
 use sqlparser::tokenizer::TokenWithSpan;
 
@@ -30,6 +31,8 @@ use tidegate_mysql_schema::catalogue::show::{self, Shown};
 pub use tidegate_mysql_schema::definition::Table;
 pub use tidegate_mysql_schema::definitions::TABLE as DEFINITIONS_TABLE;
 pub use tidegate_mysql_schema::mark::{Mark, called};
+#[doc(hidden)]
+pub use tidegate_mysql_schema::role::Role;
 pub use tidegate_mysql_schema::types::{
     Answers, Column, ColumnKind, Content, Context, Definitions, Modes, Moment, MysqlError,
     Parameter, Place, Plan, Step, Temporary, flags, wire,
@@ -37,6 +40,8 @@ pub use tidegate_mysql_schema::types::{
 use tidegate_mysql_schema::{ddl, limits, parsing, titles, upkeep};
 pub use tidegate_mysql_schema::{introducer, quoting};
 pub use translate::{create_steps, drop_steps};
+#[doc(hidden)]
+pub use translation::{Action, Outline, Translation};
 
 /// What to do for one statement. `shape` is the statement with its string literals taken out as `?`;
 /// they stand among the client's own parameters in the order of the text.
@@ -56,42 +61,61 @@ pub fn plan_variant(
     contents: &[Content],
     variant: Variant,
 ) -> Plan {
+    translation(shape, context, contents, variant).plan
+}
+
+/// The same with its warnings.
+#[doc(hidden)]
+pub fn translation(
+    shape: &str,
+    context: &Context<'_>,
+    contents: &[Content],
+    variant: Variant,
+) -> Translation {
     let older =
         (variant == Variant::EarlierPrimary).then(|| context.definitions.with_older_member());
     let context = &Context {
         definitions: older.as_ref().unwrap_or(context.definitions),
         ..*context
     };
-    try_plan(
-        Input {
-            shape,
-            contents,
-            variant,
-        },
-        context,
-    )
-    .unwrap_or_else(Plan::Refuse)
+    let input = Input {
+        shape,
+        contents,
+        variant,
+    };
+    Translation::of(|outline| try_plan(input, context, outline))
 }
 
-fn try_plan(input: Input<'_>, context: &Context<'_>) -> Result<Plan, MysqlError> {
+fn try_plan(
+    input: Input<'_>,
+    context: &Context<'_>,
+    outline: &mut Outline,
+) -> Result<Plan, MysqlError> {
     let tokens = tokens(input.shape)?;
     let depth = limits::depth(&tokens)?;
-    limits::with_stack(depth, || plan_tokens(input, tokens, context))
+    limits::with_stack(depth, || plan_tokens(input, tokens, context, outline))
 }
 
 fn plan_tokens(
     input: Input<'_>,
     tokens: Vec<TokenWithSpan>,
     context: &Context<'_>,
+    outline: &mut Outline,
 ) -> Result<Plan, MysqlError> {
     if let Some((start, format)) = parsing::explained_statement(&tokens) {
-        let plan = plan_tokens(input, tokens[start..].to_vec(), context)?;
+        let plan = plan_tokens(
+            input,
+            tokens[start..].to_vec(),
+            context,
+            &mut Outline::default(),
+        )?;
         return query_plan::explained_as(plan, format);
     }
     if let Some(plan) = stored_programs::plan(input.shape, &tokens, context) {
         return plan;
     }
     if let Some(ddl) = ddl::read(&tokens, context.modes)? {
+        outline.read_definition(&ddl, context.modes);
         return translate::define(input, &ddl, context);
     }
     if let Some(plan) = upkeep::plan(&tokens, context, translate::broken_rows) {
@@ -115,7 +139,9 @@ fn plan_tokens(
         Some(Err(refusal)) => return Err(refusal),
     }
     let titles = titles::of(input.shape, &tokens);
+    outline.read_rows(&tokens);
     let statement = parse(tokens, context.modes)?;
+    outline.read_statement(&statement, context.modes);
     translate::translate(input, &statement, context, titles)
 }
 

@@ -8,7 +8,8 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
-use tidegate_mysql_schema::types::{Answers, CHOSEN_ID, MysqlError, Parameter, Step};
+use tidegate_mysql_schema::role::Role;
+use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Step};
 
 use super::Translator;
 use super::sql::{Sql, Trait};
@@ -57,7 +58,7 @@ impl Translator<'_> {
             return Ok(None);
         };
         let (sql, parameters) = (
-            format!("SELECT {x}{rows}{CHOSEN_ID}"),
+            Role::ChoosesId.given_to(format!("SELECT {x}{rows}")),
             self.statement.parameters.clone(),
         );
         let step = self.step(sql, Answers::Keep);

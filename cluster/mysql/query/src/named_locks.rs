@@ -11,7 +11,8 @@ use sqlparser::ast::{
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
-use tidegate_mysql_schema::types::{Answers, LOCK_CALL, MysqlError, Parameter, Step};
+use tidegate_mysql_schema::role::Role;
+use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Step};
 
 use super::Translator;
 use super::scope::Scope;
@@ -62,7 +63,8 @@ impl Translator<'_> {
         self.statement
             .lock_calls
             .push(std::ptr::from_ref(call).addr());
-        Ok(self.step(format!("{LOCK_CALL}'{name}'{args}"), Answers::Keep))
+        let sql = Role::CallsLockFunction.given_to(format!("SELECT '{name}'{args}"));
+        Ok(self.step(sql, Answers::Keep))
     }
 
     /// The result of a lock function; `None` for another function.

@@ -13,7 +13,8 @@ use sqlparser::ast::{
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::grammar::VARIABLE;
-use tidegate_mysql_schema::types::{ASSIGNED, MysqlError, Parameter};
+use tidegate_mysql_schema::role::Role;
+use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
@@ -131,7 +132,7 @@ impl Translator<'_> {
                 &query,
                 &last.joined(", "),
             ],
-        ) + ASSIGNED)
+        ) + Role::Assigns.comment())
     }
 
     /// For the text that uses them: a false condition that hands the engine their values, and what reads each.

@@ -38,6 +38,7 @@ pub mod parsing;
 pub mod quoting;
 mod rare_forms;
 pub mod reader;
+pub mod role;
 pub mod spelling;
 pub mod table_change;
 #[doc(hidden)]

@@ -506,35 +506,3 @@ pub fn unknown_table(database: &str, name: &str) -> MysqlError {
     let message = format!("Table '{database}.{name}' doesn't exist");
     MysqlError::of(errors::NO_SUCH_TABLE, message)
 }
-
-/// How the step that calls a lock function begins.
-pub const LOCK_CALL: &str = "/*named lock*/SELECT ";
-
-/// How the step of `LAST_INSERT_ID(x)` ends.
-pub const CHOSEN_ID: &str = " /*last insert id*/";
-/// How a query that assigns variables ends.
-pub const ASSIGNED: &str = " /*assigned*/";
-/// How the step of an EXPLAIN begins.
-pub const EXPLAIN: &str = "EXPLAIN QUERY PLAN ";
-
-impl Step {
-    /// Its last row ends with the values of the variables that it assigns. In a write, that whole row is kept.
-    pub fn assigns_variables(&self) -> bool {
-        self.sql.ends_with(ASSIGNED) && !self.explains()
-    }
-
-    /// The value in its row, if it has one, is `LAST_INSERT_ID()` from now on. It is not kept.
-    pub fn chooses_id(&self) -> bool {
-        self.sql.ends_with(CHOSEN_ID)
-    }
-
-    /// Its rows are the engine's query plan, which the client gets in MySQL's columns.
-    pub fn explains(&self) -> bool {
-        self.sql.starts_with(EXPLAIN)
-    }
-
-    /// Its row is a lock function's name in lower case, and the arguments. The function's result is what is kept.
-    pub fn calls_lock_function(&self) -> bool {
-        self.sql.starts_with(LOCK_CALL)
-    }
-}

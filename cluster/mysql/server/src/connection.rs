@@ -182,6 +182,7 @@ impl Connection {
         drop(self.session.take_result_memory());
         match done {
             Err(Broken::Told(refusal)) if !ends_connection(&refusal) => {
+                self.session.conclude(Some(&refusal));
                 COUNTS.error(refusal.number);
                 reply::failed(&mut self.packets, &refusal);
             }
@@ -225,7 +226,7 @@ impl Connection {
             Command::SeveralStatements(on) => {
                 self.takes_several = on;
                 let manner = manner(&self.session, &self.server);
-                manner.end(&mut self.packets, self.session.status());
+                manner.end(&mut self.packets, self.session.status(), 0);
                 return Ok(());
             }
             Command::ResetConnection => {
@@ -409,9 +410,16 @@ impl Connection {
         let mut memory = self.session.take_result_memory();
         let more = if has_more { status::MORE_RESULTS } else { 0 };
         let status = self.session.status() | more;
+        let (warnings, info) = self.session.conclude(None);
         let (columns, mut rows) = match answer {
             Answer::Done { changes, last_id } => {
-                reply::ok(&mut self.packets, changes, last_id, status);
+                reply::done(
+                    &mut self.packets,
+                    (changes, last_id),
+                    status,
+                    warnings,
+                    &info,
+                );
                 return Ok(());
             }
             Answer::Rows { columns, rows } => (columns, rows),
@@ -430,7 +438,7 @@ impl Connection {
                 self.flush().await?;
             }
         }
-        manner(&self.session, &self.server).end(&mut self.packets, status);
+        manner(&self.session, &self.server).end(&mut self.packets, status, warnings);
         Ok(())
     }
 

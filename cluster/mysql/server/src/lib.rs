@@ -12,6 +12,7 @@
 //! | `read_lock`, `shared_snapshots` | one moment for the connections of a dump |
 //! | `set`, `user_variables` | statements that the session answers itself |
 //! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
+//! | `step`, `outcome`, `written`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
 //! | `processes` | PROCESSLIST, KILL and time limits |
 //! | `temporary` | temporary tables and their cleanup |
 //! | `error`, `duplicate`, `counts` | MySQL's error numbers and messages; metrics |
@@ -23,6 +24,7 @@
 
 mod connection;
 pub mod counts;
+mod diagnostics;
 mod duplicate;
 mod error;
 mod explain;
@@ -30,10 +32,12 @@ mod foreign_keys;
 mod handshake;
 mod listener;
 mod locks;
+mod outcome;
 mod planning;
 mod plans;
 mod prepared;
 mod processes;
+mod raised;
 mod read_lock;
 mod reading;
 mod run;
@@ -41,6 +45,7 @@ mod session;
 mod set;
 mod shared_snapshots;
 mod sleep;
+mod step;
 mod takeover;
 mod temporary;
 mod transaction;

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use tidegate_engine::Value;
 use tidegate_mysql_dialect::{
-    Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, Variant, plan_variant,
+    Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, Translation, Variant,
+    translation,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::time_contents::TimeContents;
@@ -83,7 +84,7 @@ impl Session {
 
     /// Error 1146 or 1049 unless all of these tables exist. The names are SQL.
     pub(super) async fn check_tables(&mut self, names: &[String]) -> Result<(), MysqlError> {
-        let missing = |plan: Arc<Plan>| match &*plan {
+        let missing = |plan: Arc<Translation>| match &plan.plan {
             Plan::Refuse(refusal)
                 if matches!(refusal.code(), errors::NO_SUCH_TABLE | errors::BAD_DB) =>
             {
@@ -118,10 +119,10 @@ impl Session {
         &mut self,
         shape: &str,
         given: &[Value],
-    ) -> Result<Arc<Plan>, MysqlError> {
+    ) -> Result<Arc<Translation>, MysqlError> {
         let schema = self.schema(shape).await?;
         let plan = self.plan_for(&schema.definitions, shape, given).await;
-        match self.confirm(&schema, shape, &plan).await {
+        match self.confirm(&schema, shape, &plan.plan).await {
             Err(refusal) if is_schema_changed(&refusal) => {
                 let schema = self.current_schema(Verb::of(shape)).await?;
                 Ok(self.plan_for(&schema.definitions, shape, given).await)
@@ -271,7 +272,7 @@ impl Session {
         definitions: &Arc<Definitions>,
         shape: &str,
         given: &[Value],
-    ) -> Arc<Plan> {
+    ) -> Arc<Translation> {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
         let has_like = std::sync::LazyLock::new(|| shape.to_ascii_lowercase().contains("like"));
         let times = TimeContents::new(shape);
@@ -331,7 +332,7 @@ impl Session {
         });
         made.await.unwrap_or_else(|error| {
             let message = format!("the statement could not be translated: {error}");
-            Arc::new(Plan::Refuse(MysqlError::of(errors::UNKNOWN_ERROR, message)))
+            Arc::new(Plan::Refuse(MysqlError::of(errors::UNKNOWN_ERROR, message)).into())
         })
     }
 }
@@ -341,8 +342,8 @@ fn make(
     key: Key,
     variables: &[(String, String)],
     definitions: &Arc<Definitions>,
-) -> Arc<Plan> {
-    let mut made = plan_variant(
+) -> Arc<Translation> {
+    let mut made = translation(
         &key.shape,
         &Context {
             database: &server.config.database,
@@ -356,7 +357,7 @@ fn make(
         &key.contents,
         key.variant,
     );
-    mark_locking_reads(&key.shape, &mut made);
+    mark_locking_reads(&key.shape, &mut made.plan);
     let made = Arc::new(made);
     // It may hold the session's variables.
     if !is_show(&key.shape) {

@@ -16,7 +16,7 @@ use super::counts::COUNTS;
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{
-    Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step, Variant,
+    Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step, Translation, Variant,
 };
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
@@ -86,7 +86,7 @@ struct Current {
     version: Option<i64>,
     stored: Stored,
     definitions: Arc<Definitions>,
-    plans: HashMap<Key, Arc<Plan>>,
+    plans: HashMap<Key, Arc<Translation>>,
     bytes: usize,
 }
 
@@ -145,7 +145,7 @@ impl Plans {
     }
 
     /// A plan that was made for these tables.
-    pub fn find(&self, key: &Key, definitions: &Arc<Definitions>) -> Option<Arc<Plan>> {
+    pub fn find(&self, key: &Key, definitions: &Arc<Definitions>) -> Option<Arc<Translation>> {
         let current = self.lock();
         let is_same = Arc::ptr_eq(&current.definitions, definitions);
         let found = current.plans.get(key).filter(|_| is_same).cloned();
@@ -159,12 +159,13 @@ impl Plans {
     }
 
     /// Keeps a plan, if it may be used again.
-    pub fn keep(&self, key: Key, plan: &Arc<Plan>, definitions: &Arc<Definitions>) {
+    pub fn keep(&self, key: Key, plan: &Arc<Translation>, definitions: &Arc<Definitions>) {
         // What shows variables or was refused is made anew.
-        let Plan::Run(steps) = &**plan else {
+        let Plan::Run(steps) = &plan.plan else {
             return;
         };
-        let bytes = key.bytes() + steps.iter().map(bytes_of).sum::<usize>();
+        let warnings: usize = plan.warnings.kept.iter().map(|(.., text)| text.len()).sum();
+        let bytes = key.bytes() + warnings + steps.iter().map(bytes_of).sum::<usize>();
         if key.shape.len() > SHAPE_BYTES_MAX || bytes > PLAN_BYTES_MAX {
             return;
         }
@@ -257,16 +258,19 @@ mod tests {
     }
 
     /// A short text that binds so many bytes.
-    fn plan(bytes: usize) -> Arc<Plan> {
-        Arc::new(Plan::Run(vec![Step {
-            sql: "SELECT ?1".into(),
-            parameters: vec![Parameter::Value(Value::Blob(vec![0; bytes]))],
-            answers: Answers::RowsAsTheyCome,
-            ignores_errors: false,
-            is_ddl: false,
-            must_be_empty: false,
-            place: Place::Inside,
-        }]))
+    fn plan(bytes: usize) -> Arc<Translation> {
+        Arc::new(
+            Plan::Run(vec![Step {
+                sql: "SELECT ?1".into(),
+                parameters: vec![Parameter::Value(Value::Blob(vec![0; bytes]))],
+                answers: Answers::RowsAsTheyCome,
+                ignores_errors: false,
+                is_ddl: false,
+                must_be_empty: false,
+                place: Place::Inside,
+            }])
+            .into(),
+        )
     }
 
     #[test]

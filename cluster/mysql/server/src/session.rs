@@ -17,6 +17,7 @@ use tidegate_engine::{Params, ResultSet, Seq, Value};
 use tidegate_mysql_functions::errors;
 
 use super::MysqlServer;
+use super::diagnostics::Diagnostics;
 use super::error::{self, ends_transaction};
 use super::handshake::Credential;
 use super::planning::Verb;
@@ -91,6 +92,7 @@ pub struct Session {
     pub(super) lost: Option<Lost>,
     /// What its last session of rows had committed, and this node had not applied.
     awaited: Option<Seq>,
+    pub(super) diagnostics: Diagnostics,
     pub(super) last_id: i64,
     pub(super) row_count: i64,
     pub(super) found_rows: i64,
@@ -143,6 +145,7 @@ impl Session {
             is_half_way: false,
             lost: None,
             awaited: None,
+            diagnostics: Diagnostics::default(),
             last_id: 0,
             row_count: -1,
             found_rows: 0,
@@ -236,7 +239,10 @@ impl Session {
                 .set_database_charset(definitions.charset().resolved());
         }
         let answer = match SessionCommand::read(statement)? {
-            Some(order) => Box::pin(self.order(order, given)).await,
+            Some(order) => {
+                self.diagnostics.note_command(&order);
+                Box::pin(self.order(order, given)).await
+            }
             None if self.lost.is_some() => Err(lost()),
             None => {
                 let inlined = self.user_variables.inlined(statement);
@@ -291,7 +297,7 @@ impl Session {
             Slot::Variable(name) if is_user_variable(name) => {
                 Ok(self.user_variables.get(name).value)
             }
-            Slot::Variable(name) => self.variables.get(name),
+            Slot::Variable(name) => self.system_variable(name),
             Slot::Given => given.next().cloned().ok_or_else(|| {
                 let message = "You have an error in your SQL syntax near '?'";
                 MysqlError::of(errors::PARSE_ERROR, message)
@@ -359,13 +365,11 @@ impl Session {
             SessionCommand::Use(name) => self.choose(&name)?,
             SessionCommand::Set(assignments) => self.set(assignments, given).await?,
             SessionCommand::Ask(items) => return self.ask(&items),
-            SessionCommand::Warnings => {
-                let names = ["Level", "Code", "Message"];
-                return Ok(Answer::Rows {
-                    columns: names.map(|name| column(name, kind_of([].iter()))).to_vec(),
-                    rows: Vec::new(),
-                });
-            }
+            SessionCommand::Warnings {
+                only_errors,
+                offset,
+                limit,
+            } => return Ok(self.diagnostics.shown(only_errors, offset, limit)),
             SessionCommand::Processes { is_full } => {
                 let (columns, rows) = self.process_list(is_full).shown();
                 return Ok(Answer::Rows { columns, rows });
@@ -404,7 +408,7 @@ impl Session {
                 let own = self.user_variables.get(written);
                 Ok(own.digits.map_or(own.value, Value::Text))
             }
-            Asked::Variable(written) => self.variables.get(written),
+            Asked::Variable(written) => self.system_variable(written),
             Asked::Function(name) => Ok(match name.as_str() {
                 "VERSION" => Value::from(VERSION),
                 "DATABASE" | "SCHEMA" => self.database.clone().map_or(Value::Null, Value::Text),

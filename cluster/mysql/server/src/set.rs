@@ -66,6 +66,10 @@ impl Session {
         let mut values = Vec::from_iter(statement.assigned.iter().zip(assigned));
         if !statement.into.is_empty() {
             let row = only_row(answer, statement.into.len())?;
+            if row.is_empty() {
+                let message = "No data - zero rows fetched, selected, or processed";
+                self.diagnostics.warn(errors::SP_FETCH_NO_DATA, message);
+            }
             answer = Answer::Done {
                 changes: u64::from(!row.is_empty()),
                 last_id: 0,
@@ -137,6 +141,14 @@ impl Session {
                 self.variables.set(name, value)?;
                 self.transaction.next_read_only = None;
                 &READ_ONLY
+            }
+            "sql_log_bin" => {
+                self.variables.set(&name, value)?;
+                if !self.variables.is_on(&name) {
+                    let message = "sql_log_bin = 0 has no effect: all writes are replicated";
+                    self.diagnostics.warn(errors::NOT_SUPPORTED_YET, message);
+                }
+                &[]
             }
             "innodb_lock_wait_timeout" => {
                 self.has_lock_timeout = value.is_some();

@@ -21,7 +21,7 @@ use super::planning::Schema;
 use super::session::Session;
 use tidegate_access::auth::Who;
 use tidegate_front::error::WireError;
-use tidegate_mysql_dialect::{DEFINITIONS_TABLE, Mark, MysqlError, Temporary, drop_steps};
+use tidegate_mysql_dialect::{DEFINITIONS_TABLE, Mark, MysqlError, Plan, Temporary, drop_steps};
 use tidegate_mysql_wire::reply::Answer;
 
 /// Of one connection; one more is refused.
@@ -104,7 +104,8 @@ impl Session {
             }
             Temporary::Drop { stored, steps } => {
                 if !steps.is_empty() {
-                    self.take(&[(steps, &[])], None).await?;
+                    self.take(&Plan::Run(steps.clone()).into(), &[], None)
+                        .await?;
                 }
                 self.temporary
                     .retain(|claim| !stored.contains(&claim.stored));

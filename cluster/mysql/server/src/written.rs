@@ -1,7 +1,8 @@
 //! The count and the id that the client of a write is told.
 
 use tidegate_engine::{ResultSet, Value};
-use tidegate_mysql_dialect::Answers;
+use tidegate_mysql_dialect::{Action, Answers, Outline};
+use tidegate_mysql_functions::report::Counts;
 use tidegate_mysql_wire::reply::Answer;
 
 /// What the steps of one statement have written so far.
@@ -14,9 +15,111 @@ pub(super) struct Written {
     chosen: Option<i64>,
     /// The id of the last row, which is told where none was made.
     last: i64,
+    /// Rows that the engine has written.
+    changes: u64,
+    /// What it has reported beside that.
+    counts: Counts,
+    /// Rows behind VALUES.
+    listed: u64,
+    /// Rows that IGNORE has skipped, and that have their warning.
+    skipped: u64,
+}
+
+/// The text in the reply to a write.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) enum Info {
+    #[default]
+    None,
+    Matched {
+        rows: u64,
+        changed: u64,
+    },
+    Records {
+        rows: u64,
+        duplicates: u64,
+    },
+}
+
+impl Info {
+    pub fn text(self, warnings: u64) -> String {
+        match self {
+            Self::None => String::new(),
+            Self::Matched { rows, changed } => {
+                format!("Rows matched: {rows}  Changed: {changed}  Warnings: {warnings}")
+            }
+            Self::Records { rows, duplicates } => {
+                format!("Records: {rows}  Duplicates: {duplicates}  Warnings: {warnings}")
+            }
+        }
+    }
 }
 
 impl Written {
+    /// Adds what the engine has reported for a step, before [`Self::add`].
+    pub fn add_counts(&mut self, answers: &Answers, changes: u64, counts: Counts) {
+        match answers {
+            // Its rows tell which count twice.
+            Answers::Upserted(_) => {}
+            Answers::Count | Answers::Inserted { .. } => self.count += counts.updated,
+            _ => return,
+        }
+        self.count += counts.replaced;
+        self.changes += changes;
+        self.counts.rows += counts.rows.max(changes);
+        self.counts.unchanged += counts.unchanged;
+        self.counts.updated += counts.updated;
+        self.counts.replaced += counts.replaced;
+    }
+
+    /// Adds rows that an UPDATE has matched without a step that writes.
+    pub fn add_unchanged(&mut self, rows: u64) {
+        self.counts.rows += rows;
+        self.counts.unchanged += rows;
+    }
+
+    /// The rows behind VALUES of the plans that have ended.
+    pub fn listed(&self) -> u64 {
+        self.listed
+    }
+
+    /// The rows that it has matched, or was offered.
+    pub fn rows(&self) -> u64 {
+        self.counts.rows.max(self.listed)
+    }
+
+    /// Ends a plan. Gives the text so far, and how many more rows IGNORE has skipped.
+    pub fn end(&mut self, outline: &Outline, counts_found: bool) -> (Info, u64) {
+        if let Action::Insert {
+            listed: Some(rows), ..
+        } = outline.action
+        {
+            self.listed += rows;
+        }
+        let (rows, counts) = (self.rows(), self.counts);
+        // For such a client they are written all the same.
+        let found = if counts_found { counts.unchanged } else { 0 };
+        let changed = self.changes.saturating_sub(found);
+        let duplicates = match outline.ignores {
+            true => rows.saturating_sub(changed),
+            false => counts.replaced + counts.updated + found,
+        };
+        let info = match outline.action {
+            Action::Other => Info::None,
+            Action::Update => Info::Matched { rows, changed },
+            Action::Insert { .. } if self.listed == 1 => Info::None,
+            Action::Insert { .. } | Action::Alter => Info::Records { rows, duplicates },
+        };
+        if !outline.ignores || matches!(outline.action, Action::Insert { updates: true, .. }) {
+            return (info, 0);
+        }
+        let skipped = duplicates.saturating_sub(counts.unchanged + self.skipped);
+        self.skipped += skipped;
+        if counts_found && outline.action == Action::Update {
+            self.count += skipped;
+        }
+        (info, skipped)
+    }
+
     /// Adds the result of a step. `given` are the statement's parameters.
     pub fn add(&mut self, answers: &Answers, result: &ResultSet, given: &[Value]) {
         if let Answers::Upserted(within) = answers {

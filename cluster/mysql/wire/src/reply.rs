@@ -70,7 +70,17 @@ impl Answer {
 
 /// Nothing went wrong, and there is nothing to show.
 pub fn ok(packets: &mut Packets, changes: u64, last_id: u64, status: u16) {
-    packets.add(|out| write_ok(out, 0, (changes, last_id), status));
+    done(packets, (changes, last_id), status, 0, "");
+}
+
+/// The same for a statement, with its changes and last id, its warnings, and a text such as `Rows matched: …`.
+pub fn done(packets: &mut Packets, written: (u64, u64), status: u16, warnings: u16, info: &str) {
+    packets.add(|out| {
+        write_ok(out, 0, written, status, warnings);
+        if !info.is_empty() {
+            put_sized(out, info.as_bytes());
+        }
+    });
 }
 
 /// An error.
@@ -101,7 +111,7 @@ impl Manner<'_> {
             packets.add(|out| self.definition(out, column));
         }
         if !columns.is_empty() && !self.has_no_eof() {
-            packets.add(|out| eof(out, status));
+            packets.add(|out| eof(out, status, 0));
         }
     }
 
@@ -153,14 +163,14 @@ impl Manner<'_> {
                 out.push(0xfb);
             });
         }
-        self.end(packets, status);
+        self.end(packets, status, 0);
     }
 
     /// The end of a result.
-    pub fn end(&self, packets: &mut Packets, status: u16) {
+    pub fn end(&self, packets: &mut Packets, status: u16, warnings: u16) {
         packets.add(|out| match self.has_no_eof() {
-            true => write_ok(out, 0xfe, (0, 0), status),
-            false => eof(out, status),
+            true => write_ok(out, 0xfe, (0, 0), status, warnings),
+            false => eof(out, status, warnings),
         });
     }
 
@@ -205,16 +215,23 @@ pub fn row(packets: &mut Packets, columns: &[Column], row: &[Value], form: Form)
     });
 }
 
-fn write_ok(out: &mut Vec<u8>, head: u8, (changes, last_id): (u64, u64), status: u16) {
+fn write_ok(
+    out: &mut Vec<u8>,
+    head: u8,
+    (changes, last_id): (u64, u64),
+    status: u16,
+    warnings: u16,
+) {
     out.push(head);
     put_length(out, changes);
     put_length(out, last_id);
     out.extend_from_slice(&status.to_le_bytes());
-    out.extend_from_slice(&[0; 2]);
+    out.extend_from_slice(&warnings.to_le_bytes());
 }
 
-fn eof(out: &mut Vec<u8>, status: u16) {
-    out.extend_from_slice(&[0xfe, 0, 0]);
+fn eof(out: &mut Vec<u8>, status: u16, warnings: u16) {
+    out.push(0xfe);
+    out.extend_from_slice(&warnings.to_le_bytes());
     out.extend_from_slice(&status.to_le_bytes());
 }
 
@@ -270,7 +287,7 @@ mod tests {
             can: can::DEPRECATE_EOF,
             ..old
         };
-        let end = |manner: Manner<'_>| written(|packets| manner.end(packets, 2));
+        let end = |manner: Manner<'_>| written(|packets| manner.end(packets, 2, 0));
         assert_eq!(end(old), [5, 0, 0, 1, 0xfe, 0, 0, 2, 0]);
         assert_eq!(end(new), [7, 0, 0, 1, 0xfe, 0, 0, 2, 0, 0, 0]);
         let columns = [column("a", WHOLE)];

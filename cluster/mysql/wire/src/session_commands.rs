@@ -56,8 +56,15 @@ pub enum SessionCommand {
     Set(Vec<Assignment>),
     /// Values of variables and of the session.
     Ask(Vec<Item>),
-    /// `SHOW WARNINGS` and `SHOW ERRORS`: there are none.
-    Warnings,
+    /// `SHOW WARNINGS` and `SHOW ERRORS`.
+    Warnings {
+        /// ERRORS.
+        only_errors: bool,
+        /// Rows to skip.
+        offset: usize,
+        /// The most rows.
+        limit: usize,
+    },
     /// `SHOW [FULL] PROCESSLIST`.
     Processes {
         /// With whole statements.
@@ -178,6 +185,7 @@ fn kill(sql: &str) -> Result<SessionCommand, MysqlError> {
 }
 
 fn show(sql: &str) -> Result<Option<SessionCommand>, MysqlError> {
+    let is_list = |what: &Word<'_>| what.is("WARNINGS") || what.is("ERRORS");
     match &words(sql, 7)[..] {
         [_, what] if what.is("PROCESSLIST") => {
             Ok(Some(SessionCommand::Processes { is_full: false }))
@@ -185,13 +193,39 @@ fn show(sql: &str) -> Result<Option<SessionCommand>, MysqlError> {
         [_, full, what] if full.is("FULL") && what.is("PROCESSLIST") => {
             Ok(Some(SessionCommand::Processes { is_full: true }))
         }
-        [_, what, rest @ ..] if what.is("WARNINGS") || what.is("ERRORS") => match rest {
-            [] => Ok(Some(SessionCommand::Warnings)),
-            [limit, _] | [limit, _, _, _] if limit.is("LIMIT") => {
-                Ok(Some(SessionCommand::Warnings))
-            }
-            [other, ..] => Err(syntax_error(&sql[other.at..])),
-        },
+        [_, what, rest @ ..] if is_list(what) => {
+            let number =
+                |word: &Word<'_>| word.text.parse().map_err(|_| syntax_error(&sql[word.at..]));
+            let (offset, limit) = match rest {
+                [] => (0, usize::MAX),
+                [word, ..] if !word.is("LIMIT") => return Err(syntax_error(&sql[word.at..])),
+                [_, limit] => (0, number(limit)?),
+                [_, offset, word, limit] if word.is(",") => (number(offset)?, number(limit)?),
+                [_, limit, word, offset] if word.is("OFFSET") => (number(offset)?, number(limit)?),
+                [other, ..] => return Err(syntax_error(&sql[other.at..])),
+            };
+            Ok(Some(SessionCommand::Warnings {
+                only_errors: what.is("ERRORS"),
+                offset,
+                limit,
+            }))
+        }
+        [_, count, open, all, close, what]
+            if count.is("COUNT")
+                && open.is("(")
+                && all.is("*")
+                && close.is(")")
+                && is_list(what) =>
+        {
+            let name = match what.is("ERRORS") {
+                true => "@@session.error_count",
+                false => "@@session.warning_count",
+            };
+            Ok(Some(SessionCommand::Ask(vec![Item {
+                name: name.into(),
+                asks: Asked::Variable(name.into()),
+            }])))
+        }
         _ => Ok(None),
     }
 }

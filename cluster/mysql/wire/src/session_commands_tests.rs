@@ -56,7 +56,14 @@ fn transactions_begin_and_end_in_many_words() {
             },
         ),
         ("UNLOCK TABLES", SessionCommand::Unlock),
-        ("SHOW WARNINGS", SessionCommand::Warnings),
+        (
+            "SHOW WARNINGS",
+            SessionCommand::Warnings {
+                only_errors: false,
+                offset: 0,
+                limit: usize::MAX,
+            },
+        ),
     ] {
         assert_eq!(read(sql), Ok(Some(order)), "{sql}");
     }

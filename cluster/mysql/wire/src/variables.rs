@@ -86,6 +86,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("default_week_format", "0", Rule::Only(&["0"])),
     ("div_precision_increment", "4", Rule::Only(&["4"])),
     ("eq_range_index_dive_limit", "200", Rule::Number),
+    ("error_count", "0", Rule::Fact),
     ("event_scheduler", "DISABLED", Rule::Fact),
     (
         "explicit_defaults_for_timestamp",
@@ -133,6 +134,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("lower_case_table_names", "2", Rule::Fact),
     ("max_allowed_packet", "67108864", Rule::Fact),
     ("max_connections", "1000", Rule::Fact),
+    ("max_error_count", "64", Rule::Number),
     ("max_execution_time", "0", Rule::Number),
     ("max_heap_table_size", "16777216", Rule::Number),
     (
@@ -203,6 +205,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("version_compile_machine", "x86_64", Rule::Fact),
     ("version_compile_os", "Linux", Rule::Fact),
     ("wait_timeout", "28800", Rule::Number),
+    ("warning_count", "0", Rule::Fact),
 ];
 
 /// MySQL's default for `lock_wait_timeout`, a year. It stands for no limit of its own.

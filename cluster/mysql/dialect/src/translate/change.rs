@@ -13,6 +13,7 @@ use tidegate_mysql_query::variables::uses;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
 use tidegate_mysql_schema::mark::called;
+use tidegate_mysql_schema::role::Role;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
@@ -239,7 +240,7 @@ impl Writer<'_> {
                     "SELECT 1 FROM {target} WHERE {condition}",
                     &[&target, &condition],
                 );
-                return Plan::Run(vec![self.step(sql, Answers::Keep)]);
+                return Plan::Run(vec![self.step(Role::Matches.given_to(sql), Answers::Keep)]);
             }
             // The engine locks the rows that the rest of such a condition finds.
             (None, false) => Some(sets.unchanged),

@@ -1,7 +1,7 @@
 //! INSERT and REPLACE.
 
 use sqlparser::ast::{Expr, Insert, OnInsert, Query, SetExpr, TableObject};
-use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::{errors, report};
 use tidegate_mysql_query::scope::{Scope, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, compose};
 use tidegate_mysql_query::typed::{Bond, Shape, Typed};
@@ -16,7 +16,7 @@ use super::Writer;
 use super::change::aliased;
 use super::insert_checks::Rows;
 use super::insert_ids::{Ids, Insertion};
-use super::stored::Manner;
+use super::stored::{Manner, warn_without_default};
 use super::upsert::DO_NOTHING;
 
 impl Writer<'_> {
@@ -168,6 +168,9 @@ impl Writer<'_> {
         let mut more = Vec::new();
         for column in table.columns.iter().filter(|it| it.generated.is_none()) {
             let is_named = columns.iter().any(|known| known.name == column.name);
+            if !is_named {
+                warn_without_default(column);
+            }
             if !is_named && (!column.has_plain_default() || (strict && column.needs_value())) {
                 more.push((names::quote(&column.name), self.default_of(column, strict)?));
             }
@@ -214,6 +217,7 @@ impl Writer<'_> {
             self.allow_chosen_id(*only);
         }
         for (at, row) in rows.iter().enumerate() {
+            report::set_row(at as u64 + 1);
             if row.len() != columns.len() {
                 let message = format!("Column count doesn't match value count at row {}", at + 1);
                 return Err(MysqlError::of(errors::WRONG_VALUE_COUNT_ON_ROW, message));
@@ -298,6 +302,7 @@ impl Writer<'_> {
         manner: Manner,
     ) -> Result<Sql, MysqlError> {
         if is_default(value) {
+            warn_without_default(column);
             return self.default_of(column, manner.strict);
         }
         let typed = self.value_to_store(value, false)?;

@@ -4,8 +4,8 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use tidegate_mysql_functions::convert::from_bytes;
-use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED};
+use tidegate_mysql_functions::{errors, warnings};
 use tidegate_mysql_query::convert::Purpose;
 use tidegate_mysql_query::sql::{Sql, compose};
 use tidegate_mysql_query::typed::{Shape, Typed};
@@ -47,8 +47,10 @@ impl Writer<'_> {
         strict: bool,
     ) -> Result<Sql, MysqlError> {
         if strict && column.needs_value() {
-            let message = format!("Field '{}' doesn't have a default value", column.name);
-            return Err(MysqlError::of(errors::NO_DEFAULT_FOR_FIELD, message));
+            return Err(MysqlError::of(
+                errors::NO_DEFAULT_FOR_FIELD,
+                no_default(column),
+            ));
         }
         if let Some(number) = column.inexact_default() {
             // This fails, and only where a row takes it.
@@ -178,11 +180,20 @@ impl Writer<'_> {
         if !forgives {
             return Ok(sql);
         }
-        let zero = self.stored_constant(column.stored_zero());
+        let zero = self.zero_for_null(column);
         Ok(match sql.is_null() {
             true => zero,
             false => compose("coalesce({sql}, {zero})", &[&sql, &zero]),
         })
+    }
+
+    fn zero_for_null(&mut self, column: &ColumnDefinition) -> Sql {
+        let zero = self.stored_constant(column.stored_zero());
+        if !self.has_newest_functions() {
+            return zero;
+        }
+        let warning = errors::BAD_NULL.text(&format!("Column '{}' cannot be null", column.name));
+        compose("mysql_warn({}, {})", &[&zero, &self.bind_value(warning)])
     }
 
     fn stored_constant(&mut self, value: Value) -> Sql {
@@ -209,6 +220,17 @@ impl Writer<'_> {
         self.written.fits.insert(key, (column.clone(), fit.clone()));
         fit
     }
+}
+
+/// For a column that a lax write gives no value.
+pub(super) fn warn_without_default(column: &ColumnDefinition) {
+    if column.needs_value() {
+        warnings::warn_only(errors::NO_DEFAULT_FOR_FIELD, || no_default(column));
+    }
+}
+
+fn no_default(column: &ColumnDefinition) -> String {
+    format!("Field '{}' doesn't have a default value", column.name)
 }
 
 /// True for a column that stores the print of a number.

@@ -23,7 +23,7 @@ use tidegate_sql::names;
 
 use super::generated::Given;
 use super::insert::{is_default, target};
-use super::stored::Manner;
+use super::stored::{Manner, warn_without_default};
 use super::{Scoped, Writer};
 
 /// The clause of an upsert that can change no row.
@@ -222,6 +222,7 @@ impl Writer<'_> {
             } else if is_default(&assignment.value) && column.auto_increment {
                 Some(Sql::number(0))
             } else if is_default(&assignment.value) {
+                warn_without_default(column);
                 Some(self.default_of(column, manner.strict)?)
             } else {
                 let typed = self.value_to_store(&assignment.value, true)?;

@@ -11,7 +11,8 @@ use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::Typed;
 use tidegate_mysql_query::variables::{check_subqueries, nulls, refusal, uses};
 use tidegate_mysql_schema::definition::Table;
-use tidegate_mysql_schema::types::{ASSIGNED, Answers, MysqlError, Parameter, Plan};
+use tidegate_mysql_schema::role::Role;
+use tidegate_mysql_schema::types::{Answers, MysqlError, Parameter, Plan};
 use tidegate_sql::names;
 
 use super::{Scoped, Within, Writer};
@@ -95,7 +96,7 @@ impl Writer<'_> {
 
     fn assign_first(&mut self, values: &[Sql], rest: &Sql) {
         let parameters = self.statement.parameters.clone();
-        let sql = compose("SELECT {}{}", &[&values.joined(", "), rest]) + ASSIGNED;
+        let sql = compose("SELECT {}{}", &[&values.joined(", "), rest]) + Role::Assigns.comment();
         self.assigning = Some((self.step(sql, Answers::Keep), values.len()));
         self.statement.parameters = parameters;
     }

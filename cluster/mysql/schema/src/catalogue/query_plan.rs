@@ -8,7 +8,8 @@ use super::estimates::{Reading, named_tables};
 use super::{Listing, json_plan, number, some};
 use crate::definition::Table;
 use crate::keys::KeyKind;
-use crate::types::{Answers, Column, Definitions, EXPLAIN, MysqlError, Plan, Step};
+use crate::role::Role;
+use crate::types::{Answers, Column, Definitions, MysqlError, Plan, Step};
 
 /// The length of the column of a JSON plan, by which a step tells that format from the tree.
 const JSON_LENGTH: u32 = (1 << 24) - 1;
@@ -41,7 +42,7 @@ pub fn explained_as(plan: Plan, format: Format) -> Result<Plan, MysqlError> {
     let main = steps.find(|step| !matches!(step.answers, Answers::Keep | Answers::Nothing));
     let main = main.ok_or_else(|| MysqlError::unsupported("EXPLAIN of this statement"))?;
     Ok(Plan::Run(vec![Step {
-        sql: format!("{EXPLAIN}{}", main.sql),
+        sql: Role::Explains.given_to(format!("EXPLAIN QUERY PLAN {}", main.sql)),
         answers: Answers::Rows(columns),
         ..main
     }]))

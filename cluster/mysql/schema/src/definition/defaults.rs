@@ -3,6 +3,7 @@
 use sqlparser::ast::Expr;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Misfit;
+use tidegate_mysql_functions::warnings::quietly;
 use tidegate_mysql_functions::{convert, read_date};
 use tidegate_sql::value::Value;
 
@@ -186,9 +187,9 @@ impl ColumnDefinition {
         let number = text.parse().ok().filter(is_number);
         let value = number.map_or_else(|| text.into(), Value::Integer);
         let fit = fit_for(self, &MODES, strict);
-        match bounds(&self.kind) {
+        quietly(|| match bounds(&self.kind) {
             Some(bounds) => fit.apply_within(&value, bounds),
             None => fit.apply(value),
-        }
+        })
     }
 }

@@ -1,0 +1,141 @@
+//! A plan, with what its session needs for warnings and counts.
+
+use sqlparser::ast::{SetExpr, Statement};
+use sqlparser::tokenizer::{Token, TokenWithSpan};
+use tidegate_mysql_functions::warnings::{self, Warnings};
+use tidegate_mysql_schema::ddl::Ddl;
+use tidegate_mysql_schema::parsing;
+
+use crate::{Modes, MysqlError, Plan};
+
+/// See the module's head.
+#[derive(Debug, Clone)]
+pub struct Translation {
+    /// What to do.
+    pub plan: Plan,
+    /// What the translation has raised. Each run raises it again.
+    pub warnings: Warnings,
+    /// What the statement is.
+    pub outline: Outline,
+}
+
+/// What a statement is, as far as its warnings and counts depend on it.
+#[derive(Debug, Clone, Default)]
+pub struct Outline {
+    /// What it does.
+    pub action: Action,
+    /// It has IGNORE.
+    pub ignores: bool,
+    /// A warning is its error.
+    pub is_strict: bool,
+    /// For each row behind VALUES, the number of parameters before it.
+    row_starts: Vec<usize>,
+}
+
+/// What a statement does.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Action {
+    /// Its reply has no text.
+    #[default]
+    Other,
+    /// UPDATE.
+    Update,
+    /// INSERT, REPLACE or CREATE TABLE … SELECT.
+    Insert {
+        /// How many rows it lists; `None` for those of a SELECT.
+        listed: Option<u64>,
+        /// It has ON DUPLICATE KEY UPDATE.
+        updates: bool,
+    },
+    /// ALTER TABLE.
+    Alter,
+}
+
+impl Translation {
+    /// Runs a translation, and keeps what it raises.
+    pub(crate) fn of(translate: impl FnOnce(&mut Outline) -> Result<Plan, MysqlError>) -> Self {
+        let mut outline = Outline::default();
+        let (plan, warnings, failure) = warnings::collect_with_failure(|| translate(&mut outline));
+        let plan = plan.and_then(|plan| outline.check(failure).map(|()| plan));
+        Self {
+            plan: plan.unwrap_or_else(Plan::Refuse),
+            warnings,
+            outline,
+        }
+    }
+}
+
+impl From<Plan> for Translation {
+    fn from(plan: Plan) -> Self {
+        Self::of(|_| Ok(plan))
+    }
+}
+
+impl Outline {
+    /// The error of a strict write for which a conversion has warned.
+    pub fn check(&self, failure: Option<String>) -> Result<(), MysqlError> {
+        let failure = failure.filter(|_| self.is_strict);
+        failure
+            .and_then(|text| MysqlError::from_engine(&text))
+            .map_or(Ok(()), Err)
+    }
+
+    /// The row behind VALUES that has this parameter, from 1.
+    pub fn row_of(&self, parameter: usize) -> u64 {
+        self.row_starts
+            .partition_point(|start| *start <= parameter)
+            .max(1) as u64
+    }
+
+    pub(crate) fn read_rows(&mut self, tokens: &[TokenWithSpan]) {
+        let is = |at, any: [&str; 2]| any.iter().any(|word| parsing::is(tokens, at, word));
+        if !is(0, ["INSERT", "REPLACE"]) {
+            return;
+        }
+        let (mut depth, mut parameters, mut is_in_list) = (0, 0, false);
+        for (at, token) in tokens.iter().enumerate() {
+            match token.token {
+                Token::LParen => {
+                    self.row_starts
+                        .extend((depth == 0 && is_in_list).then_some(parameters));
+                    depth += 1;
+                }
+                Token::RParen => depth -= 1,
+                Token::Placeholder(_) => parameters += 1,
+                Token::Word(_) if depth == 0 && !self.row_starts.is_empty() => return,
+                Token::Word(_) if depth == 0 => is_in_list = is(at, ["VALUES", "VALUE"]),
+                _ => {}
+            }
+        }
+    }
+
+    pub(crate) fn read_statement(&mut self, statement: &Statement, modes: Modes) {
+        (self.action, self.ignores) = match statement {
+            Statement::Insert(insert) => {
+                let listed = match insert.source.as_ref().map(|source| &*source.body) {
+                    None => Some(1),
+                    Some(SetExpr::Values(values)) => Some(values.rows.len() as u64),
+                    Some(_) => None,
+                };
+                let updates = insert.on.is_some();
+                (Action::Insert { listed, updates }, insert.ignore)
+            }
+            Statement::Update(update) => (Action::Update, update.or.is_some()),
+            Statement::Delete(delete) => (Action::Other, parsing::ignores_errors(delete)),
+            _ => return,
+        };
+        self.is_strict = modes.strict && !self.ignores;
+    }
+
+    pub(crate) fn read_definition(&mut self, ddl: &Ddl, modes: Modes) {
+        self.action = match ddl {
+            Ddl::CreateTable(create) if create.query.is_some() => Action::Insert {
+                listed: None,
+                updates: false,
+            },
+            Ddl::AlterTable(_) => Action::Alter,
+            _ => return,
+        };
+        self.is_strict = modes.strict;
+    }
+}

@@ -1,0 +1,231 @@
+//! Runs one step of a plan, and takes its result.
+
+use std::borrow::Cow;
+
+use tidegate_engine::{ResultSet, Value, mysql_report};
+use tidegate_mysql_dialect::{Answers, Column, MysqlError, Outline, Place, Role, Step, wire};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::value::{column, kind_of, settle};
+
+use super::duplicate;
+use super::error::{ends_transaction, is_interrupted};
+use super::outcome::Outcome;
+use super::raised::{can_warn, is_auxiliary};
+use super::session::Session;
+use super::takeover::Patience;
+use super::transaction::Lost;
+
+impl Session {
+    pub(super) async fn step(
+        &mut self,
+        (step, outline): (&Step, &Outline),
+        given: &[Value],
+        now_us: i64,
+        outcome: &mut Outcome,
+    ) -> Result<(), MysqlError> {
+        let is_upsert = matches!(step.answers, Answers::Upserted(_));
+        let wants_rows = step.must_be_empty || is_upsert || gives_rows(&step.answers);
+        let sql = self.text_of(step, outline).await?;
+        let bind =
+            |this: &Self| this.bind((step, outline), given, &this.moment(now_us, &outcome.kept));
+        let (mut patience, was_open) = (Patience::default(), self.is_in_transaction());
+        let (ran, early) = loop {
+            let (values, early) = bind(self)?;
+            if self.reads_repeatably() && uses_tables(step) {
+                break (Box::pin(self.read_repeatably(&sql, values)).await, early);
+            }
+            match self.execute(&sql, values, wants_rows).await {
+                // Only its snapshot has ended, which this step does not need.
+                Err(refusal)
+                    if ends_transaction(&refusal)
+                        && self.reads_repeatably()
+                        && self.has_engine_transaction() =>
+                {
+                    self.run("ROLLBACK").await?;
+                }
+                Err(_) if self.may_try_again(&mut patience).await => {}
+                ran => break (ran, early),
+            }
+        };
+        // A full disk or a time limit can make the engine roll all of it back.
+        if was_open && !self.is_in_transaction() {
+            self.lost = Some(Lost::Untold);
+        }
+
+        let result = match ran {
+            Err(refusal) if is_interrupted(&refusal) => return Err(refusal),
+            Err(_) if step.ignores_errors && self.lost.is_none() => return Ok(()),
+            Err(refusal) => return Err(self.in_mysql_words(refusal, step, &bind(self)?.0)),
+            Ok(result) => result,
+        };
+        if !is_auxiliary(step) {
+            let report = mysql_report::read(&result);
+            outcome.raised.early.append(early);
+            outcome.raised.by_engine.append(report.warnings);
+            outcome
+                .written
+                .add_counts(&step.answers, result.changes, report.counts);
+        }
+        self.take_result(step, result, given, outcome).await
+    }
+
+    /// With the comments that tell the engine how to run it.
+    async fn text_of<'s>(
+        &mut self,
+        step: &'s Step,
+        outline: &Outline,
+    ) -> Result<Cow<'s, str>, MysqlError> {
+        let sql = match can_warn(step) {
+            true => Cow::from(mysql_report::with_request(&step.sql, outline.is_strict)),
+            false => Cow::from(&step.sql),
+        };
+        let may_switch = writes(step) && !step.is_ddl && step.place == Place::Inside;
+        match self.pending_foreign_keys() {
+            Some(on) if may_switch && self.has_engine_transaction() => {
+                Ok(Box::pin(self.switched(&sql, on)).await?.into())
+            }
+            _ => Ok(sql),
+        }
+    }
+
+    fn in_mysql_words(&self, refusal: MysqlError, step: &Step, values: &[Value]) -> MysqlError {
+        let tables = self.server.plans.known();
+        let message = match refusal.code() {
+            errors::DUP_ENTRY => duplicate::told(&refusal.message, &step.sql, values, &tables),
+            errors::NO_REFERENCED_ROW => {
+                duplicate::child(&step.sql, &tables, &self.server.config.database)
+            }
+            _ => None,
+        };
+        MysqlError {
+            message: message.unwrap_or(refusal.message),
+            ..refusal
+        }
+    }
+
+    async fn take_result(
+        &mut self,
+        step: &Step,
+        mut result: ResultSet,
+        given: &[Value],
+        outcome: &mut Outcome,
+    ) -> Result<(), MysqlError> {
+        if step.must_be_empty
+            && let Some(row) = result.rows.first()
+        {
+            let message = "Cannot add or update a child row: a foreign key constraint fails";
+            let named = row
+                .first()
+                .and_then(Value::as_text)
+                .and_then(MysqlError::from_engine);
+            return Err(named.unwrap_or_else(|| MysqlError::of(errors::NO_REFERENCED_ROW, message)));
+        }
+        match (step.role(), &step.answers) {
+            (Some(Role::ChoosesId), _) => {
+                if let Some(row) = result.rows.first() {
+                    self.last_id = outcome.written.choose(&row[0]);
+                }
+                outcome.answer = Some(outcome.written.answer());
+                return Ok(());
+            }
+            (Some(Role::CallsLockFunction), _) => {
+                // From here on the statement must not be planned and run again: it would take its lock twice.
+                outcome.read_at = None;
+                let value = Box::pin(self.call_lock_function(&result.rows.concat())).await?;
+                outcome.kept.push(value);
+                return Ok(());
+            }
+            (Some(Role::Assigns), answers) => {
+                self.assigned = result.rows.pop().unwrap_or_default();
+                let Answers::Rows(columns) = answers else {
+                    outcome.kept.extend_from_slice(&self.assigned);
+                    return Ok(());
+                };
+                (result.rows.iter_mut()).for_each(|row| row.truncate(columns.len()));
+            }
+            (Some(Role::Matches), _) => outcome.written.add_unchanged(result.rows.len() as u64),
+            (Some(Role::Explains), Answers::Rows(columns)) => {
+                result.rows = Box::pin(self.explanation(&step.sql, &result.rows, columns)).await?;
+            }
+            _ => {}
+        }
+        self.note(&step.answers, result, given, outcome)
+    }
+
+    /// Takes from a step's result what the client sees, or what later steps need.
+    fn note(
+        &mut self,
+        answers: &Answers,
+        mut result: ResultSet,
+        given: &[Value],
+        outcome: &mut Outcome,
+    ) -> Result<(), MysqlError> {
+        let first = |result: &mut ResultSet| {
+            let row = result.rows.drain(..).next();
+            row.and_then(|row| row.into_iter().next())
+                .unwrap_or(Value::Null)
+        };
+        match answers {
+            Answers::Nothing => {}
+            Answers::Keep => outcome.kept.push(first(&mut result)),
+            Answers::FoundRows => outcome.found_rows = first(&mut result).as_integer(),
+            Answers::Rows(columns) => {
+                outcome.found_rows.get_or_insert(result.rows.len() as i64);
+                check_range(columns, &result.rows)?;
+                outcome.answer = Some(shown(columns.clone(), result.rows));
+            }
+            Answers::RowsAsTheyCome => {
+                outcome.found_rows.get_or_insert(result.rows.len() as i64);
+                let columns = result.columns.iter().enumerate().map(|(at, known)| {
+                    column(
+                        &*known.name,
+                        kind_of(result.rows.iter().filter_map(|row| row.get(at))),
+                    )
+                });
+                outcome.answer = Some(shown(columns.collect(), result.rows));
+            }
+            Answers::Upserted(_) | Answers::Count | Answers::Inserted { .. } => {
+                outcome.written.add(answers, &result, given);
+                self.last_id = outcome.written.remembered().unwrap_or(self.last_id);
+                outcome.answer = Some(outcome.written.answer());
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A sum of whole numbers beyond 64 bits is a double for the engine, and an error for MySQL.
+fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), MysqlError> {
+    const BEYOND: f64 = 9_223_372_036_854_775_807.0;
+    let is_whole = |column: &Column| column.kind.wire == wire::LONGLONG;
+    for (at, _) in columns.iter().enumerate().filter(|(_, c)| is_whole(c)) {
+        let is_beyond = |row: &Vec<Value>| matches!(row.get(at), Some(Value::Real(real)) if real.abs() >= BEYOND);
+        if rows.iter().any(is_beyond) {
+            let message = format!("BIGINT value is out of range in '{}'", columns[at].name);
+            return Err(MysqlError::of(errors::DATA_OUT_OF_RANGE, message));
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn shown(mut columns: Vec<Column>, rows: Vec<Vec<Value>>) -> Answer {
+    settle(&mut columns, &rows);
+    Answer::Rows { columns, rows }
+}
+
+fn gives_rows(answers: &Answers) -> bool {
+    matches!(
+        answers,
+        Answers::Rows(_) | Answers::RowsAsTheyCome | Answers::Keep | Answers::FoundRows
+    )
+}
+
+pub(super) fn writes(step: &Step) -> bool {
+    !gives_rows(&step.answers)
+}
+
+/// `SELECT 1` belongs to no transaction.
+pub(super) fn uses_tables(step: &Step) -> bool {
+    writes(step) || step.sql.contains("FROM")
+}

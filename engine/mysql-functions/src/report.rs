@@ -1,0 +1,178 @@
+//! What the engine tells the MySQL server about a statement beside its result: warnings, and rows that it does not count.
+
+use std::fmt::Write;
+
+use crate::errors::Code;
+use crate::value::Value;
+use crate::warnings::{KEPT_MAX, Level, Warnings, under, warn, with_current};
+use crate::{Function, MANY, error_text, function};
+
+/// The function around an UPDATE's test whether a row changes, which is its second argument.
+pub const DIFFERS: &str = "mysql_differs";
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    // Begins a row, and is true. Its arguments only decide where the engine calls it.
+    function("mysql_row", (0, MANY), |_| {
+        with_current(|current| {
+            current.counts.rows += 1;
+            current.before_row = (current.raised.count, current.raised.notes);
+        });
+        Ok(Value::Integer(1))
+    }),
+    // mysql_differs(mysql_row(), test, writes all): whether the row is written.
+    function(DIFFERS, (3, 3), |args| {
+        let [differs, writes_all] = [1, 2].map(|at| args[at] == Value::Integer(1));
+        with_current(|current| {
+            current.counts.unchanged += u64::from(!differs);
+            // SET computes the values again, and raises the same.
+            if differs || writes_all {
+                let raised = &mut current.raised;
+                (raised.count, raised.notes) = current.before_row;
+                raised
+                    .kept
+                    .truncate(raised.count.min(KEPT_MAX as u64) as usize);
+            }
+        });
+        Ok(Value::Integer((differs || writes_all).into()))
+    }),
+    // mysql_warn(value, error text): the value, with that warning.
+    function("mysql_warn", (2, 2), |args| {
+        if let Some((number, _, message)) = args[1].as_text().and_then(error_text::parse) {
+            warn(Code::of(number), || message.to_owned());
+        }
+        Ok(args[0].clone())
+    }),
+];
+
+/// True for a function that the engine must call wherever it stands, also with constant arguments.
+pub fn has_effect(name: &str) -> bool {
+    FUNCTIONS.iter().any(|function| function.name == name)
+}
+
+/// The number of the row that is being written, from 1.
+pub fn row() -> u64 {
+    with_current(|current| current.counts.rows)
+        .unwrap_or(0)
+        .max(1)
+}
+
+/// Sets that number, for conversions outside the engine.
+pub fn set_row(row: u64) {
+    with_current(|current| current.counts.rows = row);
+}
+
+/// Rows of a write.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// Those that it has matched or was offered, where it counts them.
+    pub rows: u64,
+    /// Those that had their new values already.
+    pub unchanged: u64,
+    /// Those that an upsert has changed.
+    pub updated: u64,
+    /// Those that a REPLACE has deleted.
+    pub replaced: u64,
+}
+
+/// See the module's head.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Report {
+    /// What the statement has raised.
+    pub warnings: Warnings,
+    /// What it has counted.
+    pub counts: Counts,
+}
+
+impl Report {
+    /// Runs a statement. `is_strict` is `None` for one that has asked for no report.
+    pub fn of<T>(is_strict: Option<bool>, run: impl FnOnce() -> T) -> (T, Self) {
+        let (done, collector) = under(is_strict, run);
+        let (warnings, counts) = (collector.raised, collector.counts);
+        (done, Self { warnings, counts })
+    }
+
+    /// True if it adds nothing to a result with so many changes.
+    pub fn is_needless(&self, changes: u64) -> bool {
+        let others = Counts {
+            rows: 0,
+            ..self.counts
+        };
+        self.warnings.count == 0 && self.counts.rows <= changes && others == Counts::default()
+    }
+
+    /// A line of numbers, to which later releases may add. Then for each warning such a line and its message.
+    pub fn print(&self) -> String {
+        let Counts {
+            rows,
+            unchanged,
+            updated,
+            replaced,
+        } = self.counts;
+        let Warnings { count, notes, kept } = &self.warnings;
+        let mut text = format!("{count} {notes} {rows} {unchanged} {updated} {replaced}\n");
+        for (level, code, message) in kept {
+            let (is_note, number) = (u8::from(*level == Level::Note), code.number());
+            write!(text, "{is_note} {number} {}\n{message}", message.len()).ok();
+        }
+        text
+    }
+
+    /// Reads what [`Self::print`] wrote.
+    pub fn parse(mut text: &str) -> Option<Self> {
+        let [count, notes, rows, unchanged, updated, replaced] = numbers(&mut text)?;
+        let mut kept = Vec::new();
+        while !text.is_empty() && kept.len() < KEPT_MAX {
+            let [is_note, number, bytes] = numbers(&mut text)?;
+            let (message, rest) = text.split_at_checked(bytes.try_into().ok()?)?;
+            let level = if is_note == 1 {
+                Level::Note
+            } else {
+                Level::Warning
+            };
+            kept.push((level, Code::of(number.try_into().ok()?), message.to_owned()));
+            text = rest;
+        }
+        Some(Self {
+            warnings: Warnings { count, notes, kept },
+            counts: Counts {
+                rows,
+                unchanged,
+                updated,
+                replaced,
+            },
+        })
+    }
+}
+
+fn numbers<const N: usize>(text: &mut &str) -> Option<[u64; N]> {
+    let (line, rest) = text.split_once('\n')?;
+    *text = rest;
+    let all = line.split(' ').take(N).map_while(|it| it.parse().ok());
+    Vec::from_iter(all).try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::errors::DATA_TRUNCATED;
+    use crate::warnings::note;
+
+    #[test]
+    fn a_report_is_bounded_and_read_as_it_was_printed() {
+        let ((), report) = Report::of(Some(false), || {
+            note(DATA_TRUNCATED, || "1 2\n".into());
+            (0..100).for_each(|_| warn(DATA_TRUNCATED, || "€".repeat(1_000)));
+        });
+        let text = report.print();
+        assert!(report.warnings.count == 101 && text.len() < KEPT_MAX * 530);
+        assert_eq!(Report::parse(&text), Some(report));
+    }
+
+    #[test]
+    fn a_statement_that_overtakes_another_has_none_of_its_mode_or_warnings() {
+        let call = || crate::call("mysql_warn", &[1.into(), DATA_TRUNCATED.text("x").into()]);
+        let ((inner, _), outer) = Report::of(Some(true), || Report::of(None, call));
+        assert_eq!((inner, outer), (1.into(), Report::default()));
+        assert_ne!(Report::of(Some(true), call).0, 1.into());
+    }
+}
