@@ -7,7 +7,7 @@ use sha1::{Digest as _, Sha1};
 use sha2::{Digest as _, Sha224, Sha256, Sha384, Sha512};
 
 use super::convert::{bytes, from_bytes, integer, text};
-use super::{Function, function, unless_null};
+use super::{Function, errors, function, unless_null, warnings};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -23,12 +23,18 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Some(0 | 256) => Ok(in_hex(&a[0], |message| Sha256::digest(message))),
             Some(384) => Ok(in_hex(&a[0], |message| Sha384::digest(message))),
             Some(512) => Ok(in_hex(&a[0], |message| Sha512::digest(message))),
-            _ => Ok(Value::Null),
+            _ => {
+                warnings::warn(errors::WRONG_PARAMETERS_TO_NATIVE_FCT, || {
+                    "Incorrect parameters in the call to native function 'sha2'".into()
+                });
+                Ok(Value::Null)
+            }
         })
     }),
-    function("mysql_crc32", (1, 1), |a| {
+    // mysql_crc32(string, the sum of what comes before it)
+    function("mysql_crc32", (1, 2), |a| {
         unless_null(a, |a| {
-            let mut sum = u32::MAX;
+            let mut sum = !(a.get(1).and_then(integer).unwrap_or(0) as u32);
             for byte in bytes(&a[0]).unwrap_or_default().iter() {
                 sum ^= u32::from(*byte);
                 for _ in 0..8 {
@@ -84,7 +90,8 @@ fn from_base64(text: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(letters.len() / 4 * 3);
     for chunk in letters.chunks(4) {
         let given = chunk.iter().take_while(|b| **b != b'=').count();
-        if chunk.len() != 4 || given < 2 {
+        if chunk.len() != 4 || given < 2 || bytes.len() % 3 != 0 || (given < 4 && chunk[3] != b'=')
+        {
             return None;
         }
         let mut joined = 0_u32;

@@ -8,6 +8,7 @@ use super::dates::{Moment, is_in_time_range, nearest_span, print_span};
 use super::fit_numbers::OPERAND;
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
+use super::members::{SEPARATOR, collation_entry, parted};
 use super::{Function, error_text, function, read_date};
 use crate::value::Value;
 use crate::{errors, report, warnings};
@@ -359,48 +360,6 @@ impl Fit {
         }
     }
 
-    fn member(&self, value: &Value, members: &[String]) -> Result<Value, Misfit> {
-        let place = |number: i64| members.get(usize::try_from(number.checked_sub(1)?).ok()?);
-        let given = text(value).unwrap_or_default();
-        let named = |name: &str| members.get(place_among(members, name)?);
-        let by_name = || named(&given).or_else(|| named(given.trim_end()));
-        let found = match value {
-            Value::Integer(number) => place(*number),
-            Value::Real(number) => place(*number as i64),
-            _ => by_name().or_else(|| place(given.parse().ok()?)),
-        };
-        match found {
-            Some(member) => Ok(Value::Text(member.clone())),
-            None => self.truncated(Value::from("")),
-        }
-    }
-
-    fn members(&self, value: &Value, members: &[String]) -> Result<Value, Misfit> {
-        let given = text(value).unwrap_or_default();
-        let names = given.split(',').filter(|name| !name.is_empty());
-        let places: Vec<Option<usize>> = names.map(|name| place_among(members, name)).collect();
-        // A number has a bit for each member.
-        let bits = match value {
-            Value::Integer(bits) => Some(bits.cast_unsigned()),
-            Value::Real(bits) => Some((*bits as i64).cast_unsigned()),
-            _ => given.parse().ok().filter(|_| places.contains(&None)),
-        };
-        let places = match bits {
-            Some(bits) => {
-                let set = (0..64_usize).filter(|at| (bits >> at) & 1 == 1);
-                set.map(|at| (at < members.len()).then_some(at)).collect()
-            }
-            _ => places,
-        };
-        let kept = (0..members.len()).filter(|at| places.contains(&Some(*at)));
-        let kept: Vec<&str> = kept.map(|at| members[at].as_str()).collect();
-        let kept = Value::Text(kept.join(","));
-        match places.contains(&None) {
-            true => self.truncated(kept),
-            false => Ok(kept),
-        }
-    }
-
     /// As text, for `mysql_fit`.
     pub fn print(&self) -> String {
         let room = match &self.room {
@@ -419,8 +378,8 @@ impl Fit {
             ColumnLimit::Date => "d".into(),
             ColumnLimit::Time(digits) => format!("c:{digits}"),
             ColumnLimit::Moment(digits) => format!("m:{digits}"),
-            ColumnLimit::Enum(members) => format!("e:{}", members.join("\u{1}")),
-            ColumnLimit::Set(members) => format!("s:{}", members.join("\u{1}")),
+            ColumnLimit::Enum(members) => format!("e:{}", parted(members).0.join(SEPARATOR)),
+            ColumnLimit::Set(members) => format!("s:{}", parted(members).0.join(SEPARATOR)),
             ColumnLimit::Json => "j".into(),
             ColumnLimit::JsonText(most) => format!("k:{most}"),
         };
@@ -430,7 +389,11 @@ impl Fit {
             self.zero_generates,
             self.no_zero_in_date,
         ];
-        let flags: String = flags.iter().map(|on| if *on { '1' } else { '0' }).collect();
+        let mut flags: String = flags.iter().map(|on| if *on { '1' } else { '0' }).collect();
+        // Earlier versions pass over it there.
+        if let ColumnLimit::Enum(members) | ColumnLimit::Set(members) = &self.room {
+            flags.extend(parted(members).1.map(collation_entry));
+        }
         format!("{flags}\u{2}{room}\u{2}{}", self.column)
     }
 
@@ -450,7 +413,17 @@ impl Fit {
         let at = |at: usize| numbers.get(at).copied();
         let size = |place: usize| u64::try_from(at(place)?).ok();
         let small = |place: usize| u32::try_from(at(place)?).ok();
-        let members = || rest.split('\u{1}').map(str::to_owned).collect();
+        let collation = || {
+            flags
+                .split_once(SEPARATOR)
+                .map(|(_, mark)| collation_entry(mark))
+        };
+        let members = || {
+            rest.split(SEPARATOR)
+                .map(str::to_owned)
+                .chain(collation())
+                .collect()
+        };
         let flag = |place: usize| flags.as_bytes().get(place) == Some(&b'1');
         Some(Self {
             room: match kind {
@@ -496,17 +469,6 @@ fn print_within(real: f64, most: usize) -> String {
     });
     let mut shorter = [format!("{real:e}")].into_iter().chain(rounded);
     shorter.find(|text| text.len() <= most).unwrap_or(whole)
-}
-
-/// Under a collation that counts case `a` and `A` can both be members, so the same spelling goes first.
-fn place_among(members: &[String], name: &str) -> Option<usize> {
-    let exact = members.iter().position(|member| member == name);
-    exact.or_else(|| {
-        let name = name.to_lowercase();
-        members
-            .iter()
-            .position(|member| member.to_lowercase() == name)
-    })
 }
 
 pub(super) fn misfit(code: errors::Code, message: String) -> Misfit {

@@ -10,7 +10,9 @@
 //!
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::functions`.
 
+mod addresses;
 mod binary;
+mod charsets;
 mod ciphers;
 pub mod collation;
 mod compression;
@@ -33,6 +35,10 @@ pub mod json;
 mod json_functions;
 pub mod keys;
 pub mod latin1;
+mod lists;
+mod locales;
+mod matching;
+pub mod members;
 mod numbers;
 pub mod parse_date;
 mod parts;
@@ -41,6 +47,8 @@ pub mod prefixes;
 pub mod read_date;
 pub mod report;
 pub mod rules;
+mod regexp_syntax;
+mod regexps;
 mod search;
 mod soundex;
 mod statistics;
@@ -69,6 +77,13 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         format::FUNCTIONS,
         intervals::FUNCTIONS,
         texts::FUNCTIONS,
+        addresses::FUNCTIONS,
+        charsets::FUNCTIONS,
+        lists::FUNCTIONS,
+        locales::FUNCTIONS,
+        matching::FUNCTIONS,
+        members::FUNCTIONS,
+        regexps::FUNCTIONS,
         statistics::FUNCTIONS,
         binary::FUNCTIONS,
         numbers::FUNCTIONS,

@@ -1,10 +1,6 @@
 //! Functions of numbers.
 
-use std::net::IpAddr;
-
-use super::convert::{
-    bytes, from_bytes, integer, leading_number, number, numeric, print_fixed, text, warn_truncated,
-};
+use super::convert::{integer, leading_number, number, numeric, print_fixed, text, warn_truncated};
 use super::exact::Exact;
 use super::{Function, Outcome, doubles, function, unless_null, warnings, wide};
 use crate::errors;
@@ -99,40 +95,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
         })
     }),
     function("mysql_conv", (3, 3), conv),
-    function("mysql_inet_aton", (1, 1), |a| {
-        unless_null(a, |a| {
-            let parts: Option<Vec<i64>> = text(&a[0])
-                .unwrap_or_default()
-                .split('.')
-                .map(|part| part.parse::<u8>().ok().map(i64::from))
-                .collect();
-            Ok(match parts.as_deref() {
-                Some([a, b, c, d]) => Value::Integer((a << 24) | (b << 16) | (c << 8) | d),
-                _ => Value::Null,
-            })
-        })
-    }),
-    function("mysql_inet6_aton", (1, 1), |a| {
-        Ok(match text(&a[0]).and_then(|address| address.parse().ok()) {
-            Some(IpAddr::V4(address)) => from_bytes(address.octets().into()),
-            Some(IpAddr::V6(address)) => from_bytes(address.octets().into()),
-            None => Value::Null,
-        })
-    }),
-    function("mysql_inet6_ntoa", (1, 1), |a| {
-        let octets = bytes(&a[0]).unwrap_or_default();
-        let address = (<[u8; 4]>::try_from(&*octets).map(IpAddr::from))
-            .or_else(|_| <[u8; 16]>::try_from(&*octets).map(IpAddr::from));
-        Ok(address.map_or(Value::Null, |address| Value::Text(address.to_string())))
-    }),
-    function("mysql_inet_ntoa", (1, 1), |a| {
-        unless_null(a, |a| {
-            let address = integer(&a[0]).and_then(|i| u32::try_from(i).ok());
-            Ok(address.map_or(Value::Null, |address| {
-                Value::Text(std::net::Ipv4Addr::from(address).to_string())
-            }))
-        })
-    }),
 ];
 
 fn digits(value: &Value) -> i32 {

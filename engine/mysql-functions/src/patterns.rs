@@ -1,105 +1,27 @@
-//! `LIKE` and `REGEXP`. The engine's own LIKE never counts case, and stops at the first NUL.
-//!
-//! A pattern is compiled once for as long as a thread meets the same one, which is once a statement.
-
-use std::cell::RefCell;
-
-use regex::{Captures, Regex, RegexBuilder};
+//! `LIKE`. The engine's own never counts case, and stops at the first NUL.
 
 use super::binary::on_strings;
 use super::collation::{Collation, Matcher};
-use super::convert::{integer, text};
-use super::{Function, Outcome, TEXT_MAX, function, too_large};
+use super::convert::text;
+use super::{Function, function};
 use crate::errors;
 use crate::value::Value;
 
-/// Memory that a pattern may take when it is compiled.
-const PATTERN_BYTES_MAX: usize = 1 << 20;
 /// Of a LIKE pattern, each of which takes memory. The engine's own LIKE takes as many bytes.
 const WILDCARDS_MAX: usize = 50_000;
 /// So much of a LIKE pattern bounds a search in an index.
 const PREFIX_BYTES_MAX: usize = 1_024;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    // mysql_regexp(text, pattern, counts_case)
-    function("mysql_regexp", (3, 3), |a| {
-        on_strings(a, |a| {
-            let text = text(&a[0]).unwrap_or_default();
-            with_pattern(a, |regex| Value::Integer(i64::from(regex.is_match(&text))))
-        })
-    }),
-    // mysql_regexp_like(text, pattern, counts_case, flags)
-    function("mysql_regexp_like", (4, 4), |a| {
-        on_strings(a, |a| {
-            let (mut counts_case, mut modes) = (a[2].clone(), String::new());
-            for flag in text(&a[3]).unwrap_or_default().chars() {
-                match flag {
-                    'c' | 'i' => counts_case = Value::Integer(i64::from(flag == 'c')),
-                    'm' if !modes.contains('m') => modes.push_str("(?m)"),
-                    'n' if !modes.contains('s') => modes.push_str("(?s)"),
-                    // Only a line feed ends a line anyway.
-                    'm' | 'n' | 'u' => {}
-                    _ => {
-                        let message = "Incorrect arguments to regexp_like";
-                        return Err(errors::WRONG_ARGUMENTS.text(message));
-                    }
-                }
-            }
-            let pattern = Value::Text(modes + &text(&a[1]).unwrap_or_default());
-            let given = text(&a[0]).unwrap_or_default();
-            with_pattern(&[Value::Null, pattern, counts_case], |regex| {
-                Value::Integer(i64::from(regex.is_match(&given)))
-            })
-        })
-    }),
-    // mysql_regexp_replace(text, pattern, counts_case, with)
-    function("mysql_regexp_replace", (4, 4), |a| {
-        on_strings(a, |a| {
-            let (given, with) = (
-                text(&a[0]).unwrap_or_default(),
-                text(&a[3]).unwrap_or_default(),
-            );
-            let (with, mut room) = (replacement(&with), Some(TEXT_MAX));
-            let groups = with.matches("${").count();
-            let replaced = with_pattern(a, |regex| {
-                let each = |found: &Captures<'_>| {
-                    let most = groups.saturating_mul(found[0].len()) + with.len();
-                    room = room.and_then(|room| room.checked_sub(most));
-                    let mut new = String::new();
-                    if room.is_some() {
-                        found.expand(&with, &mut new);
-                    }
-                    new
-                };
-                Value::Text(regex.replace_all(&given, each).into_owned())
-            });
-            room.map_or_else(|| Err(too_large()), |_| replaced)
-        })
-    }),
-    function("mysql_regexp_substr", (3, 3), |a| {
-        on_strings(a, |a| {
-            let given = text(&a[0]).unwrap_or_default();
-            with_pattern(a, |regex| {
-                regex
-                    .find(&given)
-                    .map_or(Value::Null, |found| Value::from(found.as_str()))
-            })
-        })
-    }),
-    function("mysql_regexp_instr", (3, 3), |a| {
-        on_strings(a, |a| {
-            let given = text(&a[0]).unwrap_or_default();
-            with_pattern(a, |regex| {
-                let at = regex
-                    .find(&given)
-                    .map(|found| given[..found.start()].chars().count() + 1);
-                Value::Integer(i64::try_from(at.unwrap_or(0)).unwrap_or(0))
-            })
-        })
-    }),
     // mysql_like(text, pattern, escape): case counts, unless there is a fourth argument: the mark of a collation, or
     // anything else for the case of ASCII letters.
     function("mysql_like", (3, 4), |a| {
+        if a[2]
+            .as_text()
+            .is_some_and(|escape| escape.chars().count() > 1)
+        {
+            return Err(errors::WRONG_ARGUMENTS.text("Incorrect arguments to ESCAPE"));
+        }
         on_strings(a, |a| {
             let [mut given, pattern, escape] =
                 [&a[0], &a[1], &a[2]].map(|v| text(v).unwrap_or_default());
@@ -128,62 +50,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
         })
     }),
 ];
-
-thread_local! {
-    static LAST: RefCell<Option<(String, bool, Regex)>> = const { RefCell::new(None) };
-}
-
-fn with_pattern(args: &[Value], run: impl FnOnce(&Regex) -> Value) -> Outcome {
-    let pattern = text(&args[1]).unwrap_or_default();
-    let counts_case = integer(&args[2]) == Some(1);
-    LAST.with_borrow_mut(|last| {
-        let is_same =
-            matches!(last, Some((known, case, _)) if *known == *pattern && *case == counts_case);
-        if !is_same {
-            let built = RegexBuilder::new(&for_rust(&pattern))
-                .case_insensitive(!counts_case)
-                .size_limit(PATTERN_BYTES_MAX)
-                .build()
-                .map_err(|_| {
-                    errors::REGEXP_ILLEGAL_ARGUMENT
-                        .text("Illegal argument to a regular expression.")
-                })?;
-            *last = Some((pattern.into_owned(), counts_case, built));
-        }
-        Ok(last
-            .as_ref()
-            .map_or(Value::Null, |(_, _, regex)| run(regex)))
-    })
-}
-
-/// `$1` is a group and `\$` a dollar; the library would read `$1b` as a group of that name.
-fn replacement(with: &str) -> String {
-    let mut text = String::new();
-    let mut letters = with.chars().peekable();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '$' if letters.peek().is_some_and(char::is_ascii_digit) => {
-                text.push_str("${");
-                while let Some(digit) = letters.next_if(char::is_ascii_digit) {
-                    text.push(digit);
-                }
-                text.push('}');
-            }
-            '$' => text.push_str("$$"),
-            '\\' => match letters.next() {
-                Some('$') => text.push_str("$$"),
-                other => text.extend(other),
-            },
-            other => text.push(other),
-        }
-    }
-    text
-}
-
-/// The old names of word boundaries.
-fn for_rust(pattern: &str) -> String {
-    pattern.replace("[[:<:]]", r"\b").replace("[[:>:]]", r"\b")
-}
 
 /// True for a text like the pattern, without case, with `\\` as escape.
 pub fn matches_like(text: &str, pattern: &str) -> bool {
@@ -289,21 +155,6 @@ fn after_first<'t>(mut text: &'t str, pieces: &[Piece]) -> Option<&'t str> {
 mod tests {
     use crate::call;
     use crate::value::Value;
-
-    #[test]
-    fn a_regular_expression_ignores_case_unless_told() {
-        let is = |text: &str, pattern: &str, case: i64| {
-            call("mysql_regexp", &[text.into(), pattern.into(), case.into()])
-        };
-        assert_eq!(is("Hello", "^h.*O$", 0), Value::Integer(1));
-        assert_eq!(is("Hello", "^h", 1), Value::Integer(0));
-        let replaced = call(
-            "mysql_regexp_replace",
-            &["ab".into(), "(a)".into(), 0.into(), r"$1c\$1".into()],
-        );
-        assert_eq!(replaced, Value::from("ac$1b"));
-        assert_eq!(is("a word b", "[[:<:]]word[[:>:]]", 0), Value::Integer(1));
-    }
 
     #[test]
     fn like_by_bytes_counts_case_and_knows_its_escape() {

@@ -1,9 +1,9 @@
 //! Functions of text that SQLite lacks, or that mean something else there.
 
 use super::binary::{bytewise, has_blob, on_strings};
-use super::convert::{bytes, from_bytes, integer, number, print_fixed, text};
-use super::exact::Exact;
+use super::convert::{bytes, from_bytes, integer, number, text};
 use super::{Function, MANY, Outcome, TEXT_MAX, function, too_large, unless_null};
+use super::{errors, warnings};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -26,21 +26,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
         let at = integer(&a[0]).and_then(|at| usize::try_from(at).ok());
         let found = at.filter(|at| *at > 0).and_then(|at| a.get(at));
         Ok(found.map_or(Value::Null, stored))
-    }),
-    // mysql_index(value, is_set, members…): an ENUM's or a SET's value as the number that it is.
-    function("mysql_index", (2, MANY), |a| {
-        unless_null(a, |a| {
-            let has = |member: &Value| match integer(&a[1]) {
-                Some(1) => lower(&a[0]).split(',').any(|one| one == lower(member)),
-                _ => lower(member) == lower(&a[0]),
-            };
-            let found = (0_u32..).zip(&a[2..]).filter(|(_, member)| has(member));
-            let places = found.map(|(at, _)| at);
-            Ok(Value::Integer(match integer(&a[1]) {
-                Some(1) => places.map(|at| 1_i64.checked_shl(at).unwrap_or(0)).sum(),
-                _ => places.map(|at| i64::from(at) + 1).next().unwrap_or(0),
-            }))
-        })
     }),
     // mysql_extreme(1 for the greatest, texts…), without case.
     function("mysql_extreme", (3, MANY), |a| {
@@ -104,7 +89,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
             let times = usize::try_from(integer(&a[1]).unwrap_or(0)).unwrap_or(0);
             match text.len().checked_mul(times) {
                 Some(length) if length <= TEXT_MAX => Ok(Value::Text(text.repeat(times))),
-                _ => Ok(Value::Null),
+                _ => Ok(overflowed()),
             }
         })
     }),
@@ -115,11 +100,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
         })
     }),
     function("mysql_lower", (1, 1), |a| {
-        Ok(in_case(&a[0], str::to_lowercase))
+        Ok(in_case(&a[0], |c| c.to_lowercase().next().unwrap_or(c)))
     }),
-    function("mysql_upper", (1, 1), |a| {
-        Ok(in_case(&a[0], str::to_uppercase))
-    }),
+    function("mysql_upper", (1, 1), |a| Ok(in_case(&a[0], capital))),
     function("mysql_trim", (3, 3), trim),
     function("mysql_insert", (4, 4), insert),
     function("mysql_ascii", (1, 1), |a| {
@@ -128,11 +111,28 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Ok(Value::Integer(i64::from(first.unwrap_or(0))))
         })
     }),
-    function("mysql_format", (2, 2), grouped),
+    function("mysql_ord", (1, 1), |a| {
+        unless_null(a, |a| {
+            let given = text(&a[0]).unwrap_or_default();
+            let first = given
+                .bytes()
+                .take(given.chars().next().map_or(0, char::len_utf8));
+            Ok(Value::Integer(
+                first.fold(0, |code, byte| code << 8 | i64::from(byte)),
+            ))
+        })
+    }),
     function("mysql_hex", (1, 1), |a| {
         unless_null(a, |a| match &a[0] {
             Value::Integer(number) => Ok(Value::Text(format!("{number:X}"))),
-            Value::Real(number) => Ok(Value::Text(format!("{:X}", number.round() as i64))),
+            Value::Real(number) => {
+                let whole = number.round() as i128;
+                let fits = whole > i64::MIN.into() && whole <= u64::MAX.into();
+                Ok(Value::Text(format!(
+                    "{:X}",
+                    if fits { whole as u64 } else { u64::MAX }
+                )))
+            }
             other => {
                 let bytes = bytes(other).unwrap_or_default();
                 if bytes.len() > TEXT_MAX / 2 {
@@ -164,11 +164,30 @@ fn stored(value: &Value) -> Value {
 }
 
 /// Bytes have no case.
-fn in_case(value: &Value, change: fn(&str) -> String) -> Value {
+fn in_case(value: &Value, change: impl Fn(char) -> char) -> Value {
     match value {
-        Value::Text(text) => Value::Text(change(text)),
+        Value::Text(text) => Value::Text(text.chars().map(change).collect()),
         other => stored(other),
     }
+}
+
+/// Always one character, so `ß` stays.
+fn capital(letter: char) -> char {
+    let mut all = letter.to_uppercase();
+    match (all.next(), all.next(), letter) {
+        (Some(only), None, _) => only,
+        (.., 'ᾀ'..='ᾯ') => char::from_u32(u32::from(letter) | 8).unwrap_or(letter),
+        (.., 'ᾳ' | 'ῃ' | 'ῳ') => char::from_u32(u32::from(letter) + 9).unwrap_or(letter),
+        _ => letter,
+    }
+}
+
+/// NULL, for a string that is too long to be made.
+fn overflowed() -> Value {
+    warnings::warn(errors::WARN_ALLOWED_PACKET_OVERFLOWED, || {
+        "The result of a function is too large".into()
+    });
+    Value::Null
 }
 
 fn quote(args: &[Value]) -> Outcome {
@@ -214,10 +233,18 @@ fn field(args: &[Value]) -> Outcome {
     if matches!(args[0], Value::Null) {
         return Ok(Value::Integer(0));
     }
-    let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
+    let is_number =
+        |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_) | Value::Null);
     let same: Box<dyn Fn(&Value) -> bool> = if args.iter().all(is_number) {
         let wanted = number(&args[0]);
-        Box::new(move |value| number(value) == wanted)
+        let are_whole = !args.iter().any(|arg| matches!(arg, Value::Real(_)));
+        Box::new(move |value| {
+            if are_whole {
+                *value == args[0]
+            } else {
+                number(value) == wanted
+            }
+        })
     } else {
         let wanted = lower(&args[0]);
         Box::new(move |value| !matches!(value, Value::Null) && lower(value) == wanted)
@@ -255,7 +282,7 @@ fn locate(args: &[Value]) -> Outcome {
     let counts_case = args.len() == 4 || has_blob(args);
     on_strings(args, |args| {
         let from = args.get(2).map_or(1, |from| integer(from).unwrap_or(0));
-        let Ok(skipped) = usize::try_from(from - 1) else {
+        let Ok(skipped) = usize::try_from(from.saturating_sub(1)) else {
             return Ok(Value::Integer(0));
         };
         let [wanted, text] = [0, 1].map(|at| searched(&args[at], counts_case));
@@ -287,7 +314,11 @@ fn pad(args: &[Value]) -> Outcome {
             .ok()
             .filter(|length| *length <= TEXT_MAX / 4)
         else {
-            return Ok(Value::Null);
+            return Ok(if length < 0 {
+                Value::Null
+            } else {
+                overflowed()
+            });
         };
         let has = given.chars().count();
         if has >= length {
@@ -332,7 +363,7 @@ fn insert(args: &[Value]) -> Outcome {
             text(&args[0]).unwrap_or_default(),
             text(&args[3]).unwrap_or_default(),
         );
-        let from = integer(&args[1]).and_then(|from| usize::try_from(from - 1).ok());
+        let from = integer(&args[1]).and_then(|from| usize::try_from(from.saturating_sub(1)).ok());
         let count = given.chars().count();
         let Some(from) = from.filter(|from| *from < count) else {
             return Ok(Value::Text(given.into_owned()));
@@ -343,34 +374,6 @@ fn insert(args: &[Value]) -> Outcome {
         let head: String = given.chars().take(from).collect();
         let tail: String = given.chars().skip(from + length).collect();
         Ok(Value::Text(head + &new + &tail))
-    })
-}
-
-/// `FORMAT(1234.5, 2)`: `1,234.50`.
-fn grouped(args: &[Value]) -> Outcome {
-    unless_null(args, |args| {
-        let digits = usize::try_from(integer(&args[1]).unwrap_or(0))
-            .unwrap_or(0)
-            .min(30);
-        let fixed = match &args[0] {
-            Value::Real(number) => print_fixed(*number, digits),
-            exact => Exact::read(&text(exact).unwrap_or_default())
-                .rounded(digits as u32)
-                .print(digits as u32),
-        };
-        let (whole, fraction) = fixed.split_at(fixed.find('.').unwrap_or(fixed.len()));
-        let (sign, whole) = match whole.strip_prefix('-') {
-            Some(whole) => ("-", whole),
-            None => ("", whole),
-        };
-        let mut text = String::from(sign);
-        for (at, digit) in whole.char_indices() {
-            if at > 0 && (whole.len() - at) % 3 == 0 {
-                text.push(',');
-            }
-            text.push(digit);
-        }
-        Ok(Value::Text(text + fraction))
     })
 }
 

@@ -13,10 +13,10 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use super::Translator;
 use super::aggregates::is_aggregate;
 use super::call_table::CALLS;
+use super::derivation::{Derivation, Rank};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_arguments};
 use super::typed::{Shape, Typed, not_as_wide};
-use super::value_calls::{counting_case, field};
 use super::value_type::Collation;
 
 impl Translator<'_> {
@@ -125,14 +125,7 @@ impl Translator<'_> {
         let Some((strings, args)) = string_arguments(name, args) else {
             return self.plain_call(name, args);
         };
-        let made = match strings
-            .counts_case
-            .then(|| counting_case(name, &args))
-            .flatten()
-        {
-            Some(made) => made,
-            None => self.plain_call(name, &args)?,
-        };
+        let made = self.plain_call(name, &args)?;
         Ok(match made.class {
             Text => strings.result(made.sql).over(&args),
             _ => made.over(&args),
@@ -140,6 +133,9 @@ impl Translator<'_> {
     }
 
     fn plain_call(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
+        if let Some(made) = self.string_call(name, args)? {
+            return Ok(made.over(args));
+        }
         let made = match (name, args) {
             ("concat", [_, ..]) => concatenated(args),
             ("replace", [text, old, new]) => replaced([text, old, new]),
@@ -149,22 +145,15 @@ impl Translator<'_> {
             }
             ("char_length" | "character_length", [a]) => char_length(a),
             ("char", [_, ..]) | ("chr", [_]) => self.char_call(args),
-            ("format", [a, places]) if a.may_be_digits() || a.is_long_constant() => {
-                let digits = if a.may_be_digits() {
-                    a.text()
-                } else {
-                    a.with_all_digits()
-                };
-                Typed::new(
-                    compose("mysql_format({}, {})", &[&digits, &places.number()]),
-                    Text,
-                )
-            }
             ("hex", [a]) if a.class == Decimal && a.may_be_digits() => {
                 Typed::new(compose("mysql_hex({})", &[&a.number()]), Text)
             }
-            ("format", [_, _, _]) => return Err(MysqlError::unsupported("FORMAT() with a locale")),
-            ("replace" | "char_length" | "character_length", _) => return Err(wrong_count(name)),
+            (
+                "replace" | "char_length" | "character_length" | "locate" | "instr" | "find_in_set"
+                | "strcmp" | "elt" | "field" | "format" | "make_set" | "export_set" | "regexp_like"
+                | "regexp_instr" | "regexp_substr" | "regexp_replace",
+                _,
+            ) => return Err(wrong_count(name)),
             ("if", [test, yes, no]) => self.one_of(&[yes, no], |both| {
                 compose(
                     "CASE WHEN {} THEN {} ELSE {} END",
@@ -192,22 +181,6 @@ impl Translator<'_> {
             ("hex", [a]) if a.form == Form::Unsigned => {
                 Typed::new(compose("mysql_conv({}, 10, 16)", &[&a.text()]), Text)
             }
-            ("strcmp", [a, b])
-                if a.is_repeatable()
-                    && b.is_repeatable()
-                    && let Collation::Unicode(weights) = self.collation_between(&[a, b]) =>
-            {
-                let [a, b] = [a, b].map(|text| text.key(&weights.to_string()));
-                Typed::new(compose("(({a} > {b}) - ({a} < {b}))", &[&a, &b]), Integer)
-            }
-            (
-                "md5" | "sha" | "sha1" | "sha2" | "crc32" | "hex" | "length" | "octet_length"
-                | "to_base64",
-                [a, rest @ ..],
-            ) if a.class == Text && a.as_sent().class == Class::Bytes => {
-                self.plain_call(name, &[&[a.as_sent()], rest].concat())?
-            }
-            ("field", [wanted, all @ ..]) if !all.is_empty() => field(wanted, all),
             _ if let Some(typed) = self.json_call(name, args)? => typed,
             _ if let Some(typed) = self.other_call(name, args)? => typed,
             _ => self.by_table(name, args)?,
@@ -235,22 +208,13 @@ impl Translator<'_> {
             _ => fill(template, args),
         };
         let made = Typed::new(sql, *class);
-        let keeps_case = args.first().is_some_and(|arg| match class {
-            Text => arg.is_binary() && arg.class == Text,
-            // Bytes that are made of a constant yield to the collation of a column.
-            Class::Bytes => matches!(arg.shape, Shape::Column),
-            _ => false,
-        });
         // The one double with a fixed count of digits.
         if name == "pi" {
             return Ok(made.with_decimals(6));
         }
-        let first = args
-            .first()
-            .filter(|arg| *class == Text && arg.class == Text);
-        Ok(made.with_collation(
-            first.map_or(Collation::counting_case(keeps_case), |arg| arg.collation),
-        ))
+        // Bytes that are made of a constant yield to the collation of a column.
+        let is_binary = *class == Class::Bytes && args.first().is_some_and(Typed::has_collation);
+        Ok(made.with_collation(Collation::counting_case(is_binary)))
     }
 
     fn session_call(&mut self, name: &str, args: &[Typed]) -> Option<Typed> {
@@ -278,7 +242,11 @@ impl Translator<'_> {
             _ => return None,
         };
         let sql = self.bind(parameter);
-        Some(Typed::new(sql, class).shaped(Shape::Constant))
+        let mut made = Typed::new(sql, class).shaped(Shape::Constant);
+        if class == Text {
+            made.derivation = Derivation::of_charset(Rank::System, "utf8mb3");
+        }
+        Some(made)
     }
 }
 

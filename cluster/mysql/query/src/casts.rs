@@ -22,7 +22,7 @@ impl Translator<'_> {
             inner = self.checked_digits(inner);
         }
         let to = match to {
-            T::Binary(None) => return Ok(inner.into_binary()),
+            T::Binary(None) => return Ok(self.binary_of(inner)),
             T::Unsigned | T::UnsignedInteger => {
                 let mut unsigned = Type::of(Class::Integer);
                 unsigned.kind.flags |= flags::UNSIGNED;
@@ -34,7 +34,11 @@ impl Translator<'_> {
             T::Signed | T::SignedInteger | T::BigInt(None) | T::Int(None) | T::Integer(None) => {
                 Type::of(Class::Integer)
             }
-            T::Char(None) | T::Character(None) | T::Text => Type::of(Class::Text),
+            T::Char(_) | T::Character(_) | T::Text => {
+                let text = self.recoded(&inner, None, false)?;
+                return self.cut(text, to);
+            }
+            T::Binary(_) => return self.cut(self.binary_of(inner), to),
             T::JSON => Type::of(Class::Json),
             T::Date => Type::of(Class::Date),
             sized => return self.cast_to_size(&inner, &ColumnType::read(sized)?),
@@ -49,6 +53,26 @@ impl Translator<'_> {
             content: content.or(value.content).filter(|_| to.is_string()),
             ..Typed::of(self.convert(value, &to, Purpose::Cast), to).over([value])
         }
+    }
+
+    /// A string within the length of a CAST, if that has one.
+    pub(super) fn cut(&mut self, mut string: Typed, to: &DataType) -> Result<Typed, MysqlError> {
+        if matches!(
+            to,
+            DataType::Char(None) | DataType::Character(None) | DataType::Text
+        ) {
+            return Ok(string);
+        }
+        let (declared, is_text) = (ColumnType::read(to)?, string.class == Class::Text);
+        if let Some(size) = declared.size.filter(|_| self.has_newest_functions()) {
+            let whole = if is_text { string.sql } else { string.blob() };
+            string.sql = compose("mysql_cast_length({}, {})", &[&whole, &Sql::number(size)]);
+            if is_text {
+                string.kind.length = Type::declared(&declared).kind.length;
+                return Ok(string);
+            }
+        }
+        self.cast_to_size(&string, &declared)
     }
 
     /// It cuts, and never fails.

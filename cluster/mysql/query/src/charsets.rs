@@ -3,16 +3,20 @@
 //! Text is UTF-8 here in every column. So bytes that meet such a column are decoded, as those of a dump with
 //! `--default-character-set=binary` are, and its text is encoded where its bytes are asked for.
 
+use sqlparser::ast::{DataType, Expr};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::FOREIGN_BYTES;
-use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_sql::names;
 
 use super::Translator;
+use super::derivation::{Derivation, Rank};
 use super::sql::compose;
 use super::typed::{Shape, Typed};
-use super::value_type::Family;
+use super::value_type::{Collation, Family, Type};
 
 impl Translator<'_> {
     /// A value that is stored in a column of this character set.
@@ -43,12 +47,124 @@ impl Translator<'_> {
         Ok(text.shaped(shape).over([&value]))
     }
 
+    /// `CONVERT(x USING charset)`, and a CAST that names a character set.
+    pub(super) fn using(
+        &mut self,
+        expr: &Expr,
+        to: Option<&DataType>,
+        charset: &str,
+    ) -> Result<Typed, MysqlError> {
+        let value = self.expression(expr)?;
+        let is_char =
+            matches!(expr, Expr::Function(call) if bare(&call.name).eq_ignore_ascii_case("char"));
+        match (charset, to) {
+            ("binary", None | Some(DataType::Char(None))) => Ok(self.binary_of(value)),
+            ("binary", Some(to)) => self.cut(
+                self.binary_of(value),
+                &DataType::Binary(ColumnType::read(to)?.size),
+            ),
+            _ => {
+                let text = self.recoded(&value, Some(charset), is_char)?;
+                self.cut(text, to.unwrap_or(&DataType::Text))
+            }
+        }
+    }
+
+    /// A value as text in a character set, or in that of the connection. `is_char` is for the bytes of `CHAR(…)`.
+    pub(super) fn recoded(
+        &mut self,
+        value: &Typed,
+        charset: Option<&str>,
+        is_char: bool,
+    ) -> Result<Typed, MysqlError> {
+        let rank = if is_char {
+            Rank::Constant
+        } else {
+            Rank::Implicit
+        };
+        let derivation = match charset {
+            Some(name) if Introducer::of(name.as_bytes()).is_none() => {
+                return Err(MysqlError::of(
+                    errors::UNKNOWN_CHARACTER_SET,
+                    format!("Unknown character set: '{name}'"),
+                ));
+            }
+            Some(name) => Derivation::of_charset(rank, name),
+            None => Derivation {
+                rank,
+                ..Derivation::default()
+            },
+        };
+        // A client that logs in with another character set may still send UTF-8.
+        let name = derivation.charset().unwrap_or("utf8mb4").to_owned();
+        let value = value.clone().with_bits_as_bytes();
+        let mut text = self.cast_value(&value, Type::in_charset(derivation));
+        if self.has_newest_functions() && value.class == Class::Bytes {
+            let invalid = match (is_char, self.context.modes.strict) {
+                (false, _) => "mark",
+                (true, true) => "null",
+                (true, false) => "cut",
+            };
+            text.sql = compose(
+                "mysql_from_charset({}, '{}', '{}')",
+                &[&value.sql, &name, &invalid],
+            );
+            text.content = None;
+        } else if self.has_newest_functions()
+            && name != "utf8mb4"
+            && value.derivation.charset() != Some(&name)
+        {
+            text.sql = compose("mysql_in_charset({}, '{}')", &[&text.sql, &name]);
+        }
+        Ok(if value.is_string() {
+            self.weighed(text)
+        } else {
+            text
+        })
+    }
+
+    /// `BINARY x`
+    pub(super) fn binary_of(&self, value: Typed) -> Typed {
+        self.own_bytes(&value).unwrap_or(value).into_binary()
+    }
+
+    /// The bytes of a text whose character set is not UTF-8.
+    pub(super) fn own_bytes(&self, text: &Typed) -> Option<Typed> {
+        if text.class != Class::Text {
+            return None;
+        }
+        match (text.charset(), text.derivation.charset()) {
+            (Introducer::Ascii | Introducer::Foreign, Some(name))
+                if name != "ascii" && self.has_newest_functions() =>
+            {
+                let sql = compose(
+                    "mysql_to_charset({}, {})",
+                    &[&text.sql, &names::literal(name)],
+                );
+                Some(Typed::new(sql, Class::Bytes).over([text]))
+            }
+            _ => Some(text.as_sent()).filter(|sent| sent.class == Class::Bytes),
+        }
+    }
+
     /// A value that is compared with `other`. Constant bytes yield to the character set of a column.
     pub(super) fn read_beside(&self, other: &Typed, value: Typed) -> Result<Typed, MysqlError> {
         match matches!(value.shape, Shape::Given(_)) {
             true => self.decoded_for(other.charset(), value),
             false => Ok(value),
         }
+    }
+}
+
+impl Type {
+    /// Text with this collation.
+    pub(super) fn in_charset(derivation: Derivation) -> Self {
+        let mut text = Self::of(Class::Text);
+        let charset = derivation
+            .charset()
+            .and_then(|name| Introducer::of(name.as_bytes()));
+        text.kind.charset = charset.map_or(text.kind.charset, Introducer::number);
+        Self { derivation, ..text }
     }
 }
 
@@ -76,6 +192,8 @@ impl Typed {
                 &i64::from(2 * self.kind.length.div_ceil(8)),
             ],
         );
-        Self::new(sql, Class::Bytes).over([&self])
+        Self::new(sql, Class::Bytes)
+            .over([&self])
+            .with_collation(Collation::counting_case(!self.is_constant()))
     }
 }

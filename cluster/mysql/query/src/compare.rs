@@ -58,7 +58,8 @@ impl Translator<'_> {
                     .over([left, right]),
             );
         }
-        if let Some((a, b)) = self.keys_between(left, right) {
+        let members = (is_equality || operator == "<>").then(|| self.equal_members(left, right));
+        if let Some((a, b)) = members.flatten().or_else(|| self.keys_between(left, right)) {
             self.spend(left.size() + right.size())?;
             let sql = compose("{} {} {}", &[&a, &operator, &b]);
             return Ok(Typed::new(sql, Class::Integer)
@@ -132,7 +133,10 @@ impl Translator<'_> {
         if let Some((a, b)) = self.both_in_utc(left, right) {
             return self.harmonized(&a, &b);
         }
-        if let Some(keys) = self.keys_between(left, right) {
+        if let Some(keys) = self
+            .equal_members(left, right)
+            .or_else(|| self.keys_between(left, right))
+        {
             return Ok(keys);
         }
         if !left.is_string() || !right.is_string() {
@@ -156,8 +160,13 @@ impl Translator<'_> {
     /// The same for `<` and its like.
     pub fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
         let harmonized = self.harmonized(left, right)?;
-        let has_keys = self.keys_between(left, right).is_some();
-        Ok(match are_ordered_as_blobs(left, right) && !has_keys {
+        if let Some(keys) = self
+            .keys_between(left, right)
+            .filter(|_| left.is_string() && right.is_string())
+        {
+            return Ok(keys);
+        }
+        Ok(match are_ordered_as_blobs(left, right) {
             true => (left.blob(), right.blob()),
             false => harmonized,
         })
@@ -349,7 +358,7 @@ impl Translator<'_> {
         let all = self.expressions(list)?.into_iter();
         let all = all.map(|value| self.read_beside(&expr, value));
         let all = all.collect::<Result<Vec<_>, _>>()?;
-        let expr = with_collation_of(expr, &all);
+        let expr = self.weighed(with_collation_of(expr, &all));
         let is_sought = !negated
             && !is_zoned(&expr)
             && may_lack_fraction(&expr)
@@ -533,16 +542,23 @@ impl Translator<'_> {
     }
 }
 
-/// A COLLATE behind one of the values that an operand is compared with holds for all of them.
+/// The collation that decides among an operand and the values that it is compared with holds for all of them.
 fn with_collation_of(operand: Typed, values: &[Typed]) -> Typed {
-    match values.iter().find(|value| value.is_collated) {
-        Some(value) if operand.class == Class::Text && !operand.is_collated => Typed {
-            is_collated: true,
-            shape: Shape::Made,
-            origin: None,
-            ..operand.with_collation(value.collation)
+    let strings = Strings::of(std::iter::once(&operand).chain(values));
+    let is_outranked =
+        strings.derivation.rank < operand.rank() || strings.counts_case && !operand.is_binary();
+    match operand.is_string()
+        && is_outranked
+        && values.len() > 1
+        && values
+            .iter()
+            .all(|value| value.is_string() || value.class == Class::Null)
+    {
+        true => Typed {
+            content: operand.content,
+            ..strings.result(operand.operand()).over([&operand])
         },
-        _ => operand,
+        false => operand,
     }
 }
 
@@ -614,7 +630,7 @@ fn are_ordered_as_blobs(left: &Typed, right: &Typed) -> bool {
 
 /// Two strings with their collation. The engine takes that of the left column, unless COLLATE stands anywhere in a
 /// side. A column with COLLATE behind it is not sought in its index.
-fn collated(left: &Typed, right: &Typed) -> (Sql, Sql) {
+pub(super) fn collated(left: &Typed, right: &Typed) -> (Sql, Sql) {
     let strings = Strings::of([left, right]);
     let has_it = |side: &Typed| side.has_collation() && side.is_binary() == strings.counts_case;
     let (mut a, mut b) = (left.operand(), right.operand());

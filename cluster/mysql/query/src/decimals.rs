@@ -124,7 +124,7 @@ impl Translator<'_> {
                     .collect(),
             ),
         };
-        Typed::of(sql, ty)
+        self.weighed(Typed::of(sql, ty))
     }
 
     /// GREATEST or LEAST, if it has digits to keep.

@@ -1,7 +1,6 @@
 //! Expressions: names, constants, conditions.
 
-use sqlparser::ast::{Expr, Ident, InTarget, Value as Literal};
-use tidegate_mysql_functions::collation::Collation as Weights;
+use sqlparser::ast::{BinaryOperator, Expr, Ident, InTarget, Value as Literal};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags, wire};
@@ -10,6 +9,7 @@ use tidegate_sql::value::Value;
 
 use super::budget::{EXPRESSION, NESTING_MAX, too_complex};
 use super::decoding::in_latin1;
+use super::derivation::{Derivation, Rank};
 use super::rows::as_operand;
 use super::scope::NewRow;
 use super::sql::{Sql, compose};
@@ -67,6 +67,11 @@ impl Translator<'_> {
             Expr::Identifier(name) => self.name(name),
             Expr::CompoundIdentifier(parts) => self.qualified(parts),
             Expr::Value(value) => self.literal(&value.value),
+            Expr::BinaryOp {
+                left,
+                op: BinaryOperator::Custom(name),
+                right,
+            } if name == "SOUNDS LIKE" => self.sounds_like(left, right),
             Expr::BinaryOp { left, op, right } => self.binary(left, op, right),
             Expr::UnaryOp { op, expr } => self.unary(*op, expr),
             Expr::Function(function) => self.call(function),
@@ -433,23 +438,14 @@ impl Translator<'_> {
 }
 
 /// `x COLLATE name`
-fn collated(inner: Typed, name: &str) -> Typed {
-    let mut words = name.split(|c: char| !c.is_ascii_alphanumeric());
-    // In `utf8mb4_cs_0900_ai_ci`, `cs` is a language.
-    let counts_case =
-        !name.contains("_ci") && words.any(|word| matches!(word, "bin" | "binary" | "cs"));
-    let collation = match counts_case {
-        true => Collation::Binary,
-        false => Collation::Unicode(Weights::named(name.trim_matches(['`', '\'', '"']))),
-    };
-    Typed {
-        ty: inner.computed(),
-        is_collated: true,
-        shape: Shape::Made,
-        origin: None,
-        ..inner
-    }
-    .with_collation(collation)
+fn collated(mut inner: Typed, name: &str) -> Typed {
+    let name = name.trim_matches(['`', '\'', '"']);
+    inner.ty = inner.computed();
+    inner.derivation = Derivation::new(Rank::Collate, name);
+    inner.origin = None;
+    inner
+        .shaped(Shape::Made)
+        .with_collation(Collation::named(name))
 }
 
 fn number(text: &str) -> Result<Typed, MysqlError> {

@@ -10,6 +10,7 @@ use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
 use tidegate_mysql_schema::types::MysqlError;
 
+use super::derivation::Rank;
 use super::Translator;
 use super::calls::{arguments, wrong_count};
 use super::sql::{Joined, Sql, compose};
@@ -153,7 +154,7 @@ impl Translator<'_> {
             ("json_array_append", _) => changed("mysql_json_append({}, {})")?,
             ("json_array_insert", _) => changed("mysql_json_array_insert({}, {})")?,
             ("json_search", [_, _, pattern, ..]) => {
-                let collation = match pattern.mark().filter(|_| pattern.is_collated) {
+                let collation = match pattern.mark().filter(|_| pattern.rank() == Rank::Collate) {
                     Some(mark) => self.bind_text(&mark),
                     None => Sql::null(),
                 };

@@ -1,9 +1,8 @@
 //! Values that are compared, sorted and grouped by a key: text with a collation, wide decimals, and bytes (ADR 205).
 
 use sqlparser::ast::{BinaryOperator as Op, Expr};
-use tidegate_mysql_functions::collation::Collation as Weights;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{Form, counts_case};
+use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::types::flags;
 use tidegate_sql::forms::{DECIMAL, KEY_FUNCTION};
 use tidegate_sql::names;
@@ -82,20 +81,14 @@ impl Translator<'_> {
         !self.site.is_in_schema && self.statement.variant != Variant::EarlierPrimary
     }
 
-    /// The collation that holds between strings. Between constants it is that of the connection.
+    /// The collation that holds between strings. Without a column it is that of the connection.
     pub(super) fn collation_between(&self, parts: &[&Typed]) -> Collation {
         let strings = Strings::of(parts.iter().copied());
-        let is_constant =
-            |part: &&Typed| part.is_constant() && !part.is_collated && !part.sql.has(Trait::Query);
         match strings.of_result() {
             _ if strings.counts_case => Collation::Binary,
             _ if !self.has_all_functions() => Collation::Nocase,
-            Collation::Nocase if parts.iter().all(is_constant) => {
-                match self.variable("collation_connection").map(str::to_lowercase) {
-                    Some(name) if counts_case(&name) => Collation::Binary,
-                    Some(name) => Collation::Unicode(Weights::named(&name)),
-                    None => Collation::Unicode(Weights::DEFAULT),
-                }
+            Collation::Nocase if !strings.derivation.is_earlier => {
+                Collation::named(&self.collation_name(&strings.derivation).to_lowercase())
             }
             collation => collation,
         }
@@ -123,6 +116,19 @@ impl Translator<'_> {
             Collation::Binary if !strings.counts_case => Some((left.blob(), right.blob())),
             Collation::Binary if strings.are_bytes && (is_stored(left) || is_stored(right)) => {
                 Some((left.stored_bytes(), right.stored_bytes()))
+            }
+            // An index holds trailing spaces as characters.
+            Collation::Binary
+                if strings.pads()
+                    && !strings.may_be_blob
+                    && ![left, right]
+                        .iter()
+                        .any(|side| side.origin.is_some() && side.is_in_key) =>
+            {
+                Some((
+                    compose("{} COLLATE RTRIM", &[&left.operand()]).marked(Trait::Collate),
+                    right.operand(),
+                ))
             }
             Collation::Binary | Collation::Nocase => None,
         }

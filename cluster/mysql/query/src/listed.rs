@@ -6,6 +6,7 @@ use tidegate_mysql_schema::catalogue::{Listing, schema};
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{Answers, Context, MysqlError, Parameter, Plan, unknown_table};
 
+use super::derivation::Derivation;
 use super::scope::{Field, Scope, Source};
 use super::sizes::may_ask_for_sizes;
 use super::value_type::Type;
@@ -57,10 +58,15 @@ impl Translator<'_> {
 
     fn listed_as(&mut self, listing: &Listing, rows: Parameter) -> (String, Vec<Field>) {
         let bound = self.bind(rows);
-        let fields = listing
-            .columns
-            .iter()
-            .map(|(name, class)| Field::new(name, Type::of(*class)));
+        let fields = listing.columns.iter().map(|(name, class)| {
+            Field::new(
+                name,
+                Type {
+                    derivation: Derivation::of_catalogue(),
+                    ..Type::of(*class)
+                },
+            )
+        });
         (listing.select(&bound.to_string()), fields.collect())
     }
 }

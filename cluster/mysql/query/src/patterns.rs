@@ -45,7 +45,9 @@ impl Translator<'_> {
             let sides = (&given, &pattern, head.as_ref().unwrap_or(&pattern));
             self.range_of_pattern(sides, escape, collation)
         });
-        let escape = escape.map_or(Sql::fixed("'\\'"), |escape| escape.sql);
+        let escape = escape
+            .filter(|escape| !escape.sql.is_null())
+            .map_or(Sql::fixed("'\\'"), |escape| escape.sql);
         let sql = if let (Collation::Unicode(weights), false) = (collation, strings.may_be_blob) {
             compose(
                 "{}mysql_like({}, {}, {}, '{}')",
@@ -74,6 +76,13 @@ impl Translator<'_> {
         Ok(Typed::new(sql, Class::Integer)
             .bound(Bond::Operator)
             .over([&given, &pattern]))
+    }
+
+    pub(super) fn sounds_like(&mut self, left: &Expr, right: &Expr) -> Result<Typed, MysqlError> {
+        let both = self.expressions([left, right])?;
+        let left = self.call_of_values("soundex", &both[..1])?;
+        let right = self.call_of_values("soundex", &both[1..])?;
+        self.compare(&left, "=", &right)
     }
 
     /// `REGEXP`

@@ -3,9 +3,11 @@
 use sqlparser::ast::{CeilFloorKind, DateTimeField, Expr, TrimWhereField};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
+use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 use super::Translator;
+use super::derivation::{Derivation, Rank};
 use super::sql::{Sql, compose};
 use super::strings::Strings;
 use super::typed::{Shape, Typed};
@@ -22,22 +24,16 @@ impl Translator<'_> {
             } => self.cast(expr, data_type),
             Expr::Convert {
                 expr,
+                data_type,
+                charset: Some(charset),
+                ..
+            } => self.using(expr, data_type.as_ref(), &bare(charset).to_lowercase()),
+            Expr::Convert {
+                expr,
                 data_type: Some(to),
                 is_try: false,
                 ..
             } => self.cast(expr, to),
-            // CONVERT(x USING utf8mb4): all text is UTF-8 here.
-            Expr::Convert {
-                expr,
-                charset: Some(charset),
-                ..
-            } => {
-                let inner = self.expression(expr)?;
-                Ok(match charset.to_string().eq_ignore_ascii_case("binary") {
-                    true => inner.into_binary(),
-                    false => self.cast_value(&inner, Type::of(Class::Text)),
-                })
-            }
             Expr::Extract { field, expr, .. } => {
                 let inner = self.expression(expr)?;
                 self.extract(field, &inner)
@@ -198,6 +194,7 @@ impl Translator<'_> {
             Some(TrimWhereField::Trailing) => 2,
         };
         let what = what.map(|what| self.expression(what)).transpose()?;
+        let what = what.map(Typed::with_bits_as_bytes);
         let strings = Strings::of(std::iter::once(&text).chain(&what));
         let cut = what
             .as_ref()
@@ -215,16 +212,21 @@ fn introduced(prefix: &str, inner: Typed) -> Typed {
     if !inner.is_string() {
         return inner;
     }
-    let class = match prefix {
-        "_binary" | "_hex" => Class::Bytes,
-        _ => Class::Text,
-    };
+    if !matches!(prefix, "_binary" | "_hex") {
+        return Typed {
+            ty: Type::in_charset(Derivation::of_charset(
+                Rank::Constant,
+                prefix.trim_start_matches('_'),
+            )),
+            ..inner
+        };
+    }
     let inner = inner.as_sent();
     Typed {
         ty: Type {
             is_hex: prefix == "_hex",
             collation: inner.collation,
-            ..Type::of(class)
+            ..Type::of(Class::Bytes)
         },
         ..inner
     }

@@ -4,6 +4,8 @@
 //! if it is not, and all text sorts before all blobs: so it is cast to a blob to be ordered or counted. And NOCASE
 //! ignores what follows a NUL: so text that may hold one is compared by its bytes in lower case.
 
+use std::cmp::Reverse;
+
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::keys::KeyKind;
@@ -11,32 +13,35 @@ use tidegate_mysql_schema::types::Content;
 use tidegate_sql::names;
 
 use super::Translator;
+use super::derivation::{Derivation, Rank};
 use super::moments::{may_lack_fraction, padded};
 use super::sql::{Joined, Sql, Trait, compose};
+use super::string_calls::bits_of;
 use super::typed::{Origin, Shape, Typed};
 use super::value_type::{Collation, Family};
 
-/// Calls that count in bytes when an argument is binary, with the places of their strings; none stands for all.
-const OF_STRINGS: [(&str, &[usize]); 5] = [
-    (
-        "lower lcase upper ucase ltrim rtrim left right mid repeat reverse quote",
-        &[0],
-    ),
-    ("substring_index locate instr find_in_set strcmp", &[0, 1]),
-    ("lpad rpad", &[0, 2]),
-    ("insert", &[0, 3]),
-    (
-        "concat_ws elt regexp_like regexp_instr regexp_substr regexp_replace",
-        &[],
-    ),
-];
+/// True if the argument at this place is a string that has a say in the collation, and in whether bytes are counted.
+fn has_say(name: &str, at: usize) -> bool {
+    match name {
+        "lower" | "lcase" | "upper" | "ucase" | "ltrim" | "rtrim" | "left" | "right" | "mid"
+        | "repeat" | "reverse" | "quote" | "soundex" => at == 0,
+        "substring_index" | "locate" | "instr" | "find_in_set" | "strcmp" | "regexp_like"
+        | "regexp_instr" | "regexp_substr" => at < 2,
+        "regexp_replace" => at < 3,
+        "lpad" | "rpad" => at != 1,
+        "insert" => matches!(at, 0 | 3),
+        "elt" | "make_set" => at > 0,
+        "export_set" => matches!(at, 1..=3),
+        _ => name == "concat_ws",
+    }
+}
 
 /// Other calls whose arguments are strings.
 const OF_BYTES: &str = "concat replace length octet_length bit_length char_length character_length ord ascii md5 sha \
-    sha1 crc32 to_base64";
+    sha1 sha2 crc32 to_base64 lengthb unhex from_base64 inet_aton";
 
 /// What several strings make together.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct Strings {
     /// They are bytes, not characters.
     pub are_bytes: bool,
@@ -46,46 +51,57 @@ pub(super) struct Strings {
     collation: Collation,
     /// One of them may be a blob.
     pub may_be_blob: bool,
+    /// Of the one that decides.
+    pub derivation: Derivation,
+    charset: Option<u16>,
 }
 
 impl Strings {
     /// By MySQL's order: COLLATE, then columns and what is made of them, then constants. Among equals binary wins.
     pub fn of<'t>(parts: impl IntoIterator<Item = &'t Typed>) -> Self {
         let parts: Vec<&Typed> = parts.into_iter().filter(|part| part.is_string()).collect();
-        let rank = |part: &Typed| match (part.class, &part.shape) {
-            _ if part.is_collated => 2,
-            (Class::Text, Shape::Column | Shape::Made) => 1,
-            _ => u8::from(part.is_binary()),
-        };
-        let highest = parts.iter().map(|part| rank(part)).max();
-        let deciding = || parts.iter().filter(|part| Some(rank(part)) == highest);
-        let are_bytes = deciding().any(|part| part.class == Class::Bytes);
-        let collation = deciding()
-            .map(|part| part.collation)
-            .max()
-            .unwrap_or(Collation::Nocase);
         // A column of version 1 compares as it always has, and keeps its index.
-        let is_earlier =
-            |part: &&Typed| part.has_collation() && part.collation == Collation::Nocase;
-        let collation = match collation {
-            Collation::Unicode(_) if deciding().any(is_earlier) => Collation::Nocase,
-            other => other,
-        };
+        let is_earlier = |part: &Typed| part.has_collation() && part.derivation.is_earlier;
+        // A constant such as `CAST(? AS CHAR)` leaves a column its index.
+        let leads =
+            |part: &Typed| part.is_binary() || !part.is_constant() || part.rank() != Rank::Implicit;
+        let deciding = parts.iter().rev().max_by_key(|part| {
+            (
+                Reverse(part.rank()),
+                leads(part),
+                part.is_binary() || is_earlier(part),
+                part.precedence(),
+                part.has_collation(),
+                part.collation_as_text(),
+                part.derivation.name.is_some(),
+            )
+        });
+        let are_bytes = deciding.is_some_and(|part| part.class == Class::Bytes);
+        let collation = deciding.map_or(Collation::Nocase, |part| part.collation_as_text());
         Self {
             are_bytes,
             counts_case: are_bytes || collation == Collation::Binary,
             collation,
+            derivation: deciding
+                .map(|part| Derivation {
+                    rank: part.rank(),
+                    ..part.derivation.clone()
+                })
+                .unwrap_or_default(),
+            charset: deciding
+                .filter(|_| !are_bytes)
+                .map(|part| part.kind.charset),
             may_be_blob: parts.iter().any(|part| part.may_be_blob()),
         }
     }
 
     /// The collation of a string that is made of them.
-    pub fn of_result(self) -> Collation {
+    pub fn of_result(&self) -> Collation {
         self.collation
     }
 
     /// One of them as an argument: a blob makes our functions count in bytes.
-    pub fn argument(self, part: &Typed) -> Sql {
+    pub fn argument(&self, part: &Typed) -> Sql {
         match self.are_bytes && part.as_sent().class == Class::Bytes {
             true => part.blob(),
             false => part.text(),
@@ -93,20 +109,26 @@ impl Strings {
     }
 
     /// A string that was made of them.
-    pub fn result(self, sql: Sql) -> Typed {
+    pub fn result(&self, sql: Sql) -> Typed {
         let class = if self.are_bytes {
             Class::Bytes
         } else {
             Class::Text
         };
-        Typed {
-            content: self.may_be_blob.then_some(Content::Bytes),
-            ..Typed::new(sql, class).with_collation(self.collation)
-        }
+        let mut made = Typed::new(sql, class).with_collation(self.collation);
+        made.content = self.may_be_blob.then_some(Content::Bytes);
+        made.derivation = self.derivation.clone();
+        made.kind.charset = self.charset.unwrap_or(made.kind.charset);
+        made
+    }
+
+    /// True if trailing spaces do not count.
+    pub fn pads(&self) -> bool {
+        !self.are_bytes && self.derivation.pads()
     }
 
     /// What to write behind one of them for the engine to compare as MySQL does.
-    pub fn collation(self) -> Sql {
+    pub fn collation(&self) -> Sql {
         Collation::counting_case(self.counts_case).clause()
     }
 }
@@ -224,7 +246,7 @@ impl Translator<'_> {
         if let Some(bytes) = bytes {
             return self.bytes_constant(bytes);
         }
-        let codes: Vec<Sql> = codes.iter().map(Typed::number).collect();
+        let codes: Vec<Sql> = codes.iter().map(bits_of).collect();
         Typed::new(
             compose("mysql_char({})", &[&codes.joined(", ")]).marked(Trait::Decodes),
             Class::Bytes,
@@ -235,11 +257,9 @@ impl Translator<'_> {
 /// The arguments of a call with each BIT as bytes where the call takes a string. `None` if none is a BIT.
 pub(super) fn bits_as_bytes(name: &str, args: &[Typed]) -> Option<Vec<Typed>> {
     args.iter().find(|arg| arg.family() == Family::Bit)?;
-    let mut rows = OF_STRINGS.into_iter().chain([(OF_BYTES, &[][..])]);
-    let (_, places) = rows.find(|(names, _)| names.split(' ').any(|known| known == name))?;
+    let takes_bytes = OF_BYTES.split(' ').any(|known| known == name);
     let converted = args.iter().cloned().enumerate().map(|(at, arg)| {
-        let is_string = places.contains(&at) || (places.is_empty() && (name, at) != ("elt", 0));
-        if is_string {
+        if takes_bytes || has_say(name, at) {
             arg.with_bits_as_bytes()
         } else {
             arg
@@ -250,9 +270,8 @@ pub(super) fn bits_as_bytes(name: &str, args: &[Typed]) -> Option<Vec<Typed>> {
 
 /// For a call of strings: what they make together, and its arguments as it takes them.
 pub(super) fn string_arguments(name: &str, args: &[Typed]) -> Option<(Strings, Vec<Typed>)> {
-    let mut rows = OF_STRINGS.iter();
-    let (_, places) = rows.find(|(names, _)| names.split(' ').any(|known| known == name))?;
-    let is_string = |at: &usize| places.is_empty() || places.contains(at);
+    let is_string = |at: &usize| has_say(name, *at);
+    (0..args.len()).find(is_string)?;
     let strings = Strings::of((0..args.len()).filter(is_string).map(|at| &args[at]));
     let mut args = args.to_vec();
     for (at, arg) in args.iter_mut().enumerate() {

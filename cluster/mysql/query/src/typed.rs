@@ -72,8 +72,6 @@ pub struct Typed {
     pub origin: Option<Origin>,
     /// What a string is known to hold.
     pub content: Option<Content>,
-    /// The client said its collation with COLLATE.
-    pub is_collated: bool,
 }
 
 /// A column of a result: its name and what it is.
@@ -95,7 +93,6 @@ impl Typed {
             aggregate: false,
             origin: None,
             content: None,
-            is_collated: false,
         }
     }
 

@@ -6,6 +6,7 @@ use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
 use tidegate_mysql_schema::types::{ColumnKind, flags, wire};
 use tidegate_sql::names;
 
+use super::derivation::Derivation;
 use super::sql::{Sql, Trait};
 
 /// What MySQL knows of a value before it runs the statement.
@@ -17,6 +18,8 @@ pub struct Type {
     pub kind: ColumnKind,
     /// How its text compares.
     pub collation: Collation,
+    /// Where that comes from.
+    pub derivation: Derivation,
     /// For an ENUM or a SET: its members as arguments of `mysql_index`, which gives its number.
     pub members: Option<Sql>,
     /// A hexadecimal literal: bytes, and where a number is wanted the number that they are.
@@ -94,6 +97,7 @@ impl Type {
             class,
             kind: kind_of(class),
             collation: Collation::Nocase,
+            derivation: Derivation::default(),
             members: None,
             is_hex: false,
             form: Form::Plain,
@@ -126,6 +130,7 @@ impl Type {
         own.collation = Collation::counting_case(table.is_binary(column));
         if own.class == Class::Text {
             own.kind.charset = table.encoding_of(column).number();
+            own.derivation = Derivation::of_column(table, column);
         }
         match column.form {
             Form::Collated(weights) => own.collation = Collation::Unicode(weights),
@@ -158,6 +163,7 @@ impl Type {
     /// The same behind a function or a scalar subquery, where an ENUM is text and a literal is none any more.
     pub fn computed(&self) -> Self {
         Self {
+            collation: self.collation_as_text(),
             members: None,
             is_hex: false,
             ..self.clone()
@@ -223,7 +229,7 @@ impl Type {
         let typed = parts.into_iter().filter(|part| part.class != Class::Null);
         let own = |part: &Self| Self {
             collation: match part.is_string() {
-                true => part.collation,
+                true => part.collation_as_text(),
                 false => Collation::Nocase,
             },
             ..part.computed()
@@ -237,12 +243,15 @@ impl Type {
 
     fn merged_with(&self, other: &Self) -> Self {
         use Class as C;
+        let deciding = std::cmp::max_by_key(other, self, |part| {
+            (part.is_string(), part.precedence(), part.collation)
+        });
         let class = match (self.class, other.class) {
             (x, y) if x == y => x,
             (C::Integer, C::Decimal) | (C::Decimal, C::Integer) => C::Decimal,
             (x, y) if x.is_number() && y.is_number() => C::Double,
             (x, y) if x.is_time() && y.is_time() => C::Moment,
-            (C::Bytes, _) | (_, C::Bytes) => C::Bytes,
+            _ if deciding.class == C::Bytes => C::Bytes,
             _ => C::Text,
         };
         let alike = [self, other].into_iter().find(|part| part.class == class);
@@ -256,7 +265,12 @@ impl Type {
             kind.decimals = digits(self).max(digits(other));
         }
         if class == C::Text && self.kind.charset != other.kind.charset {
-            kind.charset = kind_of(class).charset;
+            kind.charset = if deciding.class == class {
+                deciding.kind
+            } else {
+                kind_of(class)
+            }
+            .charset;
         }
         if class == C::Integer && self.kind.wire != other.kind.wire {
             kind.wire = wire::LONGLONG;
@@ -274,7 +288,8 @@ impl Type {
         }
         Self {
             kind,
-            collation: self.collation.max(other.collation),
+            collation: deciding.collation,
+            derivation: deciding.derivation.clone(),
             magnitude: self.magnitude.zip(other.magnitude).map(|(a, b)| a.max(b)),
             form: match (class, self.may_be_digits() || other.may_be_digits()) {
                 (C::Integer, true) => Form::Unsigned,

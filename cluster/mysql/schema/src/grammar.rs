@@ -20,6 +20,7 @@ use super::limits;
 use super::types::MysqlError;
 use crate::definition::{BINARY_ATTRIBUTE, Generated};
 use crate::introducer::Introducer;
+use crate::string_syntax;
 
 /// MySQL as it is by default.
 pub const GRAMMAR: &Grammar = &Grammar {
@@ -79,6 +80,7 @@ impl Dialect for Grammar {
             Token::Word(word) if word.keyword == Keyword::MOD && word.quote_style.is_none() => {
                 FACTOR
             }
+            _ if string_syntax::is_sounds_like(parser) => self.prec_value(Precedence::Like),
             _ => return PARSERS_OWN.get_next_precedence(parser),
         };
         Some(Ok(own))
@@ -106,7 +108,13 @@ impl Dialect for Grammar {
                 return Some(crate::json_value::parse(parser));
             }
             Token::Word(word) if word.keyword == Keyword::BINARY => false,
-            Token::Word(word) if matches!(&*word.value, "_binary" | "_hex") => {
+            Token::Word(word)
+                if word.value == "_hex"
+                    || word
+                        .value
+                        .strip_prefix('_')
+                        .is_some_and(|name| Introducer::of(name.as_bytes()).is_some()) =>
+            {
                 return bytes(parser);
             }
             Token::Word(word) if word.value.starts_with(VARIABLE) => {
@@ -144,6 +152,9 @@ impl Dialect for Grammar {
     ) -> Option<Result<Expr, ParserError>> {
         if limits::is_chain_too_long(left) {
             return Some(Err(ParserError::RecursionLimitExceeded));
+        }
+        if string_syntax::is_sounds_like(parser) {
+            return Some(string_syntax::sounds_like(parser, left, precedence));
         }
         if !parser.parse_keyword(Keyword::MOD) {
             return PARSERS_OWN.parse_infix(parser, left, precedence);
@@ -356,7 +367,7 @@ impl Dialect for Grammar {
     }
 }
 
-/// `_binary ?` and `_hex ?`, as the scanner writes bytes.
+/// `_latin1 ?`, `_binary ?` and `_hex ?`, as the scanner writes such constants.
 fn bytes(parser: &mut Parser) -> Option<Result<Expr, ParserError>> {
     if !matches!(parser.peek_nth_token_ref(1).token, Token::Placeholder(_)) {
         return None;
@@ -381,7 +392,10 @@ fn assigned(parser: &mut Parser, variable: Expr) -> Result<Expr, ParserError> {
 
 /// `INTERVAL 1 DAY`, `INTERVAL '1:30' MINUTE_SECOND`
 fn interval(parser: &mut Parser) -> Result<Expr, ParserError> {
-    let value = Box::new(parser.parse_expr()?);
+    let value = match parser.parse_expr()? {
+        Expr::Tuple(all) => return Ok(string_syntax::call("INTERVAL", all)),
+        amount => Box::new(amount),
+    };
     let unit = parser.parse_identifier()?;
     Ok(Expr::Interval(Interval {
         value,

@@ -40,6 +40,7 @@ mod rare_forms;
 pub mod reader;
 pub mod role;
 pub mod spelling;
+mod string_syntax;
 pub mod table_change;
 #[doc(hidden)]
 pub mod testing;

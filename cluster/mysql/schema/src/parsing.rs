@@ -64,7 +64,7 @@ pub fn parser(tokens: Vec<TokenWithSpan>, modes: Modes) -> Parser<'static> {
 /// An expression that takes all of these tokens.
 pub fn expression(tokens: Vec<Token>, modes: Modes) -> Result<Expr, MysqlError> {
     let mut tokens = Vec::from_iter(tokens.into_iter().map(TokenWithSpan::wrap));
-    casts_without_charset(&mut tokens)?;
+    casts_with_charset(&mut tokens);
     let mut parser = parser(tokens, modes);
     let expression = parser.parse_expr()?;
     parser.expect_token(&Token::EOF)?;
@@ -74,7 +74,7 @@ pub fn expression(tokens: Vec<Token>, modes: Modes) -> Result<Expr, MysqlError> 
 /// The one statement that these tokens are.
 pub fn parse(mut tokens: Vec<TokenWithSpan>, modes: Modes) -> Result<Statement, MysqlError> {
     respell_share_locks(&mut tokens);
-    casts_without_charset(&mut tokens)?;
+    casts_with_charset(&mut tokens);
     joined_in_brackets(&mut tokens);
     without_modifiers(&mut tokens)?;
     joined_update(&mut tokens);
@@ -188,38 +188,42 @@ fn respell_share_locks(tokens: &mut Vec<TokenWithSpan>) {
     *tokens = kept;
 }
 
-/// `CAST(x AS CHAR CHARACTER SET utf8)`: all text is UTF-8.
-fn casts_without_charset(tokens: &mut Vec<TokenWithSpan>) -> Result<(), MysqlError> {
-    let mut dropped = Vec::new();
-    for at in (1..tokens.len()).filter(|at| is(tokens, *at, "CHAR") && is(tokens, at - 1, "AS")) {
+/// The parser knows `CAST(x AS CHAR CHARSET latin1)` only as `CONVERT(x, CHAR CHARACTER SET latin1)`.
+fn casts_with_charset(tokens: &mut Vec<TokenWithSpan>) {
+    let (mut open, mut short) = (Vec::new(), Vec::new());
+    for at in 1..tokens.len() {
+        match tokens[at].token {
+            Token::LParen => open.push(at - 1),
+            Token::RParen => drop(open.pop()),
+            _ => {}
+        }
+        let is_cast = |call: &&usize| is(tokens, **call, "CAST") || is(tokens, **call, "CONVERT");
+        let Some(&call) = open
+            .last()
+            .filter(|_| is(tokens, at, "CHAR"))
+            .filter(is_cast)
+        else {
+            continue;
+        };
         let has_size = tokens
             .get(at + 1)
             .is_some_and(|next| next.token == Token::LParen);
         let clause = at + if has_size { 4 } else { 1 };
-        let name = match () {
-            () if is(tokens, clause, "CHARSET") => clause + 1,
-            () if is(tokens, clause, "CHARACTER") && is(tokens, clause + 1, "SET") => clause + 2,
-            () => continue,
-        };
-        if !["utf8", "utf8mb3", "utf8mb4"]
-            .iter()
-            .any(|utf8| is(tokens, name, utf8))
-        {
-            return Err(MysqlError::unsupported(
-                "CAST to a character set other than UTF-8",
-            ));
+        if is(tokens, clause, "CHARSET") {
+            short.push(clause);
+            tokens[clause] = keyword("SET");
+        } else if !is(tokens, clause, "CHARACTER") {
+            continue;
         }
-        dropped.extend(clause..=name);
+        tokens[call].token = Token::make_keyword("CONVERT");
+        tokens[at - 1].token = Token::Comma;
     }
-    if !dropped.is_empty() {
-        let mut places = 0..;
-        tokens.retain(|_| {
-            places
-                .next()
-                .is_some_and(|at| dropped.binary_search(&at).is_err())
-        });
+    if !short.is_empty() {
+        for (at, token) in std::mem::take(tokens).into_iter().enumerate() {
+            tokens.extend(short.binary_search(&at).map(|_| keyword("CHARACTER")));
+            tokens.push(token);
+        }
     }
-    Ok(())
 }
 
 /// `GROUP BY a DESC, b ASC` becomes `GROUP BY _descending(a), b`.

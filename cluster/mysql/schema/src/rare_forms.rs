@@ -25,8 +25,7 @@ const STATEMENTS: [&str; 16] = [
     "UNINSTALL",
 ];
 /// Parts of statements.
-const PARTS: [[&str; 2]; 5] = [
-    ["SOUNDS", "LIKE"],
+const PARTS: [[&str; 2]; 4] = [
     ["FROM", "FIRST"],
     ["FROM", "LAST"],
     ["PROCEDURE", "ANALYSE"],
@@ -195,11 +194,6 @@ fn unsupported(tokens: &[TokenWithSpan], at: usize) -> Option<String> {
         }
         () if is(tokens, at, "MATCH") && matches!(next(), Some(Token::Word(_))) => {
             "MATCH without parentheses"
-        }
-        () if is(tokens, at, "INTERVAL")
-            && arguments(tokens, at + 1).any(|at| tokens[at].token == Token::Comma) =>
-        {
-            "the function INTERVAL()"
         }
         () => return None,
     };

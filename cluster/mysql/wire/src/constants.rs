@@ -115,7 +115,22 @@ impl Scanner<'_> {
                 return Ok(false);
             }
             Some(bytes) if introducer == Introducer::Binary => self.take_bytes(start, bytes),
-            Some(bytes) if is_value => self.take(start, Value::Text(introducer.text(bytes)?), b"?"),
+            Some(bytes) if is_value => {
+                // The name stays wherever an expression may ask for it.
+                let before = self
+                    .shape
+                    .trim_ascii_end()
+                    .strip_suffix(b"(")
+                    .unwrap_or_default();
+                let is_bare = self.is_cell() || follows(before, "AGAINST");
+                let name = if word.len() == 1 { b"_utf8mb3" } else { word };
+                let instead = if is_bare {
+                    b"?".to_vec()
+                } else {
+                    [name, b" ?"].concat()
+                };
+                self.take(start, Value::Text(introducer.text(bytes)?), &instead);
+            }
             Some(bytes) => self.keep(start, introducer.text(bytes)?.as_bytes()),
         }
         Ok(true)

@@ -148,7 +148,7 @@ impl Statement {
         let inside = self.edits[first..].iter();
         let inside = inside.take_while(|(at, _)| at.end <= range.end);
         // A string by itself is called by its value.
-        if &self.shape[range.clone()] == "?" {
+        if self.shape[range.clone()].ends_with('?') {
             let mut texts = self.slots.iter().filter_map(|slot| match slot {
                 Slot::Literal(Value::Text(text), at) if *at == range => Some(text),
                 _ => None,

@@ -45,7 +45,7 @@ fn strings_become_parameters_with_their_escapes_undone() {
         ),
         (
             b"SELECT _binary 'ab', _utf8mb4'c'",
-            "SELECT _binary ?, ?",
+            "SELECT _binary ?, _utf8mb4 ?",
             vec![Value::Blob(b"ab".to_vec()), text("c")],
         ),
         (

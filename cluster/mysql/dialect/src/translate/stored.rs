@@ -6,10 +6,11 @@ use std::sync::Arc;
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED};
 use tidegate_mysql_functions::{errors, warnings};
+use tidegate_mysql_functions::members::collation_entry;
 use tidegate_mysql_query::convert::Purpose;
 use tidegate_mysql_query::sql::{Sql, compose};
 use tidegate_mysql_query::typed::{Shape, Typed};
-use tidegate_mysql_query::value_type::Type;
+use tidegate_mysql_query::value_type::{Collation, Type};
 use tidegate_mysql_schema::column_limits;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, DefaultValue, Form, Table};
@@ -38,6 +39,17 @@ impl Writer<'_> {
         });
         self.written.charsets = others.collect();
         self.written.keeps_spaces = !table.has_current_forms();
+        let with_members = table
+            .columns
+            .iter()
+            .filter(|column| !column.kind.members.is_empty());
+        let marks = with_members.map(
+            |column| match Collation::named(table.collation_of(column)) {
+                Collation::Unicode(weights) => (column.name.clone(), weights.to_string()),
+                Collation::Nocase | Collation::Binary => (column.name.clone(), String::new()),
+            },
+        );
+        self.written.member_marks = marks.collect();
     }
 
     /// What a column holds that was given no value. `strict` makes it an error that there is no default.
@@ -215,6 +227,14 @@ impl Writer<'_> {
         let mut fit = column_limits::fit_for(column, &self.context.modes, strict);
         if let (ColumnLimit::Letters(most), true) = (&mut fit.room, self.written.keeps_spaces) {
             *most %= TRIMMED;
+        }
+        if let ColumnLimit::Enum(members) | ColumnLimit::Set(members) = &mut fit.room {
+            members.extend(
+                self.written
+                    .member_marks
+                    .get(&column.name)
+                    .map(|mark| collation_entry(mark)),
+            );
         }
         let fit = Arc::new(Fit { for_null, ..fit });
         self.written.fits.insert(key, (column.clone(), fit.clone()));

@@ -34,6 +34,8 @@ pub(super) struct Written {
     pub keys: WrittenKeys,
     /// Its columns in another character set than UTF-8.
     pub charsets: Vec<(String, Introducer)>,
+    /// The marks of the collations of its ENUM and SET columns; empty where case counts.
+    pub member_marks: HashMap<String, String>,
     /// It has version 1, in which a CHAR keeps its trailing spaces.
     pub keeps_spaces: bool,
     /// By the column's name, strictness and whether NULL becomes zero.

@@ -1,0 +1,226 @@
+//! Calls of strings whose SQL depends on the collation or the types of their arguments.
+
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::MysqlError;
+use tidegate_sql::forms::DECIMAL;
+
+use super::sql::{Joined, Sql, compose};
+use super::strings::Strings;
+use super::typed::Typed;
+use super::value_type::Collation;
+use super::{Translator, wide};
+
+/// Calls that read the bytes of their first argument, in its character set.
+const OF_ENCODED: &str =
+    "md5 sha sha1 sha2 crc32 hex length lengthb octet_length bit_length to_base64 ascii ord";
+
+impl Translator<'_> {
+    /// `None` for a call that is not of this kind.
+    pub(super) fn string_call(
+        &mut self,
+        name: &str,
+        args: &[Typed],
+    ) -> Result<Option<Typed>, MysqlError> {
+        let (integer, text) = (
+            |sql| Typed::new(sql, Class::Integer),
+            |sql| Typed::new(sql, Class::Text),
+        );
+        let is_new = self.has_newest_functions();
+        Ok(Some(match (name, args) {
+            (_, [first, rest @ ..])
+                if OF_ENCODED.split(' ').any(|known| known == name)
+                    && let Some(bytes) = self.own_bytes(first) =>
+            {
+                self.call_of_values(name, &[&[bytes], rest].concat())?
+            }
+            ("charset" | "collation" | "coercibility", [value]) => self.described(name, value),
+            ("locate", [wanted, given]) | ("instr", [given, wanted]) => {
+                integer(self.located(wanted, given, &Sql::number(1)))
+            }
+            ("locate", [wanted, given, from]) => {
+                integer(self.located(wanted, given, &from.count()))
+            }
+            ("find_in_set", [wanted, list]) => {
+                let both = [wanted.text(), list.text()].joined(", ");
+                integer(match self.collation_between(&[wanted, list]) {
+                    Collation::Unicode(weights) if is_new => compose(
+                        "mysql_list_position({}, '{}')",
+                        &[&both, &weights.to_string()],
+                    ),
+                    Collation::Binary => compose("mysql_find_in_set({}, 1)", &[&both]),
+                    _ => compose("mysql_find_in_set({})", &[&both]),
+                })
+            }
+            ("strcmp", [_, _]) => integer(compose("mysql_strcmp({})", &[&self.comparable(args)])),
+            ("field", [_, _, ..]) => integer(self.field(args)),
+            ("interval", [_, _, ..]) => {
+                let are_exact = args.iter().all(is_exact);
+                integer(compose(
+                    "mysql_interval({})",
+                    &[&list(args, |arg| {
+                        if are_exact {
+                            arg.key(DECIMAL)
+                        } else {
+                            arg.number()
+                        }
+                    })],
+                ))
+            }
+            ("elt", [place, all @ ..]) if !all.is_empty() => text(compose(
+                "mysql_elt({}, {})",
+                &[&place.count(), &list(all, Typed::text)],
+            )),
+            ("make_set", [bits, all @ ..]) if !all.is_empty() => text(compose(
+                "mysql_make_set({}, {})",
+                &[&bits_of(bits), &list(all, Typed::text)],
+            )),
+            ("export_set", [bits, on, off, rest @ ..]) if rest.len() <= 2 => {
+                let separator = rest.first().map_or(Sql::fixed("','"), Typed::text);
+                let count = rest.get(1).map_or(Sql::number(64), Typed::count);
+                text(compose(
+                    "mysql_export_set({})",
+                    &[&[bits_of(bits), on.text(), off.text(), separator, count].joined(", ")],
+                ))
+            }
+            ("format", [value, places, locale @ ..]) if locale.len() <= 1 => {
+                text(formatted(value, places, locale.first()))
+            }
+            ("ord", [value]) if value.class == Class::Text && is_new => {
+                integer(compose("mysql_ord({})", &[&value.sql]))
+            }
+            ("lower" | "lcase" | "upper" | "ucase", [value]) if is_turkish(value) => {
+                text(match name {
+                    "lower" | "lcase" => {
+                        compose("mysql_lower(replace({}, 'I', 'ı'))", &[&value.sql])
+                    }
+                    _ => compose("mysql_upper(replace({}, 'i', 'İ'))", &[&value.sql]),
+                })
+            }
+            ("chr", [code]) if is_new => {
+                let mut made = self.char_call(args);
+                if code.constant().is_none() {
+                    made.sql = compose("nullif({}, '')", &[&made.sql]);
+                }
+                text(self.recoded(&made, None, true)?.sql)
+            }
+            // Only a binary string holds an address. Bytes that a client binds are not known to be one.
+            ("inet6_ntoa", [value])
+                if value.class != Class::Bytes && value.sql.as_parameter().is_none() =>
+            {
+                text(compose("mysql_elt(0, {})", &[&value.sql]))
+            }
+            _ => return Ok(self.regexp_call(name, args)),
+        }))
+    }
+
+    fn located(&self, wanted: &Typed, given: &Typed, from: &Sql) -> Sql {
+        let all = [wanted.text(), given.text(), from.clone()].joined(", ");
+        match self.collation_between(&[wanted, given]) {
+            Collation::Unicode(weights) if self.has_newest_functions() => {
+                compose("mysql_position({}, '{}')", &[&all, &weights.to_string()])
+            }
+            Collation::Binary => compose("mysql_locate({}, 1)", &[&all]),
+            _ => compose("mysql_locate({})", &[&all]),
+        }
+    }
+
+    /// A list of texts that compare without case as these strings do by their collation.
+    fn comparable(&self, args: &[Typed]) -> Sql {
+        let (strings, collation) = (
+            Strings::of(args),
+            self.collation_between(&Vec::from_iter(args)),
+        );
+        list(args, |arg| match collation {
+            Collation::Unicode(weights) => {
+                compose("mysql_hex({})", &[&arg.key(&weights.to_string())])
+            }
+            Collation::Binary if strings.pads() => {
+                compose("mysql_hex(mysql_trim({}, ' ', 2))", &[&arg.text()])
+            }
+            Collation::Nocase if !strings.may_be_blob => compose("mysql_text({})", &[&arg.text()]),
+            Collation::Binary | Collation::Nocase => compose("mysql_hex({})", &[&arg.blob()]),
+        })
+    }
+
+    /// One number among the arguments makes numbers of all.
+    fn field(&self, args: &[Typed]) -> Sql {
+        let all = if !args.iter().any(|arg| arg.class.is_number()) {
+            self.comparable(args)
+        } else if args.iter().all(is_exact) && args.iter().any(|arg| arg.may_be_digits()) {
+            list(args, |arg| compose("mysql_hex({})", &[&arg.key(DECIMAL)]))
+        } else {
+            list(args, Typed::number)
+        };
+        compose("mysql_field({})", &[&all])
+    }
+
+    fn regexp_call(&self, name: &str, args: &[Typed]) -> Option<Typed> {
+        // The places of the arguments that are integers.
+        let (function, integers, class) = match (name, args.len()) {
+            ("regexp_like", 2) => ("regexp", 0..0, Class::Integer),
+            ("regexp_like", 3) => (name, 0..0, Class::Integer),
+            ("regexp_instr", 2..=6) => (name, 2..5, Class::Integer),
+            ("regexp_substr", 2..=5) => (name, 2..4, Class::Text),
+            ("regexp_replace", 3..=6) => (name, 3..5, Class::Text),
+            _ => return None,
+        };
+        let all = args.iter().enumerate();
+        let mut all = Vec::from_iter(all.map(|(at, arg)| {
+            if integers.contains(&at) {
+                arg.count()
+            } else {
+                arg.text()
+            }
+        }));
+        let counts_case = self.collation_between(&[&args[0], &args[1]]) == Collation::Binary;
+        all.insert(2, Sql::number(u8::from(counts_case)));
+        Some(Typed::new(
+            compose("mysql_{}({})", &[&function, &all.joined(", ")]),
+            class,
+        ))
+    }
+}
+
+fn list(args: &[Typed], each: impl Fn(&Typed) -> Sql) -> Sql {
+    Vec::from_iter(args.iter().map(each)).joined(", ")
+}
+
+fn is_exact(value: &Typed) -> bool {
+    matches!(value.class, Class::Integer | Class::Decimal | Class::Null)
+}
+
+fn is_turkish(value: &Typed) -> bool {
+    value.class == Class::Text
+        && value
+            .derivation
+            .name
+            .as_ref()
+            .is_some_and(|name| name.contains("turkish"))
+}
+
+/// All 64 bits of an integer argument, as a signed number.
+pub(super) fn bits_of(value: &Typed) -> Sql {
+    match value.class == Class::Integer && value.may_be_digits() {
+        true => compose("mysql_wide_cast({}, 0)", &[&wide::whole(value)]),
+        false => value.count(),
+    }
+}
+
+/// FORMAT. Halves of a double go to the even neighbour.
+fn formatted(value: &Typed, places: &Typed, locale: Option<&Typed>) -> Sql {
+    let number = match value.class {
+        Class::Decimal => value.with_all_digits(),
+        Class::Integer => value.argument(),
+        _ if places.is_repeatable() => compose(
+            "mysql_round({}, max({}, 0), 1)",
+            &[&value.number(), &places.count()],
+        ),
+        _ => value.number(),
+    };
+    let all = Vec::from_iter(
+        [number, places.count()]
+            .into_iter()
+            .chain(locale.map(Typed::text)),
+    );
+    compose("mysql_format({})", &[&all.joined(", ")])
+}

@@ -1,0 +1,137 @@
+//! CONVERT … USING. Text stays UTF-8, and loses the characters that the character set lacks.
+
+use encoding_rs::Encoding;
+
+use super::convert::{bytes, from_bytes, integer, text, warn_truncated};
+use super::{Function, Outcome, errors, function, unless_null, warnings};
+use crate::value::Value;
+
+/// The character sets of one byte whose characters are known.
+const SINGLE_BYTE: &str = "latin1 latin2 cp866 cp1250 cp1251 cp1256 cp1257 greek hebrew";
+/// Those that have all characters.
+const COMPLETE: [&str; 5] = ["utf8mb4", "utf16", "utf16le", "utf32", "gb18030"];
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    // mysql_in_charset(text, charset)
+    function("mysql_in_charset", (2, 2), |a| with_charset(a, narrowed)),
+    // mysql_to_charset(text, charset): its bytes.
+    function("mysql_to_charset", (2, 2), |a| with_charset(a, encoded)),
+    // mysql_from_charset(bytes, charset, 'mark' | 'cut' | 'null'): the last says what becomes of an invalid string.
+    function("mysql_from_charset", (3, 3), |a| unless_null(a, decoded)),
+    // mysql_cast_length(string, length): CHAR(length) of a text, and the cut of BINARY(length) of a blob.
+    function("mysql_cast_length", (2, 2), |a| {
+        let most = integer(&a[1])
+            .and_then(|most| usize::try_from(most).ok())
+            .unwrap_or(usize::MAX);
+        let (kind, cut) = match &a[0] {
+            Value::Blob(all) if all.len() > most => ("BINARY", from_bytes(all[..most].to_vec())),
+            Value::Text(all) if let Some((end, _)) = all.char_indices().nth(most) => {
+                ("CHAR", all[..end].into())
+            }
+            short => return Ok(short.clone()),
+        };
+        warn_truncated(&format!("{kind}({most})"), &text(&a[0]).unwrap_or_default());
+        Ok(cut)
+    }),
+];
+
+fn with_charset(args: &[Value], run: fn(&str, &str) -> Outcome) -> Outcome {
+    text(&args[0])
+        .zip(args[1].as_text())
+        .map_or(Ok(Value::Null), |(given, charset)| run(&given, charset))
+}
+
+fn single_byte(charset: &str) -> Result<&'static Encoding, String> {
+    let known = match charset {
+        "koi8r" => Some(encoding_rs::KOI8_R),
+        _ => SINGLE_BYTE
+            .split(' ')
+            .find(|name| *name == charset)
+            .and_then(|name| Encoding::for_label(name.as_bytes())),
+    };
+    known.ok_or_else(|| {
+        errors::NOT_SUPPORTED_YET.text(&format!(
+            "This version of MySQL doesn't yet support 'this string in {charset:.20} (use utf8mb4)'"
+        ))
+    })
+}
+
+fn narrowed(given: &str, charset: &str) -> Outcome {
+    let keeping = |has: &dyn Fn(char) -> bool| Value::Text(given.replace(|c| !has(c), "?"));
+    Ok(match charset {
+        _ if given.is_ascii() || COMPLETE.contains(&charset) => given.into(),
+        "utf8mb3" | "ucs2" => keeping(&|c| c.len_utf8() < 4),
+        "ascii" => keeping(&|c| c.is_ascii()),
+        _ => {
+            let encoding = single_byte(charset)?;
+            keeping(&|c| !encoding.encode(c.encode_utf8(&mut [0; 4])).2)
+        }
+    })
+}
+
+fn encoded(given: &str, charset: &str) -> Outcome {
+    Ok(from_bytes(match charset {
+        "utf16" | "ucs2" => given.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        "utf16le" => given.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        "utf32" => given
+            .chars()
+            .flat_map(|c| u32::from(c).to_be_bytes())
+            .collect(),
+        _ if given.is_ascii() => given.into(),
+        _ => {
+            let known = narrowed(given, charset)?;
+            single_byte(charset)?
+                .encode(known.as_text().unwrap_or_default())
+                .0
+                .into()
+        }
+    }))
+}
+
+fn decoded(args: &[Value]) -> Outcome {
+    let given = bytes(&args[0]).unwrap_or_default();
+    let charset = args[1].as_text().unwrap_or_default();
+    let widest = match charset {
+        "utf8mb4" => 4,
+        "utf8mb3" => 3,
+        "ascii" => 1,
+        _ if given.is_ascii() && !charset.starts_with("utf") && charset != "ucs2" => 1,
+        _ => {
+            return Ok(Value::Text(
+                single_byte(charset)?
+                    .decode_without_bom_handling(&given)
+                    .0
+                    .replace('\u{FFFD}', "?"),
+            ));
+        }
+    };
+    // Each invalid byte becomes one question mark, so places stay the same.
+    let mut marked = String::with_capacity(given.len());
+    for chunk in given.utf8_chunks() {
+        for c in chunk.valid().chars() {
+            match c.len_utf8() {
+                width if width > widest => marked.push_str(&"????"[..width]),
+                _ => marked.push(c),
+            }
+        }
+        marked.extend(chunk.invalid().iter().map(|_| '?'));
+    }
+    let Some(first) = marked
+        .bytes()
+        .zip(&*given)
+        .position(|(new, old)| new != *old)
+    else {
+        return Ok(Value::Text(marked));
+    };
+    warnings::warn(errors::INVALID_CHARACTER_STRING, || {
+        format!(
+            "Invalid {charset} character string: '{}'",
+            hex::encode_upper(&given[first..given.len().min(first + 3)])
+        )
+    });
+    Ok(match args[2].as_text() {
+        Some("null") if widest > 1 => Value::Null,
+        Some("cut") if widest > 1 => marked[..first].into(),
+        _ => Value::Text(marked),
+    })
+}
