@@ -130,8 +130,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         });
         printed(&Json::object(pairs.collect::<Result<_, String>>()?))
     }),
-    // mysql_joined(rows, separator, directions): GROUP_CONCAT with ORDER BY or DISTINCT.
-    function("mysql_joined", (3, 3), joined),
+    // mysql_joined(rows, separator, directions, offset, count): GROUP_CONCAT with ORDER BY, DISTINCT or LIMIT.
+    function("mysql_joined", (3, 5), joined),
     function("mysql_json_merge_patch", (2, MANY), merge_patch),
     function("mysql_json_merge", (2, MANY), |a| {
         with_document(a, |mut json| {
@@ -332,6 +332,13 @@ fn joined(args: &[Value]) -> Outcome {
             kept.push((text.clone(), keys.to_vec()));
         }
     }
+    if directions.starts_with('d') {
+        let mut seen = std::collections::HashSet::new();
+        kept.retain(|(text, _)| seen.insert(text.to_lowercase()));
+    } else if directions.starts_with('k') {
+        let mut seen = std::collections::HashSet::new();
+        kept.retain(|(_, keys)| seen.insert(keys.last().map(Json::to_string)));
+    }
     let ways: Vec<bool> = directions.bytes().skip(1).map(|way| way == b'-').collect();
     kept.sort_by(|(_, a), (_, b)| {
         let compared = a.iter().zip(b).zip(&ways).map(|((a, b), down)| {
@@ -343,17 +350,16 @@ fn joined(args: &[Value]) -> Outcome {
             .find(|order| order.is_ne())
             .unwrap_or(std::cmp::Ordering::Equal)
     });
-    if directions.starts_with('d') {
-        let mut seen = std::collections::HashSet::new();
-        kept.retain(|(text, _)| seen.insert(text.to_lowercase()));
-    } else if directions.starts_with('k') {
-        let mut seen = std::collections::HashSet::new();
-        kept.retain(|(_, keys)| seen.insert(keys.last().map(Json::to_string)));
-    }
     if kept.is_empty() {
         return Ok(Value::Null);
     }
-    let texts: Vec<String> = kept.into_iter().map(|(text, _)| text).collect();
+    let limit = |at| usize::try_from(args.get(at).and_then(integer)?).ok();
+    let texts: Vec<String> = kept
+        .into_iter()
+        .skip(limit(3).unwrap_or(0))
+        .take(limit(4).unwrap_or(usize::MAX))
+        .map(|(text, _)| text)
+        .collect();
     let separator = text(&args[1]).unwrap_or_default();
     if separator.len().saturating_mul(texts.len()) > TEXT_MAX {
         return Err(too_large());
@@ -410,7 +416,7 @@ mod tests {
         let join = |how: &str| call("mysql_joined", &[rows.into(), "-".into(), how.into()]);
         assert_eq!(join("a+"), Value::from("B-b-a"));
         assert_eq!(join("a-"), Value::from("a-b-B"));
-        assert_eq!(join("d+"), Value::from("B-a"));
+        assert_eq!(join("d+"), Value::from("b-a"));
         assert_eq!(
             call("mysql_joined", &["[]".into(), ",".into(), "a".into()]),
             Value::Null

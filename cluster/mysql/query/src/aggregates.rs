@@ -168,12 +168,35 @@ impl Translator<'_> {
         })
     }
 
+    /// The LIMIT of a GROUP_CONCAT as further arguments.
+    fn offset_and_count(&mut self, limit: &Expr) -> Result<Sql, MysqlError> {
+        let both = match limit {
+            Expr::Tuple(both) => self.expressions(both)?,
+            count => vec![
+                Typed::new(Sql::number(0), Class::Integer),
+                self.expression(count)?,
+            ],
+        };
+        match both.as_slice() {
+            [offset, count]
+                if both
+                    .iter()
+                    .all(|it| it.is_constant() && it.class.is_number()) =>
+            {
+                Ok(compose(", {}, {}", &[&offset.count(), &count.count()]))
+            }
+            _ => Err(MysqlError::unsupported("this LIMIT in GROUP_CONCAT()")),
+        }
+    }
+
     fn group_concat(&mut self, list: &FunctionArgumentList) -> Result<Typed, MysqlError> {
         let mut separator = Sql::fixed("','");
         let mut order: &[OrderByExpr] = &[];
+        let mut limit = Sql::EMPTY;
         for clause in clauses(list) {
             match clause {
                 FunctionArgumentClause::OrderBy(by) => order = by,
+                FunctionArgumentClause::Limit(rows) => limit = self.offset_and_count(rows)?,
                 FunctionArgumentClause::Separator(value) => {
                     separator = match &value.value {
                         Literal::SingleQuotedString(text) | Literal::DoubleQuotedString(text) => {
@@ -202,7 +225,7 @@ impl Translator<'_> {
             value = compose("mysql_hex({value})", &[&value]);
             separator = compose("mysql_hex({separator})", &[&separator]);
         }
-        let sql = if order.is_empty() && !is_distinct(list) {
+        let sql = if order.is_empty() && !is_distinct(list) && limit.is_empty() {
             compose("group_concat({value}, {separator})", &[&value, &separator])
         } else {
             let mut row = vec![value];
@@ -219,7 +242,7 @@ impl Translator<'_> {
                 row.push(key);
                 directions.push(if is_descending(by) { '-' } else { '+' });
             }
-            if order.is_empty() {
+            if order.is_empty() && is_distinct(list) {
                 // DISTINCT sorts in MySQL.
                 row.extend(args.iter().map(as_json_key));
                 directions.push_str(&"+".repeat(args.len()));
@@ -232,8 +255,8 @@ impl Translator<'_> {
             }
             let rows = compose("json_group_array(json_array({}))", &[&row.joined(", ")]);
             compose(
-                "mysql_joined({rows}, {separator}, '{directions}')",
-                &[&rows, &separator, &directions],
+                "mysql_joined({rows}, {separator}, '{directions}'{limit})",
+                &[&rows, &separator, &directions, &limit],
             )
         };
         let sql = if in_hex {

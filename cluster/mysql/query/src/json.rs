@@ -10,9 +10,9 @@ use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
 use tidegate_mysql_schema::types::MysqlError;
 
-use super::derivation::Rank;
 use super::Translator;
 use super::calls::{arguments, wrong_count};
+use super::derivation::Rank;
 use super::sql::{Joined, Sql, compose};
 use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};

@@ -2,7 +2,7 @@
 
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
-use crate::parsing::{Depth, is, keyword};
+use crate::parsing::{is, keyword};
 use crate::types::MysqlError;
 
 /// Statements, by their first word.
@@ -52,6 +52,8 @@ struct Level {
     is_set: bool,
     /// It is `CHAR(… USING …)`.
     has_charset: bool,
+    /// It is `GROUP_CONCAT(… LIMIT …)`, whose offset and count become a row.
+    has_limit: bool,
 }
 
 /// The same statement in forms that the parser knows.
@@ -102,6 +104,8 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
                         mark(Token::make_word("_", Some('`'))),
                         token.clone(),
                     ]);
+                } else if inner.has_limit {
+                    all.push(token.clone());
                 } else if inner.has_charset {
                     all.splice(
                         inner.start - 2..inner.start - 2,
@@ -116,6 +120,12 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
             }
             _ if at == 0 && is(tokens, at, "TABLE") => all.extend(select_all()),
             _ if is(tokens, at, "INT") && is_any(before, &["SIGNED", "UNSIGNED"]) => {}
+            _ if is(tokens, at, "LIMIT")
+                && is(&all, level.start.wrapping_sub(2), "GROUP_CONCAT") =>
+            {
+                level.has_limit = true;
+                all.extend([token.clone(), mark(Token::LParen)]);
+            }
             _ if is(tokens, at, "MID") && opens(tokens, at + 1) => all.push(keyword("SUBSTRING")),
             _ if is(tokens, at, "FROM") && is_any(before, &["BOTH", "LEADING", "TRAILING"]) => {
                 all.extend([mark(Token::SingleQuotedString(" ".into())), token.clone()]);
@@ -142,21 +152,6 @@ fn opens(tokens: &[TokenWithSpan], at: usize) -> bool {
         .is_some_and(|token| token.token == Token::LParen)
 }
 
-/// The places of the first tokens that are directly within this parenthesis.
-fn arguments(tokens: &[TokenWithSpan], at: usize) -> impl Iterator<Item = usize> {
-    let mut depth = Depth::default();
-    let depths = tokens
-        .iter()
-        .skip(at)
-        .take(100)
-        .map(move |it| depth.before(&it.token));
-    (at..)
-        .zip(depths)
-        .skip(1)
-        .take_while(|(_, depth)| *depth > 0)
-        .filter_map(|(at, depth)| (depth == 1).then_some(at))
-}
-
 fn is_query(tokens: &[TokenWithSpan], at: usize) -> bool {
     QUERIES.iter().any(|word| is(tokens, at, word))
 }
@@ -180,11 +175,6 @@ fn unsupported(tokens: &[TokenWithSpan], at: usize) -> Option<String> {
         () if tokens[at].token == Token::LBrace && is(tokens, at + 1, "OJ") => "{ OJ … }",
         () if is(tokens, at, "WEIGHT_STRING") && opens(tokens, at + 1) => {
             "the function WEIGHT_STRING()"
-        }
-        () if is(tokens, at, "GROUP_CONCAT")
-            && arguments(tokens, at + 1).any(|at| is(tokens, at, "LIMIT")) =>
-        {
-            "LIMIT in GROUP_CONCAT()"
         }
         () if is(tokens, at, "AS") && is(tokens, at + 1, "CHAR") => {
             let end = at + if opens(tokens, at + 2) { 5 } else { 2 };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED};
-use tidegate_mysql_functions::{errors, warnings};
 use tidegate_mysql_functions::members::collation_entry;
+use tidegate_mysql_functions::{errors, warnings};
 use tidegate_mysql_query::convert::Purpose;
 use tidegate_mysql_query::sql::{Sql, compose};
 use tidegate_mysql_query::typed::{Shape, Typed};
