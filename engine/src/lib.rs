@@ -75,6 +75,8 @@ pub mod threads;
 
 pub use tidegate_gate as statement_gate;
 pub use tidegate_mysql_functions as functions;
+#[doc(hidden)]
+pub use tidegate_sql::markers::with_defaults;
 use tidegate_sql::stored_text;
 #[doc(hidden)]
 pub use tidegate_sql::stored_text::carried::declared as declared_sql;

@@ -12,6 +12,8 @@ from pymysql.constants import CLIENT
 
 CASES = Path(__file__).parent / "cases"
 FLAGS = {"found_rows": CLIENT.FOUND_ROWS, "multi_statements": CLIENT.MULTI_STATEMENTS}
+# A violated CHECK has MySQL's number here.
+MYSQL_ERRORS = {"error 4025": "error 3819"}
 WRITES = re.compile(r"\s*(INSERT|REPLACE|UPDATE|DELETE)\b", re.IGNORECASE)
 
 
@@ -141,7 +143,7 @@ def run(path: Path, port: int, record: bool) -> int:
     for step in statements:
         text = "\n".join(step.source)
         answer = clients.answer(text)
-        expected = step.deviation or step.recorded
+        expected = step.deviation or [MYSQL_ERRORS.get(line, line) for line in step.recorded]
         if record:
             step.recorded = answer
         elif answer != expected:

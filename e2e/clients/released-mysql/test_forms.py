@@ -3,61 +3,16 @@
 SCRATCH holds that release's `pair-stopped`. TIDEGATE_BIN is the daemon under test.
 """
 
-import json
-import os
 import sqlite3
-import subprocess
 import sys
 from contextlib import ExitStack
 from pathlib import Path
 
-import pymysql
-from harness import servers
+from nodes import DAEMON, Node, succeeds, tidegate
 
-SCRATCH, RELEASED, DAEMON = Path(sys.argv[1]), sys.argv[2], os.environ["TIDEGATE_BIN"]
-LOGIN = {"host": "127.0.0.1", "user": "app", "database": "tidegate", "autocommit": True}
+SCRATCH, RELEASED = Path(sys.argv[1]), sys.argv[2]
 NEW_TABLE = """(id INT PRIMARY KEY, name VARCHAR(20), big BIGINT UNSIGNED, amount DECIMAL(30,10), code VARBINARY(8),
     at TIMESTAMP NULL, UNIQUE KEY name (name), KEY big (big), KEY amount (amount), KEY code (code), KEY at (at))"""
-
-
-def tidegate(*words, stdin=None):
-    done = subprocess.run([DAEMON, *words], input=stdin, capture_output=True, text=True, check=False, timeout=120)
-    return done.returncode, done.stdout + done.stderr
-
-
-def succeeds(*words, stdin=None):
-    code, output = tidegate(*words, stdin=stdin)
-    assert code == 0, (words, output)
-    return output
-
-
-class Node(servers.Node):
-    def __init__(self, stack, data, program=DAEMON, primary=None):
-        super().__init__(data.name, *([f"--primary={primary.peer_url}"] if primary else []), program=program, data=data)
-        stack.enter_context(self).wait_ready()
-
-    def start_as(self, program):
-        self.command[0] = program
-        self.start()
-        self.wait_ready()
-
-    def mysql(self, *statements):
-        """The rows of the last statement, or the number and the message of the first error."""
-        with pymysql.connect(port=self.mysql_port, **LOGIN) as link:
-            cursor = link.cursor()
-            try:
-                for statement in statements:
-                    cursor.execute(statement)
-            except pymysql.MySQLError as error:
-                return error.args
-            return list(cursor.fetchall())
-
-    def sqlite(self, statement):
-        rows = json.loads(succeeds("sql", "--url", self.url, "--mode", "json", "-c", statement) or "[]")
-        return [tuple(row.values()) for row in rows]
-
-    def converge(self):
-        succeeds("converge", "--url", self.url)
 
 
 def forms_wait_for(node, table):

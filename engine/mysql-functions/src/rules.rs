@@ -50,7 +50,9 @@ pub fn named(name: &str) -> Option<&'static Function> {
             .map(|function| (function.name, function))
             .collect()
     });
-    ALL.get(name).copied().filter(|_| name != "mysql_try")
+    ALL.get(name)
+        .copied()
+        .filter(|_| name != "mysql_try" && !crate::report::has_effect(name))
 }
 
 fn attempt(args: &[Value]) -> Outcome {

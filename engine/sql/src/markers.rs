@@ -115,6 +115,14 @@ pub fn with_default(sql: &str, column: &str, value: &Expr) -> Result<String> {
     Ok(format!("{head}{found} DEFAULT {value}{tail}"))
 }
 
+/// A CREATE TABLE with the defaults that these indexes of it mark.
+pub fn with_defaults<'i>(sql: &str, indexes: impl Iterator<Item = &'i str>) -> Result<String> {
+    let mut marked = indexes.filter_map(|index| default(&parse_one(index).ok()?));
+    marked.try_fold(sql.to_owned(), |sql, (column, value)| {
+        with_default(&sql, &column, &value)
+    })
+}
+
 /// Any client can write the text, so it is not given to the parser, which recurses.
 fn literal(text: &str) -> Option<Expr> {
     let quoted = |text: &str| {

@@ -150,7 +150,7 @@ impl Field {
 impl Source {
     /// A table by its definition.
     pub fn of_table(table: &Table, alias: &str) -> Self {
-        let fields = table.columns.iter().map(|column| Field {
+        let fields = table.visible().map(|column| Field {
             origin: Some([called(&table.name).to_owned(), column.name.clone()]),
             ..Field::new(&column.name, Type::of_column(table, column))
         });

@@ -10,8 +10,8 @@ mod defaults;
 mod form;
 mod references;
 mod rules;
-
-use std::fmt::Write;
+mod sqlite_checks;
+mod text;
 
 use sqlparser::ast::{
     ColumnDef, ColumnOption, CommentDef, CreateTable, CreateTableOptions, Ident, SqlOption,
@@ -19,8 +19,6 @@ use sqlparser::ast::{
 };
 
 use tidegate_mysql_functions::errors;
-
-use super::column_type::{quote_name, quote_text};
 
 use super::keys::{Check, ForeignKey, Key, KeyKind, action, key_part};
 use super::mark::called;
@@ -37,6 +35,9 @@ pub use rules::LOOSE_ATTRIBUTE;
 
 /// The collation that the parser gives for `VARCHAR(9) BINARY`; the table puts the character set in front of it.
 pub const BINARY_ATTRIBUTE: &str = "_bin";
+
+/// How the name of a column begins that holds the expression of a key.
+pub const HIDDEN: &str = "!hidden!";
 
 /// Of one table. Each is compared with all columns.
 const CHECKS_MAX: usize = 256;
@@ -99,6 +100,7 @@ impl Table {
             table.column(column)?;
         }
         table.add_selected(selected)?;
+        table.columns.sort_by_key(ColumnDefinition::is_hidden);
         for constraint in &create.constraints {
             table.constraint(constraint)?;
         }
@@ -278,7 +280,13 @@ impl Table {
                 }
                 self.keys[at].name = "PRIMARY".into();
             } else if key.name.is_empty() {
-                self.keys[at].name = self.free_name(&key.parts[0].0, at);
+                let first = &key.parts[0].0;
+                let name = if first.starts_with(HIDDEN) {
+                    "functional_index"
+                } else {
+                    first
+                };
+                self.keys[at].name = self.free_name(name, at);
             }
         }
         Ok(())
@@ -373,6 +381,17 @@ impl Table {
         self.columns.iter().find(|column| same(&column.name, name))
     }
 
+    /// The columns that MySQL clients see.
+    pub fn visible(&self) -> impl Iterator<Item = &ColumnDefinition> {
+        self.columns.iter().filter(|column| !column.is_hidden())
+    }
+
+    /// The expression of a key's part, if it is one.
+    pub fn expression_of(&self, part: &str) -> Option<&str> {
+        let column = self.find(part).filter(|column| column.is_hidden())?;
+        Some(&column.generated.as_ref()?.expression)
+    }
+
     /// The column that the table numbers.
     pub fn auto_increment(&self) -> Option<&ColumnDefinition> {
         self.columns.iter().find(|column| column.auto_increment)
@@ -395,95 +414,6 @@ impl Table {
         let words: Vec<&str> = self.keys.iter().filter(leads).map(word).collect();
         let best = words.iter().find(|word| **word == "UNI").or(words.first());
         best.copied().unwrap_or("")
-    }
-
-    /// The text of `SHOW CREATE TABLE`. `next_id` is what the table will give next, where that is told.
-    pub fn show(&self, next_id: Option<i64>) -> String {
-        self.text(next_id, Key::show)
-    }
-
-    fn text(&self, next_id: Option<i64>, key: fn(&Key) -> String) -> String {
-        let mut lines: Vec<String> = self.columns.iter().map(|c| self.show_column(c)).collect();
-        lines.extend(self.keys.iter().map(key));
-        lines.extend(self.foreign_keys.iter().map(ForeignKey::show));
-        let mut checks: Vec<String> = self.checks().map(Check::show).collect();
-        checks.sort();
-        lines.append(&mut checks);
-        let lines: Vec<String> = lines.iter().map(|line| format!("  {line}")).collect();
-        let mut text = format!(
-            "CREATE TABLE {} (\n{}\n) ENGINE={}",
-            quote_name(&self.name),
-            lines.join(",\n"),
-            self.engine
-        );
-        if let Some(next) = next_id {
-            let _ = write!(text, " AUTO_INCREMENT={next}");
-        }
-        let _ = write!(text, " DEFAULT CHARSET={}", self.charset);
-        if !self.collation.is_empty() {
-            let _ = write!(text, " COLLATE={}", self.collation);
-        }
-        if !self.comment.is_empty() {
-            let _ = write!(text, " COMMENT={}", quote_text(&self.comment));
-        }
-        text
-    }
-
-    fn show_column(&self, column: &ColumnDefinition) -> String {
-        let mut text = format!("{} {}", quote_name(&column.name), column.kind.text());
-        if let Some(charset) = &column.charset {
-            let _ = write!(text, " CHARACTER SET {charset}");
-        }
-        if let Some(collation) = &column.collation {
-            let _ = write!(text, " COLLATE {collation}");
-        }
-        if let Some(generated) = &column.generated {
-            let (expression, kind) = (&generated.expression, generated.kind());
-            let _ = write!(text, " GENERATED ALWAYS AS ({expression}) {kind}");
-        }
-        if !column.nullable {
-            text.push_str(" NOT NULL");
-        } else if column.kind.word == "timestamp" && column.generated.is_none() {
-            text.push_str(" NULL");
-        }
-        let has_default = column.generated.is_none()
-            && !matches!(column.kind.word, "text" | "blob" | "json")
-            && !column.kind.word.ends_with("text")
-            && !column.kind.word.ends_with("blob");
-        match &column.default {
-            Some(DefaultValue::Text(value)) => {
-                // In quotes, MySQL would take the bytes of the digits for the bits.
-                let _ = match value.parse::<i64>() {
-                    Ok(bits @ 0..) if column.kind.word == "bit" => {
-                        write!(text, " DEFAULT b'{bits:b}'")
-                    }
-                    _ => write!(text, " DEFAULT {}", quote_text(value)),
-                };
-            }
-            Some(DefaultValue::Bytes(bytes)) => {
-                let _ = write!(text, " DEFAULT {}", hex_literal(bytes));
-            }
-            Some(DefaultValue::Now) => {
-                let _ = write!(text, " DEFAULT {}", column.now());
-            }
-            None if column.nullable && has_default => {
-                text.push_str(" DEFAULT NULL");
-            }
-            _ => {}
-        }
-        if column.on_update_now {
-            let _ = write!(text, " ON UPDATE {}", column.now());
-        }
-        if column.auto_increment {
-            text.push_str(" AUTO_INCREMENT");
-        }
-        if !column.comment.is_empty() {
-            let _ = write!(text, " COMMENT {}", quote_text(&column.comment));
-        }
-        if column.checks_json {
-            let _ = write!(text, " CHECK (json_valid({}))", quote_name(&column.name));
-        }
-        text
     }
 }
 

@@ -584,6 +584,10 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
             form: Form::of_declared(&column.declared),
             generated: None,
             is_of_other_client: true,
+            lacks_default: column.default.is_none()
+                && Form::of_declared(&column.declared) != Form::Bytes
+                && (column.not_null || shape.primary_key.contains(&column.name)),
+            sqlite_checks: Vec::new(),
         })
         .map(|column| ColumnDefinition {
             unconverted: column.unconverted_default(),

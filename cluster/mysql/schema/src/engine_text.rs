@@ -38,7 +38,9 @@ pub fn default_sql(column: &ColumnDefinition) -> Option<String> {
         // A blob there would count as another client's default, with which the table is not copied.
         Some(DefaultValue::Bytes(_)) if column.form == Form::Plain => return None,
         Some(DefaultValue::Bytes(_)) => String::new(),
-        None if column.nullable || column.generated.is_some() => return None,
+        None if column.nullable || column.lacks_default || column.generated.is_some() => {
+            return None;
+        }
         None => match column.stored_zero() {
             _ if column.kind.word == "enum" => column.kind.members.first()?.clone(),
             Value::Text(zero) if column.kind.class() == Class::Moment => zero,

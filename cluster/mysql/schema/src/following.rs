@@ -52,6 +52,7 @@ impl Stored {
             };
             if describes(&column, now, declared) {
                 column.nullable = now.nullable;
+                column.lacks_default = now.lacks_default;
                 column.is_of_other_client = !is_ours(&column, now, declared);
                 // Only a copy changes the default of such a column, and that writes the type in our way.
                 if column.is_of_other_client {
@@ -72,6 +73,7 @@ impl Stored {
                 defined.columns.push(column.clone());
             }
         }
+        defined.columns.sort_by_key(ColumnDefinition::is_hidden);
         self.follow_keys(described, &mut defined);
         self.find_markers(&mut defined);
         defined.compare_as(described);
@@ -121,7 +123,8 @@ impl Stored {
         (described.columns.iter()).zip(self.types.iter().map(String::as_str))
     }
 
-    /// Columns that are gone were renamed, in their order, if as many new ones are the same but for their names.
+    /// Columns that are gone were renamed, in their order, if new ones are the same but for their names. Unless there are
+    /// as many of each, they have to follow the same column too.
     fn follow_renames(&self, described: &Table, defined: &mut Table) {
         let is_gone = |column: &&ColumnDefinition| described.find(&column.name).is_none();
         let gone = Vec::from_iter(defined.columns.iter().filter(is_gone).cloned());
@@ -130,16 +133,36 @@ impl Stored {
         }
         let is_new = |(now, _): &(&ColumnDefinition, &str)| defined.find(&now.name).is_none();
         let new = Vec::from_iter(self.columns(described).filter(is_new));
+        let before = defined.clone();
+        let place = |table: &Table, name: &str| {
+            let earlier = table.columns.iter().take_while(|it| it.name != name);
+            let stays = |it: &&ColumnDefinition| {
+                described
+                    .find(&it.name)
+                    .and(before.find(&it.name))
+                    .is_some()
+            };
+            earlier
+                .filter(stays)
+                .last()
+                .map(|it| it.name.to_lowercase())
+        };
         for column in &gone {
             defined.retain_checks(|check| !check.uses(&column.name));
             let like = new
                 .iter()
                 .filter(|(now, declared)| is_same(column, now, declared));
-            let like = Vec::from_iter(like);
+            let mut like = Vec::from_iter(like);
             let Some((first, declared)) = like.first() else {
                 continue;
             };
-            let rivals = Vec::from_iter(gone.iter().filter(|old| is_same(old, first, declared)));
+            let mut rivals =
+                Vec::from_iter(gone.iter().filter(|old| is_same(old, first, declared)));
+            if rivals.len() != like.len() {
+                let own = place(&before, &column.name);
+                rivals.retain(|old| place(&before, &old.name) == own);
+                like.retain(|(now, _)| place(described, &now.name) == own);
+            }
             if rivals.len() == like.len()
                 && let Some(at) = rivals.iter().position(|old| old.name == column.name)
                 && defined.find(&like[at].0.name).is_none()

@@ -203,9 +203,14 @@ impl Key {
 
     /// As `SHOW CREATE TABLE` writes it.
     pub fn show(&self) -> String {
+        self.show_with(quote_name)
+    }
+
+    /// The same with this spelling of its parts.
+    pub(crate) fn show_with(&self, spelled: impl Fn(&str) -> String) -> String {
         let part = |(name, prefix): &(String, Option<u64>)| match prefix {
             Some(prefix) => format!("{}({prefix})", quote_name(name)),
-            None => quote_name(name),
+            None => spelled(name),
         };
         let parts: Vec<String> = self.parts.iter().map(part).collect();
         let head = match self.kind {
@@ -274,9 +279,9 @@ pub fn key_part(column: &IndexColumn) -> Result<(String, Option<u64>), MysqlErro
             };
             match prefix {
                 Some(prefix) => Ok((bare(name), Some(prefix))),
-                None => Err(MysqlError::unsupported("a key over an expression")),
+                None => Err(MysqlError::unsupported("this expression in a key")),
             }
         }
-        _ => Err(MysqlError::unsupported("a key over an expression")),
+        _ => Err(MysqlError::unsupported("this expression in a key")),
     }
 }

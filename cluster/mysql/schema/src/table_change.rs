@@ -24,6 +24,8 @@ pub struct Change {
     pub rebuild: bool,
     /// The table's new name.
     pub rename: Option<String>,
+    /// The old columns that the rows are sorted by, each with true for DESC.
+    pub order: Vec<(String, bool)>,
     /// The names of the foreign keys that were dropped. The statement may give them again.
     pub dropped_references: Vec<String>,
     /// New and changed columns get the current stored forms.
@@ -55,6 +57,7 @@ impl Change {
             steps: Vec::new(),
             rebuild: false,
             rename: None,
+            order: Vec::new(),
             dropped_references: Vec::new(),
             aside: Vec::new(),
             has_current_forms: definitions.has_current_forms() && old.has_current_forms(),
@@ -188,16 +191,28 @@ impl Change {
     }
 
     /// `ORDER BY`, which InnoDB ignores for a table with a primary key.
-    pub fn check_order(&self, columns: &[String]) -> Result<(), MysqlError> {
-        for name in columns {
-            self.position(name)?;
+    pub fn sort_by(&mut self, columns: &[(String, bool)]) -> Result<(), MysqlError> {
+        for (name, is_descending) in columns {
+            let from = self.from[self.position(name)?].clone();
+            if self.new.keys.iter().all(|key| key.kind != KeyKind::Primary) {
+                self.order.extend(from.map(|from| (from, *is_descending)));
+                self.rebuild = true;
+            }
         }
-        match self.new.keys.iter().any(|key| key.kind == KeyKind::Primary) {
-            true => Ok(()),
-            false => Err(MysqlError::unsupported(
-                "ALTER TABLE … ORDER BY (sort in the query)",
-            )),
-        }
+        Ok(())
+    }
+
+    /// Drops the hidden columns that have lost their keys, and puts the others last.
+    pub fn settle_hidden(&mut self) {
+        let mut all = Vec::from_iter(self.new.columns.drain(..).zip(self.from.drain(..)));
+        all.retain(|(column, _)| {
+            let mut parts = self.new.keys.iter().flat_map(|key| &key.parts);
+            let stays = !column.is_hidden() || parts.any(|part| part.0 == column.name);
+            self.rebuild |= !stays;
+            stays
+        });
+        all.sort_by_key(|(column, _)| column.is_hidden());
+        (self.new.columns, self.from) = all.into_iter().unzip();
     }
 
     /// DROP COLUMN. Its keys pass to the column that the statement adds in its place, if it `is_replaced`.
@@ -328,6 +343,7 @@ impl Change {
                 name: "c".into(),
                 kind: old.kind.clone(),
                 default: None,
+                lacks_default: false,
                 ..column.clone()
             };
             column_sql(&self.new, &plain)
@@ -385,6 +401,7 @@ impl Change {
             AlterColumnOperation::DropDefault => None,
             _ => return Err(MysqlError::unsupported("this form of ALTER TABLE")),
         };
+        self.new.columns[at].lacks_default = false;
         self.new.columns[at].settle_default()?;
         self.rebuild |= self.from[at].is_none();
         if self.can_keep_default(&old) {

@@ -61,7 +61,7 @@ async fn dump_inside(client: &mut Client, table: Option<&str>) -> Result<(), Fai
     let objects = ask(
         client,
         &format!(
-            "SELECT type, name, sql FROM sqlite_schema WHERE sql IS NOT NULL \
+            "SELECT type, name, sql, tbl_name FROM sqlite_schema WHERE sql IS NOT NULL \
              AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'{only} ORDER BY rowid"
         ),
     )
@@ -78,6 +78,11 @@ async fn dump_inside(client: &mut Client, table: Option<&str>) -> Result<(), Fai
         if shadows.has(&name) {
             continue;
         }
+        // C SQLite does not know the indexes by which MySQL clients change a default.
+        let own =
+            (objects.rows.iter()).filter(|it| it[3].as_text().is_some_and(|of| same(of, &name)));
+        let sql = tidegate_engine::with_defaults(&sql, own.filter_map(|it| it[2].as_text()))
+            .unwrap_or(sql);
         print(&format!("{sql};\n")).await?;
         if !sql.starts_with("CREATE VIRTUAL") || shadows.dump(client, &name).await? {
             rows(client, &name).await?;

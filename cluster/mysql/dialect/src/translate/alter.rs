@@ -58,6 +58,7 @@ impl Writer<'_> {
             mut steps,
             rebuild,
             rename,
+            order,
             ..
         } = change;
         if new.columns.is_empty() {
@@ -72,7 +73,7 @@ impl Writer<'_> {
         upgrade::check_foreign_keys(&new, self.context.definitions)?;
         if rebuild {
             new.take_superseded_keys();
-            steps = self.rebuild(&old, &new, &from)?;
+            steps = self.rebuild(&old, &new, &from, &order)?;
             self.context.definitions.name_indexes(&mut new);
         } else {
             steps.extend(self.missing_markers(&new));
@@ -113,7 +114,7 @@ impl Writer<'_> {
                 Clause::Operation(operation) => self.alter(&mut change, operation, alter)?,
                 Clause::RenameKey(from, to) => self.rename_key(&mut change, from, to)?,
                 Clause::DropCheck(name) => change.drop_check(name)?,
-                Clause::Order(columns) => change.check_order(columns)?,
+                Clause::Order(columns) => change.sort_by(columns)?,
             }
         }
         Ok(change)
@@ -159,6 +160,9 @@ impl Writer<'_> {
 
     /// What the clauses mean for constraints that they do not name.
     fn change_rules(&self, old: &Table, change: &mut Change) -> Result<(), MysqlError> {
+        change.settle_hidden();
+        change.new.check_generated(Some(old))?;
+        change.rebuild |= self.type_hidden(&mut change.new)?;
         let mut columns = change.new.columns.iter().zip(&change.from);
         let is_widened = columns.any(|(column, from)| {
             (from.as_ref().and_then(|name| old.find(name))).is_some_and(|it| it.kind != column.kind)

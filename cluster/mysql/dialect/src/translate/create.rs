@@ -101,7 +101,7 @@ impl Writer<'_> {
                     name,
                     next_id: None,
                     foreign_keys: Vec::new(),
-                    ..like.clone()
+                    ..like.with_sqlite_checks()
                 };
                 let checks = table
                     .columns
@@ -131,6 +131,7 @@ impl Writer<'_> {
                 column.settle_default()?;
             }
         }
+        self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
         table.take_superseded_keys();
         self.loosen_for_primary(&mut table);

@@ -34,6 +34,7 @@ impl Writer<'_> {
             .columns
             .iter_mut()
             .try_for_each(ColumnDefinition::settle_default)?;
+        self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
         self.loosen_for_primary(&mut table);
         self.context.definitions.name_indexes(&mut table);

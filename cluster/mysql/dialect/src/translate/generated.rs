@@ -5,7 +5,8 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::moments::TimeChecks;
 use tidegate_mysql_query::scope::Scope;
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
-use tidegate_mysql_schema::definition::{ColumnDefinition, Generated, Table};
+use tidegate_mysql_query::typed::Shape;
+use tidegate_mysql_schema::definition::{ColumnDefinition, Generated, Table, bare};
 use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
@@ -40,6 +41,43 @@ impl Writer<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Gives the hidden columns of keys the types of their expressions. True if one has changed.
+    pub(super) fn type_hidden(&self, table: &mut Table) -> Result<bool, MysqlError> {
+        let mut has_changed = false;
+        for at in table.visible().count()..table.columns.len() {
+            let old = &table.columns[at];
+            let Some(generated) = &old.generated else {
+                continue;
+            };
+            let expression = generated.parsed()?;
+            let mut alone = Writer::new(self.context, Input::NONE, Site::READ);
+            let typed = alone.seeing(table, "t", |this| this.expression(&expression))?;
+            let mark = typed.mark();
+            let output = (old.name.clone(), typed.shaped(Shape::Made));
+            let made = alone.columns_of_result(vec![output], Vec::new()).remove(0);
+            let mut column = ColumnDefinition {
+                kind: made.kind,
+                collation: made.collation,
+                ..old.clone()
+            };
+            // The type of an expression has the weights of its collation, but not the name.
+            let given = match &expression {
+                Expr::Collate { collation, .. } => Some(bare(collation).to_lowercase()),
+                _ => None,
+            };
+            let like = table
+                .visible()
+                .find(|it| mark.is_some() && it.form.mark() == mark);
+            if let Some(name) = given.or(like.map(|it| table.collation_of(it).to_owned())) {
+                column.collation = column.collation.and(Some(name));
+            }
+            column.form = table.current_form(&column);
+            has_changed |= column != *old;
+            table.columns[at] = column;
+        }
+        Ok(has_changed)
     }
 
     /// A statement may give a generated column only DEFAULT or NULL. Without strict mode any value is ignored, as in

@@ -87,6 +87,9 @@ impl Writer<'_> {
                         columns.map(|column| column.value.clone()).collect(),
                     )
                 });
+                self.upsert.ignores = insert.ignore;
+                self.upsert.refuses_null =
+                    !insert.ignore && !matches!(&ids, Ids::Listed(rows) if rows.len() > 1);
                 self.on_duplicate(table, sets)?
             }
             Some(_) => return Err(MysqlError::unsupported("ON CONFLICT")),
@@ -143,7 +146,7 @@ impl Writer<'_> {
             return Ok(if is_empty_row {
                 Vec::new()
             } else {
-                table.columns.clone()
+                table.visible().cloned().collect()
             });
         }
         let mut columns: Vec<ColumnDefinition> = Vec::with_capacity(wanted.len());

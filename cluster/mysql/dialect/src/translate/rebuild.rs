@@ -16,6 +16,21 @@ use super::insert_checks::Rows;
 use super::stored::Manner;
 use super::{Writer, ddl};
 
+/// The one name of the row id that a WITHOUT ROWID table has too.
+const ROW_ID: &str = "_rowid_";
+
+/// Renames columns in the table that is about to be dropped, so that the views of other clients follow.
+fn renames(old: &Table, new: &Table, from: &[Option<String>]) -> Vec<Step> {
+    let rename = |(column, from): (&ColumnDefinition, &Option<String>)| {
+        let from = from.as_ref().filter(|_| old.find(&column.name).is_none())?;
+        let [table, from, to] = [&old.name, from, &column.name].map(|it| names::quote(it));
+        Some(ddl(format!(
+            "ALTER TABLE {table} RENAME COLUMN {from} TO {to}"
+        )))
+    };
+    new.columns.iter().zip(from).filter_map(rename).collect()
+}
+
 impl Writer<'_> {
     /// The steps that give a table another text. `from` has the old name of each new column.
     pub(super) fn rebuild(
@@ -23,6 +38,7 @@ impl Writer<'_> {
         old: &Table,
         new: &Table,
         from: &[Option<String>],
+        order: &[(String, bool)],
     ) -> Result<Vec<Step>, MysqlError> {
         self.check_rebuild(old, new, from)?;
         let (own, rebuilt) = (names::quote(&old.name), names::quote(REBUILT));
@@ -31,7 +47,8 @@ impl Writer<'_> {
             // Rows that get their numbers now begin there.
             steps.extend(next_id_steps(REBUILT, next.max(1)));
         }
-        steps.push(self.copy(old, new, from)?);
+        steps.push(self.copy(old, new, from, order)?);
+        steps.extend(renames(old, new, from));
         if old.auto_increment().is_some() && new.auto_increment().is_some() {
             // Numbers of rows that are gone are not given again.
             let (from, to) = (names::literal(&old.name), names::literal(REBUILT));
@@ -55,6 +72,7 @@ impl Writer<'_> {
         old: &Table,
         new: &Table,
         from: &[Option<String>],
+        order: &[(String, bool)],
     ) -> Result<Step, MysqlError> {
         self.store_into(new);
         let source = self.source_of(old, &old.name);
@@ -73,15 +91,27 @@ impl Writer<'_> {
             });
             targets.push(names::quote(&column.name));
         }
-        if targets.is_empty() {
+        // Other clients see row ids.
+        if new.auto_increment().is_none()
+            && order.is_empty()
+            && [old, new].iter().all(|it| it.find(ROW_ID).is_none())
+        {
+            targets.push(ROW_ID.into());
+            values.push(ROW_ID.into());
+        } else if targets.is_empty() {
             targets.push(row_id(new).into());
             values.push(Sql::null());
         }
+        let sorted = order.iter().filter_map(|(name, is_descending)| {
+            let field = source.fields.iter().find(|field| field.name == *name)?;
+            Some((source.typed(field), *is_descending))
+        });
+        let (order, _) = self.order_clause(&Vec::from_iter(sorted));
         let rows = Rows {
             names: targets,
             source: compose(
-                "SELECT {} FROM {}",
-                &[&values.joined(", "), &names::quote(&old.name)],
+                "SELECT {} FROM {}{}",
+                &[&values.joined(", "), &names::quote(&old.name), &order],
             ),
         };
         let Rows { names, source } = self.with_generated(new, rows, self.context.modes.strict)?;

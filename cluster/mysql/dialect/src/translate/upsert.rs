@@ -201,10 +201,11 @@ impl Writer<'_> {
         alias: &str,
         assignments: &[Assignment],
     ) -> Result<Vec<Set>, MysqlError> {
-        let strict = self.context.modes.strict && !self.written.is_update_ignore;
+        let strict =
+            self.context.modes.strict && !self.written.is_update_ignore && !self.upsert.ignores;
         let manner = Manner {
             strict,
-            forgives_null: !strict,
+            forgives_null: !strict && !self.upsert.refuses_null,
         };
         self.draw_by_row(
             compose("{}.{}", &[&names::quote(alias), &row_id(table)]).marked(Trait::Column),
@@ -300,7 +301,8 @@ impl Writer<'_> {
                 list.push((column.name.clone(), now));
             }
         }
-        let strict = self.context.modes.strict && !self.written.is_update_ignore;
+        let strict =
+            self.context.modes.strict && !self.written.is_update_ignore && !self.upsert.ignores;
         list.extend(self.generated_values((table, alias), list.clone(), false, strict)?);
         Ok(Assignments {
             list: listed(&list),

@@ -51,6 +51,10 @@ pub(super) struct Upsert {
     pub selected: Option<Scope>,
     /// The column, in quotes, that is assigned a call of `LAST_INSERT_ID(x)`.
     pub id_column: Option<String>,
+    /// The statement has IGNORE.
+    pub ignores: bool,
+    /// NULL for a NOT NULL column is an error in every mode.
+    pub refuses_null: bool,
 }
 
 impl<'a> Writer<'a> {

@@ -13,7 +13,7 @@ pub fn shown(table: &Table, full: bool) -> Listing {
     } else {
         "Field Type Null Key Default Extra"
     });
-    for column in &table.columns {
+    for column in table.visible() {
         let head = [Value::from(column.name.as_str()), column.kind.text().into()];
         let rest = [
             if column.nullable { "YES" } else { "NO" }.into(),
@@ -84,7 +84,7 @@ pub fn all<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -> Listi
          COLUMN_COMMENT GENERATION_EXPRESSION #SRS_ID",
     );
     for table in tables {
-        for (at, column) in table.columns.iter().enumerate() {
+        for (at, column) in table.visible().enumerate() {
             listing.push(described(database, table, at, column));
         }
     }

@@ -28,13 +28,14 @@ fn part_row(
     (name, prefix): &(String, Option<u64>),
 ) -> Vec<Value> {
     let is_unique = matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
+    let expression = table.expression_of(name);
     let nullable = table.find(name).is_some_and(|column| column.nullable);
     vec![
         called(&table.name).into(),
         Value::Integer(i64::from(!is_unique)),
         key.name.as_str().into(),
         number(at + 1),
-        name.as_str().into(),
+        expression.map_or(name.as_str().into(), |_| Value::Null),
         "A".into(),
         Value::Integer(0),
         prefix.map_or(Value::Null, |n| {
@@ -51,7 +52,7 @@ fn part_row(
         "".into(),
         "".into(),
         "YES".into(),
-        Value::Null,
+        expression.map_or(Value::Null, Value::from),
     ]
 }
 
@@ -105,7 +106,9 @@ pub fn usage<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -> Lis
             .filter(|k| matches!(k.kind, KeyKind::Primary | KeyKind::Unique))
         {
             for (at, (column, _)) in key.parts.iter().enumerate() {
-                push(&key.name, column, at, None);
+                if table.expression_of(column).is_none() {
+                    push(&key.name, column, at, None);
+                }
             }
         }
         for key in &table.foreign_keys {

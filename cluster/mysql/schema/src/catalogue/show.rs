@@ -276,7 +276,7 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
         name: name.to_owned(),
         ..table.clone()
     };
-    let mut text = shown.show(None);
+    let mut text = shown.shown_to_client();
     if context.modes.ansi_quotes {
         text = with_ansi_quotes(&text);
     }

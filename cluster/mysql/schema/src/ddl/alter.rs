@@ -1,6 +1,6 @@
 //! ALTER TABLE, DROP INDEX and ALTER DATABASE.
 
-use sqlparser::ast::{AlterTableOperation as Op, ObjectName, RenameTableNameKind};
+use sqlparser::ast::{AlterTableOperation as Op, ColumnDef, ObjectName, RenameTableNameKind};
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
@@ -31,8 +31,8 @@ pub enum Clause {
     RenameKey(String, String),
     /// `DROP CHECK name`
     DropCheck(String),
-    /// `ORDER BY a, b`
-    Order(Vec<String>),
+    /// `ORDER BY a, b`, each with true for DESC.
+    Order(Vec<(String, bool)>),
 }
 
 /// An ALTER DATABASE.
@@ -43,7 +43,23 @@ pub struct DatabaseChange {
     pub charset: Charset,
 }
 
+impl Clause {
+    fn adding(column_def: ColumnDef) -> Self {
+        Self::Operation(Box::new(Op::AddColumn {
+            column_keyword: true,
+            if_not_exists: false,
+            column_def,
+            column_position: None,
+        }))
+    }
+}
+
 impl Alteration {
+    /// Adds the columns of a key on expressions. They exist if the key does.
+    pub(super) fn add_hidden(&mut self, columns: Vec<ColumnDef>) {
+        (self.clauses).extend(columns.into_iter().map(|it| (Clause::adding(it), true)));
+    }
+
     pub(super) fn of(table: ObjectName) -> Self {
         Self {
             table,
@@ -82,6 +98,7 @@ impl Reader {
                 let mut item = self.item();
                 let is_conditional = take_condition(&mut item);
                 self.strip_key_options(&mut item)?;
+                alteration.add_hidden(self.take_expressions(&mut item)?);
                 let clauses = self.whole(item, Self::clauses)?.into_iter();
                 (alteration.clauses).extend(clauses.map(|clause| (clause, is_conditional)));
             }
@@ -144,10 +161,9 @@ impl Reader {
         Ok(self.table_option(options)? || self.take_one(&["ENABLE KEYS", "DISABLE KEYS"]))
     }
 
-    fn sorted_column(&mut self) -> Read<String> {
+    fn sorted_column(&mut self) -> Read<(String, bool)> {
         let name = bare(&self.table_name()?);
-        self.take_one(&["ASC", "DESC"]);
-        Ok(name)
+        Ok((name, !self.take("ASC") && self.take("DESC")))
     }
 
     /// What stands between two commas.
@@ -159,6 +175,10 @@ impl Reader {
             return Ok(vec![Clause::RenameKey(from, self.name()?.value)]);
         } else if self.take("DROP KEY") {
             Op::DropIndex { name: self.name()? }
+        } else if self.take("DROP CONSTRAINT PRIMARY KEY") {
+            Op::DropIndex {
+                name: "PRIMARY".into(),
+            }
         } else if self.take("DROP CHECK") {
             return Ok(vec![Clause::DropCheck(self.name()?.value)]);
         } else if self.take_one(&["ADD (", "ADD COLUMN ("]) {
@@ -177,15 +197,7 @@ impl Reader {
     fn added_columns(&mut self) -> Read<Vec<Clause>> {
         let columns = (self.parser).parse_comma_separated(Parser::parse_column_def)?;
         self.expect(")")?;
-        let added = columns.into_iter().map(|column_def| Op::AddColumn {
-            column_keyword: true,
-            if_not_exists: false,
-            column_def,
-            column_position: None,
-        });
-        Ok(added
-            .map(|operation| Clause::Operation(Box::new(operation)))
-            .collect())
+        Ok(columns.into_iter().map(Clause::adding).collect())
     }
 
     /// `RENAME t`, without TO.

@@ -73,6 +73,7 @@ impl Reader {
         self.refuse(&["PERIOD FOR"])?;
         let mut item = self.item();
         self.strip_key_options(&mut item)?;
+        columns.extend(self.take_expressions(&mut item)?);
         self.whole(item, |item| {
             match item.parser.parse_optional_table_constraint()? {
                 Some(constraint) => constraints.push(constraint),
@@ -114,6 +115,7 @@ impl Reader {
         }
         key.append(&mut self.item());
         self.strip_key_options(&mut key)?;
+        let hidden = self.take_expressions(&mut key)?;
         let add = self.whole(key, |key| Ok(key.parser.parse_alter_table_operation()?))?;
         let dropped = name.filter(|_| replaces).map(|name| Op::DropIndex { name });
         let mut alteration = Alteration::of(table);
@@ -122,6 +124,7 @@ impl Reader {
         alteration.clauses = Vec::from_iter(
             clauses.map(|(change, condition)| (Clause::Operation(Box::new(change)), condition)),
         );
+        alteration.add_hidden(hidden);
         Ok(alteration)
     }
 }

@@ -6,6 +6,7 @@
 mod alter;
 mod clauses;
 mod create;
+mod expression_keys;
 mod options;
 
 use sqlparser::ast::{CreateTable, ObjectName};

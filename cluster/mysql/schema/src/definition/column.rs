@@ -43,6 +43,10 @@ pub struct ColumnDefinition {
     pub generated: Option<Generated>,
     /// The engine has it with a type that a MySQL client did not write.
     pub is_of_other_client: bool,
+    /// Another client made it NOT NULL without a default, so the engine has none either.
+    pub lacks_default: bool,
+    /// In a table's first column: the CHECK constraints that other clients wrote, in SQLite's SQL, with their names.
+    pub sqlite_checks: Vec<(String, String)>,
 }
 
 /// How a column is computed.
@@ -97,7 +101,14 @@ impl ColumnDefinition {
             form: Form::Plain,
             generated: None,
             is_of_other_client: false,
+            lacks_default: false,
+            sqlite_checks: Vec::new(),
         }
+    }
+
+    /// True for the column that holds the expression of a key. Such columns come last.
+    pub fn is_hidden(&self) -> bool {
+        self.generated.is_some() && self.name.starts_with(super::HIDDEN)
     }
 
     fn serial(name: &str) -> Self {

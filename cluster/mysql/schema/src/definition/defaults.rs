@@ -165,6 +165,7 @@ impl ColumnDefinition {
             Some(DefaultValue::Now | DefaultValue::Bytes(_)) => return false,
             Some(DefaultValue::Text(text)) => text.as_str(),
             None if self.nullable => return true,
+            None if self.lacks_default => return false,
             None => self.implicit_default(),
         };
         match self.stored_default() {

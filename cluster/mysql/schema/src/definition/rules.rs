@@ -121,6 +121,11 @@ impl Table {
         for check in self.columns.iter_mut().flat_map(|it| &mut it.checks) {
             check.is_loose = loose.contains(&check.name);
         }
+        let mut checks = stored.checks;
+        checks.retain(|(name, _)| self.checks().all(|own| own.name != *name));
+        if let Some(first) = self.columns.first_mut() {
+            first.sqlite_checks = checks;
+        }
         let is_irregular = stored.is_irregular;
         for (name, columns) in stored.unique {
             let name = if name.is_empty() { &columns[0] } else { &name };

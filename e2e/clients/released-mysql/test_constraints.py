@@ -1,0 +1,133 @@
+"""Constraints beside release 7e62d81, other clients and C SQLite: test_constraints.py SCRATCH RELEASED_DAEMON"""
+
+import sqlite3
+import sys
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+import pymysql
+from nodes import DAEMON, LOGIN, Node, succeeds, tidegate
+
+SCRATCH, RELEASED = Path(sys.argv[1]), sys.argv[2]
+TABLE = """(id INT PRIMARY KEY, s VARCHAR(9), u INT UNSIGNED DEFAULT 9, twice INT AS (id * 2), UNIQUE KEY k (s(3)),
+    CONSTRAINT letter CHECK (s <> 'é'), CONSTRAINT rest CHECK (u - 5 < 100))"""
+BROKEN = "(id, s, u) VALUES (1, 'abc1', 9), (2, 'abc2', 9), (3, 'É', 9), (4, 'x', 1)"
+
+
+def failure(node, statement):
+    code, output = tidegate("sql", "--url", node.url, "-c", statement)
+    assert code != 0, statement
+    return output
+
+
+def copy_as_a_dump_does(node, table, columns="*"):
+    text = node.mysql(f"SHOW CREATE TABLE {table}")[0][1].replace(f"`{table}`", "`copy`")
+    target = "copy" if columns == "*" else f"copy ({columns})"
+    done = node.mysql("DROP TABLE IF EXISTS copy", text, f"INSERT INTO {target} SELECT {columns} FROM {table}")
+    assert done == [], (text, done)
+    return text
+
+
+def holds(node, table):
+    for values, number in [("'ABC9', 9", 1062), ("'E', 9", 3819), ("'y', 1", 1690)]:
+        answer = node.mysql(f"INSERT INTO {table} (id, s, u) VALUES (20, {values})")
+        assert answer and answer[0] == number, (values, answer)
+    for values, text in [("'ábc', 9, 40", f"{table}.s"), ("'E', 9, 40", "letter"), ("'y', 9, 41", "twice")]:
+        assert text in failure(node, f"INSERT INTO {table} VALUES (20, {values})")
+
+
+def old_rows_stay_and_are_named(node):
+    assert node.mysql("UPDATE old SET u = 10 WHERE id < 4", "INSERT INTO old (id, s) VALUES (6, 'abc3')") == []
+    assert [row[3] for row in node.mysql("CHECK TABLE old")] == [
+        "Check constraint 'letter' is violated in the row id = 3",
+        "Check constraint 'rest' is violated in the row id = 4",
+        "Generated column 'twice' has a wrong value in the row id = 5",
+        "Duplicate entries for key 'k': 'abc1', 'abc2', 'abc3'",
+        "OK",
+    ]
+    assert "FORCE" in node.mysql("CHECK TABLE old FOR UPGRADE")[-1][3]
+    assert "loose" in copy_as_a_dump_does(node, "old", "id, s, u")
+    assert node.mysql("ALTER TABLE old MODIFY s VARCHAR(8)") == []
+    assert node.mysql("ALTER TABLE old FORCE")[0] == 1062
+    assert node.mysql("SELECT count(*) FROM old") == [(6,)]
+    assert node.mysql("DELETE FROM old WHERE id > 1", "ALTER TABLE old FORCE") == []
+    assert "loose" not in copy_as_a_dump_does(node, "old", "id, s, u")
+    holds(node, "old")
+
+
+def a_prefix_is_locked(node):
+    with pymysql.connect(port=node.mysql_port, **LOGIN) as link:
+        link.begin()
+        link.cursor().execute("INSERT INTO old (id, s) VALUES (30, 'new1')")
+        rival = ["SET innodb_lock_wait_timeout = 1", "BEGIN", "INSERT INTO old (id, s) VALUES (31, 'NEW2')"]
+        assert node.mysql(*rival)[0] == 1205
+        link.commit()
+    assert node.mysql(*rival)[0] == 1062
+
+
+def tables_of_other_clients(node):
+    node.sqlite("CREATE TABLE ruled (s TEXT UNIQUE CHECK (length(s) > 1), r REAL, CHECK (r BETWEEN -1 AND 2.5))")
+    node.sqlite("INSERT INTO ruled VALUES ('ab', 1)")
+    copy_as_a_dump_does(node, "ruled")
+    for values, number in [("'ab', 1", 1062), ("'é', 1", 3819), ("'cd', 3", 3819)]:
+        assert node.mysql(f"INSERT INTO copy VALUES ({values})")[0] == number
+
+    node.sqlite("CREATE TABLE plain (s TEXT NOT NULL, n INT)")
+    node.sqlite("CREATE VIEW seen AS SELECT n FROM plain")
+    node.sqlite("INSERT INTO plain (rowid, s, n) VALUES (7, 'a', 1)")
+    assert node.mysql("ALTER TABLE plain CHANGE n m SMALLINT", "ALTER TABLE plain MODIFY m TINYINT") == []
+    assert node.sqlite("SELECT plain.rowid, seen.* FROM plain, seen") == [(7, 1)]
+    assert "NOT NULL" in failure(node, "INSERT INTO plain (m) VALUES (2)")
+
+    assert node.mysql("CREATE TABLE typed (a ENUM('x'), id INT, b ENUM('y'))") == []
+    node.sqlite("ALTER TABLE typed DROP a")
+    node.sqlite("ALTER TABLE typed RENAME b TO c")
+    assert node.mysql("DESCRIBE typed")[1][:2] == ("c", "enum('y')")
+
+    assert node.mysql("CREATE TABLE keyed (n INT, UNIQUE ((ABS(n))))", "INSERT INTO keyed VALUES (1)") == []
+    assert "UNIQUE KEY `functional_index` ((ABS(`n`)))" in copy_as_a_dump_does(node, "keyed")
+    assert node.mysql("INSERT INTO copy VALUES (-1)")[0] == 1062
+
+
+def exports_keep_rows_and_rules(stack, node):
+    assert node.mysql("ALTER TABLE old ALTER u SET DEFAULT 11") == []
+    backups, file = str(SCRATCH / "backups"), str(SCRATCH / "restored.db")
+    succeeds("backup", node.url, "--to", backups)
+    succeeds("restore", backups, "--file", file)
+    dump = succeeds("sql", "--url", node.url, "-c", ".dump")
+    for name, script in [(file, ""), (":memory:", dump)]:
+        with closing(sqlite3.connect(name)) as plain:
+            plain.executescript(script)
+            assert plain.execute("INSERT INTO old (id, twice) VALUES (9, 18) RETURNING u").fetchall() == [(11,)]
+            assert plain.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
+    succeeds("import", file, "--data-dir", str(SCRATCH / "imported"))
+    imported, loaded = (Node(stack, SCRATCH / name) for name in ["imported", "loaded"])
+    succeeds("sql", "--url", loaded.url, stdin=dump)
+    for copy in [imported, loaded]:
+        holds(copy, "old")
+        assert copy.mysql("SELECT count(*) FROM mixed") == [(4,)]
+
+
+def main():
+    with ExitStack() as stack:
+        primary = Node(stack, SCRATCH / "n1", RELEASED)
+        replica = Node(stack, SCRATCH / "n2", DAEMON, primary)
+        for node, table in [(primary, "old"), (replica, "mixed")]:
+            assert node.mysql(f"CREATE TABLE {table} {TABLE}", f"INSERT INTO {table} {BROKEN}") == []
+        primary.sqlite("INSERT INTO old VALUES (5, 'z', 9, 0)")
+        replica.stop()
+        primary.stop()
+        primary.command.append("--transactions=concurrent")
+        primary.start_as(DAEMON)
+        replica.start_as(RELEASED)
+        old_rows_stay_and_are_named(primary)
+        primary.converge()
+        holds(replica, "old")
+        a_prefix_is_locked(primary)
+        tables_of_other_clients(primary)
+        exports_keep_rows_and_rules(stack, primary)
+        primary.converge()
+    print("constraints: old rows named, new ones held, exported")
+
+
+main()
