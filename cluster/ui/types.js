@@ -16,6 +16,8 @@
  * @property {string} state
  * @property {string} detail
  * @property {string} version
+ * @property {string} [keys_fingerprint]
+ * @property {string} [time_zones]
  * @property {string | null} primary
  * @property {number} epoch
  * @property {number} applied_seq

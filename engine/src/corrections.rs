@@ -7,11 +7,13 @@
 //! | file | what |
 //! |---|---|
 //! | `duplicates` | unique indexes in which rows now collide |
+//! | `keys` | the same step for the keys and words of collations |
 //! | `primary` | when a primary takes the step |
 //! | `recheck` | a database that an earlier release has written after the step |
 //! | `tables` | definitions with an arrow that the engine misreads |
 
 mod duplicates;
+pub(crate) mod keys;
 pub(crate) mod primary;
 pub(crate) mod recheck;
 mod tables;
@@ -19,6 +21,7 @@ mod tables;
 use crate::adapter::Connection;
 use crate::checks::index_check::Index;
 use crate::error::{Error, Result};
+use crate::log::meta;
 use crate::names::{self, CORRECTED_TABLE};
 use crate::schema::objects::Objects;
 use crate::schema::{TableShape, parse_one, texts};
@@ -75,6 +78,7 @@ pub(crate) fn correct(connection: &mut Connection, run: Run) -> Result<Corrected
 
 /// For a file that has just got our tables: SQLite has computed its indexes.
 pub(crate) fn adopt(connection: &mut Connection) -> Result<()> {
+    meta::set_weights(connection, tidegate_sql::forms::WEIGHTS)?;
     if connection.held_functions().is_empty() {
         return Ok(());
     }
@@ -134,8 +138,16 @@ fn reindex(index: &Index) -> String {
 
 /// The indexes whose entries may come from a corrected function, with their tables.
 fn dependents(connection: &mut Connection) -> Result<Vec<(TableShape, Index)>> {
+    with_tables(connection, connection.dependent_indexes())
+}
+
+/// Indexes by the names of their tables and their own.
+fn with_tables(
+    connection: &mut Connection,
+    named: Vec<(String, String)>,
+) -> Result<Vec<(TableShape, Index)>> {
     let (objects, mut found) = (Objects::of(connection)?, Vec::new());
-    for (table, name) in connection.dependent_indexes() {
+    for (table, name) in named {
         let missing = || Error::Corrupt(format!("index {name} of {table} is not in the schema"));
         let mut shape = objects.shape(&table)?.ok_or_else(missing)?;
         shape.name.make_ascii_lowercase();

@@ -13,10 +13,12 @@ pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;
 pub mod spelling;
+mod state;
 mod table_info;
 pub(crate) mod texts;
 pub mod triggers;
 
+pub use state::SchemaState;
 pub use tidegate_sql::shape::TableShape;
 pub(crate) use tidegate_sql::shape::{Rules, has_sized_integer_key, parse_one};
 pub use tidegate_sql::{columns, rules};

@@ -291,10 +291,13 @@ impl Store {
         }
     }
 
-    /// Rebuilds what an earlier release has written into indexes. If that fails, the rows can still be read, and the next
-    /// start tries again.
+    /// Rebuilds what an earlier release has written into indexes. If that fails for an index on an expression, the rows
+    /// can still be read, and the next start tries again.
     fn with_right_indexes(mut self, previous: &str) -> Result<Self> {
-        let recheck = Recheck::of(&mut self.internal()?, previous);
+        let mut connection = self.internal()?;
+        corrections::keys::adopt_weights(&mut connection)?;
+        let recheck = Recheck::of(&mut connection, previous);
+        drop(connection);
         let finished = match recheck {
             Ok(Some(mut recheck)) => {
                 if !recheck.is_empty() {

@@ -464,6 +464,8 @@ impl NodeStatus {
             "backup": self.backup,
             "uptime_seconds": seconds(self.since),
             "version": env!("CARGO_PKG_VERSION"),
+            "keys_fingerprint": tidegate_engine::keys_fingerprint(),
+            "time_zones": tidegate_engine::functions::zones::version(),
         });
         let (Value::Object(all_fields), Value::Object(own)) = (&mut all, own) else {
             unreachable!("both are objects");

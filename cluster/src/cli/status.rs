@@ -113,6 +113,7 @@ fn show(status: &Value) -> String {
     }
     text += &table.to_string();
     text += &note(&versions(status));
+    text.extend(built_in_data(status).map(|line| note(&line)));
     text.extend(super::compact::status_line(status).map(|line| note(&line)));
     text.extend(locks(status).iter().map(|line| note(line)));
     for (check, reason) in status["failing"].as_object().into_iter().flatten() {
@@ -165,6 +166,15 @@ fn versions(status: &Value) -> String {
         .iter()
         .map(|(name, version)| format!("{name} {version}"));
     format!("versions: {}", each.collect::<Vec<_>>().join(", "))
+}
+
+/// Of the node that was asked. Version 0.2.0 does not say.
+fn built_in_data(status: &Value) -> Option<String> {
+    let (keys, zones) = (
+        status["keys_fingerprint"].as_str()?,
+        status["time_zones"].as_str()?,
+    );
+    Some(format!("keys fingerprint: {keys}, time zones: {zones}"))
 }
 
 /// A sentence below the table, broken between words; what does not fit on the first line is set in.

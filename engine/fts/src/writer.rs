@@ -82,6 +82,22 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
+    /// The same for a row that may have been indexed with only some of these tokens. The total of tokens stays as it
+    /// is, so the index is of no use for ranks.
+    pub fn delete_unranked(
+        &mut self,
+        store: &mut dyn StoreMut,
+        rowid: i64,
+        old: &[impl AsRef<[u8]>],
+    ) -> Result<()> {
+        self.buffer(store, rowid, old, true)?;
+        self.records(store)?.totals.subtract(&[])?;
+        if self.declaration.columnsize {
+            store.delete_docsize(rowid)?;
+        }
+        Ok(())
+    }
+
     /// Empties the index, without reading it. To rebuild the index, insert every row afterwards.
     pub fn delete_all(&mut self, store: &mut dyn StoreMut) -> Result<()> {
         (self.pending, self.records) = (Pending::default(), None);

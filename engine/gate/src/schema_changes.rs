@@ -1,6 +1,6 @@
 //! How [`SchemaFacts`] are built from stored texts, and how a schema statement changes them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use turso_parser::ast::*;
@@ -8,7 +8,7 @@ use turso_parser::ast::*;
 use super::facts_of::{add_column, trigger_facts};
 use super::parsing::parse;
 use super::place::Place;
-use super::schema_facts::{Definition, Definitions, Form, Objection, SchemaFacts, key};
+use super::schema_facts::{Definition, Form, Object, Objection, SchemaFacts, Stored, key};
 use super::schema_source::SchemaSource;
 use super::view_facts::{VIEW_DEPTH_MAX, ViewDefinition, ViewFacts, ViewSigns, ViewSize};
 use super::weights::weight_of;
@@ -26,7 +26,7 @@ impl SchemaFacts {
     /// The same, but parses only the tables and indexes whose texts these facts were not read from.
     pub fn read_again(&self, connection: &mut impl SchemaSource) -> Result<Self> {
         let mut schema = connection.stored_schema()?;
-        let mut facts = Self::from_texts_with(schema.texts, &self.definitions);
+        let mut facts = self.followed_by(schema.texts);
         facts.version = schema.version;
         for (stored, table) in &mut facts.tables {
             let declared = schema.declared_tables.remove(stored);
@@ -40,29 +40,77 @@ impl SchemaFacts {
 
     /// From the texts of the schema table, in its order.
     pub fn from_texts(texts: impl IntoIterator<Item = (String, String)>) -> Self {
-        Self::from_texts_with(texts, &Definitions::new())
+        Self::default().followed_by(texts.into_iter().collect())
     }
 
-    fn from_texts_with(
-        texts: impl IntoIterator<Item = (String, String)>,
-        known: &Definitions,
-    ) -> Self {
-        let mut facts = Self::default();
-        let mut definitions = Definitions::with_capacity(known.len() + 1);
-        for (name, sql) in texts {
-            let added = match known.get(&sql) {
-                Some(definition) => {
-                    facts.define(definition);
-                    Ok(Some(definition.clone()))
-                }
-                None => facts.add_stored(&name, &sql),
-            };
-            match added {
-                Ok(definition) => definitions.extend(definition.map(|it| (sql, it))),
-                Err(error) => facts.object(&name, &error),
+    /// The folded names of the tables whose text or indexes differ in an `earlier` reading. `None` if other objects do.
+    pub fn tables_changed_since(&self, earlier: &Self) -> Option<BTreeSet<String>> {
+        let mut changed = BTreeSet::new();
+        for (one, other) in [(self, earlier), (earlier, self)] {
+            let shared: HashSet<_> = other.stored.iter().map(Arc::as_ptr).collect();
+            for object in one
+                .stored
+                .iter()
+                .filter(|it| !shared.contains(&Arc::as_ptr(it)))
+            {
+                let definition = object.definition.as_ref()?;
+                changed.insert(match &definition.object {
+                    Object::Table { .. } => definition.name.clone(),
+                    Object::Index { facts, .. } => key(&facts.table),
+                });
             }
         }
-        facts.definitions = Arc::new(definitions);
+        let is_respelled = |name: &str, table: &str| {
+            earlier
+                .tables
+                .get(name)
+                .is_some_and(|old| old.name != table)
+        };
+        let respelled = self
+            .tables
+            .iter()
+            .filter(|(name, table)| is_respelled(name, &table.name));
+        changed.extend(respelled.map(|(name, _)| name.clone()));
+        Some(changed)
+    }
+
+    /// The facts of a later schema. After a CREATE, which only appends a text, they are these and that object.
+    fn followed_by(&self, texts: Vec<(String, String)>) -> Self {
+        // Views and objections are settled for the schema as a whole.
+        let is_continued = self.views.is_empty()
+            && self.objections.is_empty()
+            && self.stored.len() <= texts.len()
+            && self
+                .stored
+                .iter()
+                .zip(&texts)
+                .all(|(old, (_, sql))| old.sql == *sql);
+        let (mut facts, known): (Self, HashMap<_, _>) = match is_continued {
+            true => (self.clone(), HashMap::new()),
+            false => (
+                Self::default(),
+                self.stored.iter().map(|it| (it.sql.as_str(), it)).collect(),
+            ),
+        };
+        facts.parents_of_mixed_keys.take();
+        let mut stored = facts.stored.to_vec();
+        for (name, sql) in texts.into_iter().skip(stored.len()) {
+            let known = known.get(sql.as_str()).copied();
+            let mut definition = None;
+            match known.and_then(|it| it.definition.as_ref()) {
+                Some(definition) => facts.define(definition),
+                None => match facts.add_stored(&name, &sql) {
+                    Ok(added) => definition = added,
+                    Err(error) => facts.object(&name, &error),
+                },
+            }
+            stored.push(
+                known
+                    .cloned()
+                    .unwrap_or_else(|| Arc::new(Stored { sql, definition })),
+            );
+        }
+        facts.stored = Arc::new(stored);
         for (table, error) in generated::unsupported_keys(&facts) {
             facts.object(&table, &error);
         }

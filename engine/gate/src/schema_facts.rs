@@ -6,7 +6,7 @@
 //! parsed DDL, which is how a new object is judged together with what is there and how a
 //! script is judged without an engine.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use turso_parser::ast::*;
@@ -41,14 +41,19 @@ pub struct SchemaFacts {
     pub(super) parents_of_mixed_keys: OnceLock<Vec<String>>,
     /// By the folded name of the table. An altered one is missing until the schema is read again.
     pub(super) indexed: BTreeMap<String, Arc<super::index_facts::Indexed>>,
-    /// The stored tables and indexes that raised no objection.
-    pub(super) definitions: Arc<Definitions>,
+    /// The objects that these facts were read from, in the order of the schema table.
+    pub(super) stored: Arc<Vec<Arc<Stored>>>,
     /// Some index may be a vector index.
     pub(super) has_vector_indexes: bool,
 }
 
-/// By the stored text of the object.
-pub(super) type Definitions = HashMap<String, Arc<Definition>>;
+/// An object of the schema table.
+#[derive(Debug)]
+pub(super) struct Stored {
+    pub sql: String,
+    /// What can stand in for the text of a table or an index that raised no objection.
+    pub definition: Option<Arc<Definition>>,
+}
 
 /// What a table or an index adds to the facts.
 #[derive(Debug)]
@@ -295,6 +300,11 @@ impl SchemaFacts {
     /// interest to clients.
     pub fn has_autoincrement(&self) -> bool {
         self.tables.values().any(|table| table.autoincrement)
+    }
+
+    /// False for a schema of tables and indexes alone.
+    pub fn has_views_or_triggers(&self) -> bool {
+        self.stored.iter().any(|object| object.definition.is_none())
     }
 
     /// True when a foreign key is checked at COMMIT.

@@ -1,7 +1,7 @@
 //! The weights of case-insensitive collations.
 //!
-//! Indexes store these weights, so **they must never change**, here or through an update of ICU. The tests pin them.
-//! Other weights need another mark (ADR 205).
+//! Indexes store these weights. A change, here or through an update of ICU, needs another `forms::WEIGHTS`, and has
+//! every node rebuild those indexes (ADR 312).
 
 use std::collections::HashMap;
 use std::fmt;
@@ -153,6 +153,48 @@ impl Collation {
             let own = primary(c.encode_utf8(&mut [0; 4]));
             own.is_empty() || own == cyrillic_i || (self.pads && own == primary(" "))
         }))
+    }
+
+    /// False where [`Self::folded`] alone tells whether two words are equal.
+    pub(crate) fn counts_accents(self) -> bool {
+        matches!(
+            self.weights,
+            Weights::Uca {
+                counts_accents: true,
+                ..
+            }
+        )
+    }
+
+    /// The weights of a word's letters, without accents, as one token of an FTS5 index. That of its beginning is the
+    /// beginning of this. Plain letters stand for their own weights, so `Café` gives `cafe`.
+    pub(crate) fn folded(self, word: &str) -> String {
+        /// Where the characters begin that stand for the other bytes of a key.
+        const OTHERS: u32 = 0x100;
+        static SPELLINGS: LazyLock<Vec<char>> = LazyLock::new(|| {
+            let mut all = Vec::from_iter((OTHERS..OTHERS + 256).filter_map(char::from_u32));
+            for plain in ('0'..='9').chain('a'..='z') {
+                if let [weight] = Collation::DEFAULT.key(&plain.to_string())[..] {
+                    all[usize::from(weight)] = plain;
+                }
+            }
+            all
+        });
+        let spelled = |weight: char| match weight {
+            '['..=']' => char::from_u32(0xE000 + u32::from(weight)).unwrap_or(weight),
+            _ => weight.to_ascii_lowercase(),
+        };
+        match self.weights {
+            weights if weights.folds_ascii() && word.bytes().all(|b| b.is_ascii_alphabetic()) => {
+                word.to_ascii_lowercase()
+            }
+            Weights::General => word.chars().map(general).map(spelled).collect(),
+            Weights::Swedish => word.chars().map(swedish).map(spelled).collect(),
+            weights => {
+                let primary = weights.of(word).into_iter().take_while(|byte| *byte > 1);
+                primary.map(|byte| SPELLINGS[usize::from(byte)]).collect()
+            }
+        }
     }
 
     /// Bytes that are equal and ordered as the text is.
@@ -320,8 +362,7 @@ mod tests {
         }
     }
 
-    /// If this fails after an update of ICU, stored indexes would no longer find their rows. Do not change the digests:
-    /// keep the old version of ICU for these marks.
+    /// If this fails after an update of ICU, set `forms::WEIGHTS` to the new digest, and tell operators of the rebuild.
     #[test]
     fn the_weights_are_those_that_indexes_have_stored() {
         let assigned = Vec::from_iter(('\0'..'\u{34000}').chain('\u{E0000}'..'\u{E0200}'));
@@ -345,9 +386,16 @@ mod tests {
             }
         }
         digests.push(hex::encode(&hasher.finalize()[..8]));
+        let all = hex::encode(&Sha256::digest(digests.join(" "))[..4]);
+        assert_eq!(all, tidegate_sql::forms::WEIGHTS);
+    }
+
+    #[test]
+    fn plain_letters_fold_alike_beside_others() {
+        let letters = String::from_iter('a'..='z');
         assert_eq!(
-            digests.join(" "),
-            "f6cbed0c6b36b178 66dbb62d22a76de8 4423a4db6a40a084 a7f93736eb2f7a0b 9cf95307af5f91dc"
+            Collation::DEFAULT.folded(&format!("É{letters}")),
+            format!("e{letters}")
         );
     }
 

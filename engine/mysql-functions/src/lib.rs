@@ -60,6 +60,7 @@ mod uuids;
 mod variables;
 pub mod warnings;
 pub mod wide;
+pub mod words;
 pub mod zones;
 
 use tidegate_sql::value;
@@ -67,7 +68,7 @@ use tidegate_sql::value;
 pub use decimals::Sum;
 pub use definition::{Function, MANY, Outcome};
 use definition::{TEXT_MAX, function, too_large, unless_null};
-pub use search::indexed_words;
+pub use words::indexed_words;
 
 /// All of them.
 pub fn all() -> impl Iterator<Item = &'static Function> {

@@ -1,25 +1,15 @@
 //! Searching for words, as a FULLTEXT key of MySQL does.
 //!
-//! A word is made of letters, digits and `_`, has three characters or more, and is none of a few that stand
-//! everywhere. In a search without operators one word, or one phrase in quotes, is enough. With them `+` asks
-//! for a word, `-` keeps rows with it out, and `*` ends the beginning of one.
+//! In a search without operators one word, or one phrase in quotes, is enough. With them `+` asks for a word, `-` keeps
+//! rows with it out, and `*` ends the beginning of one.
 
 use std::cell::RefCell;
 
 use super::convert::{integer, text};
+use super::words::{Folding, Word, is_letter};
 use super::{Function, MANY, Outcome, function};
 use crate::errors;
 use crate::value::Value;
-
-/// Shorter words are not found, nor are longer ones.
-const CHARS: std::ops::RangeInclusive<usize> = 3..=84;
-
-/// Words that are not found either.
-const EVERYWHERE: [&str; 36] = [
-    "a", "about", "an", "are", "as", "at", "be", "by", "com", "de", "en", "for", "from", "how",
-    "i", "in", "is", "it", "la", "of", "on", "or", "that", "the", "this", "to", "was", "what",
-    "when", "where", "who", "will", "with", "und", "the", "www",
-];
 
 /// Most brackets within each other.
 const DEPTH_MAX: usize = 30;
@@ -28,7 +18,7 @@ const DEPTH_MAX: usize = 30;
 const RANKED_MAX: usize = 256;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    // mysql_match(wanted, has_operators, texts…)
+    // mysql_match(wanted, manner, texts…)
     function("mysql_match", (3, MANY), |a| {
         with_search(a, |terms, texts| {
             Value::Integer(i64::from(finds(terms, texts)))
@@ -41,7 +31,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Value::Integer(words.any(|word| occurrences(word, texts) > 0).into())
         })
     }),
-    // mysql_match_query(wanted, has_operators, for_any): what the index of a key is asked
+    // mysql_match_query(wanted, manner, for_any): what the index of a key is asked
     function("mysql_match_query", (3, 3), |a| {
         with_search(&a[..2], |terms, _| query(terms, integer(&a[2]) == Some(1)))
     }),
@@ -67,10 +57,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Vec::from_iter(counts.iter().map(u64::to_string)).join(" "),
         ))
     }),
-    // mysql_match_rank(counts, wanted, has_operators, texts…)
+    // mysql_match_rank(counts, wanted, manner, texts…)
     function("mysql_match_rank", (4, MANY), |a| {
         let weighs = text(&a[1]).is_some_and(|wanted| wanted.contains(['<', '>', '~']));
-        if weighs && integer(&a[2]) == Some(1) {
+        if weighs && Manner::of(&a[2]).has_operators {
             let message = "This version of MySQL doesn't yet support 'the relevance of a search with <, > or ~'";
             return Err(errors::NOT_SUPPORTED_YET.text(message));
         }
@@ -82,24 +72,33 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
 ];
 
-/// The words of a value that can be found, between spaces.
-pub fn indexed_words(value: &Value) -> String {
-    let mut words = words(&text(value).unwrap_or_default());
-    words.retain(|word| is_known(word));
-    words.join(" ")
+/// How to search: 1 for a search with operators or else 0, and optionally a blank and the mark of the columns.
+/// Release 0.2.0 reads the number alone.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Manner {
+    has_operators: bool,
+    folding: Folding,
 }
 
-/// An FTS5 query over [`indexed_words`] that finds at least the rows that the search finds, or `for_any` those with one
+impl Manner {
+    fn of(value: &Value) -> Self {
+        let (has_operators, mark) = match value.as_text().and_then(|text| text.split_once(' ')) {
+            Some((number, mark)) => (number == "1", mark),
+            None => (integer(value) == Some(1), ""),
+        };
+        Self {
+            has_operators,
+            folding: Folding::of_mark(mark),
+        }
+    }
+}
+
+/// An FTS5 query that finds at least the rows that the search finds, or `for_any` those with one
 /// of its ranked words. NULL where that takes too many words.
 fn query(terms: &[Term], for_any: bool) -> Value {
     let required = terms.iter().filter(|term| term.0 == Sign::Must && !for_any);
-    let required = required.flat_map(|(_, wanted)| match wanted {
-        Wanted::Word(word) => vec![(word.as_str(), false)],
-        Wanted::Beginning(word) => vec![(word.as_str(), true)],
-        Wanted::Phrase(words) => words.iter().map(|word| (word.as_str(), false)).collect(),
-        Wanted::Group(_) => Vec::new(),
-    });
-    let is_indexed = |(word, is_beginning): &(&str, bool)| *is_beginning || is_known(word);
+    let required = required.flat_map(|(_, wanted)| wanted.own_words());
+    let is_indexed = |(word, is_beginning): &Ranked<'_>| *is_beginning || word.is_known();
     let (words, operator) = match Vec::from_iter(required.filter(is_indexed).take(RANKED_MAX)) {
         required if !required.is_empty() => (required, " AND "),
         _ => match ranked(terms) {
@@ -107,10 +106,11 @@ fn query(terms: &[Term], for_any: bool) -> Value {
             all => (all.into_iter().filter(is_indexed).collect(), " OR "),
         },
     };
-    let star = |is_beginning| if is_beginning { "*" } else { "" };
-    let words = words
-        .iter()
-        .map(|(word, is)| format!("\"{word}\"{}", star(*is)));
+    let words = words.iter().map(|(word, is_beginning)| {
+        let star = if *is_beginning { "*" } else { "" };
+        let tokens = word.tokens().map(|token| format!("\"{token}\"{star}"));
+        format!("({})", Vec::from_iter(tokens).join(" OR "))
+    });
     Value::Text(match Vec::from_iter(words).join(operator) {
         none if none.is_empty() => "\"\"".to_owned(),
         query => query,
@@ -118,24 +118,21 @@ fn query(terms: &[Term], for_any: bool) -> Value {
 }
 
 /// Calls `run` with the search and the words of the texts. `args` are those of `mysql_match`.
-fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<String>]) -> Value) -> Outcome {
+fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<Word<'_>>]) -> Value) -> Outcome {
     let wanted = text(&args[0]).unwrap_or_default();
-    let has_operators = integer(&args[1]) == Some(1);
-    let texts: Vec<Vec<String>> = args[2..]
-        .iter()
-        .filter_map(text)
-        .map(|t| words(&t))
-        .collect();
+    let manner = Manner::of(&args[1]);
+    let folding = manner.folding;
+    let texts = Vec::from_iter(args[2..].iter().filter_map(text));
+    let texts = Vec::from_iter(texts.iter().map(|text| folding.words(text).collect()));
     LAST.with_borrow_mut(|last| {
-        let is_same =
-            matches!(last, Some((known, how, _)) if *known == *wanted && *how == has_operators);
+        let is_same = matches!(last, Some((known, how, _)) if *known == *wanted && *how == manner);
         if !is_same {
-            let search = match has_operators {
-                true => with_operators(&wanted)
+            let search = match manner.has_operators {
+                true => with_operators(&wanted, folding)
                     .ok_or_else(|| errors::PARSE_ERROR.text("syntax error in a search"))?,
-                false => plain(&wanted),
+                false => plain(&wanted, folding),
             };
-            *last = Some((wanted.into_owned(), has_operators, search));
+            *last = Some((wanted.into_owned(), manner, search));
         }
         Ok(run(
             last.as_ref().map_or(&[], |(_, _, search)| search),
@@ -146,7 +143,7 @@ fn with_search(args: &[Value], run: impl FnOnce(&[Term], &[Vec<String>]) -> Valu
 
 thread_local! {
     /// A search is read once for as long as a thread meets the same one.
-    static LAST: RefCell<Option<(String, bool, Vec<Term>)>> = const { RefCell::new(None) };
+    static LAST: RefCell<Option<(String, Manner, Vec<Term>)>> = const { RefCell::new(None) };
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -158,38 +155,40 @@ enum Sign {
 
 #[derive(Debug)]
 enum Wanted {
-    Word(String),
-    Beginning(String),
-    Phrase(Vec<String>),
+    Word(Word<'static>),
+    Beginning(Word<'static>),
+    Phrase(Vec<Word<'static>>),
     Group(Vec<Term>),
 }
 
 type Term = (Sign, Wanted);
 
-fn is_letter(c: char) -> bool {
-    c.is_alphanumeric() || c == '_'
+/// A word, and true if it is the beginning of words.
+type Ranked<'w> = (&'w Word<'static>, bool);
+
+impl Wanted {
+    fn own_words(&self) -> Vec<Ranked<'_>> {
+        match self {
+            Self::Word(word) => vec![(word, false)],
+            Self::Beginning(word) => vec![(word, true)],
+            Self::Phrase(words) => words.iter().map(|word| (word, false)).collect(),
+            Self::Group(_) => Vec::new(),
+        }
+    }
 }
 
-/// All words of a text in their order, in small letters.
-fn words(text: &str) -> Vec<String> {
-    let parts = text
-        .split(|c| !is_letter(c))
-        .filter(|part| !part.is_empty());
-    parts.map(str::to_lowercase).collect()
-}
-
-fn is_known(word: &str) -> bool {
-    CHARS.contains(&word.chars().count()) && !EVERYWHERE.contains(&word)
+fn words(text: &str, folding: Folding) -> Vec<Word<'static>> {
+    folding.words(text).map(Word::into_owned).collect()
 }
 
 /// Without operators: any word, any phrase.
-fn plain(wanted: &str) -> Vec<Term> {
+fn plain(wanted: &str, folding: Folding) -> Vec<Term> {
     let mut terms = Vec::new();
     for (at, part) in wanted.split('"').enumerate() {
         match at % 2 {
-            1 => terms.push((Sign::May, Wanted::Phrase(words(part)))),
+            1 => terms.push((Sign::May, Wanted::Phrase(words(part, folding)))),
             _ => terms.extend(
-                words(part)
+                words(part, folding)
                     .into_iter()
                     .map(|w| (Sign::May, Wanted::Word(w))),
             ),
@@ -198,14 +197,14 @@ fn plain(wanted: &str) -> Vec<Term> {
     terms
 }
 
-fn with_operators(wanted: &str) -> Option<Vec<Term>> {
+fn with_operators(wanted: &str, folding: Folding) -> Option<Vec<Term>> {
     let mut rest = wanted;
-    let terms = group(&mut rest, 0)?;
+    let terms = group(&mut rest, 0, folding)?;
     rest.is_empty().then_some(terms)
 }
 
 /// Reads up to the end, or to the bracket that closes this group.
-fn group(rest: &mut &str, depth: usize) -> Option<Vec<Term>> {
+fn group(rest: &mut &str, depth: usize, folding: Folding) -> Option<Vec<Term>> {
     let mut terms = Vec::new();
     let mut sign = None;
     while let Some(letter) = rest.chars().next() {
@@ -223,19 +222,19 @@ fn group(rest: &mut &str, depth: usize) -> Option<Vec<Term>> {
             }
             '(' if depth < DEPTH_MAX => {
                 *rest = behind;
-                let inner = group(rest, depth + 1)?;
+                let inner = group(rest, depth + 1, folding)?;
                 *rest = rest.strip_prefix(')')?;
                 Wanted::Group(inner)
             }
             '"' => {
                 let (phrase, after) = behind.split_once('"')?;
                 *rest = after;
-                Wanted::Phrase(words(phrase))
+                Wanted::Phrase(words(phrase, folding))
             }
             '(' | ')' | '@' => return None,
             c if is_letter(c) => {
                 let end = rest.find(|c| !is_letter(c)).unwrap_or(rest.len());
-                let word = rest[..end].to_lowercase();
+                let word = folding.word(&rest[..end]).into_owned();
                 *rest = &rest[end..];
                 match rest.strip_prefix('*') {
                     Some(after) => {
@@ -256,7 +255,7 @@ fn group(rest: &mut &str, depth: usize) -> Option<Vec<Term>> {
 }
 
 /// Every word that must be there is, none that must not, and where none must, one that may.
-fn finds(terms: &[Term], texts: &[Vec<String>]) -> bool {
+fn finds(terms: &[Term], texts: &[Vec<Word<'_>>]) -> bool {
     let of = |sign: Sign| terms.iter().filter(move |term| term.0 == sign);
     let is_there = |term: &Term| has(&term.1, texts);
     let must_be = of(Sign::Must).count() > 0;
@@ -265,28 +264,33 @@ fn finds(terms: &[Term], texts: &[Vec<String>]) -> bool {
         && (must_be || of(Sign::May).any(is_there))
 }
 
-fn has(wanted: &Wanted, texts: &[Vec<String>]) -> bool {
+fn has(wanted: &Wanted, texts: &[Vec<Word<'_>>]) -> bool {
     let mut all = texts.iter().flatten();
     match wanted {
-        Wanted::Word(word) => is_known(word) && all.any(|one| one == word),
-        Wanted::Beginning(word) => all.any(|one| is_known(one) && one.starts_with(word)),
+        Wanted::Word(word) => all.any(|one| one == word && one.is_known()) && word.is_known(),
+        Wanted::Beginning(word) => all.any(|one| one.begins_with(word) && one.is_known()),
         Wanted::Phrase(phrase) => {
-            let holds = |text: &Vec<String>| text.windows(phrase.len()).any(|part| part == phrase);
-            phrase.iter().any(|word| is_known(word)) && texts.iter().any(holds)
+            // The index is asked for the known words, and has no others.
+            let is_it = |(one, word): (&Word<'_>, &Word<'_>)| {
+                one == word && (one.is_known() || !word.is_known())
+            };
+            let holds = |text: &Vec<Word<'_>>| {
+                text.windows(phrase.len())
+                    .any(|part| part.iter().zip(phrase).all(is_it))
+            };
+            phrase.iter().any(Word::is_known) && texts.iter().any(holds)
         }
         Wanted::Group(terms) => finds(terms, texts),
     }
 }
 
-/// The words that add to the relevance, each with true if it is the beginning of words.
-fn ranked(terms: &[Term]) -> Vec<(&str, bool)> {
+/// The words that add to the relevance.
+fn ranked(terms: &[Term]) -> Vec<Ranked<'_>> {
     let mut all = Vec::new();
     for (_, wanted) in terms.iter().filter(|term| term.0 != Sign::MustNot) {
         let found = match wanted {
-            Wanted::Word(word) => vec![(word.as_str(), false)],
-            Wanted::Beginning(word) => vec![(word.as_str(), true)],
-            Wanted::Phrase(words) => words.iter().map(|word| (word.as_str(), false)).collect(),
             Wanted::Group(terms) => ranked(terms),
+            other => other.own_words(),
         };
         for word in found {
             if all.len() < RANKED_MAX && !all.contains(&word) {
@@ -297,14 +301,16 @@ fn ranked(terms: &[Term]) -> Vec<(&str, bool)> {
     all
 }
 
-fn occurrences((word, is_beginning): (&str, bool), texts: &[Vec<String>]) -> usize {
-    let is_it = |one: &&String| *one == word || (is_beginning && one.starts_with(word));
+fn occurrences((word, is_beginning): Ranked<'_>, texts: &[Vec<Word<'_>>]) -> usize {
+    let is_it = |one: &&Word<'_>| *one == word || (is_beginning && one.begins_with(word));
     let found = texts.iter().flatten().filter(is_it);
-    found.filter(|one| is_known(one)).count()
+    found
+        .filter(|one| one.is_known() && (is_beginning || word.is_known()))
+        .count()
 }
 
 /// InnoDB's formula, in its single precision: the sum of TF × IDF² over the words. It is above 0 for a row that is found.
-fn relevance(terms: &[Term], texts: &[Vec<String>], counts: &[f64]) -> f64 {
+fn relevance(terms: &[Term], texts: &[Vec<Word<'_>>], counts: &[f64]) -> f64 {
     let Some((rows, with_word)) = counts.split_first().filter(|_| finds(terms, texts)) else {
         return 0.0;
     };

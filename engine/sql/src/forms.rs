@@ -22,6 +22,20 @@ pub const FEATURE: &str = "MySQL's stored forms of version 2";
 /// functions to an index. Its function of this name takes three arguments and is refused to clients.
 pub const KEY_FUNCTION: &str = "numeric_encode";
 
+/// A digest of the weights of all collations. A test computes it, which takes too long for the start of a node.
+pub const WEIGHTS: &str = "669e0936";
+/// That of release 0.2.0, which stored none.
+pub const FIRST_WEIGHTS: &str = "669e0936";
+/// Raise it with each change in how a FULLTEXT key splits, omits or folds words.
+const WORD_RULES: u8 = 2;
+
+/// What this build computes stored keys with: [`WEIGHTS`], the rules for words, and the version of Unicode by which
+/// the compiler tells letters (ADR 312). It has only digits and small letters.
+pub fn fingerprint() -> String {
+    let (major, minor, _) = char::UNICODE_VERSION;
+    format!("{WEIGHTS}w{WORD_RULES}u{major}{minor}")
+}
+
 /// The mark in a declared type.
 pub fn mark(declared: &str) -> Option<&str> {
     let (_, last) = declared.trim_end_matches('"').rsplit_once(' ')?;

@@ -68,6 +68,21 @@ pub fn parse_one(sql: &str) -> Result<ast::Stmt> {
     }
 }
 
+/// True for a statement that cannot succeed without moving the version of the schema.
+pub fn must_change_schema(sql: &str) -> bool {
+    match parse_one(sql) {
+        Ok(
+            ast::Stmt::CreateTable { if_not_exists, .. }
+            | ast::Stmt::CreateIndex { if_not_exists, .. },
+        ) => !if_not_exists,
+        Ok(ast::Stmt::AlterTable(alter)) => matches!(
+            alter.body,
+            ast::AlterTableBody::AddColumn(_) | ast::AlterTableBody::DropColumn(_)
+        ),
+        _ => false,
+    }
+}
+
 /// True for a table whose key is a single column of type `INTEGER(n)`. The engine takes it
 /// for the rowid; SQLite does not, so the two read such a file differently.
 pub fn has_sized_integer_key(sql: &str) -> bool {

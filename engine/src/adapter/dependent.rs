@@ -1,8 +1,13 @@
-//! What in a connection's schema depends on corrected functions.
+//! What in a connection's schema depends on corrected functions, or on the weights of collations.
 
+use std::sync::Arc;
+
+use tidegate_sql::forms::KEY_FUNCTION;
+use turso_core::schema::Schema;
 use turso_parser::ast::Stmt;
 
-use super::{Connection, held, resolution};
+use super::{Connection, contain, held, resolution};
+use crate::error::Result;
 use crate::statement_gate::search::SearchTable;
 
 impl Connection {
@@ -23,11 +28,29 @@ impl Connection {
 
     /// The indexes whose entries may come from a corrected function: the names of the table and of the index.
     pub(crate) fn dependent_indexes(&self) -> Vec<(String, String)> {
+        self.indexes_calling(is_corrected)
+    }
+
+    /// The same for the keys of MySQL's columns.
+    pub(crate) fn keyed_indexes(&self) -> Vec<(String, String)> {
+        self.indexes_calling(|name| name == KEY_FUNCTION)
+    }
+
+    /// Changes what this connection takes an index for, and not its text. Set it back before the transaction ends.
+    pub(crate) fn set_unique(&mut self, name: &str, is_unique: bool) -> Result<()> {
+        self.clear_statements();
+        let set = |schema: &mut Schema| {
+            for index in schema.all_indexes_mut().filter(|index| index.name == name) {
+                Arc::make_mut(index).unique = is_unique;
+            }
+        };
+        contain(|| self.inner.with_schema_mut(set))
+    }
+
+    fn indexes_calling(&self, is_it: fn(&str) -> bool) -> Vec<(String, String)> {
         let schema = self.inner.current_schema();
         let mut found: Vec<_> = (schema.all_indexes())
-            .filter(|index| {
-                (held::indexed_by(&schema, index).iter()).any(|name| is_corrected(name))
-            })
+            .filter(|index| (held::indexed_by(&schema, index).iter()).any(|name| is_it(name)))
             .map(|index| (index.table_name.clone(), index.name.clone()))
             .collect();
         found.sort();

@@ -19,6 +19,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::adapter::Connection;
 use crate::collation::Collation;
 use crate::error::{Error, Result};
+use crate::log::meta;
 use crate::names;
 use crate::schema::{TableShape, parse_one};
 use crate::sqlite_file::record::{decode, each_column};
@@ -36,6 +37,8 @@ pub(crate) struct Index {
     /// Its stored text. The index of a table's own constraint has none.
     pub sql: Option<String>,
     is_unique: bool,
+    /// It was rebuilt with equal keys, and waits to be replaced (ADR 312).
+    has_collisions: bool,
     keys: Vec<Key>,
     /// What gives the entries, for the engine.
     query: String,
@@ -92,6 +95,10 @@ impl Index {
             }
             Ok(())
         })?;
+        let colliding = match connection.has_column(names::META_TABLE, "key") {
+            true if !unique.is_empty() => meta::colliding(connection)?,
+            _ => Vec::new(),
+        };
         let mut indexes = Vec::with_capacity(stored.len());
         for row in stored {
             let [name, root, sql] = row.as_slice() else {
@@ -105,6 +112,7 @@ impl Index {
                 root: root.unwrap_or(0),
                 sql: sql.as_text().map(str::to_owned),
                 is_unique: unique.contains(&name),
+                has_collisions: colliding.contains(&name),
                 query,
                 is_plain,
                 keys,
@@ -228,7 +236,7 @@ impl Index {
         }
         let row = |entry: &Fields| entry.get(self.keys.len())?.as_integer();
         let is_next = matches!((row(before), row(after)), (Some(a), Some(b)) if a < b);
-        is_next && (!self.is_unique || has_null)
+        is_next && (!self.is_unique || has_null || self.has_collisions)
     }
 }
 

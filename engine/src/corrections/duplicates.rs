@@ -99,7 +99,7 @@ impl std::fmt::Display for Duplicates<'_> {
         }
         write!(
             f,
-            "with corrected functions, rows of table {} have equal keys in the unique index {}: row ids {}",
+            "as this version computes them, rows of table {} have equal keys in the unique index {}: row ids {}",
             self.table.name,
             self.index.name,
             named.join(", ")

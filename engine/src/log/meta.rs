@@ -28,6 +28,11 @@ const DEFAULTS_FILLED: &str = "defaults_filled";
 const INDEXES_CHECKED: &str = "indexes_checked";
 /// With the name of a replica behind it.
 const UPGRADED: &str = "upgraded:";
+/// The same.
+const FINGERPRINT: &str = "fingerprint:";
+const WEIGHTS: &str = "weights";
+/// With the name of an index behind it.
+const COLLIDING: &str = "colliding:";
 
 /// What a replica's release can apply and serve. Each level includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -180,6 +185,62 @@ pub(crate) fn indexes_checked(source: &mut impl Reads) -> Result<Option<String>>
 /// Notes that opening.
 pub(crate) fn set_indexes_checked(connection: &mut Connection, opening: &str) -> Result<()> {
     write(connection, INDEXES_CHECKED, &opening.into())
+}
+
+/// The digest of the weights that the indexes of this copy were computed with.
+pub(crate) fn weights(source: &mut impl Reads) -> Result<Option<String>> {
+    Ok(read(source, WEIGHTS)?.and_then(|value| value.as_text().map(str::to_owned)))
+}
+
+/// Notes that digest.
+pub(crate) fn set_weights(connection: &mut Connection, digest: &str) -> Result<()> {
+    write(connection, WEIGHTS, &digest.into())
+}
+
+/// The unique indexes that this copy has rebuilt with equal keys in them.
+pub(crate) fn colliding(source: &mut impl Reads) -> Result<Vec<String>> {
+    let sql = format!(
+        "SELECT value FROM {} WHERE key >= '{COLLIDING}' AND key < 'colliding;'",
+        names::META_TABLE
+    );
+    let mut indexes = Vec::new();
+    source.read(&sql, &[], |row| {
+        indexes.push(row.text(0)?.to_owned());
+        Ok(())
+    })?;
+    Ok(indexes)
+}
+
+/// Notes whether an index is among them.
+pub(crate) fn set_colliding(
+    connection: &mut Connection,
+    index: &str,
+    collides: bool,
+) -> Result<()> {
+    let key = format!("{COLLIDING}{index}");
+    match collides {
+        true => write(connection, &key, &index.into()),
+        false => remove(connection, &key),
+    }
+}
+
+/// The [`crate::keys_fingerprint`] of a replica the last time that it connected.
+pub fn fingerprint(source: &mut impl Reads, node: &str) -> Result<Option<String>> {
+    let value = read(source, &format!("{FINGERPRINT}{node}"))?;
+    Ok(value.and_then(|value| value.as_text().map(str::to_owned)))
+}
+
+/// Notes it.
+pub fn set_fingerprint(
+    connection: &mut Connection,
+    node: &str,
+    fingerprint: Option<&str>,
+) -> Result<()> {
+    let key = format!("{FINGERPRINT}{node}");
+    match fingerprint {
+        Some(fingerprint) => write(connection, &key, &fingerprint.into()),
+        None => remove(connection, &key),
+    }
 }
 
 /// The level of a replica the last time that it connected.

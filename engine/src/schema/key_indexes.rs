@@ -190,7 +190,10 @@ fn content(name: &str, statement: &Stmt) -> Option<Content> {
         })
     };
     let mut parts: Vec<Part> = columns.iter().map(part).collect::<Option<_>>()?;
-    if where_clause.is_some() {
+    if where_clause.is_some() && name.starts_with(&prefix()) {
+        // It has stood in for a companion in which rows collided (ADR 312), and is never among the wanted ones.
+        parts.clear();
+    } else if where_clause.is_some() {
         for (part, length) in parts.iter_mut().zip(markers::prefixes(statement)?) {
             part.length = length;
         }

@@ -5,6 +5,7 @@
 //! object of ours, and the triggers, which sleep in a table of ours on a replica. Triggers come last, because
 //! a replica does not know what was made between them.
 
+use std::collections::HashMap;
 use std::path::Path;
 
 use tidegate_sql::builtins;
@@ -206,7 +207,7 @@ fn schema(inside: &mut Inside) -> Rows {
         ]
     });
     let mut rows = shown.collect();
-    remove_keys_without_rowid(inside, &mut rows)?;
+    remove_keys_without_rowid(inside, &stored, &mut rows)?;
     let triggers = triggers::trigger_set(inside)?;
     let visible = triggers.iter().filter(|t| !names::is_auxiliary(&t.name));
     rows.extend(visible.map(trigger_row));
@@ -218,14 +219,25 @@ fn text_at(row: &[Value], column: usize) -> &str {
 }
 
 /// In SQLite the index of such a key is the table itself, and has no row in the schema table.
-fn remove_keys_without_rowid(inside: &mut Inside, rows: &mut Vec<Vec<Value>>) -> Result<()> {
+fn remove_keys_without_rowid(
+    inside: &mut Inside,
+    stored: &[Vec<Value>],
+    rows: &mut Vec<Vec<Value>>,
+) -> Result<()> {
     let mut keys = Vec::new();
     let automatic = rows.iter().filter(|row| row[4] == Value::Null);
+    let tables = stored.iter().filter(|row| text_at(row, 0) == "table");
+    let tables: HashMap<_, _> = tables
+        .map(|row| (fold(text_at(row, 1)), text_at(row, 4)))
+        .collect();
     for table in automatic.map(|row| text_at(row, 2)) {
-        if inside
-            .stored_table(table)?
-            .is_some_and(|sql| is_without_rowid(&sql))
-        {
+        let has_no_rowid = match tables.get(&fold(table)) {
+            Some(sql) => is_without_rowid(sql),
+            None => inside
+                .stored_table(table)?
+                .is_some_and(|sql| is_without_rowid(&sql)),
+        };
+        if has_no_rowid {
             let indexes = index_list(inside, table)?.into_iter();
             keys.extend(
                 indexes

@@ -285,7 +285,12 @@ impl<R: Reads> Pass<'_, '_, R> {
             return Ok(());
         }
         let texts = self.shadows.index.texts(values);
-        (self.writer.delete(self.shadows, id, &texts)).map_err(from_library)
+        // After a rollback, release 0.2.0 has indexed rows without their folded words.
+        let deleted = match self.shadows.index.table.words_stamp() {
+            Some(_) => self.writer.delete_unranked(self.shadows, id, &texts),
+            None => self.writer.delete(self.shadows, id, &texts),
+        };
+        deleted.map_err(from_library)
     }
 
     fn finish(self) -> Result<Option<i64>> {

@@ -22,7 +22,7 @@ use crate::threads::members;
 /// Runs one schema statement: a logged one, or one of an import.
 pub(crate) type Run = fn(&mut Connection, &str) -> Result<()>;
 
-const LOGGED: Run = |connection, sql| logged::run_ddl(connection, sql).map(drop);
+pub(crate) const LOGGED: Run = |connection, sql| logged::run_ddl(connection, sql).map(drop);
 
 /// Has `run` run a client's schema statement, and does what FTS5 tables need around it. After an error, roll back.
 pub(crate) fn around(
@@ -46,8 +46,8 @@ pub(crate) fn around(
     }
     with_parts(connection, facts, limits, &statement, run)?;
     if concerns_words {
-        let may_create = members::older(connection)?.is_empty();
-        super::words::settle(connection, LOGGED, may_create)?;
+        let making = members::making(connection)?;
+        super::words::settle(connection, facts, LOGGED, making)?;
     }
     Ok(())
 }

@@ -70,7 +70,12 @@ impl Index {
 
     /// What is indexed of a row.
     pub fn texts<'v>(&self, row: &'v [Value]) -> Vec<Cow<'v, [u8]>> {
-        let words = |value| crate::functions::indexed_words(value).into_bytes().into();
+        let mark = self.table.words_stamp().map_or("", |(_, mark)| mark);
+        let words = |value| {
+            crate::functions::words::tokens(value, mark)
+                .into_bytes()
+                .into()
+        };
         match self.table.is_words() {
             true => row.iter().map(words).collect(),
             false => row.iter().map(text_of).collect(),

@@ -56,6 +56,9 @@ impl<'a> Dependents<'a> {
         connection: &mut Connection,
         alter: impl FnOnce(&mut Connection) -> Result<()>,
     ) -> Result<()> {
+        if !self.facts.of_gate().has_views_or_triggers() {
+            return alter(connection);
+        }
         let objects = texts::objects(connection, None)?;
         let stand_ins = stand_ins(&objects);
         let mut working = Vec::new();

@@ -147,11 +147,15 @@ impl CurrentFacts {
 
     /// Reads them again if the schema moved. Call it outside a transaction.
     pub(crate) fn refresh(&self, connection: &mut Connection) -> Result<()> {
-        let known = self.get();
-        if known.are_of(connection)? {
+        self.refresh_from(&self.get(), connection)
+    }
+
+    /// The same, parsing only what differs from `nearest`.
+    pub(crate) fn refresh_from(&self, nearest: &Facts, connection: &mut Connection) -> Result<()> {
+        if self.get().are_of(connection)? {
             return Ok(());
         }
-        let fresh = Arc::new(known.read_again(connection)?);
+        let fresh = Arc::new(nearest.read_again(connection)?);
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Features that wait until every replica supports them (ADR 225).
 
+use tidegate_sql::forms;
 use turso_parser::ast::Stmt;
 
 use crate::adapter::Connection;
@@ -8,6 +9,7 @@ use crate::error::Result;
 use crate::log::logged;
 use crate::log::meta::{self, Level};
 use crate::log::slots::{self, SlotState};
+use crate::search::words::Making;
 use crate::statement_gate::search::SearchTable;
 use crate::statement_gate::{SchemaFacts, unsupported_by};
 
@@ -25,6 +27,30 @@ pub(crate) fn below(connection: &mut Connection, level: Level) -> Result<Vec<Str
         }
     }
     Ok(older)
+}
+
+/// Those that may compute other keys than this build.
+pub(crate) fn with_other_keys(connection: &mut Connection) -> Result<Vec<String>> {
+    let (own, mut others) = (Some(forms::fingerprint()), Vec::new());
+    for slot in slots::slots(connection)? {
+        if slot.state == SlotState::Active && meta::fingerprint(connection, &slot.node)? != own {
+            others.push(slot.node);
+        }
+    }
+    Ok(others)
+}
+
+/// The index that a new FULLTEXT key gets.
+pub(crate) fn making(connection: &mut Connection) -> Result<Making> {
+    Ok(if with_other_keys(connection)?.is_empty() {
+        Making::Stamped
+    } else if older(connection)?.is_empty()
+        && !below(connection, Level::CorrectedFunctions)?.is_empty()
+    {
+        Making::Unstamped
+    } else {
+        Making::Nothing
+    })
 }
 
 /// Refuses a feature while there is such a replica.

@@ -21,7 +21,7 @@ use crate::store::high_water::HighWater;
 use crate::store::lost_files::OpenFiles;
 use crate::threads::acks::Acks;
 use crate::threads::cancel::{Cancel, Reason};
-use crate::threads::facts::CurrentFacts;
+use crate::threads::facts::{CurrentFacts, Facts};
 use crate::threads::jobs::WriterJob;
 use crate::threads::queue::{Queue, Refused};
 use crate::threads::read_queue::{self, ReadQueue, Waiting};
@@ -364,8 +364,13 @@ impl Shared {
     /// Reads the schema again after a commit that changed it. The commit stands, whatever comes of
     /// this.
     pub(crate) fn refresh_facts(&self, connection: &mut Connection) {
+        self.refresh_facts_from(&self.facts.get(), connection);
+    }
+
+    /// The same for a transaction that has read its own.
+    pub(crate) fn refresh_facts_from(&self, own: &Facts, connection: &mut Connection) {
         let before = self.facts.get().version();
-        if let Err(error) = self.facts.refresh(connection) {
+        if let Err(error) = self.facts.refresh_from(own, connection) {
             tracing::error!(%error, "the schema cannot be read after it changed");
         }
         if self.facts.get().version() != before {

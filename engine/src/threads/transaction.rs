@@ -668,7 +668,8 @@ impl<'a> Transaction<'a> {
             Ok(position) => {
                 self.committed = Some(position);
                 if self.state.changed_schema {
-                    self.shared.refresh_facts(&mut self.connection);
+                    self.shared
+                        .refresh_facts_from(&self.facts, &mut self.connection);
                 }
                 Ok(ended_at(Some(position)))
             }

@@ -52,9 +52,9 @@ pub struct Incoming {
 impl Incoming {
     /// Reads the first message, starts the source's thread, and passes on what follows.
     pub async fn run(mut self) {
-        let (hello, level) = match self.hello().await {
-            Ok((hello, level)) => match self.caller.check(hello.node.as_str()) {
-                Ok(()) => (hello, level),
+        let (hello, build) = match self.hello().await {
+            Ok((hello, build)) => match self.caller.check(hello.node.as_str()) {
+                Ok(()) => (hello, build),
                 Err(status) => return drop(self.outbound.send(Err(status)).await),
             },
             Err(error) => {
@@ -70,7 +70,7 @@ impl Incoming {
         let stop = self.stop.clone();
         self.watch_engine();
         let heard_ms = Arc::new(AtomicU64::new(0));
-        if let Err(error) = self.spawn(hello, level, inbound, heard_ms.clone()) {
+        if let Err(error) = self.spawn(hello, build, inbound, heard_ms.clone()) {
             tracing::error!(%error, "cannot start a thread for a replica");
             return;
         }
@@ -82,13 +82,16 @@ impl Incoming {
     }
 
     /// With what the follower's release supports.
-    async fn hello(&mut self) -> Result<(Hello, Level)> {
+    async fn hello(&mut self) -> Result<(Hello, slots::Build)> {
         let deadline = self.peer.settings.dial_deadline;
         let first = tokio::time::timeout(deadline, self.messages.message()).await;
         let first = first.map_err(|_| Error::network("no Hello in time"))??;
-        let level = first.as_ref().map_or(Level::First, Hello::level_of);
+        let build = slots::Build {
+            level: first.as_ref().map_or(Level::First, Hello::level_of),
+            fingerprint: first.as_ref().and_then(Hello::fingerprint_of),
+        };
         match first.map(FromFollower::decode).transpose()? {
-            Some(FromFollower::Hello(hello)) => Ok((hello, level)),
+            Some(FromFollower::Hello(hello)) => Ok((hello, build)),
             _ => Err(Error::protocol("the first message is not Hello")),
         }
     }
@@ -113,7 +116,7 @@ impl Incoming {
     fn spawn(
         &self,
         hello: Hello,
-        level: Level,
+        build: slots::Build,
         inbound: Inbound,
         heard_ms: Arc<AtomicU64>,
     ) -> Result<()> {
@@ -123,7 +126,7 @@ impl Incoming {
             outbound: self.outbound.clone(),
             stop: self.stop.clone(),
             heard_ms,
-            level,
+            build,
             runtime: Handle::current(),
         };
         std::thread::Builder::new()
@@ -168,7 +171,7 @@ struct Serving {
     stop: CancellationToken,
     heard_ms: Arc<AtomicU64>,
     /// What the follower's release supports.
-    level: Level,
+    build: slots::Build,
     runtime: Handle,
 }
 
@@ -207,7 +210,7 @@ impl Serving {
             (inbound, self.outbound.clone()),
             applied,
         );
-        if self.level > Level::First {
+        if self.build.level > Level::First {
             source.pipeline();
         }
         source.run(&mut connection)
@@ -226,7 +229,9 @@ impl Serving {
         } else {
             match admit(&ours, facts, &hello.standing) {
                 refused @ Admission::Refused(_) => refused,
-                _ if self.level == Level::First && self.engine.new_schema_feature().is_some() => {
+                _ if self.build.level == Level::First
+                    && self.engine.new_schema_feature().is_some() =>
+                {
                     Admission::Refused(Refusal::Protocol)
                 }
                 admission => admission,
@@ -266,7 +271,7 @@ impl Serving {
         let followers = &self.peer.followers;
         match followers.attach_member(hello, &self.stop) {
             Ok(attached) => {
-                slots::note_version(&self.engine, &hello.node, self.level)?;
+                slots::note_version(&self.engine, &hello.node, &self.build)?;
                 slots::save(&self.engine, followers, &hello.node)?;
                 Ok(Ok(attached))
             }

@@ -13,6 +13,9 @@ use crate::ids::{BootId, ClusterId, Epoch, NodeId};
 const SCHEMA_FEATURES: &str = "schema-2";
 /// That of one whose indexes can use the corrected functions of version 0.3.0.
 const CORRECTED_FUNCTIONS: &str = "functions-2";
+/// With the fingerprint of its collation data behind it.
+const KEYS: &str = "keys-";
+const FINGERPRINT_BYTES_MAX: usize = 64;
 
 /// A follower introduces itself.
 #[derive(Debug, Clone)]
@@ -88,6 +91,18 @@ impl Hello {
         }
     }
 
+    /// What it computes stored keys with, if it says so.
+    pub(crate) fn fingerprint_of(message: &pb::FollowerMessage) -> Option<String> {
+        let Some(pb::follower_message::Kind::Hello(hello)) = &message.kind else {
+            return None;
+        };
+        let found = hello
+            .capabilities
+            .iter()
+            .find_map(|name| name.strip_prefix(KEYS))?;
+        (found.len() <= FINGERPRINT_BYTES_MAX).then(|| found.to_owned())
+    }
+
     pub(super) fn decode(hello: pb::Hello) -> Result<Self> {
         let cluster = cluster(&hello.cluster_id)?;
         let history = history(hello.history)?;
@@ -126,7 +141,11 @@ impl Hello {
             node_id: self.node.to_string(),
             history: put_history(&self.standing.history),
             applied_seq: self.standing.seq.get(),
-            capabilities: vec![SCHEMA_FEATURES.to_owned(), CORRECTED_FUNCTIONS.to_owned()],
+            capabilities: vec![
+                SCHEMA_FEATURES.to_owned(),
+                CORRECTED_FUNCTIONS.to_owned(),
+                format!("{KEYS}{}", tidegate_engine::keys_fingerprint()),
+            ],
             boot_id: self.boot.bytes().to_vec(),
             promised_epoch: self.promised.get(),
             member_id: self.member,

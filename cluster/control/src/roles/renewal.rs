@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{Engine, Error};
+use tidegate_engine::{Corrected, Engine, Error};
 use tidegate_node::seen::Sightings;
 use tidegate_node::status::StatusReceiver;
 use tokio::sync::watch;
@@ -17,6 +17,43 @@ const PAUSE_FACTOR: u32 = 100;
 /// Versions without the corrected functions. The first release reports none.
 const UNCORRECTED: [&str; 3] = ["", "0.1.0", "0.2.0"];
 
+type Work<T> = fn(&Engine) -> Result<T, Error>;
+
+/// A rebuild of indexes that waits until every member can follow it.
+struct Step {
+    /// What it is due for.
+    due: Work<Vec<String>>,
+    /// The replicas that it waits for.
+    awaited: Work<Vec<String>>,
+    take: Work<Corrected>,
+    /// What the log says before and behind the names that it is due for, and once it is taken.
+    words: [&'static str; 3],
+}
+
+/// ADR 300 and ADR 312.
+const STEPS: [Step; 2] = [
+    Step {
+        due: Engine::held_functions,
+        awaited: Engine::uncorrected_members,
+        take: Engine::correct_functions,
+        words: [
+            "the functions",
+            "keep the results of version 0.2.0",
+            "indexes now use the corrected functions",
+        ],
+    },
+    Step {
+        due: Engine::outdated_keys,
+        awaited: Engine::members_with_other_keys,
+        take: Engine::renew_keys,
+        words: [
+            "the indexes",
+            "are not rebuilt yet",
+            "indexes now use this version's collation data",
+        ],
+    },
+];
+
 /// The work of one term as primary.
 pub(super) struct Renewal {
     pub engine: Arc<Engine>,
@@ -27,23 +64,29 @@ pub(super) struct Renewal {
 impl Renewal {
     /// Returns after `stop`, when it has let go of the database.
     pub(super) async fn run(self, stop: CancellationToken) -> Result<(), Infallible> {
+        if let Err(error) = self.blocking(Engine::drop_foreign_words).await {
+            tracing::warn!(%error, "the FULLTEXT indexes of another build could not be dropped");
+        }
         stop.run_until_cancelled(self.renew_triggers()).await;
         if !stop.is_cancelled()
             && let Err(error) = self.blocking(Engine::renew_tables).await
         {
             tracing::warn!(%error, "tables stored by an earlier version could not be checked; the next start tries again");
         }
-        let (mut settled, mut said) = (None, String::new());
+        let mut steps = STEPS.map(|step| (step, None, String::new()));
         while !stop.is_cancelled() {
             let version = self.engine.schema_version();
             let mut pause = Duration::ZERO;
-            if settled != Some(version) {
-                match self.correct_functions(&mut pause).await {
-                    Ok(()) => settled = Some(version),
-                    Err(why) if why == said => {}
+            for (step, settled, said) in &mut steps {
+                if *settled == Some(version) {
+                    continue;
+                }
+                match self.take(step, &mut pause).await {
+                    Ok(()) => *settled = Some(version),
+                    Err(why) if why == *said => {}
                     Err(why) => {
                         tracing::warn!("{why}");
-                        said = why;
+                        *said = why;
                     }
                 }
             }
@@ -65,14 +108,15 @@ impl Renewal {
         }
     }
 
-    /// Ends the holding of functions (ADR 300), or says what that waits for.
-    async fn correct_functions(&self, pause: &mut Duration) -> Result<(), String> {
-        let held = self.blocking(Engine::held_functions).await?.join(", ");
-        if held.is_empty() {
+    /// Takes a step if it is due, or says what it waits for.
+    async fn take(&self, step: &Step, pause: &mut Duration) -> Result<(), String> {
+        let due = self.blocking(step.due).await?.join(", ");
+        if due.is_empty() {
             return Ok(());
         }
-        let stays = |why| format!("the functions {held} keep the results of version 0.2.0: {why}");
-        let mut older = self.blocking(Engine::uncorrected_members).await?;
+        let [before, behind, taken] = step.words;
+        let stays = |why| format!("{before} {due} {behind}: {why}");
+        let mut older = self.blocking(step.awaited).await?;
         older.extend(self.uncorrected_peers());
         older.sort();
         older.dedup();
@@ -81,15 +125,11 @@ impl Renewal {
             return Err(stays(format!("waiting for {older} to run this version")));
         }
         let began = Instant::now();
-        let corrected = self.blocking(Engine::correct_functions).await;
+        let corrected = self.blocking(step.take).await;
         let corrected = corrected.inspect_err(|_| *pause = began.elapsed() * PAUSE_FACTOR);
         let corrected = corrected.map_err(stays)?;
         let rebuilt = corrected.rebuilt.join(", ");
-        tracing::info!(
-            functions = held,
-            rebuilt,
-            "indexes now use the corrected functions"
-        );
+        tracing::info!(due, rebuilt, "{taken}");
         for duplicates in corrected.duplicates {
             tracing::warn!("{duplicates}");
         }
@@ -119,10 +159,7 @@ impl Renewal {
         expected
     }
 
-    async fn blocking<T: Send + 'static>(
-        &self,
-        work: fn(&Engine) -> Result<T, Error>,
-    ) -> Result<T, String> {
+    async fn blocking<T: Send + 'static>(&self, work: Work<T>) -> Result<T, String> {
         let engine = self.engine.clone();
         let done = tokio::task::spawn_blocking(move || work(&engine)).await;
         (done.map_err(|error| error.to_string())?).map_err(|error| error.to_string())

@@ -43,6 +43,11 @@ impl Session {
         outcome
     }
 
+    /// True while its transaction is open on this node.
+    pub fn has_local_transaction(&mut self) -> bool {
+        !self.local.is_autocommit() && self.place(PROBE) == Place::Here
+    }
+
     /// The table that a statement writes to.
     pub fn table_written_by(&self, sql: &str) -> Option<String> {
         match self.local.classify(sql) {

@@ -20,16 +20,17 @@ use sqlparser::tokenizer::TokenWithSpan;
 
 use parsing::{parse, tokens};
 pub use stored_programs::refusal_of_body;
-pub use tidegate_mysql_query::Variant;
 #[doc(hidden)]
 pub use tidegate_mysql_query::estimated_rows;
 use tidegate_mysql_query::{Input, filtered, with_current_views};
+pub use tidegate_mysql_query::{Lookups, Variant};
 pub use tidegate_mysql_schema::catalogue::processes::ProcessList;
 #[doc(hidden)]
 pub use tidegate_mysql_schema::catalogue::query_plan;
 use tidegate_mysql_schema::catalogue::show::{self, Shown};
 pub use tidegate_mysql_schema::definition::Table;
 pub use tidegate_mysql_schema::definitions::TABLE as DEFINITIONS_TABLE;
+pub use tidegate_mysql_schema::definitions::Texts;
 pub use tidegate_mysql_schema::mark::{Mark, called};
 #[doc(hidden)]
 pub use tidegate_mysql_schema::role::Role;
@@ -61,16 +62,17 @@ pub fn plan_variant(
     contents: &[Content],
     variant: Variant,
 ) -> Plan {
-    translation(shape, context, contents, variant).plan
+    translation(shape, context, contents, variant, &Lookups::default()).plan
 }
 
-/// The same with its warnings.
+/// The same with its warnings, and with the catalogue narrowed to the tables that the parameters name.
 #[doc(hidden)]
 pub fn translation(
     shape: &str,
     context: &Context<'_>,
     contents: &[Content],
     variant: Variant,
+    lookups: &Lookups,
 ) -> Translation {
     let older =
         (variant == Variant::EarlierPrimary).then(|| context.definitions.with_older_member());
@@ -82,8 +84,11 @@ pub fn translation(
         shape,
         contents,
         variant,
+        lookups: Some(lookups),
     };
-    Translation::of(|outline| try_plan(input, context, outline))
+    Translation::of(|outline| {
+        try_plan(input, context, outline).map(|plan| lookups.measures.before(plan))
+    })
 }
 
 fn try_plan(
@@ -134,7 +139,7 @@ fn plan_tokens(
             let condition =
                 (!condition.is_empty()).then(|| parsing::expression(condition, context.modes));
             let condition = condition.transpose()?;
-            return filtered(&listing, condition.as_ref(), context);
+            return filtered(listing, condition.as_ref(), context, input);
         }
         Some(Err(refusal)) => return Err(refusal),
     }

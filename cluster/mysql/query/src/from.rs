@@ -90,7 +90,7 @@ impl Translator<'_> {
     fn named(&mut self, name: &ObjectName, alias: Option<&TableAlias>) -> Result<Sql, MysqlError> {
         let own = bare(name);
         let alias = alias.map_or(own.as_str(), |alias| alias.name.value.as_str());
-        if let Some((sql, fields)) = self.information_schema(name)? {
+        if let Some((sql, fields)) = self.information_schema(name, alias)? {
             self.see(Source {
                 alias: alias.into(),
                 table: own.to_lowercase(),

@@ -36,6 +36,7 @@ mod joins;
 mod json;
 mod keys;
 mod listed;
+mod lookups;
 mod members;
 pub mod moments;
 mod named_locks;
@@ -75,6 +76,7 @@ mod with;
 
 pub use expectations::Variant;
 pub use listed::filtered;
+pub use lookups::Lookups;
 pub use site::{Scoped, Site, Within};
 pub use sizes::rows_of as estimated_rows;
 pub use translator::{Input, StatementState, Translator};

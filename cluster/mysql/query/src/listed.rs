@@ -3,12 +3,12 @@
 use sqlparser::ast::{Expr, ObjectName};
 use tidegate_mysql_schema::catalogue::processes::ProcessList;
 use tidegate_mysql_schema::catalogue::{Listing, schema};
-use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{Answers, Context, MysqlError, Parameter, Plan, unknown_table};
 
 use super::derivation::Derivation;
+use super::lookups::listed_name;
 use super::scope::{Field, Scope, Source};
-use super::sizes::may_ask_for_sizes;
+use super::sizes::MEASURED;
 use super::value_type::Type;
 use super::views::current;
 use super::{Input, Site, Translator, Within};
@@ -18,19 +18,18 @@ impl Translator<'_> {
     pub(super) fn information_schema(
         &mut self,
         name: &ObjectName,
+        alias: &str,
     ) -> Result<Option<(String, Vec<Field>)>, MysqlError> {
-        let [database, _] = name.0.as_slice() else {
+        let Some(table) = listed_name(name) else {
             return Ok(None);
         };
-        let database = database
-            .as_ident()
-            .map(|ident| ident.value.as_str())
-            .unwrap_or_default();
-        if !database.eq_ignore_ascii_case("information_schema") {
-            return Ok(None);
-        }
-        let table = bare(name);
-        let definitions = self.context.definitions;
+        let all = self.context.definitions;
+        let named = self
+            .scope()
+            .looked_up
+            .iter()
+            .find(|(known, _)| known == alias);
+        let definitions = named.map_or_else(|| all.clone(), |(_, tables)| all.only(tables));
         // A view may read this table itself.
         let has_types = table.eq_ignore_ascii_case("COLUMNS") && self.query.views == 0;
         let views = definitions.views().filter(|_| has_types);
@@ -43,16 +42,21 @@ impl Translator<'_> {
         if table.eq_ignore_ascii_case("PROCESSLIST") {
             return Ok(Some(self.listed_as(&listing, ProcessList::PARAMETER)));
         }
-        let (sql, fields) = self.listed(&listing);
-        Ok(Some(
-            match listing.has_sizes() && may_ask_for_sizes(self.query.shape) {
-                true => (self.with_sizes(&listing, &sql), fields),
-                false => (sql, fields),
-            },
-        ))
+        let demand = self.scope().sizes.clone();
+        if listing.has_sizes() && demand.is_none() {
+            return Ok(Some(self.listed_with_sizes(listing)));
+        }
+        let (sql, mut fields) = self.listed(&listing);
+        for field in fields
+            .iter_mut()
+            .filter(|it| MEASURED.contains(&it.name.as_str()))
+        {
+            field.demand.clone_from(&demand);
+        }
+        Ok(Some((sql, fields)))
     }
 
-    fn listed(&mut self, listing: &Listing) -> (String, Vec<Field>) {
+    pub(super) fn listed(&mut self, listing: &Listing) -> (String, Vec<Field>) {
         self.listed_as(listing, Parameter::Value(listing.json().into()))
     }
 
@@ -73,15 +77,33 @@ impl Translator<'_> {
 
 /// A SHOW that needs the engine, for its WHERE or for sizes.
 pub fn filtered(
-    listing: &Listing,
+    mut listing: Listing,
     condition: Option<&Expr>,
     context: &Context<'_>,
+    Input { lookups, .. }: Input<'_>,
 ) -> Result<Plan, MysqlError> {
-    let mut translator = Translator::new(context, Input::NONE, Site::READ);
-    let (mut sql, fields) = translator.listed(listing);
-    if listing.has_sizes() {
-        sql = translator.with_sizes(listing, &sql);
-    }
+    let mut translator = Translator::new(
+        context,
+        Input {
+            lookups,
+            ..Input::NONE
+        },
+        Site::READ,
+    );
+    let columns = listing.wire_columns();
+    let (mut sql, fields) = if listing.has_sizes() {
+        if let Some(named) =
+            condition.and_then(|it| translator.admitted(it, ["shown", "Name"], &Vec::new()))
+        {
+            let named = context.definitions.only(&named);
+            listing
+                .rows
+                .retain(|row| row[0].as_text().is_some_and(|name| named.is_taken(name)));
+        }
+        translator.listed_with_sizes(listing)
+    } else {
+        translator.listed(&listing)
+    };
     let sources = vec![Source {
         alias: "shown".into(),
         table: String::new(),
@@ -94,6 +116,6 @@ pub fn filtered(
     if let Some(condition) = translator.filter(Within::Where, condition)? {
         sql = format!("SELECT * FROM ({sql}) AS \"shown\" WHERE {}", condition.sql);
     }
-    let step = translator.step(sql, Answers::Rows(listing.wire_columns()));
+    let step = translator.step(sql, Answers::Rows(columns));
     Ok(Plan::Run(vec![step]))
 }

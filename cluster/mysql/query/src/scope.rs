@@ -26,7 +26,12 @@ pub struct Field {
     pub merged: bool,
     /// What stands for it, where its table is not in the engine's FROM.
     pub value: Option<Sql>,
+    /// Set once it is read, for a column that is only computed then.
+    pub demand: Option<Demand>,
 }
+
+/// See [`Field::demand`].
+pub type Demand = std::sync::Arc<std::sync::OnceLock<()>>;
 
 /// Something in FROM.
 #[derive(Debug, Clone)]
@@ -66,6 +71,10 @@ pub struct Scope {
     pub needs_groups: bool,
     /// Its groups, once they are a subquery that its other clauses read.
     pub groups: Option<Groups>,
+    /// By the alias of a table of `information_schema`: the only tables whose rows its conditions let pass.
+    pub looked_up: Vec<(String, Vec<String>)>,
+    /// Present while the sizes of tables are left out, in case that nothing reads them.
+    pub sizes: Option<Demand>,
     /// Its WINDOW clause.
     pub windows: Vec<sqlparser::ast::NamedWindowDefinition>,
     /// Columns that SET has given a new value.
@@ -138,6 +147,7 @@ impl Field {
             decoding: None,
             merged: false,
             value: None,
+            demand: None,
         }
     }
 
@@ -163,6 +173,9 @@ impl Source {
 
     /// A column of it.
     pub fn typed(&self, field: &Field) -> Typed {
+        if let Some(demand) = &field.demand {
+            demand.get_or_init(|| ());
+        }
         let [table, column] = field.origin.clone().unwrap_or_default();
         let alias = self.alias.clone();
         let mut sql = field

@@ -3,16 +3,19 @@
 //! `mysql_match` decides by reading a row, and the gate lets the key's index propose the rows for it (ADR 221). Their
 //! relevance depends on how many rows of the table have each word, which a subquery counts once.
 
-use sqlparser::ast::{ObjectName, SearchModifier, Value as Literal};
-use tidegate_mysql_functions::errors;
+use sqlparser::ast::{Expr, ObjectName, SearchModifier, Select, Value as Literal};
+use tidegate_mysql_functions::{errors, words};
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::{Form, Table};
 use tidegate_mysql_schema::keys::KeyKind;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::Translator;
+use super::lookups::conjuncts;
+use super::order::Sorted;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Origin, Typed};
+use super::{Scoped, Translator, Within};
 
 impl Translator<'_> {
     /// True for rows with the words.
@@ -45,6 +48,36 @@ impl Translator<'_> {
         Ok(Typed::new(sql, Class::Double))
     }
 
+    /// The order of a SELECT that names none: the best rows first, if it searches one table in natural language.
+    pub(super) fn order_by_relevance(
+        &mut self,
+        select: &Select,
+    ) -> Result<Vec<Sorted>, MysqlError> {
+        let is_one_table = self.sources().len() == 1;
+        for condition in select
+            .selection
+            .iter()
+            .filter(|_| is_one_table)
+            .flat_map(conjuncts)
+        {
+            if let Expr::MatchAgainst {
+                columns,
+                match_value,
+                opt_search_modifier: None | Some(SearchModifier::InNaturalLanguageMode),
+            } = condition
+            {
+                // An alias may have the name of a searched column.
+                let aliases = std::mem::take(&mut self.scope().aliases);
+                let relevance = self.in_clause(Within::Where, |this| {
+                    this.relevance(columns, &match_value.value, None)
+                });
+                self.scope().aliases = aliases;
+                return Ok(vec![(relevance?, true)]);
+            }
+        }
+        Ok(Vec::new())
+    }
+
     /// The table's stored name, its alias, and the arguments of `mysql_match`.
     fn search(
         &mut self,
@@ -67,14 +100,22 @@ impl Translator<'_> {
         });
         let columns = columns.collect::<Result<Vec<Typed>, _>>()?;
         let (table, alias) = self.check_key(&columns)?;
+        let mark = self
+            .context
+            .definitions
+            .stored(&table)
+            .and_then(|table| mark_of(table, &columns));
+        let manner = mark.map_or(is_boolean.to_string(), |mark| {
+            format!("'{is_boolean} {mark}'")
+        });
         let wanted = self.literal(wanted)?;
         let texts: Vec<Sql> = columns.iter().map(Typed::text).collect();
         Ok((
             table,
             alias,
             compose(
-                "{}, {is_boolean}, {}",
-                &[&wanted.text(), &is_boolean, &texts.joined(", ")],
+                "{}, {manner}, {}",
+                &[&wanted.text(), &manner, &texts.joined(", ")],
             ),
         ))
     }
@@ -103,6 +144,22 @@ impl Translator<'_> {
             false => Err(no_key()),
         }
     }
+}
+
+/// How all these columns compare their words, unless that is in small letters.
+fn mark_of(table: &Table, columns: &[Typed]) -> Option<String> {
+    let mut marks = columns.iter().map(|typed| {
+        let column = table.find(&typed.origin.as_ref()?.column)?;
+        match column.form {
+            Form::Collated(collation) => Some(collation.to_string()),
+            _ => (table.is_binary(column) && !column.is_of_other_client)
+                .then(|| words::BINARY.to_owned()),
+        }
+    });
+    let first = marks.next()??;
+    marks
+        .all(|mark| mark.as_ref() == Some(&first))
+        .then_some(first)
 }
 
 fn no_key() -> MysqlError {

@@ -195,13 +195,20 @@ impl Translator<'_> {
     ) -> Result<(Sql, Vec<Output>), MysqlError> {
         check_plain(select)?;
         self.spend(STRUCTURE)?;
-        self.scopes.push(Scope {
-            windows: select.named_window.clone(),
-            ..Scope::default()
-        });
-        let done = self.select_in_scope(select, tail, reader);
-        self.scopes.pop();
-        done
+        let translate = |this: &mut Self, sizes| {
+            this.scopes.push(Scope {
+                windows: select.named_window.clone(),
+                looked_up: this.looked_up(select),
+                sizes,
+                ..Scope::default()
+            });
+            let done = this.select_in_scope(select, tail, reader);
+            this.scopes.pop();
+            done
+        };
+        let sizes = super::scope::Demand::default();
+        let done = translate(self, Some(sizes.clone()))?;
+        sizes.get().map_or(Ok(done), |()| translate(self, None))
     }
 
     fn select_in_scope(
@@ -224,6 +231,11 @@ impl Translator<'_> {
             is_row_by_row,
         } = self.clauses(select, (order, tail.is_some()), &mut from, &mut conditions)?;
         self.fit_to_recursion(&mut outputs)?;
+        let order = match order.is_empty() && is_row_by_row && (limit.is_some() || !reader.is_query)
+        {
+            true => self.order_by_relevance(select)?,
+            false => order,
+        };
         if let Some(limit) = limit.filter(|_| is_row_by_row)
             && let Some(first) = self.first_rows(&from, conditions.first(), &order, limit)?
         {

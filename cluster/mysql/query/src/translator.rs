@@ -13,7 +13,7 @@ use super::scope::{Scope, Variables};
 use super::site::{QuerySite, Site};
 use super::sql::Sql;
 use super::with::WithTable;
-use super::{Variant, places};
+use super::{Lookups, Variant, places};
 
 /// Translates the expressions and queries of one statement.
 pub struct Translator<'a> {
@@ -39,6 +39,8 @@ pub struct StatementState<'a> {
     pub variant: Variant,
     /// What its parameters hold; a missing one is plain.
     pub contents: &'a [Content],
+    /// See [`Input::lookups`].
+    pub(super) lookups: Option<&'a Lookups>,
     /// What the text binds, in order.
     pub parameters: Vec<Parameter>,
     /// The variables that it assigns with `:=`.
@@ -60,6 +62,8 @@ pub struct Input<'a> {
     pub shape: &'a str,
     /// What its parameters hold.
     pub contents: &'a [Content],
+    /// What it asks of the catalogue, if it is going to run.
+    pub lookups: Option<&'a Lookups>,
     /// Which of its plans to make.
     pub variant: Variant,
 }
@@ -69,6 +73,7 @@ impl Input<'_> {
     pub const NONE: Self = Self {
         shape: "",
         contents: &[],
+        lookups: None,
         variant: Variant::Usual,
     };
 }
@@ -86,6 +91,7 @@ impl<'a> Translator<'a> {
                     other => other,
                 },
                 contents: input.contents,
+                lookups: input.lookups,
                 parameters: Vec::new(),
                 variables: None,
                 chosen_id: None,
@@ -108,6 +114,7 @@ impl<'a> Translator<'a> {
         Input {
             shape: self.query.shape,
             contents: self.statement.contents,
+            lookups: self.statement.lookups,
             variant: self.statement.asked,
         }
     }

@@ -7,7 +7,9 @@
 //! A view and the database's default collation are only such rows. What release 0.1.0 cannot read of a definition stands
 //! in a comment on its last line, so that it still reads the rest.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod partial;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use sqlparser::ast::Statement;
@@ -25,6 +27,8 @@ use super::keys::{ForeignKey, Key, KeyKind};
 use super::mark::{called, is_temporary};
 use super::quoting::unquoted;
 
+pub use partial::Texts;
+
 /// The table that holds definitions.
 pub const TABLE: &str = tidegate_sql::builtins::DEFINITIONS_TABLE;
 
@@ -35,7 +39,7 @@ pub const DATABASE_ROW: &str = "";
 #[derive(Debug, Clone, Default)]
 pub struct Definitions {
     /// By their stored names, with the temporary ones of all connections.
-    tables: Arc<BTreeMap<String, Table>>,
+    tables: Arc<BTreeMap<String, Arc<Table>>>,
     /// Stored names of the temporary ones that can be seen.
     temporary: Vec<String>,
     /// Triggers, by table: a rebuild makes them again.
@@ -44,14 +48,16 @@ pub struct Definitions {
     renamed: Vec<(String, String)>,
     /// Indexes that other clients made.
     indexes: Arc<Vec<Index>>,
-    /// The names of all indexes, in lower case.
-    index_names: Arc<BTreeSet<String>>,
+    /// The names of all indexes, each with that of its table, in lower case.
+    index_names: Arc<BTreeMap<String, String>>,
     /// The indexes that mark a changed default, by the names of the table and the column in lower case.
     default_markers: Arc<BTreeMap<[String; 2], String>>,
     /// By table, a rule of its text that no definition can say.
     unsaid: Arc<BTreeMap<String, &'static str>>,
     /// By their names in lower case.
     views: Arc<BTreeMap<String, View>>,
+    /// What is known of some table depends on the texts of another.
+    is_entangled: bool,
     /// What ALTER DATABASE has set.
     charset: Charset,
     /// A member of the cluster may run release 0.1.0.
@@ -167,7 +173,7 @@ impl Definitions {
     /// Made of the rows of these queries.
     pub fn read(answers: [&[Vec<Value>]; 2]) -> Self {
         let mut found = Self::default();
-        let tables = Arc::make_mut(&mut found.tables);
+        let mut tables = BTreeMap::new();
         let [schema, definitions] = answers;
         // Of the tables that have not met their definition yet.
         let mut undefined = BTreeMap::new();
@@ -192,7 +198,7 @@ impl Definitions {
         for row in schema.iter().filter(|row| text(row.first()) == "index") {
             let [name, of, sql] = [1, 2, 3].map(|at| text(row.get(at)));
             let of = of.to_lowercase();
-            Arc::make_mut(&mut found.index_names).insert(name.to_lowercase());
+            Arc::make_mut(&mut found.index_names).insert(name.to_lowercase(), of.clone());
             let (Some(table), Some(stored)) = (tables.get_mut(&of), undefined.get_mut(&of)) else {
                 continue;
             };
@@ -243,6 +249,13 @@ impl Definitions {
                 *known = stored.follow(known, table.clone());
             }
         }
+        found.is_entangled = !orphans.is_empty();
+        found.tables = Arc::new(
+            tables
+                .into_iter()
+                .map(|(name, table)| (name, Arc::new(table)))
+                .collect(),
+        );
         for row in schema {
             let [kind, name, table, sql] = [0, 1, 2, 3].map(|at| text(row.get(at)));
             if kind == "table" {
@@ -283,7 +296,7 @@ impl Definitions {
         };
         let is_free = |name: &String| {
             !has(table, name)
-                && (!self.index_names.contains(&name.to_lowercase())
+                && (!self.index_names.contains_key(&name.to_lowercase())
                     || self.stored(&table.name).is_some_and(|old| has(old, name)))
         };
         let numbered = (2..).map(|n: usize| format!("{}#{n}.{part}", table.name));
@@ -316,7 +329,10 @@ impl Definitions {
 
     /// The rules of a table's text, without the checks that its definition has too. It keeps only those.
     fn rules_beside_checks(&mut self, name: &str, sql: &str) -> Rules {
-        let Some(table) = Arc::make_mut(&mut self.tables).get_mut(&name.to_lowercase()) else {
+        let Some(table) = Arc::make_mut(&mut self.tables)
+            .get_mut(&name.to_lowercase())
+            .map(Arc::make_mut)
+        else {
             return Rules::default();
         };
         let mut enforced = Vec::new();
@@ -333,6 +349,10 @@ impl Definitions {
     }
 
     fn take_rules(&mut self, name: &str, rules: Rules) {
+        self.is_entangled |= rules
+            .references
+            .iter()
+            .any(|it| it.parent_columns.is_empty());
         let Some(table) = self.stored(name) else {
             return;
         };
@@ -350,7 +370,10 @@ impl Definitions {
             }
         }
         let name = name.to_lowercase();
-        if let Some(table) = Arc::make_mut(&mut self.tables).get_mut(&name) {
+        if let Some(table) = Arc::make_mut(&mut self.tables)
+            .get_mut(&name)
+            .map(Arc::make_mut)
+        {
             table.foreign_keys = keys;
             if !table.follow_generated(&rules.generated) {
                 unsaid = Some("a generated column");
@@ -463,13 +486,14 @@ impl Definitions {
 
     /// A table by its name in the engine.
     pub fn stored(&self, name: &str) -> Option<&Table> {
-        self.tables.get(&name.to_lowercase())
+        self.tables.get(&name.to_lowercase()).map(Arc::as_ref)
     }
 
     /// All that are not temporary, by name.
     pub fn tables(&self) -> impl Iterator<Item = &Table> {
         self.tables
             .values()
+            .map(Arc::as_ref)
             .filter(|table| !is_temporary(&table.name))
     }
 
@@ -525,7 +549,7 @@ impl Definitions {
         let tables = statements.iter().map(|sql| {
             let mut table = parse(sql).expect("a CREATE TABLE");
             Self::default().name_indexes(&mut table);
-            (table.name.to_lowercase(), table)
+            (table.name.to_lowercase(), Arc::new(table))
         });
         Self {
             tables: Arc::new(tables.collect()),

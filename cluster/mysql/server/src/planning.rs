@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use tidegate_engine::Value;
 use tidegate_mysql_dialect::{
-    Content, Context, Definitions, Modes, MysqlError, Plan, Temporary, Translation, Variant,
-    translation,
+    Content, Context, Definitions, Lookups, Modes, MysqlError, Plan, Temporary, Translation,
+    Variant, translation,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::time_contents::TimeContents;
@@ -309,6 +309,7 @@ impl Session {
         if let Some(found) = self.server.plans.find(&key, definitions) {
             return found;
         }
+        let lookups = Lookups::of(given);
         if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
             self.variables
                 .set_database_charset(definitions.charset().resolved());
@@ -317,10 +318,16 @@ impl Session {
             if words(shape, 3).iter().any(|word| word.is("STATUS")) {
                 variables.extend(self.server.status());
             }
-            return make(&self.server, key, &variables, definitions);
+            return make(&self.server, key, &variables, definitions, &lookups);
         }
         if shape.len() <= INLINE_BYTES_MAX {
-            return make(&self.server, key, self.variables.all(), definitions);
+            return make(
+                &self.server,
+                key,
+                self.variables.all(),
+                definitions,
+                &lookups,
+            );
         }
         let (server, definitions) = (self.server.clone(), definitions.clone());
         let variables = self.variables.all().to_vec();
@@ -328,7 +335,7 @@ impl Session {
         let turn = server.plans.turn().await;
         let made = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            make(&server, key, &variables, &definitions)
+            make(&server, key, &variables, &definitions, &lookups)
         });
         made.await.unwrap_or_else(|error| {
             let message = format!("the statement could not be translated: {error}");
@@ -342,6 +349,7 @@ fn make(
     key: Key,
     variables: &[(String, String)],
     definitions: &Arc<Definitions>,
+    lookups: &Lookups,
 ) -> Arc<Translation> {
     let mut made = translation(
         &key.shape,
@@ -356,11 +364,12 @@ fn make(
         },
         &key.contents,
         key.variant,
+        lookups,
     );
     mark_locking_reads(&key.shape, &mut made.plan);
     let made = Arc::new(made);
     // It may hold the session's variables.
-    if !is_show(&key.shape) {
+    if !is_show(&key.shape) && lookups.is_reusable() {
         server.plans.keep(key, &made, definitions);
     }
     made

@@ -9,14 +9,16 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
-use tidegate_engine::{Engine, Params, Value};
+use tidegate_engine::schema::SchemaState;
+use tidegate_engine::{Engine, Params, Role, Value};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::counts::COUNTS;
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{
-    Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step, Translation, Variant,
+    Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step, Texts, Translation,
+    Variant,
 };
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
@@ -28,6 +30,9 @@ const PLAN_BYTES_MAX: usize = 512 << 10;
 const PLANNERS: usize = 2;
 /// Longer shapes are planned each time.
 const SHAPE_BYTES_MAX: usize = 16 << 10;
+
+/// With more changed tables, the whole schema is read at once.
+const CHANGED_MAX: usize = 4;
 
 /// By what a plan is found.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -64,7 +69,7 @@ pub struct Key {
 pub struct Plans {
     current: Mutex<Current>,
     /// The last that a transaction saw and this node did not have: a replica that is behind meets them often.
-    ahead: Mutex<(Stored, Arc<Definitions>)>,
+    ahead: Mutex<Reading>,
     planners: Arc<Semaphore>,
 }
 
@@ -78,13 +83,19 @@ impl Default for Plans {
     }
 }
 
-/// The rows of [`Definitions::QUERIES`].
-type Stored = [Vec<Vec<Value>>; 2];
+/// Definitions, and what they were made of.
+#[derive(Clone, Default)]
+struct Reading {
+    texts: Arc<Texts>,
+    definitions: Arc<Definitions>,
+}
 
 #[derive(Default)]
 struct Current {
     version: Option<i64>,
-    stored: Stored,
+    /// Of that version, unless the schema moved while it was read.
+    state: Option<SchemaState>,
+    texts: Arc<Texts>,
     definitions: Arc<Definitions>,
     plans: HashMap<Key, Arc<Translation>>,
     bytes: usize,
@@ -93,7 +104,6 @@ struct Current {
 impl Plans {
     /// The tables as they are now.
     pub async fn definitions(&self, engine: &Arc<Engine>) -> Result<Arc<Definitions>, WireError> {
-        // Asked before the tables are read: if they change meanwhile, the next statement reads them again.
         let version = engine.schema_version();
         {
             let current = self.lock();
@@ -101,26 +111,49 @@ impl Plans {
                 return Ok(current.definitions.clone());
             }
         }
-        let stored =
-            Box::pin(async { read_stored(&mut RowSession::new(engine.session(), None)).await });
-        let stored = stored.await?;
-        let read = self.made_of(&stored);
+        Box::pin(self.read_again(engine)).await
+    }
+
+    async fn read_again(&self, engine: &Arc<Engine>) -> Result<Arc<Definitions>, WireError> {
+        // Asked before the tables are read: if they change meanwhile, the next statement reads them again.
+        let state = engine.schema_state();
+        let session = &mut RowSession::new(engine.session(), None);
+        let known = self
+            .exact()
+            .and_then(|(earlier, texts)| Some((texts, state.tables_changed_since(&earlier)?)));
+        // A trigger may spell its table otherwise, and the state of a replica does not tell of triggers.
+        let has_no_triggers = engine.role() == Role::Primary && !self.known().has_triggers();
+        let known = known.filter(|(_, changed)| has_no_triggers && changed.len() <= CHANGED_MAX);
+        let is_partial = known.is_some();
+        let mut texts = read_texts(session, known).await?;
+        let is_exact = sees(session, &state).await?;
+        if is_partial && !is_exact {
+            texts = read_texts(session, None).await?;
+        }
+        let Reading { texts, definitions } = self.made_of(texts);
         *self.lock() = Current {
-            version: Some(version),
-            stored,
-            definitions: read.clone(),
+            version: Some(state.version()),
+            state: is_exact.then_some(state),
+            texts,
+            definitions: definitions.clone(),
             plans: HashMap::new(),
             bytes: 0,
         };
-        Ok(read)
+        Ok(definitions)
     }
 
     /// The tables as the transaction of this session sees them, which may be open at another node.
     pub async fn seen_by(&self, session: &mut RowSession) -> Result<Arc<Definitions>, WireError> {
-        let stored = Box::pin(read_stored(session)).await?;
-        let definitions = self.made_of(&stored);
-        *self.lock_ahead() = (stored, definitions.clone());
-        Ok(definitions)
+        let mut known = None;
+        // Another node counts the versions of its schema differently.
+        if let Some((state, texts)) = self.exact().filter(|_| session.has_local_transaction())
+            && Box::pin(sees(session, &state)).await?
+        {
+            known = Some((texts, Vec::new()));
+        }
+        let reading = self.made_of(Box::pin(read_texts(session, known)).await?);
+        *self.lock_ahead() = reading.clone();
+        Ok(reading.definitions)
     }
 
     /// Waits until a long statement may be planned.
@@ -128,15 +161,30 @@ impl Plans {
         self.planners.clone().acquire_owned().await.ok()
     }
 
-    fn made_of(&self, stored: &Stored) -> Arc<Definitions> {
+    fn exact(&self) -> Option<(SchemaState, Arc<Texts>)> {
         let current = self.lock();
-        let known = (current.stored == *stored).then(|| current.definitions.clone());
+        Some((current.state.clone()?, current.texts.clone()))
+    }
+
+    fn made_of(&self, texts: Texts) -> Reading {
+        let current = self.lock();
+        let known = Reading {
+            texts: current.texts.clone(),
+            definitions: current.definitions.clone(),
+        };
         drop(current);
-        let known = known.or_else(|| {
-            let ahead = self.lock_ahead();
-            (ahead.0 == *stored).then(|| ahead.1.clone())
-        });
-        known.unwrap_or_else(|| Arc::new(Definitions::read([&stored[0], &stored[1]])))
+        let changed = texts.differences(&known.texts);
+        if changed.is_empty() {
+            return known;
+        }
+        let ahead = self.lock_ahead().clone();
+        if !Arc::ptr_eq(&ahead.texts, &known.texts) && texts.differences(&ahead.texts).is_empty() {
+            return ahead;
+        }
+        Reading {
+            definitions: Arc::new(known.definitions.read_again(&texts, &changed)),
+            texts: Arc::new(texts),
+        }
     }
 
     /// The tables as they were read last.
@@ -180,7 +228,7 @@ impl Plans {
         }
     }
 
-    fn lock_ahead(&self) -> MutexGuard<'_, (Stored, Arc<Definitions>)> {
+    fn lock_ahead(&self) -> MutexGuard<'_, Reading> {
         self.ahead.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -223,15 +271,37 @@ fn texts_bytes(texts: &[String]) -> usize {
     size_of_val(texts) + texts.iter().map(String::len).sum::<usize>()
 }
 
-async fn read_stored(session: &mut RowSession) -> Result<Stored, WireError> {
+async fn sees(session: &mut RowSession, state: &SchemaState) -> Result<bool, WireError> {
+    let seen = session
+        .execute("PRAGMA schema_version", Params::default(), true)
+        .await?;
+    Ok(seen.rows == [[Value::Integer(state.version())]])
+}
+
+/// `known` are earlier texts, with the tables that the engine has changed since. A definition can change alone.
+async fn read_texts(
+    session: &mut RowSession,
+    known: Option<(Arc<Texts>, Vec<String>)>,
+) -> Result<Texts, WireError> {
     let [schema, own] = Definitions::QUERIES;
-    let schema = session.execute(schema, Params::default(), true).await?;
-    match session.execute(own, Params::default(), true).await {
-        Ok(own) => Ok([schema.rows, own.rows]),
-        Err(error) if error.message.contains("no such") => Ok([schema.rows, Vec::new()]),
-        // A node that is overloaded or hands over has them all the same.
-        Err(error) => Err(error),
+    let mut texts = Texts::default();
+    if let Some((earlier, changed)) = known {
+        texts = Arc::unwrap_or_clone(earlier);
+        for table in changed {
+            texts.remove_objects(&table);
+            let name = Params::positional(vec![Value::Text(table)]);
+            texts.add_objects(session.execute(Texts::OF_TABLE, name, true).await?.rows);
+        }
+    } else {
+        texts.add_objects(session.execute(schema, Params::default(), true).await?.rows);
     }
+    texts.set_definitions(match session.execute(own, Params::default(), true).await {
+        Ok(own) => own.rows,
+        Err(error) if error.message.contains("no such") => Vec::new(),
+        // A node that is overloaded or hands over has them all the same.
+        Err(error) => return Err(error),
+    });
+    Ok(texts)
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! FTS5 table with the words of its columns. That table proposes rows, and `mysql_match` decides, so a search has the
 //! same result with and without it.
 
+use tidegate_sql::forms;
 use turso_parser::ast::*;
 
 use super::table::{Entry, SearchTable};
@@ -14,7 +15,8 @@ use crate::schema_facts::SchemaFacts;
 use crate::workarounds::parsed::expr_of;
 use crate::workarounds::scope::Scope;
 
-/// The name of such a table is this and a number.
+/// The name of such a table is this and a number. The fingerprint of the build that made it and the mark of its
+/// columns follow, each behind an underscore, unless it was made for release 0.2.0.
 pub const WORDS_PREFIX: &str = "_tidegate_aux_words_";
 
 /// True for a function that is false for a row unless that has one of the wanted words.
@@ -52,6 +54,28 @@ impl SearchTable {
     /// True for the index of a FULLTEXT key. It is given MySQL's words of a text, between spaces.
     pub fn is_words(&self) -> bool {
         self.name.starts_with(WORDS_PREFIX)
+    }
+
+    /// The fingerprint and the mark in the name of such an index.
+    pub fn words_stamp(&self) -> Option<(&str, &str)> {
+        let (_, stamp) = self.name.strip_prefix(WORDS_PREFIX)?.split_once('_')?;
+        stamp.split_once('_')
+    }
+
+    /// True for one that lacks words which this build would ask it for.
+    pub fn has_foreign_words(&self) -> bool {
+        self.words_stamp()
+            .is_some_and(|(made_by, _)| made_by != forms::fingerprint())
+    }
+
+    /// The mark that all its columns have, if it is that of a collation.
+    pub fn mark_of_content<'f>(&self, facts: &'f SchemaFacts) -> Option<&'f str> {
+        let types = &facts.table(&self.content()?.0)?.declared_types;
+        let mut marks = (self.declaration.columns.iter())
+            .map(|column| forms::mark(&types.get(&column.name)?.name));
+        let first = marks.next()??;
+        (first.starts_with(forms::TEXT_PREFIX) && marks.all(|mark| mark == Some(first)))
+            .then_some(first)
     }
 
     /// The triggers that fill the queue of such an index: short name, event with its condition, and body. A row that
@@ -105,7 +129,7 @@ pub(super) fn propose(condition: &mut Expr, scope: &Scope<'_>) -> Result<()> {
 }
 
 fn proposed(function: &str, arguments: &[Box<Expr>], scope: &Scope<'_>) -> Option<String> {
-    let [wanted, has_operators, columns @ ..] = arguments else {
+    let [wanted, manner, columns @ ..] = arguments else {
         return None;
     };
     // Anything else might read the row, or differ when it is computed again.
@@ -114,11 +138,13 @@ fn proposed(function: &str, arguments: &[Box<Expr>], scope: &Scope<'_>) -> Optio
     let columns = columns.collect::<Option<Vec<_>>>()?;
     let first = columns
         .first()
-        .filter(|_| is_fixed(wanted) && is_fixed(has_operators))?;
+        .filter(|_| is_fixed(wanted) && is_fixed(manner))?;
     let source = scope.source_of(first)?;
     let table = source.table.as_deref()?;
     let covers = |index: &&SearchTable| {
         index.is_words()
+            && !index.has_foreign_words()
+            && index.declaration.columns.len() == columns.len()
             && index.content().is_some_and(|(of, _)| of == table)
             && columns.iter().all(|found| {
                 (found.frame, found.source) == (first.frame, first.source)
@@ -127,7 +153,7 @@ fn proposed(function: &str, arguments: &[Box<Expr>], scope: &Scope<'_>) -> Optio
     };
     let index = scope.facts.search_tables().find(covers)?;
     Some(format!(
-        "{}.{} IN (SELECT rowid FROM {}(mysql_match_query({wanted}, {has_operators}, {})))",
+        "{}.{} IN (SELECT rowid FROM {}(mysql_match_query({wanted}, {manner}, {})))",
         names::quote(&source.name),
         names::quote(&index.declaration.content_rowid),
         index.name,

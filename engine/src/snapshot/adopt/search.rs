@@ -72,7 +72,12 @@ pub(super) fn complete(connection: &mut Connection, report: &mut Report) -> Resu
         if facts.search_tables().next().is_some() {
             search::schema::adopt(connection, &facts, texts::run)?;
         }
-        search::words::settle(connection, texts::run, true)
+        search::words::settle(
+            connection,
+            &facts,
+            texts::run,
+            search::words::Making::Stamped,
+        )
     };
     if let Err(error) = connection.in_transaction(adopt) {
         report.objections.push(objection("the schema", error)?);

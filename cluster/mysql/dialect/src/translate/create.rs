@@ -317,6 +317,21 @@ fn schema_moving_steps() -> [Step; 2] {
     ]
 }
 
+/// Omits those where another step moves it: each costs the engine a copy of the whole schema.
+pub(super) fn without_needless_moves(mut plan: Plan) -> Plan {
+    if let Plan::Run(steps) = &mut plan {
+        let moving = schema_moving_steps();
+        let is_other = |step: &Step| moving.iter().all(|it| it.sql != step.sql);
+        let moves = |step: &Step| {
+            !step.ignores_errors && tidegate_sql::shape::must_change_schema(&step.sql)
+        };
+        if steps.iter().any(|step| is_other(step) && moves(step)) {
+            steps.retain(is_other);
+        }
+    }
+    plan
+}
+
 pub(super) fn definition_step(table: &Table) -> Step {
     row_step(&table.name, stored_text(table))
 }

@@ -109,5 +109,7 @@ pub fn define(input: Input<'_>, ddl: &Ddl, context: &Context<'_>) -> Result<Plan
         Ddl::DropViews { names, if_exists } => writer.drop_views(names, *if_exists),
         Ddl::RenameTables(renames) => writer.plan_renames(renames),
     };
-    Ok(writer.with_renamed_rows(plan?))
+    Ok(create::without_needless_moves(
+        writer.with_renamed_rows(plan?),
+    ))
 }

@@ -5,6 +5,12 @@ use tidegate_sql::value::Value;
 use super::super::types::Context;
 use super::{Listing, columns, keys, lists, tables};
 
+/// True for a table of `information_schema` whose rows each describe the table in their `TABLE_NAME`, and need no other.
+pub fn is_by_table(name: &str) -> bool {
+    let all = "TABLES VIEWS COLUMNS STATISTICS KEY_COLUMN_USAGE TABLE_CONSTRAINTS REFERENTIAL_CONSTRAINTS PARTITIONS";
+    all.split(' ').any(|known| known.eq_ignore_ascii_case(name))
+}
+
 /// A table of `information_schema`, or `None` where there is no such one.
 pub fn table(name: &str, context: &Context<'_>) -> Option<Listing> {
     let database = context.database;

@@ -6,7 +6,7 @@ use tidegate_mysql_functions::patterns::matches_like;
 
 use super::super::column_type::quote_name;
 use super::super::definition::Table;
-use super::super::definitions::View;
+use super::super::definitions::{Definitions, View};
 use super::super::mark::{called, is_temporary};
 use super::super::types::{
     Answers, Context, MysqlError, Parameter, Place, Plan, Step, unknown_database, unknown_table,
@@ -53,6 +53,16 @@ impl Reader {
             check_database(&name, context)?;
         }
         Ok(())
+    }
+
+    /// The tables that a LIKE names, or all.
+    fn named(&mut self, context: &Context<'_>) -> Definitions {
+        match self.take("LIKE") {
+            true => context
+                .definitions
+                .only_like(&self.text().unwrap_or_default()),
+            false => context.definitions.clone(),
+        }
     }
 
     /// LIKE and WHERE.
@@ -147,14 +157,13 @@ fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> 
         "TABLES" => {
             words.database(context)?;
             let title = format!("Tables_in_{}", context.database);
-            words.filter(
-                tables::shown(&title, full, context.definitions.tables_and_views()),
-                0,
-            )
+            let named = words.named(context);
+            words.filter(tables::shown(&title, full, named.tables_and_views()), 0)
         }
         "TABLE" if words.take("STATUS") => {
             words.database(context)?;
-            words.filter(tables::status(context.definitions.tables_and_views()), 0)
+            let named = words.named(context);
+            words.filter(tables::status(named.tables_and_views()), 0)
         }
         "COLUMNS" | "FIELDS" => {
             words.take_one(&["FROM", "IN"]);

@@ -1,0 +1,139 @@
+//! The words of a FULLTEXT key, and when two of them are equal. Indexes store them: see `forms::fingerprint`.
+//!
+//! A word is made of letters, digits and `_`, has three characters or more, and is none of a few that stand everywhere.
+//! An index has it in small letters, which is all that release 0.2.0 writes and asks for, and also folded by the
+//! collation where that differs.
+
+use std::borrow::Cow;
+
+use super::collation::Collation;
+use super::convert::text;
+use crate::value::Value;
+
+/// Stands in the place of a mark for a collation in which case counts.
+pub const BINARY: &str = "binary";
+
+/// Shorter words are not found, nor are longer ones.
+const CHARS: std::ops::RangeInclusive<usize> = 3..=84;
+
+/// Words that are not found either.
+const EVERYWHERE: [&str; 36] = [
+    "a", "about", "an", "are", "as", "at", "be", "by", "com", "de", "en", "for", "from", "how",
+    "i", "in", "is", "it", "la", "of", "on", "or", "that", "the", "this", "to", "was", "what",
+    "when", "where", "who", "will", "with", "und", "the", "www",
+];
+
+/// What does not count when words are compared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Folding {
+    Nothing,
+    /// For a column without a mark.
+    Case,
+    Collation(Collation),
+}
+
+impl Folding {
+    pub(crate) fn of_mark(mark: &str) -> Self {
+        match mark {
+            BINARY => Self::Nothing,
+            _ => Collation::of_mark(mark).map_or(Self::Case, Self::Collation),
+        }
+    }
+
+    /// All words of a text in their order.
+    pub(crate) fn words(self, text: &str) -> impl Iterator<Item = Word<'_>> {
+        let parts = text
+            .split(|c| !is_letter(c))
+            .filter(|part| !part.is_empty());
+        parts.map(move |written| self.word(written))
+    }
+
+    pub(crate) fn word(self, written: &str) -> Word<'_> {
+        let folded = match self {
+            Self::Collation(collation) => collation.folded(written),
+            _ => String::new(),
+        };
+        Word {
+            // Some letters have no weight.
+            folded: if folded.is_empty() {
+                written.to_lowercase()
+            } else {
+                folded
+            },
+            written: written.into(),
+            folding: self,
+        }
+    }
+}
+
+pub(crate) fn is_letter(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
+}
+
+#[derive(Debug)]
+pub(crate) struct Word<'t> {
+    written: Cow<'t, str>,
+    /// The same for equal words, and for some others.
+    folded: String,
+    folding: Folding,
+}
+
+impl Word<'_> {
+    pub(crate) fn into_owned(self) -> Word<'static> {
+        Word {
+            written: self.written.into_owned().into(),
+            folded: self.folded,
+            folding: self.folding,
+        }
+    }
+
+    /// True when it can be found.
+    pub(crate) fn is_known(&self) -> bool {
+        let small = self.written.to_lowercase();
+        CHARS.contains(&small.chars().count()) && !EVERYWHERE.contains(&small.as_str())
+    }
+
+    pub(crate) fn begins_with(&self, other: &Word<'_>) -> bool {
+        let mut ends = self
+            .written
+            .char_indices()
+            .map(|(at, c)| at + c.len_utf8())
+            .take(*CHARS.end());
+        self.folded.starts_with(&other.folded)
+            && ends.any(|end| other.has_details_of(&self.written[..end]))
+    }
+
+    /// What an index has of it.
+    pub(crate) fn tokens(&self) -> impl Iterator<Item = String> + use<> {
+        let small = self.written.to_lowercase();
+        let folded = (small != self.folded).then(|| self.folded.clone());
+        std::iter::once(small).chain(folded)
+    }
+
+    /// Compares what counts, and is lost in `folded`.
+    fn has_details_of(&self, other: &str) -> bool {
+        match self.folding {
+            Folding::Nothing => self.written == other,
+            Folding::Collation(it) if it.counts_accents() => it.key(&self.written) == it.key(other),
+            _ => true,
+        }
+    }
+}
+
+impl PartialEq for Word<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.folded == other.folded && self.has_details_of(&other.written)
+    }
+}
+
+/// The words of a value that can be found, in small letters and between spaces.
+pub fn indexed_words(value: &Value) -> String {
+    tokens(value, "")
+}
+
+/// What the index of a column with this mark is given for a value.
+pub fn tokens(value: &Value, mark: &str) -> String {
+    let text = text(value).unwrap_or_default();
+    let known = Folding::of_mark(mark).words(&text).filter(Word::is_known);
+    Vec::from_iter(known.flat_map(|word| word.tokens())).join(" ")
+}

@@ -1,0 +1,146 @@
+//! Indexes whose keys or words another build has computed (ADR 312).
+//!
+//! A build has one set of weights, and finds no entry that was made with another. Those entries are not replicated, so
+//! each node rebuilds them as it opens its copy. What is replicated waits until all members have one fingerprint: the
+//! words of FULLTEXT keys, and the definition of a unique index in which rows collide.
+
+use tidegate_sql::forms::{FIRST_WEIGHTS, WEIGHTS};
+
+use super::{Corrected, duplicates, reindex, with_tables};
+use crate::adapter::Connection;
+use crate::engine::Engine;
+use crate::error::Result;
+use crate::log::logged::Ledger;
+use crate::log::meta;
+use crate::search::schema::LOGGED;
+use crate::search::words::{self, Changes, Making};
+use crate::statement_gate::search::SearchTable;
+use crate::statement_gate::unsupported_by;
+use crate::threads::commit::{CommitFailure, commit};
+use crate::threads::members;
+use crate::threads::shared::Shared;
+
+/// Gives the indexes of a copy this build's weights. After an error it must not be used.
+pub(crate) fn adopt_weights(connection: &mut Connection) -> Result<()> {
+    let stored = meta::weights(connection)?;
+    let stored = stored.as_deref().unwrap_or(FIRST_WEIGHTS);
+    if stored == WEIGHTS {
+        return Ok(());
+    }
+    tracing::info!(
+        stored,
+        own = WEIGHTS,
+        "rebuilding the indexes that were computed with other collation data"
+    );
+    // A crash half-way leaves the indexes of two builds, so the next one must rebuild whichever it is.
+    connection.in_transaction(|it| meta::set_weights(it, "mixed"))?;
+    for (table, index) in with_tables(connection, connection.keyed_indexes())? {
+        connection.in_transaction(|connection| {
+            let Some(found) = duplicates::find(connection, &table, &index)? else {
+                return connection.execute(&reindex(&index), &[]).map(drop);
+            };
+            tracing::warn!("{found}. All rows are kept: see docs/upgrading.md");
+            meta::set_colliding(connection, &index.name, true)?;
+            connection.set_unique(&index.name, false)?;
+            connection.execute(&reindex(&index), &[])?;
+            connection.set_unique(&index.name, true)
+        })?;
+    }
+    connection.in_transaction(|it| meta::set_weights(it, WEIGHTS))
+}
+
+impl Engine {
+    /// The indexes that wait for [`Self::renew_keys`]. Blocks.
+    pub fn outdated_keys(&self) -> Result<Vec<String>> {
+        let _pass = self.store().gate().enter();
+        let (reader, facts) = (&mut self.store().reader()?, self.shared().facts.get());
+        let mut outdated = meta::colliding(reader)?;
+        outdated.extend(
+            Changes::of(reader, facts.of_gate(), Making::Renewed)?
+                .made
+                .iter()
+                .map(described),
+        );
+        Ok(outdated)
+    }
+
+    /// The replicas of this node that may have another [`crate::keys_fingerprint`]. Blocks.
+    pub fn members_with_other_keys(&self) -> Result<Vec<String>> {
+        let _pass = self.store().gate().enter();
+        members::with_other_keys(&mut self.store().reader()?)
+    }
+
+    /// On a primary: drops the indexes of FULLTEXT keys that it cannot keep up for the members that read them. Blocks.
+    pub fn drop_foreign_words(&self) -> Result<()> {
+        if !self
+            .shared()
+            .facts
+            .get()
+            .of_gate()
+            .search_tables()
+            .any(SearchTable::has_foreign_words)
+        {
+            return Ok(());
+        }
+        self.in_logged_transaction(|connection, shared| {
+            words::settle(
+                connection,
+                shared.facts.get().of_gate(),
+                LOGGED,
+                Making::Nothing,
+            )
+        })
+    }
+
+    /// On a primary: rebuilds the [`Self::outdated_keys`]. Writes wait meanwhile. It is refused while there are
+    /// [`Self::members_with_other_keys`]. Blocks.
+    pub fn renew_keys(&self) -> Result<Corrected> {
+        self.in_logged_transaction(renew)
+    }
+
+    fn in_logged_transaction<T: Send + 'static>(
+        &self,
+        work: fn(&mut Connection, &Shared) -> Result<T>,
+    ) -> Result<T> {
+        self.with_own_connection(move |connection, shared| {
+            connection.execute("BEGIN IMMEDIATE", &[])?;
+            let ledger = Ledger::begin(connection)?;
+            let done = work(connection, shared)?;
+            commit(connection, ledger, shared).map_err(CommitFailure::into_error)?;
+            shared.refresh_facts(connection);
+            Ok(done)
+        })
+    }
+}
+
+fn renew(connection: &mut Connection, shared: &Shared) -> Result<Corrected> {
+    let others = members::with_other_keys(connection)?;
+    if !others.is_empty() {
+        return Err(unsupported_by("this version's collation data", &others));
+    }
+    let mut corrected = Corrected::default();
+    let (colliding, mut keyed) = (meta::colliding(connection)?, connection.keyed_indexes());
+    keyed.retain(|(_, name)| colliding.contains(name));
+    for (table, index) in with_tables(connection, keyed)? {
+        if let Some(found) = duplicates::find(connection, &table, &index)? {
+            corrected.duplicates.push(found.keep(connection, LOGGED)?);
+        }
+    }
+    for index in colliding {
+        meta::set_colliding(connection, &index, false)?;
+    }
+    let changes = Changes::of(connection, shared.facts.get().of_gate(), Making::Renewed)?;
+    changes.run(connection, LOGGED)?;
+    corrected.rebuilt.extend(changes.made.iter().map(described));
+    Ok(corrected)
+}
+
+fn described(words: &SearchTable) -> String {
+    let (table, _) = words.content().unwrap_or_default();
+    let columns = words
+        .declaration
+        .columns
+        .iter()
+        .map(|column| column.name.as_str());
+    format!("FULLTEXT {table}({})", Vec::from_iter(columns).join(", "))
+}
