@@ -159,7 +159,7 @@ pub fn is_true(value: &Value) -> Option<bool> {
     number(value).map(|number| number != 0.0)
 }
 
-/// A double as MySQL prints it: the shortest digits that give it back, an exponent from 1e15 on.
+/// A double as MySQL prints it: the shortest digits that give it back, an exponent for whole ones from 1e15 on.
 pub fn print_double(number: f64) -> String {
     if number == 0.0 {
         return if number.is_sign_negative() {
@@ -169,10 +169,19 @@ pub fn print_double(number: f64) -> String {
         };
     }
     let magnitude = number.abs();
-    if !(1e-15..1e15).contains(&magnitude) {
+    if magnitude < 1e-15 || (magnitude >= 1e15 && number.fract() == 0.0) {
         return format!("{number:e}");
     }
     format!("{number}")
+}
+
+/// A double that declares its digits behind the point. Zeros follow the shortest digits that give it back.
+pub fn print_scaled(number: f64, scale: u8) -> String {
+    let shortest = Exact::of_double(number);
+    match shortest.scale() <= scale.into() {
+        true => shortest.print(scale.into()),
+        false => format!("{number:.0$}", scale.into()),
+    }
 }
 
 /// A number with a fixed count of digits behind the point, halves away from zero.

@@ -255,7 +255,10 @@ impl Fit {
                 false => self.inexact("it was computed beyond 15 digits in floating point"),
             });
         }
-        self.fixed(exact, size, scale, signed)
+        // One without noise is left for `fixed` to round, which notes that.
+        let given =
+            Some(Exact::of_double(*real)).filter(|given| given.significant() <= DOUBLE_DIGITS);
+        self.fixed(given.unwrap_or(exact), size, scale, signed)
     }
 
     fn fixed(&self, number: Exact, size: u32, scale: u32, signed: bool) -> Result<Value, Misfit> {
@@ -263,10 +266,15 @@ impl Fit {
             return self.out_of_range(Value::Integer(0));
         }
         let (keeps_all, size) = (size >= ALL_DIGITS, size % ALL_DIGITS);
+        let is_rounded = number.scale() > scale;
         let mut number = number.rounded(scale);
         if number.is_wider_than(size.saturating_sub(scale)) {
             self.out_of_range(Value::Null)?;
             number = Exact::limit(size, scale, number.is_negative());
+        } else if is_rounded {
+            crate::warnings::note(errors::DATA_TRUNCATED, || {
+                format!("Data truncated {}", self.at_column())
+            });
         }
         match keeps_all {
             true => Ok(wide::stored(&number)),

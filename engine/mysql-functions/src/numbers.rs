@@ -1,6 +1,8 @@
 //! Functions of numbers.
 
-use super::convert::{integer, leading_number, number, numeric, print_fixed, text, warn_truncated};
+use super::convert::{
+    integer, leading_number, number, numeric, print_fixed, print_scaled, text, warn_truncated,
+};
 use super::exact::Exact;
 use super::{Function, Outcome, doubles, function, unless_null, warnings, wide};
 use crate::errors;
@@ -72,13 +74,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_decimal_cast", (3, 3), |a| {
         unless_null(a, cast_to_decimal)
     }),
-    // mysql_fixed(number, digits): as DECIMAL prints.
+    // mysql_fixed(number, digits): as DECIMAL prints. If `digits` is a real, as a double does.
     function("mysql_fixed", (2, 2), |a| {
         unless_null(a, |a| {
             let digits = usize::try_from(digits(&a[1])).unwrap_or(0);
             Ok(Value::Text(match &a[0] {
                 Value::Integer(whole) if digits == 0 => whole.to_string(),
                 Value::Integer(whole) => format!("{whole}.{:0digits$}", 0),
+                Value::Real(real) if matches!(a[1], Value::Real(_)) => {
+                    print_scaled(*real, digits as u8)
+                }
                 other => match wide::of_blob(other) {
                     Some(wide) => wide.rounded(digits as u32).print(digits as u32),
                     None => print_fixed(number(other).unwrap_or(0.0), digits),

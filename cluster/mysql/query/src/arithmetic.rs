@@ -219,9 +219,12 @@ impl Translator<'_> {
             && value.shape == Shape::Constant
             && value.sql.as_parameter().is_none();
         let made = if let Some(digits) = value.sql.as_number() {
-            let negated = digits
-                .strip_prefix('-')
-                .map_or_else(|| format!("-{digits}"), str::to_owned);
+            let negated = match digits.strip_prefix('-') {
+                None if digits.bytes().any(|byte| !matches!(byte, b'0' | b'.')) => {
+                    format!("-{digits}")
+                }
+                positive => positive.unwrap_or(digits).to_owned(),
+            };
             plain(Sql::number(negated)).shaped(Shape::Constant)
         } else if may_overflow && (is_literal || (value.is_constant() && value.may_be_digits())) {
             // MySQL makes a DECIMAL of a constant that would not fit.

@@ -46,6 +46,11 @@ impl Translator<'_> {
         if is_equality {
             self.note_equality(left, right);
         }
+        if let Some(sql) = self.beside_fraction(left, operator, right)? {
+            return Ok(Typed::new(sql, Class::Integer)
+                .bound(Bond::Operator)
+                .over([left, right]));
+        }
         if let Some((a, b)) = self.both_in_utc(left, right) {
             let checks = [
                 self.time_check(left, operator, right),
@@ -316,6 +321,9 @@ impl Translator<'_> {
             && self.is_indexed(&expr)
             || may_lack_fraction(&expr)
             || is_zoned(&expr)
+            || [&low, &high]
+                .iter()
+                .any(|bound| super::wide::needs_whole_bound(&expr, bound))
             || (self.site.time_checks != TimeChecks::None && expr.class.is_time());
         let sql = if left == again && !is_nested && !has_ranges {
             compose(

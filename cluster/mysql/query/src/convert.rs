@@ -6,7 +6,7 @@
 
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{MysqlError, Parameter, flags, wire};
+use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 
 use super::decimals::shortened;
 use super::sql::{Sql, compose};
@@ -330,7 +330,11 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
             value.sql.clone()
         }
         // A short column rounds it.
-        (F::Double, Purpose::Store) if !is_json && value.kind.decimals >= 31 => value.sql.clone(),
+        (F::Double, Purpose::Store)
+            if !is_json && (value.kind.decimals >= 31 || value.origin.is_none()) =>
+        {
+            value.sql.clone()
+        }
         (F::Bit, Purpose::Store) if takes_number && !has_members => value.text(),
         (F::Bit, Purpose::Store | Purpose::Cast | Purpose::Merge) if !is_json && !has_members => {
             to_string(&value.clone().with_bits_as_bytes(), to, purpose)
@@ -376,10 +380,7 @@ impl Typed {
                 let members = self.members.clone().unwrap_or_default();
                 compose("mysql_index({}, {})", &[value, &members])
             }
-            F::Hex => compose(
-                "CAST(mysql_conv(mysql_hex({}), 16, 10) AS INTEGER)",
-                &[value],
-            ),
+            F::Hex => compose("mysql_number(mysql_conv(mysql_hex({}), 16, 10))", &[value]),
             F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
             F::Json if self.is_document() => self.json_as(Class::Double).sql,
             F::Text | F::Bytes | F::Json => compose("mysql_number({})", &[value]),
@@ -397,13 +398,25 @@ impl Typed {
     pub fn text(&self) -> Sql {
         use Family as F;
         let (value, digits) = (&self.sql, &self.kind.decimals);
-        let is_filled =
-            self.is_year() || (self.origin.is_some() && self.kind.flags & flags::ZEROFILL != 0);
+        let width = self.kind.filled_width().filter(|_| self.origin.is_some());
+        if let Some(width) = width.or(self.is_year().then_some(self.kind.length)) {
+            let plain = Self::of(self.operand(), self.ty.clone()).text();
+            return compose(
+                "mysql_pad({text}, max({}, length({text})), '0', 1)",
+                &[&plain, &i64::from(width)],
+            );
+        }
         match self.family() {
+            F::Decimal
+                if self.has_own_scale
+                    && let Some(digits) = self.digits() =>
+            {
+                digits.clone()
+            }
             F::Decimal => shortened("round", self, &Sql::number(digits))
                 .unwrap_or_else(|| compose("mysql_fixed({}, {})", &[value, digits])),
             F::Float | F::Double if *digits < 31 => {
-                compose("mysql_fixed({}, {})", &[value, digits])
+                compose("mysql_fixed({}, {}.0)", &[value, digits])
             }
             // It is stored with the digits of a double, and prints six.
             F::Float if self.is_repeatable() => compose(
@@ -411,19 +424,7 @@ impl Typed {
                 &[&self.operand()],
             ),
             F::Float | F::Double => compose("mysql_text({})", &[value]),
-            F::Integer if is_filled && self.may_be_digits() => compose(
-                "mysql_pad({}, max({}, length({})), '0', 1)",
-                &[
-                    &self.argument(),
-                    &i64::from(self.kind.length),
-                    &self.argument(),
-                ],
-            ),
             F::Integer | F::Bit if self.may_be_digits() => self.argument(),
-            F::Integer | F::Year if is_filled => compose(
-                "(CASE WHEN {value} IS NOT NULL THEN printf('%0{}d', {value}) END)",
-                &[value, &i64::from(self.kind.length)],
-            ),
             F::Integer | F::Year | F::Bit | F::Null => self.operand(),
             F::Text | F::Bytes | F::Hex | F::Members | F::Json => self.operand(),
             F::Date | F::Time | F::Moment => self.operand(),

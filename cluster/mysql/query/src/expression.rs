@@ -2,6 +2,7 @@
 
 use sqlparser::ast::{BinaryOperator, Expr, Ident, InTarget, Value as Literal};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::exact::Exact;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter, flags, wire};
 use tidegate_sql::names;
@@ -271,6 +272,7 @@ impl Translator<'_> {
 
     pub(super) fn literal(&mut self, value: &Literal) -> Result<Typed, MysqlError> {
         Ok(match value {
+            Literal::Number(text, _) if let Some(double) = self.extreme_double(text)? => double,
             Literal::Number(text, _) => {
                 self.wide_constant(text).map_or_else(|| number(text), Ok)?
             }
@@ -287,6 +289,14 @@ impl Translator<'_> {
                 let bytes = tidegate_mysql_schema::definition::hex_bytes(value);
                 let bytes = bytes.ok_or_else(|| MysqlError::unsupported("this constant"))?;
                 let mut typed = self.bytes_constant(bytes);
+                typed.is_hex = true;
+                typed
+            }
+            // Neither these nor none at all are the bits of a signed number.
+            Literal::SingleQuotedByteStringLiteral(bits) if bits.is_empty() || bits.len() == 64 => {
+                let bytes =
+                    u64::from_str_radix(bits, 2).map(|number| number.to_be_bytes().to_vec());
+                let mut typed = self.bytes_constant(bytes.unwrap_or_default());
                 typed.is_hex = true;
                 typed
             }
@@ -456,11 +466,7 @@ fn number(text: &str) -> Result<Typed, MysqlError> {
     }
     if let Some((_, fraction)) = text.split_once('.') {
         let digits = u8::try_from(fraction.len().min(30)).unwrap_or(30);
-        let whole = if text.starts_with('.') {
-            format!("0{text}")
-        } else {
-            text.to_owned()
-        };
+        let whole = Exact::read(text).print(fraction.len() as u32);
         return Ok(constant(&whole, Class::Decimal).with_decimals(digits));
     }
     if text.parse::<i64>().is_err() {

@@ -6,7 +6,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_sql::value::Value;
 
 use super::arithmetic::FREE;
-use super::decimals::{shortened, unary};
+use super::decimals::{operation, shortened, unary};
 use super::precision::INTEGER_DIGITS;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Shape, Typed};
@@ -81,7 +81,7 @@ impl Translator<'_> {
 
     /// ROUND or TRUNCATE. A constant number of places is the scale of the result.
     fn rounded(&self, name: &str, value: &Typed, places: &Typed) -> Typed {
-        let (value, known) = (self.numeric(value), self.known_places(places));
+        let (value, known) = (self.numeric(value), Self::known_places(places));
         let scale = known.map_or(value.kind.decimals, |known| {
             known.clamp(0, FREE.into()) as u8
         });
@@ -101,6 +101,14 @@ impl Translator<'_> {
             (Class::Integer, None) => {
                 self.in_range(Typed::new(call(""), Class::Integer), value.is_unsigned())
             }
+            (Class::Decimal, _)
+                if known.is_none() && places.is_constant() && self.has_all_functions() =>
+            {
+                let digits = operation(&value.with_all_digits(), scale, name, &places.count(), 0);
+                let mut made = Typed::of_digits(digits, scale);
+                made.has_own_scale = true;
+                made
+            }
             (Class::Decimal, Some(exact)) if known.is_some() => {
                 Typed::of_digits(exact, scale.min(30))
             }
@@ -117,7 +125,7 @@ impl Translator<'_> {
         made.with_magnitude(value.whole_digits() + 1)
     }
 
-    fn known_places(&self, places: &Typed) -> Option<i64> {
+    fn known_places(places: &Typed) -> Option<i64> {
         match places.constant() {
             Some(Value::Real(real)) if places.class == Class::Double => {
                 Some(real.round_ties_even() as i64)

@@ -71,10 +71,33 @@ fn widest_type(typed: &Typed) -> ColumnType {
         false => (1..=6).contains(&digits).then_some(digits),
     };
     let (word, size, scale) = match typed.class {
+        // A choice between a signed and an unsigned BIGINT.
+        Class::Integer
+            if typed.may_be_digits() && !typed.is_unsigned() && typed.kind.wire != wire::BIT =>
+        {
+            ("decimal", Some(20), Some(0))
+        }
+        Class::Integer if typed.kind.wire == wire::BIT => {
+            ("bit", Some(typed.kind.length.clamp(1, 64).into()), None)
+        }
         Class::Integer => ("bigint", None, None),
-        Class::Decimal => ("decimal", Some(65), Some(digits.min(30))),
-        Class::Double if typed.kind.wire == wire::FLOAT => ("float", None, None),
-        Class::Double => ("double", None, None),
+        Class::Decimal => {
+            // The fraction of a constant yields to its whole digits.
+            let whole = typed
+                .magnitude
+                .filter(|whole| typed.shape == Shape::Constant && *whole <= 65);
+            let room = 65 - u64::from(whole.unwrap_or(0));
+            ("decimal", Some(65), Some(digits.min(30).min(room)))
+        }
+        Class::Double => {
+            let word = if typed.kind.wire == wire::FLOAT {
+                "float"
+            } else {
+                "double"
+            };
+            let scale = (digits <= 30).then_some(digits);
+            (word, scale.map(|_| 255), scale)
+        }
         Class::Text => ("longtext", None, None),
         Class::Bytes => ("longblob", None, None),
         Class::Json => ("json", None, None),

@@ -340,9 +340,9 @@ impl Translator<'_> {
         let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
             let sql = match typed.class {
                 Class::Decimal if reader.takes_digits => match typed.digits() {
-                    Some(digits) if reader.is_query => digits.clone(),
-                    Some(digits) => compose("mysql_wide({}, {})", &[digits, &typed.kind.decimals]),
-                    None => typed.sql.clone(),
+                    Some(digits) if reader.is_query || typed.has_own_scale => digits.clone(),
+                    // It is rounded as it is sent: a variable gets all digits of a quotient.
+                    _ => typed.sql.clone(),
                 },
                 _ if self.query.is_recursive_set
                     && (typed.needs_folding()

@@ -28,6 +28,8 @@ pub struct Type {
     pub form: Form,
     /// For an exact number: no value has more digits in front of the point. `None` if that is not known.
     pub magnitude: Option<u8>,
+    /// A DECIMAL whose scale depends on a parameter, so that only its digits tell it.
+    pub has_own_scale: bool,
     /// Of a column that is part of an index.
     pub is_in_key: bool,
     /// The result of a test, which is `true` or `false` in JSON.
@@ -102,6 +104,7 @@ impl Type {
             is_hex: false,
             form: Form::Plain,
             magnitude: None,
+            has_own_scale: false,
             is_in_key: false,
             is_truth: false,
             has_json_functions: false,
@@ -236,8 +239,11 @@ impl Type {
         };
         let all = typed.map(own).reduce(|a, b| a.merged_with(&b));
         let mut all = all.unwrap_or_else(|| Self::of(Class::Null));
-        all.kind.flags &=
-            !(flags::NOT_NULL | flags::PRIMARY_KEY | flags::UNIQUE_KEY | flags::AUTO_INCREMENT);
+        all.kind.flags &= !(flags::ZEROFILL
+            | flags::NOT_NULL
+            | flags::PRIMARY_KEY
+            | flags::UNIQUE_KEY
+            | flags::AUTO_INCREMENT);
         all
     }
 

@@ -21,7 +21,7 @@ use super::Translator;
 use super::finding::any_expression;
 use super::scope::Variables;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::Typed;
+use super::typed::{Shape, Typed};
 use super::value_type::Type;
 
 /// The number of the variable that an expression is, and the parameter with its value.
@@ -94,6 +94,11 @@ impl Translator<'_> {
             .len();
         let before = self.expression(before)?;
         let value = value.map(|value| self.expression(value)).transpose()?;
+        // A variable holds `b'…'` as a string, and a BIT column as a number.
+        let value = value.map(|value| match value.shape {
+            Shape::Constant => value.with_bits_as_bytes(),
+            _ => value,
+        });
         let all = self.statement.variables.as_mut().ok_or_else(misplaced)?;
         let own = all.known[number].get_or_insert_with(|| (before.sql.clone(), type_of(&before)));
         let Some(value) = value else {
@@ -136,6 +141,7 @@ impl Translator<'_> {
     }
 
     /// For the text that uses them: a false condition that hands the engine their values, and what reads each.
+    /// Their scales follow, which are NULL but for numbers of any width.
     pub fn end_variables(&mut self, query: &Sql) -> Result<(Sql, Vec<Sql>), MysqlError> {
         let mut all = self
             .statement
@@ -152,6 +158,15 @@ impl Translator<'_> {
             }
         }
         while all.known.pop_if(|last| last.is_none()).is_some() {}
+        let scales = all
+            .known
+            .iter()
+            .flatten()
+            .map(|(_, ty)| match ty.may_be_digits() {
+                true => Sql::number(ty.scale()),
+                false => Sql::null(),
+            });
+        let scales = Vec::from_iter(scales);
         let initial = all.known.into_iter().map(|known| Some(known?.0));
         let initial: Vec<Sql> = Option::from_iter(initial).ok_or_else(|| refusal("here"))?;
         let last =
@@ -160,7 +175,7 @@ impl Translator<'_> {
             "mysql_variables({}, {})",
             &[&all.head, &initial.joined(", ")],
         );
-        Ok((start, last.collect()))
+        Ok((start, last.chain(scales).collect()))
     }
 }
 

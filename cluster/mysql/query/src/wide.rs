@@ -5,13 +5,14 @@
 
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_functions::exact::{DOUBLE_DIGITS, Exact};
-use tidegate_mysql_functions::wide;
+use tidegate_mysql_functions::{errors, wide};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Form, hex_literal};
-use tidegate_mysql_schema::types::flags;
+use tidegate_mysql_schema::types::{MysqlError, flags};
 use tidegate_sql::forms::DECIMAL;
 use tidegate_sql::value::Value;
 
+use super::decimals::operation;
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::Family;
@@ -108,9 +109,28 @@ impl Translator<'_> {
             {
                 let digits = compose("'{}'", &[&text]).marked(Trait::Wide);
                 let scale = scale.unwrap_or(0).min(SCALE_MAX) as u8;
-                Some(Typed::of_digits(digits, scale).with_magnitude(precision::of_constant(text)))
+                Some(
+                    Typed::of_digits(digits, scale)
+                        .with_magnitude(precision::of_constant(text))
+                        .shaped(Shape::Constant),
+                )
             }
             _ => None,
+        }
+    }
+
+    /// A constant with so large an exponent that the engine would misread its last bit.
+    pub(super) fn extreme_double(&mut self, text: &str) -> Result<Option<Typed>, MysqlError> {
+        let double = text.contains(['e', 'E']).then(|| text.parse::<f64>().ok());
+        match double.flatten() {
+            Some(double) if double.is_infinite() => {
+                let message = format!("Illegal double '{text:.100}' value found during parsing");
+                Err(MysqlError::of(errors::ILLEGAL_VALUE_FOR_TYPE, message))
+            }
+            Some(double) if double != 0.0 && !(1e-80..1e80).contains(&double) => {
+                Ok(Some(Typed::new(self.bind_value(double), Class::Double)))
+            }
+            _ => Ok(None),
         }
     }
 
@@ -166,6 +186,46 @@ impl Translator<'_> {
         })
     }
 
+    /// `column operator bound` for a BIGINT and a wide DECIMAL. No double lies between two large integers, so the
+    /// column is compared with the integers around the bound.
+    pub(super) fn beside_fraction(
+        &mut self,
+        column: &Typed,
+        operator: &str,
+        bound: &Typed,
+    ) -> Result<Option<Sql>, MysqlError> {
+        if needs_whole_bound(bound, column) {
+            let mirrored = match operator {
+                "<" => ">",
+                "<=" => ">=",
+                ">" => "<",
+                ">=" => "<=",
+                other => other,
+            };
+            return self.beside_fraction(bound, mirrored, column);
+        }
+        if !needs_whole_bound(column, bound) {
+            return Ok(None);
+        }
+        let mut test = |operator, how| {
+            let whole = operation(&bound.with_all_digits(), 0, how, &Sql::number(0), 0);
+            self.compare(column, operator, &Typed::of_digits(whole, 0))
+                .map(|test| test.sql)
+        };
+        Ok(Some(match operator {
+            ">" | "<=" => test(operator, "floor")?,
+            "<" | ">=" => test(operator, "ceil")?,
+            "<>" => compose(
+                "({} OR {})",
+                &[&test(operator, "floor")?, &test(operator, "ceil")?],
+            ),
+            _ => compose(
+                "({} AND {})",
+                &[&test(operator, "floor")?, &test(operator, "ceil")?],
+            ),
+        }))
+    }
+
     /// `a op b` for an operator of bits, unless the engine's will do.
     pub(super) fn bit_operation(&self, a: &Typed, op: &Op, b: &Typed) -> Option<Typed> {
         let is_plain = |side: &Typed| side.class == Class::Integer && !side.may_be_digits();
@@ -186,6 +246,16 @@ impl Translator<'_> {
     }
 }
 
+/// True for the sides of [`Translator::beside_fraction`].
+pub(super) fn needs_whole_bound(column: &Typed, bound: &Typed) -> bool {
+    (column.class, &column.shape, bound.form) == (Class::Integer, &Shape::Column, Form::Decimal)
+        && !precision::fits_double(column.whole_digits(), 0)
+        && !column.may_be_digits()
+        && bound.scale() > 0
+        && bound.shape != Shape::Column
+        && bound.is_repeatable()
+}
+
 /// `~x`
 pub(super) fn complement(value: &Typed) -> Typed {
     let sql = integer_operation(&whole(value), "~", &Sql::number(0));
@@ -204,7 +274,7 @@ pub(super) fn whole(value: &Typed) -> Sql {
         Class::Bytes if value.members.is_none() => value.operand(),
         Class::Decimal => compose("mysql_wide({}, 0)", &[&value.exact_number()]),
         Class::Time | Class::Moment if value.kind.decimals > 0 => {
-            compose("CAST({} AS INTEGER)", &[&value.time_digits()])
+            compose("mysql_wide({}, 0)", &[&value.time_digits()])
         }
         _ => value.exact_number(),
     }

@@ -569,7 +569,9 @@ fn text(value: Option<&Value>) -> String {
 fn parse(definition: &str) -> Option<Table> {
     let statements = Parser::parse_sql(GRAMMAR, definition).ok()?;
     match statements.as_slice() {
-        [Statement::CreateTable(create)] => Table::read(create).ok(),
+        [Statement::CreateTable(create)] => {
+            Table::read(create).ok().map(Table::with_numbers_of_bits)
+        }
         _ => None,
     }
 }

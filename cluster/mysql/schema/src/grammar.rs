@@ -89,6 +89,8 @@ impl Dialect for Grammar {
     fn parse_prefix(&self, parser: &mut Parser) -> Option<Result<Expr, ParserError>> {
         let is_bang = match &parser.peek_token_ref().token {
             Token::ExclamationMark => true,
+            Token::Minus => return Some(signed(parser, UnaryOperator::Minus)),
+            Token::Tilde => return Some(signed(parser, UnaryOperator::BitwiseNot)),
             // The parser takes `_x 'alias'` for a string with a character set, whatever `_x` is.
             Token::Word(word)
                 if word.value.starts_with('_')
@@ -118,7 +120,8 @@ impl Dialect for Grammar {
                 return bytes(parser);
             }
             Token::Word(word) if word.value.starts_with(VARIABLE) => {
-                return Some(bytes(parser)?.and_then(|variable| assigned(parser, variable)));
+                let variable = bytes(parser).unwrap_or_else(|| with_digits(parser));
+                return Some(variable.and_then(|variable| assigned(parser, variable)));
             }
             Token::Word(word) if word.keyword == Keyword::INTERVAL => {
                 parser.next_token();
@@ -376,6 +379,22 @@ fn bytes(parser: &mut Parser) -> Option<Result<Expr, ParserError>> {
         let value = Box::new(Expr::Value(parser.parse_value()?));
         Ok(Expr::Prefixed { prefix, value })
     }))
+}
+
+/// `-x` and `~x` bind more tightly than any operator between two operands.
+fn signed(parser: &mut Parser, op: UnaryOperator) -> Result<Expr, ParserError> {
+    parser.next_token();
+    let expr = Box::new(parser.parse_subexpr(TIGHT)?);
+    Ok(Expr::UnaryOp { op, expr })
+}
+
+/// A variable whose value is a DECIMAL, which stands behind it in parentheses.
+fn with_digits(parser: &mut Parser) -> Result<Expr, ParserError> {
+    let prefix = parser.parse_identifier()?;
+    parser.expect_token(&Token::LParen)?;
+    let value = Box::new(parser.parse_expr()?);
+    parser.expect_token(&Token::RParen)?;
+    Ok(Expr::Prefixed { prefix, value })
 }
 
 /// `:=` takes all that follows it, wherever its variable stands.

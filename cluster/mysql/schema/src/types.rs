@@ -265,6 +265,15 @@ pub struct ColumnKind {
     pub charset: u16,
 }
 
+impl ColumnKind {
+    /// The characters that a ZEROFILL number prints as.
+    pub fn filled_width(&self) -> Option<u32> {
+        // The length of a DECIMAL counts a sign and a point.
+        let unused = u32::from(self.wire == wire::DECIMAL) * (1 + u32::from(self.decimals == 0));
+        (self.flags & flags::ZEROFILL != 0).then(|| self.length.saturating_sub(unused).min(255))
+    }
+}
+
 /// Numbers of the wire's types.
 #[allow(missing_docs)]
 pub mod wire {

@@ -160,7 +160,11 @@ impl Prepared {
         self.bytes -= one.forget_long();
         match one.refused.take() {
             Some(refusal) => Err(refusal),
-            None => Ok((one.statement.clone(), values?)),
+            None => {
+                let values = values?;
+                let exact = one.statement.with_bound_decimals(&one.types, &values);
+                Ok((exact.unwrap_or_else(|| one.statement.clone()), values))
+            }
         }
     }
 

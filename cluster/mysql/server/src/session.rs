@@ -248,7 +248,6 @@ impl Session {
                 let inlined = self.user_variables.inlined(statement);
                 let inlined = inlined.filter(|inlined| {
                     matches!(Verb::of(&inlined.shape), Verb::Reads | Verb::Writes)
-                        && inlined.assigned.is_empty()
                 });
                 let statement = inlined.as_ref().unwrap_or(statement);
                 let values = self.values(statement, given)?;

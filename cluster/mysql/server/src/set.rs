@@ -1,13 +1,12 @@
 //! SET: all values are computed first, and then all of them are set or none.
 
 use tidegate_engine::Value;
-use tidegate_engine::functions::convert::{from_bytes, print_fixed};
+use tidegate_engine::functions::convert::from_bytes;
 use tidegate_mysql_dialect::{ColumnKind, MysqlError, wire};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::{self, Rules, Slot, Statement};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand, syntax_error};
-use tidegate_mysql_wire::value::wide_number;
 use tidegate_mysql_wire::variables::{self, system_name};
 use tidegate_mysql_wire::words::{Kind, Word, words};
 
@@ -57,8 +56,15 @@ impl Session {
         answer: Result<Answer, MysqlError>,
     ) -> Result<Answer, MysqlError> {
         let row = std::mem::take(&mut self.assigned);
-        let first = row.len().saturating_sub(statement.assigned.len());
-        let assigned = row.into_iter().skip(first).map(UserValue::from);
+        let last = &row[row.len().saturating_sub(2 * statement.assigned.len())..];
+        let (values, scales) = last.split_at(last.len() / 2);
+        let assigned = values
+            .iter()
+            .zip(scales)
+            .map(|(value, scale)| match scale.as_integer() {
+                Some(scale) => UserValue::exact(value.clone(), scale.clamp(0, 30) as u32),
+                None => value.clone().into(),
+            });
         let mut answer = answer?;
         if statement.assigned.is_empty() && statement.into.is_empty() {
             return Ok(answer);
@@ -196,6 +202,9 @@ impl Session {
         if let Some(number) = number(written) {
             return Ok(number);
         }
+        if let Some(bytes) = bits(written) {
+            return Ok(bytes.into());
+        }
         let is_keyword = |word: &Word<'_>| word.is("DEFAULT") || word.is("ON");
         if matches!(&words(written, 2)[..], [only] if is_keyword(only)) {
             return Err(syntax_error(written));
@@ -252,7 +261,7 @@ fn bare_word(written: &str) -> Option<Option<Value>> {
 }
 
 /// A number in plain digits. One beyond 64 bits stays text, which keeps them.
-fn number(written: &str) -> Option<UserValue> {
+pub(super) fn number(written: &str) -> Option<UserValue> {
     const DIGITS_MAX: usize = 100;
     let unsigned = written.strip_prefix('-').unwrap_or(written);
     let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
@@ -260,7 +269,10 @@ fn number(written: &str) -> Option<UserValue> {
         _ if written.len() > DIGITS_MAX => None,
         None if is_digits(unsigned) => {
             let whole = written.parse().map(Value::Integer);
-            Some(whole.unwrap_or_else(|_| Value::from(written)).into())
+            Some(UserValue {
+                digits: whole.is_err().then(|| written.to_owned()),
+                value: whole.unwrap_or_else(|_| Value::from(written)),
+            })
         }
         Some((whole, fraction)) if is_digits(whole) && is_digits(fraction) => Some(UserValue {
             value: Value::Real(written.parse().ok()?),
@@ -301,20 +313,23 @@ fn only_row(answer: Answer, variables: usize) -> Result<Vec<UserValue>, MysqlErr
     }
 }
 
+/// `b'1000001'`, which a variable holds as a string.
+fn bits(written: &str) -> Option<Value> {
+    let digits = written
+        .strip_prefix(['b', 'B'])?
+        .strip_prefix('\'')?
+        .strip_suffix('\'')?;
+    let bytes = u64::from_str_radix(digits, 2).ok()?.to_be_bytes();
+    Some(from_bytes(
+        bytes[8_usize.checked_sub(digits.len().div_ceil(8))?..].to_vec(),
+    ))
+}
+
 fn user_value(value: Value, kind: Option<ColumnKind>) -> UserValue {
-    if let Some(digits) = kind.and_then(|kind| wide_number(&value, &kind)) {
-        return from_bytes(digits).into();
-    }
-    let scale = kind.filter(|kind| kind.wire == wire::DECIMAL && (1..=30).contains(&kind.decimals));
-    let digits = match (&value, scale.map(|kind| usize::from(kind.decimals))) {
-        // A quotient has more digits than it shows.
-        (Value::Real(number), Some(scale)) => {
-            let shown = print_fixed(*number, scale);
-            let is_all = |shown: f64| (shown - number).abs() <= number.abs() * 1e-15;
-            shown.parse().is_ok_and(is_all).then_some(shown)
+    match kind {
+        Some(kind) if matches!(kind.wire, wire::DECIMAL | wire::LONGLONG | wire::BIT) => {
+            UserValue::exact(value, kind.decimals.into())
         }
-        (Value::Integer(number), Some(scale)) => Some(format!("{number}.{:0scale$}", 0)),
-        _ => None,
-    };
-    UserValue { value, digits }
+        _ => value.into(),
+    }
 }

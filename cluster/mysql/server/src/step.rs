@@ -195,14 +195,17 @@ impl Session {
     }
 }
 
-/// A sum of whole numbers beyond 64 bits is a double for the engine, and an error for MySQL.
+/// Where a result is out of range, the engine goes on with a double or with infinity, and MySQL fails.
 fn check_range(columns: &[Column], rows: &[Vec<Value>]) -> Result<(), MysqlError> {
-    const BEYOND: f64 = 9_223_372_036_854_775_807.0;
-    let is_whole = |column: &Column| column.kind.wire == wire::LONGLONG;
-    for (at, _) in columns.iter().enumerate().filter(|(_, c)| is_whole(c)) {
-        let is_beyond = |row: &Vec<Value>| matches!(row.get(at), Some(Value::Real(real)) if real.abs() >= BEYOND);
+    for (at, column) in columns.iter().enumerate() {
+        let (kind, beyond) = match column.kind.wire {
+            wire::LONGLONG => ("BIGINT", i64::MAX as f64),
+            wire::DOUBLE if column.original_name.is_empty() => ("DOUBLE", f64::INFINITY),
+            _ => continue,
+        };
+        let is_beyond = |row: &Vec<Value>| matches!(row.get(at), Some(Value::Real(real)) if real.abs() >= beyond);
         if rows.iter().any(is_beyond) {
-            let message = format!("BIGINT value is out of range in '{}'", columns[at].name);
+            let message = format!("{kind} value is out of range in '{}'", column.name);
             return Err(MysqlError::of(errors::DATA_OUT_OF_RANGE, message));
         }
     }

@@ -3,21 +3,18 @@
 use std::collections::BTreeMap;
 
 use tidegate_engine::Value;
-use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::{errors, wide};
 
 use super::error::out_of_memory;
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_wire::literals::{Slot, Statement, variable_key};
-use tidegate_mysql_wire::words::words;
 
 /// Most variables of one session, and most bytes of one value.
 const COUNT_MAX: usize = 1_000;
 const BYTES_MAX: usize = 1 << 20;
 /// What an entry of the map takes beside its name and its value.
 const ENTRY_BYTES: usize = 128;
-/// A statement with more words gets its DECIMAL variables as doubles.
-const INLINED_WORDS_MAX: usize = 100_000;
 
 /// The value of one.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,6 +35,26 @@ impl From<Value> for UserValue {
 }
 
 impl UserValue {
+    /// An exact number of a type with this scale. A quotient keeps the digits that it does not print.
+    pub fn exact(value: Value, scale: u32) -> Self {
+        if let Value::Text(digits) = &value
+            && let Some(number) = super::set::number(digits)
+        {
+            return number;
+        }
+        let number = match &value {
+            Value::Integer(_) if scale == 0 => None,
+            Value::Integer(_) | Value::Real(_) => wide::exact(&value),
+            other => wide::of_blob(other),
+        };
+        let digits = number.map(|number| number.print(scale.max(number.scale())));
+        let value = match (value, &digits) {
+            (Value::Blob(_), Some(digits)) => digits.as_str().into(),
+            (value, _) => value,
+        };
+        Self { value, digits }
+    }
+
     fn bytes(&self, name: &str) -> usize {
         let digits = self.digits.as_ref().map_or(0, String::len);
         ENTRY_BYTES + name.len() + self.value.size_bytes() + digits
@@ -120,40 +137,6 @@ impl UserVariables {
             _ => None,
         };
         statement.slots.iter().find_map(digits)?;
-        let shape = &statement.shape;
-        let mut marks = words(shape, INLINED_WORDS_MAX);
-        marks.retain(|word| word.is("?"));
-        if marks.len() != statement.slots.len() {
-            return None;
-        }
-        let mut inlined = Statement {
-            shape: String::new(),
-            slots: Vec::new(),
-            ..statement.clone()
-        };
-        // Where each variable ended, and where its digits end.
-        let mut ends = vec![(0, 0)];
-        for (mark, slot) in marks.iter().zip(&statement.slots) {
-            let Some(digits) = digits(slot) else {
-                inlined.slots.push(slot.clone());
-                continue;
-            };
-            let from = ends[ends.len() - 1].0;
-            inlined.shape += &format!("{}({digits})", &shape[from..mark.at]);
-            ends.push((mark.end(), inlined.shape.len()));
-        }
-        inlined.shape += &shape[ends[ends.len() - 1].0..];
-        let moved = |at: usize| {
-            let (old, new) = ends[ends.partition_point(|(old, _)| *old <= at) - 1];
-            at - old + new
-        };
-        let literals = inlined.slots.iter_mut().filter_map(|slot| match slot {
-            Slot::Literal(_, place) => Some(place),
-            _ => None,
-        });
-        for place in literals.chain(inlined.edits.iter_mut().map(|(place, _)| place)) {
-            *place = moved(place.start)..moved(place.end);
-        }
-        Some(inlined)
+        statement.respelled(|slot, _| Some(format!("({})", digits(slot)?)))
     }
 }

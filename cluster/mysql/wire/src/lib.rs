@@ -14,6 +14,7 @@ pub mod charsets;
 pub mod command;
 mod constants;
 mod control;
+mod decimals;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod literals;

@@ -10,7 +10,7 @@
 
 use std::io::Write;
 
-use tidegate_mysql_functions::convert::print_fixed;
+use tidegate_mysql_functions::convert::{print_double, print_fixed, print_scaled};
 use tidegate_mysql_functions::wide;
 use tidegate_mysql_schema::types::{Column, ColumnKind, flags, wire};
 use tidegate_sql::Value;
@@ -151,11 +151,9 @@ pub fn put_text(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
 
 /// How a number looks that is stored as a blob of its digits.
 pub fn wide_number(value: &Value, kind: &ColumnKind) -> Option<Vec<u8>> {
-    let is_filled = kind.flags & flags::ZEROFILL != 0;
-    let width = if is_filled { kind.length as usize } else { 0 };
-    Some(match kind.wire {
+    let mut digits = match kind.wire {
         wire::BIT => wide::unsigned_of_blob(value)?.to_be_bytes().to_vec(),
-        wire::LONGLONG => format!("{:0width$}", wide::unsigned_of_blob(value)?).into_bytes(),
+        wire::LONGLONG => wide::unsigned_of_blob(value)?.to_string().into_bytes(),
         wire::DECIMAL => {
             let scale = u32::from(kind.decimals);
             wide::of_blob(value)?
@@ -164,60 +162,51 @@ pub fn wide_number(value: &Value, kind: &ColumnKind) -> Option<Vec<u8>> {
                 .into_bytes()
         }
         _ => return None,
-    })
+    };
+    fill(&mut digits, 0, kind);
+    Some(digits)
+}
+
+/// Puts the zeros of ZEROFILL before the number that begins at `start`.
+fn fill(out: &mut Vec<u8>, start: usize, kind: &ColumnKind) {
+    if let Some(width) = kind.filled_width() {
+        let zeros = (width as usize).saturating_sub(out.len() - start);
+        out.splice(start..start, std::iter::repeat_n(b'0', zeros));
+    }
 }
 
 fn number(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
-    let decimals = usize::from(kind.decimals);
+    let (start, decimals) = (out.len(), usize::from(kind.decimals));
     let is_fixed =
         kind.decimals < FREE && matches!(kind.wire, wire::DECIMAL | wire::FLOAT | wire::DOUBLE);
     let written = match (value, kind.wire) {
         (Value::Integer(number), wire::BIT) => {
-            let bytes = number.to_be_bytes();
             let length = (kind.length as usize).div_ceil(8).clamp(1, 8);
-            out.extend_from_slice(&bytes[8 - length..]);
-            Ok(())
+            out.write_all(&number.to_be_bytes()[8 - length..])
         }
-        (Value::Integer(number), wire::DECIMAL)
-            if decimals == 0 && kind.flags & flags::ZEROFILL == 0 =>
-        {
-            write!(out, "{number}")
-        }
-        (Value::Integer(number), wire::DECIMAL) if decimals > 0 && is_fixed => {
+        (Value::Integer(number), _) if decimals > 0 && is_fixed => {
             write!(out, "{number}.{:0decimals$}", 0)
         }
         (Value::Integer(number), wire::YEAR) if kind.length == 2 => {
             write!(out, "{:02}", number % 100)
         }
         (Value::Integer(0), wire::YEAR) => write!(out, "0000"),
-        (Value::Integer(number), _) if kind.flags & flags::ZEROFILL != 0 => {
-            let width = kind.length as usize;
-            write!(out, "{number:0width$}")
-        }
-        (Value::Integer(number), _) if !is_fixed => write!(out, "{number}"),
-        (Value::Integer(number), _) => write!(out, "{:.decimals$}", *number as f64),
+        (Value::Integer(number), _) => write!(out, "{number}"),
         (Value::Real(number), wire::DECIMAL) if is_fixed => {
             write!(out, "{}", print_fixed(*number, decimals))
         }
-        (Value::Real(number), _) if is_fixed => write!(out, "{number:.decimals$}"),
-        (Value::Real(number), wire::FLOAT) => {
-            let six = format!("{number:.5e}");
-            return free(out, six.parse().unwrap_or(*number));
+        (Value::Real(number), _) if is_fixed => {
+            write!(out, "{}", print_scaled(*number, kind.decimals))
         }
-        (Value::Real(number), _) => return free(out, *number),
+        (Value::Real(number), wire::FLOAT) => {
+            let six = format!("{number:.5e}").parse().unwrap_or(*number);
+            write!(out, "{}", print_double(six))
+        }
+        (Value::Real(number), _) => write!(out, "{}", print_double(*number)),
         _ => Ok(()),
     };
     written.expect("a Vec takes everything");
-}
-
-/// A double with as few digits as tell it from its neighbours.
-fn free(out: &mut Vec<u8>, number: f64) {
-    let small = number == 0.0 || (1e-15..1e15).contains(&number.abs());
-    let written = match small {
-        true => write!(out, "{number}"),
-        false => write!(out, "{number:e}"),
-    };
-    written.expect("a Vec takes everything");
+    fill(out, start, kind);
 }
 
 /// Writes a value that is not NULL as its type has it in the rows of a prepared statement. The column was

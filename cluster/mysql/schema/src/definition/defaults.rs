@@ -1,10 +1,11 @@
 //! Defaults in the form that their columns store: `'2020-1-1'` of a DATETIME is `2020-01-01 00:00:00`.
 
-use sqlparser::ast::Expr;
+use sqlparser::ast::{Expr, Value as Literal};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::exact::Exact;
 use tidegate_mysql_functions::fit::Misfit;
 use tidegate_mysql_functions::warnings::quietly;
-use tidegate_mysql_functions::{convert, read_date};
+use tidegate_mysql_functions::{convert, read_date, wide};
 use tidegate_sql::value::Value;
 
 use super::super::column_limits::{bounds, fit_for};
@@ -23,6 +24,11 @@ const MODES: Modes = Modes {
 impl ColumnDefinition {
     /// What stands behind DEFAULT. A number with an exponent is a double, and is converted as one.
     pub fn declared_default(&self, value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
+        if let (Expr::Value(literal), "bit") = (value, self.kind.word)
+            && let Some(default) = default_of_bits(&literal.value, self.kind.size.unwrap_or(1))
+        {
+            return Ok(Some(default));
+        }
         let written = value.to_string();
         let double = written.parse::<f64>().ok();
         let Some(double) =
@@ -181,16 +187,55 @@ impl ColumnDefinition {
 
     fn fitted(&self, text: &str, strict: bool) -> Result<Value, Misfit> {
         // A definition keeps numbers as text, which means something else to a BIT, and to a date if it is 0.
-        let is_number = |number: &i64| {
+        let is_number = |number: &i128| {
             self.kind.word == "bit"
                 || (*number == 0 && (self.kind.class().is_time() || self.kind.word == "year"))
         };
         let number = text.parse().ok().filter(is_number);
-        let value = number.map_or_else(|| text.into(), Value::Integer);
+        let value = number.map_or_else(|| text.into(), wide::stored_whole);
         let fit = fit_for(self, &MODES, strict);
         quietly(|| match bounds(&self.kind) {
             Some(bounds) => fit.apply_within(&value, bounds),
             None => fit.apply(value),
         })
     }
+}
+
+impl super::Table {
+    /// For a stored definition: release 0.1.0 wrote the default of a BIT as its number in quotes.
+    pub(crate) fn with_numbers_of_bits(mut self) -> Self {
+        for column in self
+            .columns
+            .iter_mut()
+            .filter(|column| column.kind.word == "bit")
+        {
+            if let Some(DefaultValue::Bytes(digits)) = &column.default
+                && digits.iter().all(u8::is_ascii_digit)
+            {
+                column.default = Some(DefaultValue::Text(String::from_utf8_lossy(digits).into()));
+            }
+        }
+        self
+    }
+}
+
+/// A BIT takes a string as its bytes, and rounds a fraction.
+fn default_of_bits(literal: &Literal, size: u64) -> Option<DefaultValue> {
+    Some(match literal {
+        // MySQL rejects `BIT(1) DEFAULT '0'`. Schemas of earlier releases have it, for the number.
+        Literal::SingleQuotedString(text) => {
+            let unused = text.bytes().next().map_or(0, u8::leading_zeros);
+            let fits = 8 * text.len() as u64 - u64::from(unused) <= size;
+            fits.then(|| DefaultValue::Bytes(text.clone().into_bytes()))?
+        }
+        Literal::SingleQuotedByteStringLiteral(bits) => DefaultValue::Text(
+            u64::from_str_radix(&format!("0{bits}"), 2)
+                .ok()?
+                .to_string(),
+        ),
+        Literal::Number(digits, _) if !digits.contains(['e', 'E']) => {
+            DefaultValue::Text(Exact::read(digits).rounded(0).print(0))
+        }
+        _ => return None,
+    })
 }

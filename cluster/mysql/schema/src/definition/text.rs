@@ -74,8 +74,8 @@ impl Table {
         match &column.default {
             Some(DefaultValue::Text(value)) => {
                 // In quotes, MySQL would take the bytes of the digits for the bits.
-                let _ = match value.parse::<i64>() {
-                    Ok(bits @ 0..) if column.kind.word == "bit" => {
+                let _ = match value.parse::<u64>() {
+                    Ok(bits) if column.kind.word == "bit" => {
                         write!(text, " DEFAULT b'{bits:b}'")
                     }
                     _ => write!(text, " DEFAULT {}", quote_text(value)),
