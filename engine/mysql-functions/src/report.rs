@@ -35,8 +35,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
         });
         Ok(Value::Integer((differs || writes_all).into()))
     }),
-    // mysql_warn(value, error text): the value, with that warning.
-    function("mysql_warn", (2, 2), |args| {
+    // mysql_warn(value, error text[, 1]): the value with that warning, or with a third argument that error.
+    function("mysql_warn", (2, 3), |args| {
+        if let [_, Value::Text(error), _] = args {
+            return Err(error.clone());
+        }
         if let Some((number, _, message)) = args[1].as_text().and_then(error_text::parse) {
             warn(Code::of(number), || message.to_owned());
         }

@@ -13,6 +13,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
             .as_integer()
             .and_then(|most| usize::try_from(most).ok());
         let most = most.unwrap_or(usize::MAX);
+        if crate::convert::bytes(&args[0]).is_some_and(|all| all.len() > most) {
+            let message = || "A row was cut by GROUP_CONCAT()".into();
+            crate::warnings::warn(crate::errors::CUT_VALUE_GROUP_CONCAT, message);
+        }
         Ok(match &args[0] {
             Value::Text(text) => text[..text.floor_char_boundary(most)].into(),
             Value::Blob(bytes) => Value::Blob(bytes[..most.min(bytes.len())].to_vec()),

@@ -107,8 +107,12 @@ pub(crate) fn operands(expr: &Expr, operator: Operator) -> Vec<&Expr> {
 /// True for a condition that one of these columns differs from some value. An UPDATE with it finds more rows than it
 /// changes.
 pub(crate) fn asks_for_change(condition: &Expr, is_set: impl Fn(&str) -> bool) -> bool {
-    if matches!(condition, Expr::FunctionCall { name, .. } if name.as_str() == DIFFERS) {
-        return true;
+    if let Expr::FunctionCall { name, args, .. } = condition
+        && name.as_str() == DIFFERS
+    {
+        return args
+            .last()
+            .is_some_and(|writes_all| writes_all.to_string() == "0");
     }
     operands(condition, Operator::Or).into_iter().all(|test| {
         let (Expr::Binary(column, Operator::IsNot, _) | Expr::NotNull(column)) = test else {

@@ -12,6 +12,7 @@
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+mod conditional;
 mod stored_programs;
 mod translate;
 mod translation;

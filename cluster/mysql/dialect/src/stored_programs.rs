@@ -5,6 +5,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::reader::Reader;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 
+use super::conditional::excused;
 use super::parsing::is;
 use super::translate;
 
@@ -40,18 +41,23 @@ pub(super) fn plan(
         ("DROP", "TRIGGER") if context.definitions.has_triggers() => {
             Err(unsupported(object, &name))
         }
-        ("DROP", _) if is_conditional => Ok(Plan::Nothing),
-        ("DROP", "TRIGGER") => Err(MysqlError::of(
-            errors::TRG_DOES_NOT_EXIST,
-            "Trigger does not exist",
-        )),
-        ("DROP", "EVENT") => Err(MysqlError::of(
-            errors::EVENT_DOES_NOT_EXIST,
-            format!("Unknown event '{name}'"),
-        )),
+        ("DROP", "TRIGGER") => excused(
+            is_conditional,
+            MysqlError::of(errors::TRG_DOES_NOT_EXIST, "Trigger does not exist"),
+        ),
+        ("DROP", "EVENT") => excused(
+            is_conditional,
+            MysqlError::of(
+                errors::EVENT_DOES_NOT_EXIST,
+                format!("Unknown event '{name}'"),
+            ),
+        ),
         ("DROP", _) => {
             let message = format!("{object} {}.{name} does not exist", context.database);
-            Err(MysqlError::of(errors::SP_DOES_NOT_EXIST, message))
+            excused(
+                is_conditional,
+                MysqlError::of(errors::SP_DOES_NOT_EXIST, message),
+            )
         }
         _ => Err(unsupported(object, &name)),
     })

@@ -155,10 +155,9 @@ fn a_thousand_terms_are_no_deeper_than_one() {
 #[test]
 fn an_update_asks_for_rows_that_change() {
     assert_eq!(
-        sql("UPDATE posts SET title = ?, views = views + 1 WHERE id = 3").replace('"', ""),
-        "UPDATE posts SET title = ?1, views = coalesce(mysql_fit(mysql_unsigned(posts.views + 1), ?2), 0), \
-         seen = ?3 WHERE posts.id = 3 AND (posts.title COLLATE BINARY IS NOT ?1 OR \
-         posts.views IS NOT coalesce(mysql_fit(mysql_unsigned(posts.views + 1), ?2), 0))"
+        sql("UPDATE posts SET title = ?, views = 5 WHERE id = 3").replace('"', ""),
+        "UPDATE posts SET title = ?1, views = 5, seen = ?2 WHERE posts.id = 3 AND \
+         mysql_differs(mysql_row(posts.rowid), (posts.title COLLATE BINARY IS NOT ?1 OR posts.views IS NOT 5), 0)"
     );
 }
 

@@ -1,12 +1,17 @@
 //! A plan, with what its session needs for warnings and counts.
 
-use sqlparser::ast::{SetExpr, Statement};
+use std::ops::ControlFlow;
+
+use sqlparser::ast::{
+    Expr, ObjectName, ObjectNamePart, SetExpr, Statement, Value, visit_relations,
+};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 use tidegate_mysql_functions::warnings::{self, Warnings};
+use tidegate_mysql_query::found_rows::{counts_all, offset_of};
 use tidegate_mysql_schema::ddl::Ddl;
 use tidegate_mysql_schema::parsing;
 
-use crate::{Modes, MysqlError, Plan};
+use crate::{Modes, MysqlError, Parameter, Plan};
 
 /// See the module's head.
 #[derive(Debug, Clone)]
@@ -28,8 +33,12 @@ pub struct Outline {
     pub ignores: bool,
     /// A warning is its error.
     pub is_strict: bool,
+    /// It is a query such as `SELECT 1`, which belongs to no transaction.
+    pub reads_no_table: bool,
     /// For each row behind VALUES, the number of parameters before it.
     row_starts: Vec<usize>,
+    /// The rows that a query skips, unless it has SQL_CALC_FOUND_ROWS.
+    pub offset: Option<Parameter>,
 }
 
 /// What a statement does.
@@ -65,6 +74,19 @@ impl Translation {
     }
 }
 
+fn number(written: &Expr) -> Option<Parameter> {
+    let Expr::Value(written) = written else {
+        return None;
+    };
+    match &written.value {
+        Value::Number(digits, _) => {
+            Some(Parameter::Value(digits.parse().unwrap_or(i64::MAX).into()))
+        }
+        Value::Placeholder(name) => Some(Parameter::Number(name.get(1..)?.parse().ok()?)),
+        _ => None,
+    }
+}
+
 impl From<Plan> for Translation {
     fn from(plan: Plan) -> Self {
         Self::of(|_| Ok(plan))
@@ -78,6 +100,14 @@ impl Outline {
         failure
             .and_then(|text| MysqlError::from_engine(&text))
             .map_or(Ok(()), Err)
+    }
+
+    /// True if it has values that only a row which it finds takes.
+    pub fn has_set(&self) -> bool {
+        matches!(
+            self.action,
+            Action::Update | Action::Insert { updates: true, .. }
+        )
     }
 
     /// The row behind VALUES that has this parameter, from 1.
@@ -119,6 +149,22 @@ impl Outline {
                 };
                 let updates = insert.on.is_some();
                 (Action::Insert { listed, updates }, insert.ignore)
+            }
+            Statement::Query(query) => {
+                let is_table = |name: &ObjectName| match &name.0[..] {
+                    [ObjectNamePart::Identifier(only)]
+                        if only.quote_style.is_none()
+                            && only.value.eq_ignore_ascii_case("DUAL") =>
+                    {
+                        ControlFlow::Continue(())
+                    }
+                    _ => ControlFlow::Break(()),
+                };
+                self.reads_no_table = visit_relations(query, is_table).is_continue();
+                self.offset = offset_of(query)
+                    .filter(|_| !counts_all(query))
+                    .and_then(number);
+                return;
             }
             Statement::Update(update) => (Action::Update, update.or.is_some()),
             Statement::Delete(delete) => (Action::Other, parsing::ignores_errors(delete)),

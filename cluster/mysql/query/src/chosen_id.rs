@@ -41,7 +41,7 @@ impl Translator<'_> {
     pub(super) fn choose_id(&mut self, call: &Function, x: &Expr) -> Result<Typed, MysqlError> {
         if self.statement.id_call != Some(address(call)) {
             return Err(MysqlError::unsupported(
-                "LAST_INSERT_ID(x) twice, under a condition, in a query of tables or in a write of several tables or rows",
+                "LAST_INSERT_ID(x) twice, under a condition, in a query of tables or in a write of several tables",
             ));
         }
         let mut value = self.expression(x)?;

@@ -28,6 +28,7 @@ mod distinct;
 pub mod expectations;
 mod expression;
 mod finding;
+pub mod found_rows;
 mod from;
 mod grouping;
 mod groups;

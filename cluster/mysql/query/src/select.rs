@@ -13,6 +13,7 @@ use tidegate_sql::names;
 
 use super::budget::STRUCTURE;
 use super::distinct::distinct_rows;
+use super::found_rows::{counts_all, drop_limit};
 use super::groups::Clauses;
 use super::moments::may_lack_fraction;
 use super::order::Sorted;
@@ -50,13 +51,7 @@ impl Translator<'_> {
     pub fn plan_query(&mut self, query: &Query, titles: Vec<String>) -> Result<Plan, MysqlError> {
         let arranged = self.with_variables(query)?;
         let query = arranged.as_ref().unwrap_or(query);
-        let counts = match query.body.as_ref() {
-            SetExpr::Select(select) => select
-                .select_modifiers
-                .as_ref()
-                .is_some_and(|m| m.sql_calc_found_rows),
-            _ => false,
-        };
+        let counts = counts_all(query);
         let mut steps = self.lock_steps(query)?;
         if arranged.is_some() && (counts || !steps.is_empty()) {
             return Err(MysqlError::unsupported(
@@ -85,11 +80,8 @@ impl Translator<'_> {
             .collect();
         steps.push(self.step(sql, Answers::Rows(columns)));
         if counts {
-            let all = Query {
-                order_by: None,
-                limit_clause: None,
-                ..query.clone()
-            };
+            let mut all = query.clone();
+            drop_limit(&mut all);
             let (sql, _) = self.query(&all, false)?;
             steps.push(self.step(
                 compose("SELECT count(*) FROM ({sql})", &[&sql]),

@@ -12,7 +12,7 @@
 //! | `read_lock`, `shared_snapshots` | one moment for the connections of a dump |
 //! | `set`, `user_variables` | statements that the session answers itself |
 //! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
-//! | `step`, `outcome`, `written`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
+//! | `step`, `outcome`, `written`, `found_rows`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
 //! | `processes` | PROCESSLIST, KILL and time limits |
 //! | `temporary` | temporary tables and their cleanup |
 //! | `error`, `duplicate`, `counts` | MySQL's error numbers and messages; metrics |
@@ -29,6 +29,7 @@ mod duplicate;
 mod error;
 mod explain;
 mod foreign_keys;
+mod found_rows;
 mod handshake;
 mod listener;
 mod locks;

@@ -64,7 +64,9 @@ impl Outcome {
 impl Session {
     /// The answer of a statement that has succeeded.
     pub(super) fn answer_of(&mut self, outcome: Outcome) -> Answer {
-        self.found_rows = outcome.found_rows.unwrap_or(self.found_rows);
+        if let Some(rows) = outcome.found_rows {
+            self.set_found_rows(rows);
+        }
         self.diagnostics.raised.append(outcome.warnings);
         self.diagnostics.info = outcome.info;
         outcome.answer.unwrap_or(Answer::NOTHING)

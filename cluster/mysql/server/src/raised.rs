@@ -2,10 +2,11 @@
 
 use tidegate_engine::Value;
 use tidegate_mysql_dialect::{
-    Answers, Moment, MysqlError, Outline, Parameter, ProcessList, Role, Step,
+    Answers, Moment, MysqlError, Outline, Parameter, ProcessList, Role, Step, Variant,
 };
-use tidegate_mysql_functions::report;
+use tidegate_mysql_functions::expect::UNEXPECTED;
 use tidegate_mysql_functions::warnings::{self, KEPT_MAX, Warnings};
+use tidegate_mysql_functions::{errors, report};
 use tidegate_mysql_wire::words::words;
 
 use super::session::Session;
@@ -26,7 +27,9 @@ impl Raised {
     pub fn repeat_early(&mut self, matched: u64) {
         for (level, code, message) in std::mem::take(&mut self.early).kept {
             let Some((what, _)) = place_of(&message) else {
-                self.early.push(level, code, || message);
+                let is_stored = matches!(code, errors::BAD_NULL | errors::NO_DEFAULT_FOR_FIELD);
+                let times = if is_stored { matched } else { 1 };
+                self.early.push_times(times, level, code, || message);
                 continue;
             };
             let named = matched.min(KEPT_MAX as u64);
@@ -99,6 +102,14 @@ impl Session {
         };
         let all = || step.parameters.iter().map(value).collect::<Result<_, _>>();
         let (values, raised, failure) = warnings::collect_with_failure(all);
+        if values.is_err()
+            && outline.is_strict
+            && outline.has_set()
+            && self.variant == Variant::Usual
+        {
+            // The exact plan fails only if a row takes the value.
+            return Err(MysqlError::of(errors::NOT_SUPPORTED_YET, UNEXPECTED));
+        }
         outline.check(failure)?;
         Ok((values?, raised))
     }

@@ -15,6 +15,7 @@ use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
+use tidegate_mysql_wire::words::words;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use xxhash_rust::xxh3::Xxh3;
 
@@ -83,7 +84,9 @@ impl Reading {
 
     fn remember(&mut self, sql: &str, values: Vec<Value>, result: &ResultSet) {
         self.bytes += READ_BYTES + sql.len() + values.iter().map(Value::size_bytes).sum::<usize>();
-        let is_random = self.is_fixed() && (sql.contains("random(") || sql.contains("randomblob("));
+        let is_random = self.is_fixed()
+            && (words(sql, usize::MAX).iter())
+                .any(|word| word.is("random") || word.is("randomblob"));
         match &mut self.reads {
             // It would differ although nothing has changed.
             Some(_) if is_random => self.reads = None,

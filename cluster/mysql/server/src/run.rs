@@ -26,7 +26,7 @@ use super::planning::{Schema, Verb};
 use super::prepared::given;
 use super::raised::shift_row;
 use super::session::Session;
-use super::step::{shown, uses_tables, writes};
+use super::step::{shown, writes};
 
 /// Name of the savepoint around several steps.
 const SAVEPOINT: &str = "mysql_statement";
@@ -77,7 +77,7 @@ impl Session {
                 Plan::Refuse(refusal) => Err(refusal.clone()),
                 Plan::Nothing => Ok(Answer::NOTHING),
                 Plan::Rows { columns, rows } => {
-                    self.found_rows = rows.len() as i64;
+                    self.set_found_rows(rows.len() as i64);
                     Ok(shown(columns.clone(), rows.clone()))
                 }
                 Plan::Run(steps) if steps.iter().any(|step| step.is_ddl) => {
@@ -89,7 +89,10 @@ impl Session {
                     }
                     Ok(self.answer_of(outcome))
                 }
-                Plan::Run(_) => self.take(&plan, given, schema.read_at).await,
+                Plan::Run(_) => {
+                    let answer = self.take(&plan, given, schema.read_at).await;
+                    answer.inspect(|_| self.add_skipped_rows(&plan, shape, given))
+                }
                 Plan::Temporary(change) => {
                     self.change_temporary(change, (schema, shape, given)).await
                 }
@@ -235,7 +238,7 @@ impl Session {
         let steps = || steps_of(part.0).iter();
         if steps().any(|step| step.is_ddl) {
             self.commit_open().await?;
-        } else if steps().any(uses_tables) {
+        } else if !part.0.outline.reads_no_table {
             self.begin_implicitly().await?;
             self.transaction.next_read_only = None;
             if steps().any(|step| writes(step) || is_locking(step)) {

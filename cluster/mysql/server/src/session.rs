@@ -19,6 +19,7 @@ use tidegate_mysql_functions::errors;
 use super::MysqlServer;
 use super::diagnostics::Diagnostics;
 use super::error::{self, ends_transaction};
+use super::found_rows::EmptyPage;
 use super::handshake::Credential;
 use super::planning::Verb;
 use super::prepared::Prepared;
@@ -34,7 +35,7 @@ use tidegate_mysql_dialect::{Moment, MysqlError, Variant};
 use tidegate_mysql_wire::literals::{Rules, Slot, Statement};
 use tidegate_mysql_wire::login::{VERSION, can};
 use tidegate_mysql_wire::reply::{Answer, status};
-use tidegate_mysql_wire::select_limit::with_select_limit;
+use tidegate_mysql_wire::select_limit::{limit_listing, with_select_limit};
 use tidegate_mysql_wire::session_commands::{Asked, Item, SessionCommand};
 use tidegate_mysql_wire::value::{column, kind_of};
 use tidegate_mysql_wire::variables::Variables;
@@ -96,6 +97,7 @@ pub struct Session {
     pub(super) last_id: i64,
     pub(super) row_count: i64,
     pub(super) found_rows: i64,
+    pub(super) empty_page: Option<EmptyPage>,
     /// The last error means that nothing was run, because nobody could run it.
     pub(super) nobody_could: bool,
     /// Which plan of the running statement is tried.
@@ -149,6 +151,7 @@ impl Session {
             last_id: 0,
             row_count: -1,
             found_rows: 0,
+            empty_page: None,
             nobody_could: false,
             variant: Variant::Usual,
             enforces_grouping: false,
@@ -238,6 +241,9 @@ impl Session {
             self.variables
                 .set_database_charset(definitions.charset().resolved());
         }
+        if self.empty_page.is_some() && self.lost.is_none() {
+            Box::pin(self.count_skipped_rows(&statement.shape)).await?;
+        }
         let answer = match SessionCommand::read(statement)? {
             Some(order) => {
                 self.diagnostics.note_command(&order);
@@ -263,6 +269,9 @@ impl Session {
                             limit.and_then(|limit| with_select_limit(&statement.shape, limit));
                         let shape = limited.as_ref().unwrap_or(&statement.shape);
                         let mut answer = self.planned(shape, &values).await;
+                        if let (Some(limit), Ok(Answer::Rows { rows, .. })) = (limit, &mut answer) {
+                            limit_listing(shape, limit, rows);
+                        }
                         if let (Some(inlined), Ok(Answer::Rows { columns, .. })) =
                             (&inlined, &mut answer)
                         {

@@ -32,7 +32,7 @@ impl Session {
         let (mut patience, was_open) = (Patience::default(), self.is_in_transaction());
         let (ran, early) = loop {
             let (values, early) = bind(self)?;
-            if self.reads_repeatably() && uses_tables(step) {
+            if self.reads_repeatably() && !outline.reads_no_table {
                 break (Box::pin(self.read_repeatably(&sql, values)).await, early);
             }
             match self.execute(&sql, values, wants_rows).await {
@@ -226,9 +226,4 @@ fn gives_rows(answers: &Answers) -> bool {
 
 pub(super) fn writes(step: &Step) -> bool {
     !gives_rows(&step.answers)
-}
-
-/// `SELECT 1` belongs to no transaction.
-pub(super) fn uses_tables(step: &Step) -> bool {
-    writes(step) || step.sql.contains("FROM")
 }

@@ -2,6 +2,20 @@
 
 use super::words::words;
 
+/// Cuts the rows of a SHOW or DESCRIBE that MySQL runs as a query of its catalogue.
+pub fn limit_listing<T>(shape: &str, limit: i64, rows: &mut Vec<T>) {
+    let is_listing = match &words(shape, 5)[..] {
+        [verb, what, ..] if verb.is("SHOW") => !["CREATE", "GRANTS", "PRIVILEGES"]
+            .iter()
+            .any(|word| what.is(word)),
+        [verb, _] | [verb, _, _] => verb.is("DESCRIBE") || verb.is("DESC"),
+        _ => false,
+    };
+    if is_listing {
+        rows.truncate(limit.try_into().unwrap_or(usize::MAX));
+    }
+}
+
 /// The shape with this LIMIT. `None` for a query with its own, and for any other statement.
 pub fn with_select_limit(shape: &str, limit: i64) -> Option<String> {
     let is_query = |first: &str| words(shape, 1).iter().any(|word| word.is(first));

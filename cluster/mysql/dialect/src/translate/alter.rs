@@ -18,13 +18,14 @@ use tidegate_sql::{markers, names};
 use super::checks::rules_sql;
 use super::create::check_names;
 use super::{Writer, ddl, upgrade};
+use crate::conditional::{excused, note_needless};
 use crate::ddl::{Alteration, Clause};
 
 impl Writer<'_> {
     pub(super) fn plan_alter(&mut self, alter: &Alteration) -> Result<Plan, MysqlError> {
         let old = match self.table(&alter.table) {
-            Err(error) if error.is(errors::NO_SUCH_TABLE) && alter.if_exists => {
-                return Ok(Plan::Nothing);
+            Err(error) if error.is(errors::NO_SUCH_TABLE) => {
+                return excused(alter.if_exists, error);
             }
             table => table?.clone(),
         };
@@ -110,7 +111,7 @@ impl Writer<'_> {
         }
         for (clause, is_conditional) in clauses {
             match clause {
-                _ if *is_conditional && clause.is_needless(&change.new) => {}
+                _ if *is_conditional && clause.is_needless(&change.new) => note_needless(clause),
                 Clause::Operation(operation) => self.alter(&mut change, operation, alter)?,
                 Clause::RenameKey(from, to) => self.rename_key(&mut change, from, to)?,
                 Clause::DropCheck(name) => change.drop_check(name)?,

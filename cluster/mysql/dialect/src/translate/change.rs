@@ -10,6 +10,7 @@ use tidegate_mysql_query::scope::{Scope, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Bond, Typed};
 use tidegate_mysql_query::variables::uses;
+use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::keys::{Key, KeyKind, KeyOrigin};
 use tidegate_mysql_schema::mark::called;
@@ -17,6 +18,7 @@ use tidegate_mysql_schema::role::Role;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
+use super::counting::id_of;
 use super::upsert::{Assignments, Set};
 use super::{Scoped, Within, Writer};
 
@@ -106,23 +108,25 @@ impl Writer<'_> {
             return Ok(self.update_in_order((table, alias), key, sets, condition, &order));
         }
         let target = aliased(&table.name, alias);
-        let mut chosen = None;
+        let (id, mut chosen) = (id_of(table, alias), None);
         if self.statement.chosen_id.is_some() {
             // The sum keeps the engine from reading the table in this order instead of using an index.
-            let last = compose(
-                "{}.{} + 0 DESC LIMIT 1",
-                &[&names::quote(alias), &row_id(table)],
-            );
+            let by_id = (Typed::new(id.clone() + " + 0", Class::Integer), false);
+            let backwards = order
+                .into_iter()
+                .chain([by_id])
+                .map(|(term, down)| (term, !down));
+            let (last, _) = self.order_clause(&Vec::from_iter(backwards));
             let condition = condition.clone().unwrap_or_else(|| Sql::number(1));
             chosen = self.chosen_id_step(&compose(
-                " FROM {target} WHERE {condition} ORDER BY {last}",
+                " FROM {target} WHERE {condition}{last} LIMIT 1",
                 &[&target, &condition, &last],
             ))?;
         }
         Ok(
             match (
                 chosen,
-                self.plan_sets(&target, sets, &Sql::EMPTY, condition),
+                self.plan_sets((&target, &id), sets, &Sql::EMPTY, condition),
             ) {
                 (None, plan) => plan,
                 (Some(first), Plan::Run(steps)) => Plan::Run([vec![first], steps].concat()),
@@ -188,7 +192,8 @@ impl Writer<'_> {
                 &sets.list,
             ],
         );
-        if let Some(changed) = sets.changed.filter(|_| !self.context.found_rows) {
+        let changed = sets.changed.unwrap_or(sets.unchanged);
+        if let Some(changed) = self.written_if(changed, &id_of(table, alias), None) {
             sql += compose(" WHERE {}", &[&changed]);
         }
         let write = self.counted(sql);
@@ -226,13 +231,12 @@ impl Writer<'_> {
     /// `UPDATE target SET … from WHERE condition`, for the rows that the client counts.
     fn plan_sets(
         &mut self,
-        target: &str,
+        (target, ids): (&str, &Sql),
         sets: Assignments,
         from: &Sql,
         condition: Option<Sql>,
     ) -> Plan {
         let changed = match (sets.changed, self.context.found_rows) {
-            (_, true) => None,
             // `SET v = v` changes nothing, but locks its rows: the server makes a locking read of this step.
             (None, false) if from.is_empty() => {
                 let condition = condition.clone().unwrap_or_else(|| Sql::number(1));
@@ -243,9 +247,10 @@ impl Writer<'_> {
                 return Plan::Run(vec![self.step(Role::Matches.given_to(sql), Answers::Keep)]);
             }
             // The engine locks the rows that the rest of such a condition finds.
-            (None, false) => Some(sets.unchanged),
-            (changed, false) => changed,
+            (None, _) => sets.unchanged,
+            (Some(changed), _) => changed,
         };
+        let changed = self.written_if(changed, ids, condition.as_ref());
         let conditions: Vec<Sql> = condition.into_iter().chain(changed).collect();
         let or = if self.written.is_update_ignore {
             " OR IGNORE"
@@ -365,7 +370,8 @@ impl Writer<'_> {
         let sets = self.assignments(table, &table.name, &sets)?;
         let from = compose(" FROM ({sql}) AS \"mysql_new\"", &[&sql]);
         let condition = compose("{name}.{id} = \"mysql_new\".\"id\"", &[&name, &id]);
-        Ok(self.plan_sets(&name, sets, &from, Some(condition)))
+        let ids = compose("{name}.{id}, \"mysql_new\".\"id\"", &[&name, &id]);
+        Ok(self.plan_sets((&name, &ids), sets, &from, Some(condition)))
     }
 
     /// The one table that SET names.

@@ -14,6 +14,7 @@ use tidegate_sql::names;
 
 use super::checks::rules_sql;
 use super::{Writer, ddl, upgrade};
+use crate::conditional::excused;
 
 impl Writer<'_> {
     pub(super) fn plan_create_table(&mut self, create: &CreateTable) -> Result<Plan, MysqlError> {
@@ -28,11 +29,15 @@ impl Writer<'_> {
             (false, _) => definitions.is_taken(&name),
         };
         match exists {
-            true if create.if_not_exists => Ok(Plan::Nothing),
-            true if create.or_replace => self.plan_replacement(create, name),
+            true if create.or_replace && !create.if_not_exists => {
+                self.plan_replacement(create, name)
+            }
             true => {
                 let message = format!("Table '{name}' already exists");
-                Err(MysqlError::of(errors::TABLE_EXISTS, message))
+                excused(
+                    create.if_not_exists,
+                    MysqlError::of(errors::TABLE_EXISTS, message),
+                )
             }
             false => self.plan_new_table(create, name),
         }
@@ -208,10 +213,10 @@ impl Writer<'_> {
             match (definitions.temporary(&name), definitions.lasting(&name)) {
                 (Some(name), _) => stored.push(name.to_owned()),
                 (None, Some(table)) if !only_temporary => lasting.push(table.clone()),
-                _ if if_exists => {}
+
                 _ => {
                     let message = format!("Unknown table '{}.{name}'", self.context.database);
-                    return Err(MysqlError::of(errors::BAD_TABLE, message));
+                    excused(if_exists, MysqlError::of(errors::BAD_TABLE, message))?;
                 }
             }
         }

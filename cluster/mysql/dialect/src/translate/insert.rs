@@ -216,11 +216,10 @@ impl Writer<'_> {
         if rows.iter().copied().flatten().any(uses) {
             self.begin_variables(Vec::new())?;
         }
-        if let [only] = rows {
-            self.allow_chosen_id(*only);
-        }
+
         for (at, row) in rows.iter().enumerate() {
             report::set_row(at as u64 + 1);
+            self.allow_chosen_id(*row);
             if row.len() != columns.len() {
                 let message = format!("Column count doesn't match value count at row {}", at + 1);
                 return Err(MysqlError::of(errors::WRONG_VALUE_COUNT_ON_ROW, message));
@@ -373,7 +372,8 @@ impl Writer<'_> {
         if pairs.is_empty() && more.is_empty() {
             pairs.push((row_id(table).into(), Sql::null()));
         }
-        let (names, values): (Vec<_>, Vec<_>) = pairs.into_iter().chain(more).unzip();
+        let (names, mut values): (Vec<_>, Vec<_>) = pairs.into_iter().chain(more).unzip();
+        self.count_rows(&mut values);
         // WHERE keeps SQLite from taking ON CONFLICT for a join's condition.
         let source = compose(
             "{with} SELECT {} FROM \"mysql_rows\" WHERE 1",

@@ -110,7 +110,7 @@ impl Writer<'_> {
         vec![step]
     }
 
-    /// An upsert of one row that assigns `LAST_INSERT_ID(x)` to this column, which it returns.
+    /// An upsert that assigns `LAST_INSERT_ID(x)` to this column, which it returns.
     pub(super) fn upsert_with_chosen_id(
         &mut self,
         table: &Table,
@@ -119,9 +119,10 @@ impl Writer<'_> {
     ) -> Result<Step, MysqlError> {
         let first = match &insertion.ids {
             Ids::Listed(ids) if ids.len() == 1 && is_known_early(&ids[0]) => &ids[0],
+            Ids::Listed(ids) if ids.iter().all(Sql::is_null) => &Sql::null(),
             _ => {
                 return Err(MysqlError::unsupported(
-                    "LAST_INSERT_ID(x) in an upsert of several rows or of a computed id",
+                    "LAST_INSERT_ID(x) in an upsert from a SELECT, of a computed id or of several given ids",
                 ));
             }
         };

@@ -4,6 +4,7 @@ mod alter;
 mod broken_rows;
 mod change;
 mod checks;
+mod counting;
 mod create;
 mod create_select;
 mod database;

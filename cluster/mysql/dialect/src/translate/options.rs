@@ -4,6 +4,8 @@ use sqlparser::ast::Statement;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::types::{Context, MysqlError, Plan, unknown_database};
 
+use crate::conditional::excused;
+
 /// Whatever has no translation.
 pub(super) fn without_effect(statement: &Statement) -> Result<Plan, MysqlError> {
     match statement {
@@ -47,9 +49,10 @@ pub(super) fn create_database(
             unknown_database(name).message,
         ));
     }
-    if if_not_exists {
-        return Ok(Plan::Nothing);
-    }
+
     let message = format!("Can't create database '{name}'; database exists");
-    Err(MysqlError::of(errors::DB_CREATE_EXISTS, message))
+    excused(
+        if_not_exists,
+        MysqlError::of(errors::DB_CREATE_EXISTS, message),
+    )
 }

@@ -107,6 +107,7 @@ impl Writer<'_> {
             Some((source.typed(field), *is_descending))
         });
         let (order, _) = self.order_clause(&Vec::from_iter(sorted));
+        self.count_rows(&mut values);
         let rows = Rows {
             names: targets,
             source: compose(
@@ -122,7 +123,7 @@ impl Writer<'_> {
         );
         Ok(Step {
             is_ddl: true,
-            ..self.step(sql, Answers::Nothing)
+            ..self.step(sql, Answers::Count)
         })
     }
 

@@ -18,7 +18,7 @@ use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 use tidegate_sql::value::Value;
 
-use super::Writer;
+use super::{Variant, Writer};
 
 /// How values are taken.
 #[derive(Debug, Clone, Copy)]
@@ -152,7 +152,7 @@ impl Writer<'_> {
                 )
             }
             Shape::Given(given) | Shape::Number(given) if !is_hex_number(column, typed) => {
-                return Ok(self.bind(Parameter::Fitted(given, fit)));
+                return Ok(self.fitted_parameter(given, fit));
             }
             // Only a literal of more than 8 bytes is a parameter.
             Shape::Given(_) if manner.strict => {
@@ -173,8 +173,12 @@ impl Writer<'_> {
                     value => value,
                 };
                 let value = value.unwrap_or(Value::Null);
-                let value = column_limits::fit_constant(&fit, typed.class, digits, value)?;
-                return Ok(self.stored_constant(value));
+                return self.fitted_constant(column_limits::fit_constant(
+                    &fit,
+                    typed.class,
+                    digits,
+                    value,
+                ));
             }
             _ if is_trusted && column_limits::fits_already(column, typed.class, &typed.kind) => {
                 self.in_its_form(typed)
@@ -197,6 +201,28 @@ impl Writer<'_> {
             true => zero,
             false => compose("coalesce({sql}, {zero})", &[&sql, &zero]),
         })
+    }
+
+    /// The session asks for the exact plan when a parameter of a SET does not fit: that is an error only for a row.
+    fn fitted_parameter(&mut self, given: usize, fit: Arc<Fit>) -> Sql {
+        if !(self.written.may_go_unused && fit.strict && self.statement.variant == Variant::Exact) {
+            return self.bind(Parameter::Fitted(given, fit));
+        }
+        let value = self.bind(Parameter::Given(given));
+        compose(
+            "mysql_fit({}, {})",
+            &[&value, &self.bind_text(&fit.print_for_double())],
+        )
+    }
+
+    fn fitted_constant(&mut self, fitted: Result<Value, MysqlError>) -> Result<Sql, MysqlError> {
+        match fitted {
+            Err(error) if self.written.may_go_unused && self.has_newest_functions() => Ok(compose(
+                "mysql_warn(NULL, {}, 1)",
+                &[&self.bind_value(error.text())],
+            )),
+            fitted => Ok(self.stored_constant(fitted?)),
+        }
     }
 
     fn zero_for_null(&mut self, column: &ColumnDefinition) -> Sql {

@@ -21,6 +21,7 @@ use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
+use super::counting::{for_each_row, id_of};
 use super::generated::Given;
 use super::insert::{is_default, target};
 use super::stored::{Manner, warn_without_default};
@@ -207,9 +208,9 @@ impl Writer<'_> {
             strict,
             forgives_null: !strict && !self.upsert.refuses_null,
         };
-        self.draw_by_row(
-            compose("{}.{}", &[&names::quote(alias), &row_id(table)]).marked(Trait::Column),
-        );
+        let id = id_of(table, alias);
+        self.draw_by_row(id.clone().marked(Trait::Column));
+        self.written.may_go_unused = true;
         self.watch_keys(table);
         let mut sets: Vec<Set> = Vec::with_capacity(assignments.len());
         for assignment in assignments {
@@ -238,7 +239,7 @@ impl Writer<'_> {
             sets.retain(|set| set.column.name != column.name);
             sets.push(Set {
                 column: column.clone(),
-                value,
+                value: value.map(|value| for_each_row(value, &id)),
             });
         }
         Ok(sets)

@@ -15,6 +15,7 @@ use tidegate_sql::names;
 
 use super::create::{check_name, check_names, row_steps};
 use super::{Input, Site, Writer};
+use crate::conditional::excused;
 
 /// `[IF NOT EXISTS] name [(columns)] AS`
 struct Head {
@@ -38,12 +39,14 @@ pub fn define_view(
     check_name(&name)?;
     let known = context.definitions.view(&name);
     match context.definitions.is_taken(&name) {
-        true if head.if_not_exists => return Ok(Plan::Nothing),
-        true if !alters && !replaces => {
-            return Err(MysqlError::of(
-                errors::TABLE_EXISTS,
-                format!("Table '{name}' already exists"),
-            ));
+        true if head.if_not_exists || (!alters && !replaces) => {
+            return excused(
+                head.if_not_exists,
+                MysqlError::of(
+                    errors::TABLE_EXISTS,
+                    format!("Table '{name}' already exists"),
+                ),
+            );
         }
         true if known.is_none() => return Err(not_a_view(context, &name)),
         false if alters => return Err(unknown_table(context.database, &name)),
@@ -161,13 +164,13 @@ impl Writer<'_> {
             let name = self.table_name(name)?;
             match self.context.definitions.view(&name) {
                 Some(view) => steps.extend(row_steps(&view.table.name, None)),
-                None if if_exists => {}
+
                 None if self.context.definitions.is_taken(&name) => {
-                    return Err(not_a_view(self.context, &name));
+                    excused(if_exists, not_a_view(self.context, &name))?;
                 }
                 None => {
                     let message = format!("Unknown table '{}.{name}'", self.context.database);
-                    return Err(MysqlError::of(errors::BAD_TABLE, message));
+                    excused(if_exists, MysqlError::of(errors::BAD_TABLE, message))?;
                 }
             }
         }

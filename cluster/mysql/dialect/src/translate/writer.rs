@@ -25,7 +25,9 @@ pub(super) struct Writer<'a> {
 /// Of the table that is written.
 #[derive(Default)]
 pub(super) struct Written {
-    /// The statement is UPDATE IGNORE.
+    /// The values are those of a SET, which no row may take.
+    pub may_go_unused: bool,
+    /// They are those of UPDATE IGNORE, or of the update of an INSERT IGNORE.
     pub is_update_ignore: bool,
     /// A parameter holds a NUL.
     pub binds_nul: bool,

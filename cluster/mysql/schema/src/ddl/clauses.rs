@@ -75,7 +75,8 @@ impl Alteration {
 }
 
 impl Clause {
-    fn operation(&self) -> Option<&Op> {
+    /// The parser's form of it, if it has one.
+    pub fn operation(&self) -> Option<&Op> {
         match self {
             Self::Operation(operation) => Some(operation),
             _ => None,
