@@ -68,11 +68,13 @@ class Clients:
     def __init__(self, port: int) -> None:
         self.port = port
         self.open: dict[str, pymysql.Connection] = {}
+        self.options: dict[str, list[str]] = {}
         self.last_error = ""
 
     def connect(self, name: str, options: list[str]) -> None:
         if name in self.open:
             self.open.pop(name).close()
+        self.options[name] = options
         charsets = [option.removeprefix("charset=") for option in options if option.startswith("charset=")]
         self.open[name] = pymysql.connect(
             host="127.0.0.1",
@@ -81,7 +83,7 @@ class Clients:
             password="secret",
             database="tidegate",
             charset=charsets[0] if charsets else "utf8mb4",
-            client_flag=sum(FLAGS[option] for option in options if not option.startswith("charset=")),
+            client_flag=sum(FLAGS[option] for option in options if option in FLAGS),
             autocommit=True,
             use_unicode=False,
             conv={},
@@ -99,7 +101,8 @@ class Clients:
                 return ["ok"]
             if name not in self.open:
                 self.connect(name, [])
-            return self.results(self.open[name], statement)
+            lines = self.results(self.open[name], statement)
+            return lines + reported(self.open[name]) if "info" in self.options[name] else lines
         except pymysql.MySQLError as error:
             self.last_error = str(error)
             return [f"error {error.args[0]}"]
@@ -122,6 +125,18 @@ class Clients:
         for connection in self.open.values():
             if connection.open:
                 connection.close()
+
+
+def reported(connection: pymysql.Connection) -> list[str]:
+    """The text of the last reply, and the level and number of its warnings."""
+    result = connection._result  # type: ignore[attr-defined]
+    lines = [result.message[1:].decode()] if result.message else []
+    if result.warning_count:
+        cursor = connection.cursor()
+        cursor.execute("SHOW WARNINGS")
+        listed = sorted(b" ".join(row[:2]).decode() for row in cursor.fetchall())
+        lines.append(f"{result.warning_count} raised: {', '.join(listed)}")
+    return lines
 
 
 def drop_tables(port: int, collation: str) -> None:

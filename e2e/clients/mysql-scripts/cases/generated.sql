@@ -30,7 +30,6 @@ INSERT INTO item (name, count) VALUES ('POT', 7) ON DUPLICATE KEY UPDATE count =
 => 2 affected, id 2
 REPLACE INTO item (id, name, price) VALUES (10, 'NONE', 9)
 => 2 affected, id 10
-=! 1 affected, id 10
 INSERT INTO item (id, name, price) SELECT id + 20, CONCAT(name, ' 2'), total FROM item WHERE id = 1
 => 1 affected, id 21
 SELECT * FROM item ORDER BY id

@@ -45,7 +45,6 @@ INSERT INTO u VALUES ('a\0b', 1, 1)
 => 1 affected
 REPLACE INTO u VALUES ('A\0B', 1, 2), ('a\0c', 2, 2), ('b\0c', 1, 2)
 => 4 affected
-=! 3 affected
 INSERT INTO u (k, n) VALUES ('a\0b', 3) ON DUPLICATE KEY UPDATE n = 3
 => 2 affected
 SELECT * FROM u ORDER BY g, k

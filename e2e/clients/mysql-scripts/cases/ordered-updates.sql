@@ -67,10 +67,8 @@ INSERT INTO total VALUES (1, 10)
 => 1 affected
 INSERT INTO total SELECT list, place FROM pair WHERE s <> 'b' ON DUPLICATE KEY UPDATE n = n + pair.place
 => 3 affected
-=! 2 affected
 INSERT INTO total SELECT * FROM (SELECT 2 AS a, 5 AS b) AS fresh ON DUPLICATE KEY UPDATE n = n * b
 => 2 affected
-=! 1 affected
 SELECT * FROM total ORDER BY k
 => '1' | '12'
 => '2' | '5'

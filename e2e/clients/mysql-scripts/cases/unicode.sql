@@ -192,7 +192,6 @@ INSERT INTO t (id, u) VALUES (12, 'київ') ON DUPLICATE KEY UPDATE a = 'chang
 => 2 affected
 REPLACE INTO t (id, u) VALUES (13, 'zébra')
 => 2 affected
-=! 1 affected
 DELETE FROM t WHERE k IN ('ecole', 'москва') AND id > 2
 => 2 affected
 SELECT id, a, u FROM t ORDER BY id

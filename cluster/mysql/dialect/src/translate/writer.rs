@@ -27,7 +27,7 @@ pub(super) struct Writer<'a> {
 pub(super) struct Written {
     /// The values are those of a SET, which no row may take.
     pub may_go_unused: bool,
-    /// They are those of UPDATE IGNORE, or of the update of an INSERT IGNORE.
+    /// The statement is UPDATE IGNORE.
     pub is_update_ignore: bool,
     /// A parameter holds a NUL.
     pub binds_nul: bool,
