@@ -20,6 +20,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
             (a.len() == 2 || zone.local(utc) == micros).then_some(utc)
         })
     }),
+    // mysql_in_zone(string, zone): its local time, if it ends with an offset.
+    function("mysql_in_zone", (2, 2), |a| {
+        let local = || Zone::of(&a[1])?.without_offset(a[0].as_text()?);
+        Ok(local().map_or_else(|| a[0].clone(), Value::Text))
+    }),
 ];
 
 /// The version of the IANA database, such as `2026f`.
@@ -89,6 +94,11 @@ impl Zone {
         utc + self.offset_at(utc.div_euclid(SECOND_US)) * SECOND_US
     }
 
+    /// What its clocks show at a time that is written with an offset. `None` for any other text.
+    pub fn without_offset(&self, text: &str) -> Option<String> {
+        Some(Moment::from_micros(self.local(instant_of(text)?))?.to_string())
+    }
+
     /// The first time at which its clocks show this, or at which they skip it.
     pub fn utc(&self, local: i64) -> i64 {
         let seconds = local.div_euclid(SECOND_US);
@@ -107,6 +117,16 @@ impl Zone {
         }
         late * SECOND_US
     }
+}
+
+/// Microseconds since 1970 of a time that is written with an offset: `2024-06-01 12:00:00+02:00`.
+pub fn instant_of(text: &str) -> Option<i64> {
+    let [.., b'+' | b'-', _, _, b':', _, _] = text.as_bytes() else {
+        return None;
+    };
+    let read = read_date::from_text(text)
+        .filter(|read| read.is_whole && text.matches(':').count() == 3)?;
+    read.moment.to_micros()
 }
 
 /// `+02:00`, `UTC`, `SYSTEM`: seconds ahead of UTC.

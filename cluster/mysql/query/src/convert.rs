@@ -84,8 +84,8 @@ impl Translator<'_> {
                 Purpose::Merge => value.number(),
             },
             F::Text | F::Bytes | F::Hex | F::Json | F::Members => to_string(value, to, purpose),
-            F::Date | F::Moment => self.convert_to_day(value, to, purpose),
-            F::Time => self.convert_to_time(value, to, purpose),
+            F::Date | F::Moment => self.convert_to_day(&self.in_session_zone(value), to, purpose),
+            F::Time => self.convert_to_time(&self.in_session_zone(value), to, purpose),
             F::Null => value.operand(),
         }
     }

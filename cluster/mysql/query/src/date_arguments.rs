@@ -22,7 +22,7 @@ impl Translator<'_> {
                 compose("mysql_addtime(mysql_moment({}), {})", &[&today, &value.sql])
             }
             Class::Json => value.unquoted(),
-            _ => value.operand(),
+            _ => self.in_session_zone(value).operand(),
         }
     }
 
@@ -34,8 +34,32 @@ impl Translator<'_> {
             _ if value.holds_time && self.has_newest_functions() => {
                 compose("mysql_with_time({})", &[&value.sql])
             }
-            _ => value.operand(),
+            _ => self.in_session_zone(value).operand(),
         }
+    }
+
+    /// True for a parameter that names its own offset from UTC, in a session of another zone.
+    pub fn has_offset(&self, value: &Typed) -> bool {
+        matches!(self.content_of(value), Some(Content::WithOffset(_)))
+    }
+
+    /// A string that is read as a time. One that ends with an offset would be read as UTC.
+    pub fn in_session_zone(&self, value: &Typed) -> Typed {
+        let may_have_offset = match value.shape {
+            Shape::Given(_) => self.has_offset(value),
+            _ => value.is_string() && !value.holds_time,
+        };
+        if may_have_offset
+            && self.has_newest_functions()
+            && let Some((zone, _)) = self.zone()
+        {
+            return Typed::new(
+                compose("mysql_in_zone({}, {})", &[&value.sql, &zone]),
+                Class::Text,
+            )
+            .over([value]);
+        }
+        value.clone()
     }
 
     /// The digits of a value that is read as a date or a time.
@@ -43,7 +67,7 @@ impl Translator<'_> {
         match (value.class, self.written_text(value)) {
             (_, Some(text)) => fraction_digits(text),
             (Class::Text, _) if let Some(content) = self.content_of(value) => match content {
-                Content::Fraction(digits) => digits,
+                Content::Fraction(digits) | Content::WithOffset(digits) => digits,
                 _ => 0,
             },
             (Class::Integer | Class::Date | Class::Null, _) => 0,

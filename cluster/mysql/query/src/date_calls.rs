@@ -8,6 +8,7 @@ use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
 use super::Translator;
 use super::calls::wrong_count;
+use super::convert::Purpose;
 use super::date_arguments::{AS_NEEDED, seconds};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Shape, Typed};
@@ -58,6 +59,9 @@ impl Translator<'_> {
         name: &str,
         args: &[Typed],
     ) -> Result<Option<Typed>, MysqlError> {
+        if matches!(name, "greatest" | "least") && args.len() > 1 {
+            return Ok(self.extreme_time(if name == "least" { "min" } else { "max" }, args));
+        }
         if !PLAIN
             .iter()
             .map(|row| row.0)
@@ -132,6 +136,32 @@ impl Translator<'_> {
             *class,
         )
         .over(args))
+    }
+
+    /// GREATEST and LEAST, where one date or TIME makes such of the others.
+    fn extreme_time(&mut self, function: &str, args: &[Typed]) -> Option<Typed> {
+        let classes = args
+            .iter()
+            .map(|arg| arg.class)
+            .filter(|class| class.is_time());
+        let class = classes.reduce(|a, b| if a == b { a } else { Moment })?;
+        let digits = args.iter().map(|arg| self.time_digits(arg)).max()?;
+        let longest = Typed::new(Sql::EMPTY, if class == Time { Time } else { Moment })
+            .with_decimals(6)
+            .shaped(Shape::Column);
+        let all = Vec::from_iter(args.iter().map(|arg| match class {
+            Time => self.convert(arg, &longest, Purpose::Compare(&longest)),
+            _ => {
+                let date = Typed::new(self.date_argument(arg), Text);
+                self.longest_moment(&date)
+            }
+        }));
+        let found = [compose("{}({})", &[&function, &all.joined(", ")])];
+        Some(match class {
+            Date => self.timed("date", &found, Date, 0),
+            Time => self.timed("time", &found, Time, digits),
+            _ => self.timed("moment", &found, Moment, digits),
+        })
     }
 
     fn timestamp(&mut self, value: &Typed) -> Typed {

@@ -331,7 +331,10 @@ impl Translator<'_> {
         let content = (content.filter(|it| {
             !matches!(
                 it,
-                Content::Unanchored | Content::Fraction(_) | Content::Format(_)
+                Content::Unanchored
+                    | Content::Fraction(_)
+                    | Content::Format(_)
+                    | Content::WithOffset(_)
             )
         }))
         .unwrap_or(Content::Plain);

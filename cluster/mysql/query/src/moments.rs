@@ -319,7 +319,9 @@ impl Translator<'_> {
     /// `DATE '…'`, `TIME '…'` and `TIMESTAMP '…'`, in the form of their type.
     pub(super) fn time_constant(&mut self, text: &str, class: Class) -> Result<Typed, MysqlError> {
         let digits = usize::from(read_date::fraction_digits(text));
-        let read = read_date::from_text(text).filter(|read| read.is_whole);
+        let local = self.zone().and_then(|(_, zone)| zone.without_offset(text));
+        let read =
+            read_date::from_text(local.as_deref().unwrap_or(text)).filter(|read| read.is_whole);
         let (written, name) = match class {
             Class::Date => (read.map(|read| read.moment.date()), "DATE"),
             Class::Moment => (read.map(|read| read.moment.whole(digits)), "DATETIME"),

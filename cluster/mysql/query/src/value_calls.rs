@@ -17,24 +17,10 @@ impl Translator<'_> {
             |each: &dyn Fn(&Typed) -> Sql| args.iter().map(each).collect::<Vec<_>>().joined(", ");
         let of =
             |each: &dyn Fn(&Typed) -> Sql| compose("{function}({})", &[&function, &list(each)]);
-        // One date makes dates of the others.
-        let days: Vec<&Typed> = args.iter().filter(|arg| arg.is_day()).collect();
-        let ty = match days.is_empty() {
-            true => Type::merged(args.iter().map(|arg| &arg.ty)),
-            false => Type::merged(days.iter().map(|day| &day.ty)),
-        };
-        let (class, kind) = (ty.class, ty.kind);
+        let ty = Type::merged(args.iter().map(|arg| &arg.ty));
+        let class = ty.class;
         let strings = Strings::of(args);
         let sql = match class {
-            Class::Date => compose("mysql_date({})", &[&of(&|arg| self.longest_moment(arg))]),
-            Class::Moment => {
-                let found = of(&|arg| self.longest_moment(arg));
-                compose(
-                    "mysql_moment({found}, {})",
-                    &[&found, &kind.decimals.min(6)],
-                )
-            }
-            Class::Time => compose("mysql_time({})", &[&of(&Typed::number)]),
             Class::Text | Class::Bytes if strings.counts_case || strings.may_be_blob => {
                 return strings.result(compose("mysql_text({})", &[&of(&Typed::blob)]));
             }

@@ -12,6 +12,7 @@ mod references;
 mod rules;
 mod sqlite_checks;
 mod text;
+mod zoned_defaults;
 
 use sqlparser::ast::{
     ColumnDef, ColumnOption, CommentDef, CreateTable, CreateTableOptions, Ident, SqlOption,
@@ -32,6 +33,7 @@ pub use column::{
 
 pub use form::Form;
 pub use rules::LOOSE_ATTRIBUTE;
+pub use zoned_defaults::session_zone;
 
 /// The collation that the parser gives for `VARCHAR(9) BINARY`; the table puts the character set in front of it.
 pub const BINARY_ATTRIBUTE: &str = "_bin";

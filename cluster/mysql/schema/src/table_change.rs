@@ -2,6 +2,7 @@
 
 use sqlparser::ast::{AlterColumnOperation, ColumnDef, Ident, MySQLColumnPosition};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::zones::Zone;
 use tidegate_sql::names;
 
 use crate::column_type::Class;
@@ -28,6 +29,8 @@ pub struct Change {
     pub order: Vec<(String, bool)>,
     /// The names of the foreign keys that were dropped. The statement may give them again.
     pub dropped_references: Vec<String>,
+    /// The zone in which the statement declares defaults.
+    pub zone: Zone,
     /// New and changed columns get the current stored forms.
     has_current_forms: bool,
     /// Columns that have made room for others, each with its name for the time being.
@@ -59,6 +62,7 @@ impl Change {
             rename: None,
             order: Vec::new(),
             dropped_references: Vec::new(),
+            zone: Zone::Fixed(0),
             aside: Vec::new(),
             has_current_forms: definitions.has_current_forms() && old.has_current_forms(),
         })
@@ -141,7 +145,7 @@ impl Change {
         self.from.push(None);
         let at = self.new.columns.len() - 1;
         self.new.columns[at].form = self.form_for(&self.new.columns[at]);
-        self.new.columns[at].settle_default()?;
+        self.new.columns[at].settle_default_in(&self.zone)?;
         let added = &self.new.columns[at];
         // In place, the rows that exist get the engine's default, which has to be a literal.
         let is_cast =
@@ -303,7 +307,7 @@ impl Change {
             true => old.form,
             false => self.form_for(&column),
         };
-        column.settle_default()?;
+        column.settle_default_in(&self.zone)?;
         let is_primary = self.new.keys.iter().any(|key| {
             key.kind == KeyKind::Primary
                 && key
@@ -402,7 +406,7 @@ impl Change {
             _ => return Err(MysqlError::unsupported("this form of ALTER TABLE")),
         };
         self.new.columns[at].lacks_default = false;
-        self.new.columns[at].settle_default()?;
+        self.new.columns[at].settle_default_in(&self.zone)?;
         self.rebuild |= self.from[at].is_none();
         if self.can_keep_default(&old) {
             return Ok(());

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 
 use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::read_date::fraction_digits;
+use tidegate_mysql_functions::zones::instant_of;
 use tidegate_sql::Value;
 
 use super::types::Content;
@@ -30,15 +31,17 @@ const READ_FRACTIONS: [&str; 10] = [
 /// Describes the parameters of one statement.
 pub struct TimeContents<'s> {
     shape: &'s str,
+    is_in_utc: bool,
     reads_fractions: OnceLock<bool>,
     reads_formats: OnceLock<bool>,
 }
 
 impl<'s> TimeContents<'s> {
     /// For the statement with this shape.
-    pub fn new(shape: &'s str) -> Self {
+    pub fn new(shape: &'s str, is_in_utc: bool) -> Self {
         Self {
             shape,
+            is_in_utc,
             reads_fractions: OnceLock::new(),
             reads_formats: OnceLock::new(),
         }
@@ -53,6 +56,9 @@ impl<'s> TimeContents<'s> {
                     .reads_formats
                     .get_or_init(|| self.names(&["str_to_date"]));
                 return is_read.then(|| Content::Format(Parsed::by(text)));
+            }
+            Value::Text(text) if !self.is_in_utc && instant_of(text).is_some() => {
+                return Some(Content::WithOffset(fraction_digits(text)));
             }
             Value::Text(text) => fraction_digits(text),
             _ => 0,

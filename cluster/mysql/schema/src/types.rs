@@ -166,6 +166,8 @@ pub enum Content {
     Fraction(u8),
     /// Plain text that as the format of STR_TO_DATE gives this type, in a statement with that function.
     Format(Parsed),
+    /// A time that ends with an offset, with its digits behind the second, in a session outside UTC.
+    WithOffset(u8),
 }
 
 impl Content {

@@ -275,7 +275,7 @@ impl Session {
     ) -> Arc<Translation> {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
         let has_like = std::sync::LazyLock::new(|| shape.to_ascii_lowercase().contains("like"));
-        let times = TimeContents::new(shape);
+        let times = TimeContents::new(shape, self.variables.zone_name().is_none());
         let content = |value: &Value| match value {
             _ if let Some(content) = times.of(value) => content,
             Value::Text(text)

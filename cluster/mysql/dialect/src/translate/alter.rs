@@ -6,7 +6,7 @@
 
 use sqlparser::ast::{AlterTableOperation as Op, RenameTableNameKind, TableConstraint};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Table, session_zone};
 use tidegate_mysql_schema::engine_text::{
     default_sql, drop_index, drop_key, marker_step, next_id_steps,
 };
@@ -104,6 +104,7 @@ impl Writer<'_> {
     /// The clauses `at_once`, as MySQL means them, or else one after the other.
     fn apply(&self, alter: &Alteration, old: &Table, at_once: bool) -> Result<Change, MysqlError> {
         let mut change = Change::new(old, &alter.options, self.context.definitions)?;
+        change.zone = session_zone(self.context);
         let mut clauses = Vec::from_iter(&alter.clauses);
         if at_once {
             clauses = alter.ordered(old);

@@ -2,7 +2,7 @@
 
 use sqlparser::ast::{CreateTable, CreateTableLikeKind, Ident, ObjectName};
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::definition::Table;
+use tidegate_mysql_schema::definition::{Table, session_zone};
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::engine_text::{
     column_sql, columns_of, drop_index, drop_indexes, index_sql, index_steps, next_id_steps,
@@ -133,7 +133,7 @@ impl Writer<'_> {
         for column in &mut table.columns {
             column.stored_binary = None;
             if create.like.is_none() {
-                column.settle_default()?;
+                column.settle_default_in(&session_zone(self.context))?;
             }
         }
         self.type_hidden(&mut table)?;

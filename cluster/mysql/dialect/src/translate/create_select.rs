@@ -2,7 +2,7 @@
 
 use sqlparser::ast::{CreateTable, Query};
 use tidegate_mysql_query::sql::compose;
-use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
+use tidegate_mysql_schema::definition::{Table, session_zone};
 use tidegate_mysql_schema::types::{MysqlError, Plan, Step};
 use tidegate_mysql_schema::{parsing, titles};
 use tidegate_sql::names;
@@ -30,10 +30,17 @@ impl Writer<'_> {
         let mut table = Table::read_with(create, self.context.definitions.charset(), selected)?;
         check_names(&table)?;
         super::upgrade::set_forms(&mut table, self.context.definitions);
-        table
-            .columns
-            .iter_mut()
-            .try_for_each(ColumnDefinition::settle_default)?;
+        for column in &mut table.columns {
+            // The default of a column that is copied is in UTC already.
+            match create
+                .columns
+                .iter()
+                .any(|own| names::same(&own.name.value, &column.name))
+            {
+                true => column.settle_default_in(&session_zone(self.context))?,
+                false => column.settle_default()?,
+            }
+        }
         self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
         self.loosen_for_primary(&mut table);

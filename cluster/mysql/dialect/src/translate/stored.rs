@@ -108,6 +108,13 @@ impl Writer<'_> {
                 let charset = charset.map_or(Introducer::Utf8, |(_, charset)| *charset);
                 self.fitted_to_type(column, &self.decoded_for(charset, typed.clone())?, manner)?
             }
+            // The reader gives UTC. The local time would be ambiguous in an hour that is repeated.
+            Class::Moment if column.form == Form::Utc && self.has_offset(typed) => {
+                return self.fitted_to_type(column, typed, manner);
+            }
+            class if class.is_time() && self.has_offset(typed) => {
+                self.fitted_to_type(column, &self.in_session_zone(typed), manner)?
+            }
             // In strict mode a YEAR does not drop the rest of a stored date, whose number is out of range.
             _ if manner.strict
                 && column.kind.word == "year"

@@ -1,5 +1,6 @@
 //! Columns, as SHOW COLUMNS and `information_schema.COLUMNS` have them.
 
+use tidegate_mysql_functions::zones::Zone;
 use tidegate_sql::value::Value;
 
 use super::super::column_type::Class;
@@ -7,7 +8,7 @@ use super::super::definition::{ColumnDefinition, DefaultValue, Table};
 use super::{Listing, number, some};
 
 /// `SHOW [FULL] COLUMNS`
-pub fn shown(table: &Table, full: bool) -> Listing {
+pub fn shown(table: &Table, full: bool, zone: &Zone) -> Listing {
     let mut listing = Listing::new(if full {
         "Field Type Collation Null Key Default Extra Privileges Comment"
     } else {
@@ -18,7 +19,7 @@ pub fn shown(table: &Table, full: bool) -> Listing {
         let rest = [
             if column.nullable { "YES" } else { "NO" }.into(),
             table.key_word(&column.name).into(),
-            default(column),
+            default(column, zone),
             extra(column).into(),
         ];
         let mut row: Vec<Value> = head.into();
@@ -37,8 +38,8 @@ pub fn shown(table: &Table, full: bool) -> Listing {
 
 const PRIVILEGES: &str = "select,insert,update,references";
 
-fn default(column: &ColumnDefinition) -> Value {
-    match &column.default {
+fn default(column: &ColumnDefinition, zone: &Zone) -> Value {
+    match &column.default_in(zone) {
         Some(DefaultValue::Text(text)) => text.as_str().into(),
         Some(DefaultValue::Bytes(bytes)) => Value::Blob(bytes.clone()),
         Some(DefaultValue::Now) => now(column).into(),
@@ -76,7 +77,7 @@ fn collation<'t>(table: &'t Table, column: &'t ColumnDefinition) -> Option<&'t s
 }
 
 /// `information_schema.COLUMNS`
-pub fn all<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -> Listing {
+pub fn all<'t>(database: &str, zone: &Zone, tables: impl Iterator<Item = &'t Table>) -> Listing {
     let mut listing = Listing::new(
         "TABLE_CATALOG TABLE_SCHEMA TABLE_NAME COLUMN_NAME #ORDINAL_POSITION COLUMN_DEFAULT IS_NULLABLE \
          DATA_TYPE #CHARACTER_MAXIMUM_LENGTH #CHARACTER_OCTET_LENGTH #NUMERIC_PRECISION #NUMERIC_SCALE \
@@ -85,13 +86,19 @@ pub fn all<'t>(database: &str, tables: impl Iterator<Item = &'t Table>) -> Listi
     );
     for table in tables {
         for (at, column) in table.visible().enumerate() {
-            listing.push(described(database, table, at, column));
+            listing.push(described(database, zone, table, at, column));
         }
     }
     listing
 }
 
-fn described(database: &str, table: &Table, at: usize, column: &ColumnDefinition) -> Vec<Value> {
+fn described(
+    database: &str,
+    zone: &Zone,
+    table: &Table,
+    at: usize,
+    column: &ColumnDefinition,
+) -> Vec<Value> {
     let kind = &column.kind;
     let class = kind.class();
     let of = |number: Option<u64>| {
@@ -132,7 +139,7 @@ fn described(database: &str, table: &Table, at: usize, column: &ColumnDefinition
         table.name.as_str().into(),
         column.name.as_str().into(),
         number(at + 1),
-        default(column),
+        default(column, zone),
         if column.nullable { "YES" } else { "NO" }.into(),
         kind.word.into(),
         of(letters),

@@ -2,6 +2,7 @@
 
 use tidegate_sql::value::Value;
 
+use super::super::definition::session_zone;
 use super::super::types::Context;
 use super::{Listing, columns, keys, lists, tables};
 
@@ -33,7 +34,11 @@ pub fn table(name: &str, context: &Context<'_>) -> Option<Listing> {
         }
         "TABLES" => tables::all(database, context.definitions.tables_and_views()),
         "VIEWS" => tables::views(database, context.definitions.views()),
-        "COLUMNS" => columns::all(database, context.definitions.tables_and_views()),
+        "COLUMNS" => columns::all(
+            database,
+            &session_zone(context),
+            context.definitions.tables_and_views(),
+        ),
         "CHECK_CONSTRAINTS" => keys::checks(database, all()),
         "STATISTICS" => keys::statistics(database, all()),
         "KEY_COLUMN_USAGE" => keys::usage(database, all()),

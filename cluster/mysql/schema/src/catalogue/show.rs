@@ -5,7 +5,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::patterns::matches_like;
 
 use super::super::column_type::quote_name;
-use super::super::definition::Table;
+use super::super::definition::{Table, session_zone};
 use super::super::definitions::{Definitions, View};
 use super::super::mark::{called, is_temporary};
 use super::super::types::{
@@ -132,7 +132,7 @@ pub fn read(tokens: &[TokenWithSpan], context: &Context<'_>) -> Option<Result<Sh
 
 fn describe(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> {
     let name = words.table(context)?;
-    let mut listing = columns::shown(table(&name, context)?, false);
+    let mut listing = columns::shown(table(&name, context)?, false, &session_zone(context));
     if let Some(column) = words.text() {
         listing.rows.retain(|row| {
             row[0]
@@ -168,7 +168,10 @@ fn show(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError> 
         "COLUMNS" | "FIELDS" => {
             words.take_one(&["FROM", "IN"]);
             let name = words.table(context)?;
-            words.filter(columns::shown(table(&name, context)?, full), 0)
+            words.filter(
+                columns::shown(table(&name, context)?, full, &session_zone(context)),
+                0,
+            )
         }
         "INDEX" | "INDEXES" | "KEYS" => {
             words.take_one(&["FROM", "IN"]);
@@ -281,10 +284,14 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
     let mut listing = Listing::new("Table _");
     listing.columns[1].0 = "Create Table".into();
     let name = called(&table.name);
-    let shown = Table {
+    let mut shown = Table {
         name: name.to_owned(),
         ..table.clone()
     };
+    let zone = session_zone(context);
+    for column in &mut shown.columns {
+        column.default = column.default_in(&zone);
+    }
     let mut text = shown.shown_to_client();
     if context.modes.ansi_quotes {
         text = with_ansi_quotes(&text);

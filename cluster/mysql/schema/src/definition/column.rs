@@ -243,6 +243,7 @@ pub fn default_value(value: &Expr) -> Result<Option<DefaultValue>, MysqlError> {
                 .map(Some)
                 .ok_or_else(|| MysqlError::unsupported("this constant"))
         }
+        Expr::TypedString(typed) => default_value(&Expr::Value(typed.value.clone())),
         Expr::Prefixed { prefix, value } if same(&prefix.value, "_binary") => default_value(value),
         other => word_of(other)
             .map(|text| Some(DefaultValue::Text(text)))

@@ -103,7 +103,7 @@ impl ColumnDefinition {
         }
     }
 
-    fn invalid_default(&self, why: &str) -> MysqlError {
+    pub(super) fn invalid_default(&self, why: &str) -> MysqlError {
         let message = format!("Invalid default value for '{}' ({why})", self.name);
         MysqlError::of(errors::INVALID_DEFAULT, message)
     }
