@@ -330,6 +330,7 @@ impl Fit {
         let rounded = nearest_span(span, digits as usize);
         let fitted = Value::Text(print_span(rounded, digits as usize));
         match is_whole && is_in_time_range(span) {
+            false if !self.strict && is_whole => self.out_of_range(fitted),
             true => Ok(fitted),
             false => self.misfit_value("time", value, || fitted),
         }
@@ -355,7 +356,15 @@ impl Fit {
             }
         };
         match read {
-            Some(read) if fits(&read) => Ok(Value::Text(print(read.moment))),
+            Some(read) if fits(&read) && !read.is_whole => {
+                self.truncated(print(read.moment).into())
+            }
+            Some(read) if fits(&read) => {
+                if digits.is_none() && read.moment.time_micros() != 0 {
+                    self.note_truncated();
+                }
+                Ok(Value::Text(print(read.moment)))
+            }
             _ => self.misfit_value(kind, value, || Value::Text(print(Moment::default()))),
         }
     }

@@ -2,7 +2,9 @@
 
 use super::convert::{integer, text};
 use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, days_of, with_century};
-use super::time_arguments::{Digits, allows, date, date_if, day, incorrect, or_null};
+use super::time_arguments::{
+    Digits, allows, compared_moment, date, date_if, day, incorrect, or_null,
+};
 use super::{Function, Outcome, function, read_date, unless_null};
 use crate::errors;
 use crate::value::Value;
@@ -175,15 +177,16 @@ pub(super) fn of_days(days: i64) -> Option<Moment> {
 fn whole(args: &[Value]) -> Outcome {
     let digits = args.get(1).and_then(integer);
     if let Some(how @ (read_date::COMPARED | read_date::COMPARED_STRICTLY)) = digits {
-        let is_refused = |text: &str| {
-            how == read_date::COMPARED_STRICTLY && !text.chars().all(|c| "0-:. ".contains(c))
-        };
         return unless_null(args, |args| {
-            match (read_date::compared(&args[0]), text(&args[0])) {
-                (None, Some(text)) if is_refused(&text) => Err(errors::TRUNCATED_WRONG_VALUE
-                    .text(&format!("Incorrect datetime value: '{text:.128}'"))),
-                (found, _) => Ok(Value::Text(found.unwrap_or_default().whole(6))),
+            if how == read_date::COMPARED_STRICTLY
+                && read_date::compared(&args[0]).is_none()
+                && let Some(text) =
+                    text(&args[0]).filter(|text| !text.chars().all(|c| "0-:. ".contains(c)))
+            {
+                let message = format!("Incorrect datetime value: '{text:.128}'");
+                return Err(errors::TRUNCATED_WRONG_VALUE.text(&message));
             }
+            Ok(Value::Text(compared_moment(&args[0]).whole(6)))
         });
     }
     let read = date_if(&args[0], |m| allows(args.get(2), m));

@@ -133,3 +133,32 @@ impl Digits {
 pub(super) fn time(value: &Value) -> Option<i64> {
     Digits::default().clock(value).map(Clock::span)
 }
+
+/// One side of a comparison of dates. What is none counts as the zero date. The translator decides where that fails.
+pub fn compared_moment(value: &Value) -> Moment {
+    match read_date::moment(value) {
+        Some(read) if read.is_whole => read.moment,
+        _ => {
+            warn_compared("datetime", value);
+            read_date::compared(value).unwrap_or_default()
+        }
+    }
+}
+
+/// The same for a TIME.
+pub fn compared_time(value: &Value) -> String {
+    let (span, is_whole) = read_date::span_and_end(value).unwrap_or_default();
+    if !is_whole || !is_in_time_range(span) {
+        warn_compared("time", value);
+    }
+    read_date::span_text(span)
+}
+
+fn warn_compared(kind: &str, value: &Value) {
+    warnings::warn_only(errors::TRUNCATED_WRONG_VALUE, || {
+        format!(
+            "Truncated incorrect {kind} value: '{:.128}'",
+            text(value).unwrap_or_default()
+        )
+    });
+}

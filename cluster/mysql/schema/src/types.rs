@@ -7,7 +7,7 @@ use tidegate_mysql_functions::dates::Moment as Instant;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_functions::parse_date::Parsed;
-use tidegate_mysql_functions::read_date;
+use tidegate_mysql_functions::time_arguments::{compared_moment, compared_time};
 use tidegate_sql::value::Value;
 
 use super::column_limits;
@@ -433,11 +433,10 @@ impl Parameter {
                 other => other,
             },
             Self::Moment(n, digits) => as_moment(of(n), *digits),
-            Self::Span(n) => {
-                let value = of(n);
-                let span = read_date::span(&value).map(read_date::span_text);
-                span.map_or(value, Value::Text)
-            }
+            Self::Span(n) => match of(n) {
+                Value::Null => Value::Null,
+                value => Value::Text(compared_time(&value)),
+            },
             Self::Fitted(n, fit) => fit
                 .apply_to_double(of(n))
                 .map_err(|misfit| column_limits::refusal(&misfit))?,
@@ -481,7 +480,7 @@ fn as_moment(value: Value, digits: Option<u8>) -> Value {
     if value == Value::Null {
         return value;
     }
-    let moment = read_date::compared(&value).unwrap_or_default();
+    let moment = compared_moment(&value);
     Value::Text(moment.comparable(digits.map(usize::from)))
 }
 
