@@ -177,7 +177,8 @@ const MYSQL: &str = "\
     mysql_truncate mysql_uncompress mysql_uncompressed_length mysql_unhex mysql_unix mysql_unkeyed \
     mysql_unsigned mysql_upper mysql_uuid_short mysql_uuid_to_bin mysql_variable mysql_variables \
     mysql_variance mysql_warn mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast \
-    mysql_wide_integer mysql_wide_text mysql_xor mysql_year mysql_yearweek";
+    mysql_wide_integer mysql_wide_text mysql_xor mysql_year mysql_yearweek \
+    mysql_broken mysql_exact_rules mysql_forbid mysql_octets mysql_other_client mysql_try";
 
 /// True for functions that must not be stored in a view, a trigger, an index or a default.
 pub(super) fn is_kept_out_of_schemas(name: &str) -> bool {

@@ -21,7 +21,7 @@ const FUNCTIONS: [(Volatility, &str); 3] = [
     ),
     (
         Volatility::Stateful,
-        "mysql_expect mysql_note mysql_noted mysql_assign mysql_variable mysql_variables",
+        "mysql_expect mysql_note mysql_noted mysql_assign mysql_variable mysql_variables mysql_try mysql_broken",
     ),
 ];
 

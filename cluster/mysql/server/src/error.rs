@@ -96,6 +96,9 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError
                 format!("Column '{column}' cannot be null"),
             )
         }
+        _ if ours.starts_with("foreign key mismatch") => MysqlError::unsupported(&format!(
+            "a foreign key to columns that are not a unique key: add one on exactly those columns ({ours})"
+        )),
         "SQLITE_CONSTRAINT_FOREIGNKEY" if is_delete => said(
             errors::ROW_IS_REFERENCED,
             "Cannot delete or update a parent row: a foreign key constraint fails",
@@ -165,11 +168,6 @@ fn of_statement(ours: &str, database: &str) -> MysqlError {
         let end = rest.find([' ', ',', ')']).unwrap_or(rest.len());
         Some(rest[..end].trim_matches(['"', '`', '\'', ':']))
     };
-    if ours.contains("foreign key mismatch") {
-        return MysqlError::unsupported(&format!(
-            "a foreign key to columns that are not a unique key: add a UNIQUE key on exactly those columns, or drop the foreign key ({ours})"
-        ));
-    }
     if let Some(table) = behind("no such table: ") {
         let table = called(table.strip_prefix("main.").unwrap_or(table));
         return MysqlError::of(

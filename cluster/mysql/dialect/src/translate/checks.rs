@@ -26,7 +26,7 @@ const FUNCTIONS: [&str; 10] = [
 
 /// Further ones that an exact condition may name. C SQLite has to know them, but does not run them.
 const EXACT_FUNCTIONS: &str = "char hex ifnull iif json json_extract json_quote json_type json_valid like ltrim max min \
-    printf round sign trim typeof unicode upper";
+    printf round sign trim typeof unicode upper acos asin atan atan2 ceil cos degrees exp floor ln mod pi radians sin sqrt tan";
 
 /// No constant depends on it.
 const NO_SESSION: Moment<'static> = Moment {
