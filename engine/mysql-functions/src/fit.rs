@@ -9,6 +9,7 @@ use super::fit_numbers::OPERAND;
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
 use super::members::{SEPARATOR, collation_entry, parted};
+use super::read_date::Clock;
 use super::{Function, error_text, function, read_date};
 use crate::value::Value;
 use crate::{errors, report, warnings};
@@ -326,7 +327,11 @@ impl Fit {
 
     /// Halves of the last digit go away from zero.
     fn time(&self, value: &Value, digits: u32) -> Result<Value, Misfit> {
-        let (span, is_whole) = read_date::span_and_end(value).unwrap_or((0, false));
+        let (clock, is_whole) = read_date::clock(value).unwrap_or((Clock::Span(0), false));
+        if matches!(clock, Clock::Day(read) if is_whole && !read.moment.is_zero_date()) {
+            self.note_truncated();
+        }
+        let span = clock.span();
         let rounded = nearest_span(span, digits as usize);
         let fitted = Value::Text(print_span(rounded, digits as usize));
         match is_whole && is_in_time_range(span) {

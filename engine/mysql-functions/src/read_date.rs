@@ -45,7 +45,7 @@ pub fn compared(value: &Value) -> Option<Moment> {
 fn parts_of(value: &Value) -> Option<Read> {
     match number_parts(value) {
         Some((whole, micros)) => {
-            let read = from_number(whole).filter(|_| micros >= 0)?;
+            let read = from_number(whole).filter(|_| convert::number(value) >= Some(0.0))?;
             Some(if read.has_time {
                 read.with_fraction(micros)
             } else {
