@@ -118,6 +118,18 @@ UPDATE word SET s = 'c' WHERE s = 'b'
 => 1 affected
 DELETE FROM word WHERE CONCAT(s, '') = 'x'
 => 1 affected
+INSERT INTO word VALUES ('v'), ('w'), ('y'), ('z')
+=> 4 affected
+UPDATE word SET s = 'u' WHERE EXISTS (SELECT 1 FROM held WHERE word.s = 'v')
+=> 1 affected
+UPDATE word JOIN held ON held.s = 'a' SET word.s = 'v' WHERE CONCAT(word.s, '') = 'u'
+=> 1 affected
+DELETE FROM word WHERE EXISTS (SELECT 1 FROM held WHERE word.s = 'v')
+=> 1 affected
+DELETE FROM word ORDER BY s DESC LIMIT 1
+=> 1 affected
+DELETE FROM word WHERE s IN ('w', 'y')
+=> 2 affected
 SELECT s FROM led ORDER BY s
 => 'c'
 => 'Ö'

@@ -165,12 +165,16 @@ impl Writer<'_> {
         change.settle_hidden();
         change.new.check_generated(Some(old))?;
         change.rebuild |= self.type_hidden(&mut change.new)?;
-        let mut columns = change.new.columns.iter().zip(&change.from);
-        let is_widened = columns.any(|(column, from)| {
-            (from.as_ref().and_then(|name| old.find(name))).is_some_and(|it| it.kind != column.kind)
-        });
-        // A condition was translated for the types of its columns.
-        change.rebuild = change.rebuild || is_widened && rules_sql(old) != rules_sql(&change.new);
+        // A condition was translated for the types that its columns had.
+        let mut narrow = change.new.clone();
+        for (column, from) in narrow.columns.iter_mut().zip(&change.from) {
+            if let Some(before) = from.as_ref().and_then(|name| old.find(name)) {
+                column.kind = before.kind.clone();
+            }
+        }
+        if !change.rebuild && narrow != change.new {
+            change.rebuild = rules_sql(&narrow) != rules_sql(&change.new);
+        }
         let mut kept = change.new.clone();
         kept.foreign_keys.retain(|key| {
             !change

@@ -116,8 +116,15 @@ pub(super) fn differs_from_generated(
     call: &str,
 ) -> Option<String> {
     let generated = column.generated.as_ref()?;
+    // So the test stays right when an input is widened without a copy.
+    let mut widest = table.clone();
+    for kind in widest.columns.iter_mut().map(|input| &mut input.kind) {
+        if matches!(kind.word, "tinyint" | "smallint" | "mediumint" | "int") && !kind.zerofill {
+            kind.word = "bigint";
+        }
+    }
     let under = |variables: &[(String, String)]| {
-        let sql = standing_alone(table, (&[], variables), Some(call), |writer, table| {
+        let sql = standing_alone(&widest, (&[], variables), Some(call), |writer, table| {
             writer.store_into(table);
             let value = writer.generated_value((table, ""), (column, generated), &[], false)?;
             Ok(compose(

@@ -3,7 +3,7 @@
 use sqlparser::ast::{Delete, FromTable, TableFactor, TableWithJoins, Truncate};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::scope::{Scope, row_id};
-use tidegate_mysql_query::sql::{Joined, Sql, compose};
+use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::Bond;
 use tidegate_mysql_schema::definition::{Table, bare};
 use tidegate_mysql_schema::mark::called;
@@ -75,7 +75,7 @@ impl Writer<'_> {
                 None => Ok(condition.map(|condition| condition.sql)),
                 Some(limit) => this
                     .limited(table, alias, condition, &delete.order_by, limit)
-                    .map(Some),
+                    .map(|it| Some(it.marked(Trait::Query))),
             }
         })?;
         let condition = self.guard_delete(table, alias, condition);
@@ -198,7 +198,7 @@ impl Writer<'_> {
     }
 
     fn delete_rows(&self, table: &Table, rows: &Sql) -> Sql {
-        let condition = compose("{} IN ({})", &[&row_id(table), rows]);
+        let condition = compose("{} IN ({})", &[&row_id(table), rows]).marked(Trait::Query);
         let condition = self.guard_delete(table, &table.name, Some(condition));
         compose(
             "DELETE FROM {} WHERE {}",

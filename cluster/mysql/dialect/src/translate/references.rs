@@ -4,6 +4,7 @@
 //! `foreign_key_checks = 0` admits, nor that a parent changes the case of its key. Such a write is refused.
 
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_query::scope::row_id;
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
 use tidegate_mysql_schema::keys::ForeignKey;
@@ -129,13 +130,18 @@ impl<'a> Writer<'a> {
             .iter()
             .map(|link| link.forbid(&link.exists(0, alias, false), link.key.on_delete, UNSEEN));
         let tests = Vec::from_iter(tests).joined(" AND ");
-        // The engine tests the terms of an AND in any order, and finds no index for a CASE.
-        Some(match condition.has(Trait::Random) {
-            true => compose("CASE WHEN {} THEN {} END", &[&condition, &tests]),
-            false => compose(
-                "({it}) AND CASE WHEN {it} THEN {} END",
-                &[&condition, &tests],
+        // The engine tests terms with a subquery after the others, but among themselves in any order.
+        Some(match condition.has(Trait::Query) {
+            true => compose(
+                "{id} IN (SELECT CASE WHEN {} THEN {id} END FROM {} WHERE {})",
+                &[
+                    &row_id(table),
+                    &tests,
+                    &Sql::table(&table.name, alias),
+                    &condition,
+                ],
             ),
+            false => compose("({}) AND {}", &[&condition, &tests]),
         })
     }
 
