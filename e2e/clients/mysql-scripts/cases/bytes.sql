@@ -84,7 +84,7 @@ SELECT GROUP_CONCAT(b), COUNT(DISTINCT b, v) FROM t WHERE id = 2
 => x'FF00' | '1'
 SELECT JSON_ARRAY(b) IS NULL FROM t WHERE id = 2
 => '0'
-=! error 3144
+=! error 1235
 -- Text with a line break or a constant in it stays text.
 SELECT UPPER(CONCAT(s, CHAR(10))), REPLACE(s, CHAR(98), 'é') = 'Aé', s = UNHEX('6162') FROM t WHERE id = 1
 => x'41420A' | '1' | '1'

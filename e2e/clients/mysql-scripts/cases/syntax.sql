@@ -166,13 +166,13 @@ SET @@GLOBAL.GTID_PURGED = /*!80000 '+'*/ '3E11FA47-71CA-11E1-9E33-C80AA9429562:
 => error 1193
 =! ok
 
--- EXPLAIN has MySQL 8's columns, and no estimates.
+-- EXPLAIN has MySQL 8's columns.
 EXPLAIN SELECT s FROM t WHERE id = 1
 => '1' | 'SIMPLE' | 't' | 'const' | 'PRIMARY' | 'PRIMARY' | '4' | 'const' | '1' | ''
-=! '1' | 'SIMPLE' | 't' | NULL | 'ref' | 'PRIMARY' | 'PRIMARY' | NULL | NULL | NULL | NULL | NULL
+=! '1' | 'SIMPLE' | 't' | NULL | 'ref' | 'PRIMARY' | 'PRIMARY' | '4' | NULL | '1' | NULL | NULL
 EXPLAIN DELETE FROM t WHERE n > 0
 => '1' | 'SIMPLE' | 't' | 'ALL' | NULL | NULL | NULL | NULL | '3' | 'Using where'
-=! '1' | 'SIMPLE' | 't' | NULL | 'ALL' | NULL | NULL | NULL | NULL | NULL | NULL | NULL
+=! '1' | 'SIMPLE' | 't' | NULL | 'ALL' | NULL | NULL | NULL | NULL | '3' | NULL | NULL
 EXPLAIN SELECT x FROM t
 => error 1054
 SELECT count(*) FROM t
