@@ -5,7 +5,7 @@
 
 use num_bigint::{BigInt, Sign};
 
-use super::convert::text;
+use super::convert::{text, warn_truncated};
 use super::exact::{DOUBLE_DIGITS, Exact};
 use super::fixed::{Fixed, with_point};
 use super::{Function, Outcome, function, unless_null, wide};
@@ -74,6 +74,10 @@ impl Decimal {
                 units: BigInt::from(*whole),
                 scale: 0,
             },
+            Value::Real(real) if real.abs() >= 1e81 => {
+                warn_truncated("DECIMAL", &text(value).unwrap_or_default());
+                Self::of_exact(Exact::limit(65, 0, *real < 0.0))?
+            }
             Value::Real(real) => Self::of_exact(Exact::of_double(*real))?,
             other => Self::read(&text(other).unwrap_or_default())?,
         };
@@ -143,7 +147,9 @@ impl Decimal {
 
     /// ROUND, or TRUNCATE, to `places` behind the point; negative ones are in front of it.
     fn shortened(self, places: i64, rounds: bool) -> Self {
-        let places = places.clamp(-i64::from(DIGITS_MAX), 30);
+        // MySQL 8 adds no zeros, and MariaDB would add more than 30.
+        let most = if places > 30 { self.scale.min(30) } else { 30 };
+        let places = places.clamp(-i64::from(DIGITS_MAX), most.into());
         let scale = u32::try_from(places).unwrap_or(0);
         let Ok(dropped) = u32::try_from(i64::from(self.scale) - places) else {
             return self.cut(scale);

@@ -9,7 +9,11 @@ use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    function("mysql_number", (1, 1), |a| Ok(numeric(&a[0]))),
+    // With a second argument a string only warns, and keeps its digits.
+    function("mysql_number", (1, 2), |a| {
+        let number = numeric(&a[0]);
+        Ok(if a.len() == 1 { number } else { a[0].clone() })
+    }),
     function("mysql_signed", (1, 1), |a| {
         unless_null(
             a,

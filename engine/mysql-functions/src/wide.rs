@@ -165,8 +165,11 @@ pub(super) fn bits(value: &Value, number: i128) -> u64 {
 
 fn compute(args: &[Value]) -> Outcome {
     let (a, b) = (whole(&args[0]), whole(&args[2]));
-    let (x, y) = (bits(&args[0], a), bits(&args[2], b));
-    let places = u32::try_from(y).unwrap_or(u32::MAX);
+    let (x, y) = (bits(&args[0], a), || bits(&args[2], b));
+    let places = || match args[2] {
+        Value::Real(_) => u32::try_from(b).unwrap_or(u32::MAX),
+        _ => u32::try_from(y()).unwrap_or(u32::MAX),
+    };
     let result = match args[1].as_text().unwrap_or_default() {
         "+" => a.checked_add(b),
         "-" => a.checked_sub(b),
@@ -174,12 +177,12 @@ fn compute(args: &[Value]) -> Outcome {
         "/" | "%" if b == 0 => return Ok(Value::Null),
         "/" => a.checked_div(b),
         "%" => a.checked_rem(b),
-        "&" => Some((x & y).into()),
-        "|" => Some((x | y).into()),
-        "^" => Some((x ^ y).into()),
+        "&" => Some((x & y()).into()),
+        "|" => Some((x | y()).into()),
+        "^" => Some((x ^ y()).into()),
         "~" => Some((!x).into()),
-        "<<" => Some(x.checked_shl(places).unwrap_or(0).into()),
-        ">>" => Some(x.checked_shr(places).unwrap_or(0).into()),
+        "<<" => Some(x.checked_shl(places()).unwrap_or(0).into()),
+        ">>" => Some(x.checked_shr(places()).unwrap_or(0).into()),
         _ => None,
     };
     let result = result.filter(|number| (i128::from(i64::MIN)..=UNSIGNED_MAX).contains(number));

@@ -108,8 +108,10 @@ impl Translator<'_> {
             side.is_repeatable() && !side.sql.has(Trait::Query) && !side.sql.has(Trait::Window)
         };
         if is_safe || !(warns || self.site.refuses_zero) {
-            write(&x, &y)
-        } else if !warns {
+            return write(&x, &y);
+        }
+        let y = y.marked(Trait::Warns);
+        if !warns {
             write(&x, &compose("mysql_divisor({})", &[&y]))
         } else if is_cheap(a) && is_cheap(b) {
             // Only a row without a result pays for the call.

@@ -9,7 +9,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 
 use super::decimals::shortened;
-use super::sql::{Sql, compose};
+use super::sql::{Sql, Trait, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::{Family, Type};
 use super::{Translator, wide};
@@ -93,7 +93,7 @@ impl Translator<'_> {
     /// [`Typed::number`], which in a strict write fails for a string that is none.
     pub(super) fn checked_number(&self, value: &Typed) -> Sql {
         match self.needs_check(value) {
-            true => compose("mysql_expect_number({})", &[&value.sql]),
+            true => compose("mysql_expect_number({})", &[&value.sql]).marked(Trait::Warns),
             false => value.number(),
         }
     }
@@ -183,7 +183,12 @@ impl Translator<'_> {
         let is_plain =
             value.class == Class::Integer && !value.may_be_digits() && !to.may_be_digits();
         if to.class == Class::Integer && !is_plain && self.has_all_functions() {
-            let number = wide::whole(value);
+            let number = match value.class {
+                Class::Time | Class::Moment => {
+                    compose("CAST({} AS INTEGER)", &[&value.time_digits()])
+                }
+                _ => wide::whole(value),
+            };
             return compose(
                 "mysql_wide_cast({}, {})",
                 &[
@@ -383,7 +388,9 @@ impl Typed {
             F::Hex => compose("mysql_number(mysql_conv(mysql_hex({}), 16, 10))", &[value]),
             F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
             F::Json if self.is_document() => self.json_as(Class::Double).sql,
-            F::Text | F::Bytes | F::Json => compose("mysql_number({})", &[value]),
+            F::Text | F::Bytes | F::Json => {
+                compose("mysql_number({})", &[value]).marked(Trait::Warns)
+            }
             F::Integer | F::Bit | F::Decimal if self.may_be_digits() => {
                 compose("mysql_number({})", &[self.digits().unwrap_or(value)])
             }

@@ -58,7 +58,7 @@ impl Typed {
     }
 
     /// The scale that an operation has to give it: digits have their own.
-    fn least_scale(&self) -> u8 {
+    pub(super) fn least_scale(&self) -> u8 {
         self.digits().map_or(self.scale(), |_| 0)
     }
 

@@ -81,10 +81,18 @@ impl Translator<'_> {
 
     /// ROUND or TRUNCATE. A constant number of places is the scale of the result.
     fn rounded(&self, name: &str, value: &Typed, places: &Typed) -> Typed {
+        if value.class.is_time() {
+            // As in MySQL 8. MariaDB rounds the time itself.
+            let double = Typed::new(compose("({} * 1.0)", &[&value.number()]), Class::Double);
+            return self.rounded(name, &double, places).with_decimals(FREE);
+        }
         let (value, known) = (self.numeric(value), Self::known_places(places));
-        let scale = known.map_or(value.kind.decimals, |known| {
-            known.clamp(0, FREE.into()) as u8
-        });
+        let scale = match known {
+            Some(places) if places <= 30 || value.class != Class::Decimal => {
+                places.clamp(0, FREE.into()) as u8
+            }
+            _ => value.kind.decimals,
+        };
         let call = |how: &str| {
             compose(
                 "mysql_{}({}, {}{})",

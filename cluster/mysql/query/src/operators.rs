@@ -4,11 +4,11 @@ use sqlparser::ast::{BinaryOperator as Op, Expr, UnaryOperator};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, flags};
 
-use super::sql::{Joined, Sql, compose};
+use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::concatenated;
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
-use super::{Translator, wide};
+use super::{Translator, Within, wide};
 
 impl Translator<'_> {
     pub(super) fn binary(
@@ -105,8 +105,11 @@ impl Translator<'_> {
         } else {
             Bond::And
         };
-        let texts: Vec<Sql> = terms.iter().map(|term| term.within(next)).collect();
+        let mut texts: Vec<Sql> = terms.iter().map(|term| term.within(next)).collect();
         let word = if bond == Bond::And { " AND " } else { " OR " };
+        if self.site.clause == Within::FieldList {
+            skip_when_decided(&mut texts, word, u8::from(bond == Bond::Or));
+        }
         Ok(Typed::new(texts.joined(word), Class::Integer)
             .bound(bond)
             .over(&terms))
@@ -147,6 +150,20 @@ impl Translator<'_> {
             }
             UnaryOperator::Plus => self.expression(inner),
             _ => Err(MysqlError::unsupported("this operator")),
+        }
+    }
+}
+
+/// Outside a condition the engine computes all terms, so `n = 0 OR 1 / n > 2` would divide by zero.
+fn skip_when_decided(terms: &mut [Sql], word: &'static str, decided: u8) {
+    const TERMS_MAX: usize = 16;
+    for at in 1..terms.len().min(TERMS_MAX) {
+        let before = Typed::new(terms[..at].joined(word), Class::Integer);
+        if terms[at].has(Trait::Warns) && before.is_repeatable() && !before.sql.has(Trait::Query) {
+            terms[at] = compose(
+                "CASE WHEN (NOT ({})) <> {decided} THEN {decided} ELSE {} END",
+                &[&before.sql, &decided, &terms[at]],
+            );
         }
     }
 }

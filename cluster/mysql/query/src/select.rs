@@ -249,7 +249,10 @@ impl Translator<'_> {
         conditions.extend(expected);
         let values = outputs.iter().map(|(_, typed)| &typed.sql);
         conditions.extend(self.for_each_outer_row(values.chain([&order])));
-        let is_merged = is_row_by_row && tail.is_some() && limit.is_none() && !from.is_empty();
+        let is_merged = match tail {
+            Some(_) => is_row_by_row && limit.is_none() && !from.is_empty(),
+            None => !self.query.is_recursive,
+        };
         let reader = Reader {
             is_stored: reader.is_stored && !is_merged,
             ..reader

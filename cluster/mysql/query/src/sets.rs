@@ -16,7 +16,7 @@ use super::scope::Scope;
 use super::select::Reader;
 use super::site::QuerySite;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Output, Typed};
+use super::typed::{Output, Shape, Typed};
 use super::value_type::Type;
 
 impl Translator<'_> {
@@ -183,6 +183,15 @@ impl Translator<'_> {
                                 && own.whole_digits() > 15) =>
                     {
                         self.convert(&column, both, Purpose::Merge)
+                    }
+                    // A quotient is rounded to the scale of the result. Parts that are merged already have no text.
+                    Class::Decimal
+                        if own.may_be_digits()
+                            && own.shape == Shape::Made
+                            && !own.sql.is_empty()
+                            && !self.query.is_recursive =>
+                    {
+                        Typed::wide(column_at(at), both.scale()).exact().sql
                     }
                     _ if is_left && counts_case => column.sql.clone() + both.collation.clause(),
                     _ => return None,

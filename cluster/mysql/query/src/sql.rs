@@ -29,6 +29,8 @@ pub enum Trait {
     Collate,
     /// It has a BETWEEN, whose operand the engine copies.
     Between,
+    /// It divides, or reads a string as a number, which can warn or fail.
+    Warns,
     /// It decodes numbers or text to bytes, which may be NUL.
     Decodes,
     /// It makes a time that may have a fraction of a second, although its type has none.

@@ -36,7 +36,7 @@ impl Translator<'_> {
         };
         let digits = |sum, sign, by| {
             Typed::of_digits(
-                operation(&sum, arg.scale(), sign, &by, 0).marked(Trait::Wide),
+                operation(&sum, arg.least_scale(), sign, &by, 0).marked(Trait::Wide),
                 scale.min(30),
             )
         };
@@ -74,12 +74,8 @@ impl Translator<'_> {
     pub(super) fn bits_of_all(name: &str, arg: &Typed, of: Of<'_>) -> Typed {
         let bits = match arg.class {
             Class::Integer => arg.argument(),
-            _ => Typed::unsigned(wide::integer_operation(
-                &wide::whole(arg),
-                "|",
-                &Sql::number(0),
-            ))
-            .argument(),
+            Class::Decimal => compose("mysql_wide_cast({}, 2)", &[&wide::whole(arg)]),
+            _ => compose("mysql_wide_cast({}, 0)", &[&wide::whole(arg)]),
         };
         Typed::unsigned(compose(
             "mysql_bits({}, '{}')",

@@ -153,7 +153,9 @@ impl Translator<'_> {
         let (own, theirs) = match (wide.form, other.class) {
             (Form::Unsigned, Class::Integer) => (wide.operand(), other.operand()),
             (Form::Unsigned, _) if is_bound => (wide.operand(), other.operand()),
-            (_, Class::Double) if !is_sought(wide) => {
+            (_, Class::Double)
+                if !is_sought(wide) && !(is_bound && wide.shape == Shape::Column) =>
+            {
                 (compose("({} * 1.0)", &[&wide.number()]), other.operand())
             }
             (Form::Decimal, _) if other.family() == Family::Text && wide.shape == Shape::Made => {
@@ -169,21 +171,30 @@ impl Translator<'_> {
                 (near, other.operand())
             }
             (Form::Unsigned, _) => {
-                let digits = self.checked_digits(other.clone()).exact_number();
+                let digits = self.compared_digits(other).exact_number();
                 let bound = compose("mysql_wide_bound({})", &[&digits]);
                 (wide.operand(), bound)
             }
             (_, Class::Double) if !is_bound => (wide.number(), other.operand()),
-            _ => (
-                wide.key(DECIMAL),
-                self.checked_digits(other.clone()).key(DECIMAL),
-            ),
+            _ => (wide.key(DECIMAL), self.compared_digits(other).key(DECIMAL)),
         };
         Some(if is_first {
             (own, theirs)
         } else {
             (theirs, own)
         })
+    }
+
+    /// A string keeps all its digits beside a wide number, and warns if it is no number.
+    fn compared_digits(&self, value: &Typed) -> Typed {
+        match value.family() == Family::Text
+            && !value.holds_time
+            && !self.site.refuses_words
+            && self.has_newest_functions()
+        {
+            true => Typed::new(compose("mysql_number({}, 1)", &[&value.sql]), Class::Text),
+            false => self.checked_digits(value.clone()),
+        }
     }
 
     /// `column operator bound` for a BIGINT and a wide DECIMAL. No double lies between two large integers, so the

@@ -68,7 +68,12 @@ impl Translator<'_> {
         };
         Ok(Typed {
             aggregate: false,
-            ..call
+            // MySQL keeps the results in a table, which rounds a quotient.
+            ..if call.may_be_digits() {
+                call.exact()
+            } else {
+                call
+            }
         })
     }
 

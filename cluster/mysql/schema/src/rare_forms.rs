@@ -104,6 +104,8 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
                         mark(Token::make_word("_", Some('`'))),
                         token.clone(),
                     ]);
+                } else if ends_binary_char(tokens, before) {
+                    all.extend([keyword("COLLATE"), keyword("utf8mb4_bin")]);
                 } else if inner.has_limit {
                     all.push(token.clone());
                 } else if inner.has_charset {
@@ -126,6 +128,7 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
                 level.has_limit = true;
                 all.extend([token.clone(), mark(Token::LParen)]);
             }
+            _ if ends_binary_char(tokens, at) => {}
             _ if is(tokens, at, "PRECISION") && is_any(before, &["DOUBLE"]) => {}
             _ if is(tokens, at, "MID") && opens(tokens, at + 1) => all.push(keyword("SUBSTRING")),
             _ if is(tokens, at, "FROM") && is_any(before, &["BOTH", "LEADING", "TRAILING"]) => {
@@ -151,6 +154,18 @@ fn opens(tokens: &[TokenWithSpan], at: usize) -> bool {
     tokens
         .get(at)
         .is_some_and(|token| token.token == Token::LParen)
+}
+
+/// True at the last word of `CAST(x AS CHAR[(n)] BINARY)`.
+fn ends_binary_char(tokens: &[TokenWithSpan], at: usize) -> bool {
+    let begins = |back: usize| {
+        at >= back && is(tokens, at - back, "AS") && is(tokens, at - back + 1, "CHAR")
+    };
+    is(tokens, at, "BINARY")
+        && tokens
+            .get(at + 1)
+            .is_some_and(|next| next.token == Token::RParen)
+        && (begins(2) || (begins(5) && opens(tokens, at - 3)))
 }
 
 fn is_query(tokens: &[TokenWithSpan], at: usize) -> bool {
@@ -181,7 +196,7 @@ fn unsupported(tokens: &[TokenWithSpan], at: usize) -> Option<String> {
             let end = at + if opens(tokens, at + 2) { 5 } else { 2 };
             let attributes = ["BINARY", "ASCII", "UNICODE"];
             let attribute = attributes.iter().find(|word| is(tokens, end, word))?;
-            return Some(format!("CHAR {attribute}"));
+            return (!ends_binary_char(tokens, end)).then(|| format!("CHAR {attribute}"));
         }
         () if is(tokens, at, "MATCH") && matches!(next(), Some(Token::Word(_))) => {
             "MATCH without parentheses"

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tidegate_mysql_functions::convert::{self, from_bytes, leading_number};
+use tidegate_mysql_functions::convert::{self, from_bytes, leading_number, numeric};
 use tidegate_mysql_functions::dates::Moment as Instant;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::fit::Fit;
@@ -428,10 +428,7 @@ impl Parameter {
         };
         Ok(match self {
             Self::Given(n) => of(n),
-            Self::Number(n) => match of(n) {
-                Value::Text(text) => leading_number(&text).0,
-                other => other,
-            },
+            Self::Number(n) => numeric(&of(n)),
             Self::Moment(n, digits) => as_moment(of(n), *digits),
             Self::Span(n) => match of(n) {
                 Value::Null => Value::Null,
