@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use crate::errors::Code;
 use crate::value::Value;
-use crate::warnings::{KEPT_MAX, Level, Warnings, under, warn, with_current};
+use crate::warnings::{Collector, KEPT_MAX, Level, Warnings, under, warn, with_current};
 use crate::{Function, MANY, error_text, function};
 
 /// The function around an UPDATE's test whether a row changes, which is its second argument.
@@ -15,22 +15,22 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_row", (0, MANY), |_| {
         with_current(|current| {
             current.counts.rows += 1;
-            current.before_row = (current.raised.count, current.raised.notes);
+            current.mark();
         });
         Ok(Value::Integer(1))
+    }),
+    // Begins the test of an upsert whether a row changes.
+    function("mysql_mark", (0, 0), |_| {
+        with_current(Collector::mark);
+        Ok(Value::Null)
     }),
     // mysql_differs(mysql_row(), test, writes all): whether the row is written.
     function(DIFFERS, (3, 3), |args| {
         let [differs, writes_all] = [1, 2].map(|at| args[at] == Value::Integer(1));
         with_current(|current| {
             current.counts.unchanged += u64::from(!differs);
-            // SET computes the values again, and raises the same.
             if differs || writes_all {
-                let raised = &mut current.raised;
-                (raised.count, raised.notes) = current.before_row;
-                raised
-                    .kept
-                    .truncate(raised.count.min(KEPT_MAX as u64) as usize);
+                current.forget_test();
             }
         });
         Ok(Value::Integer((differs || writes_all).into()))

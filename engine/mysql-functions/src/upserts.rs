@@ -8,16 +8,21 @@ use std::cell::Cell;
 
 use super::{Function, function};
 use crate::value::Value;
-use crate::warnings::with_current;
+use crate::warnings::{Collector, with_current};
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    function("mysql_note", (1, 1), |args| {
-        NOTED.set(args[0].as_integer().unwrap_or(0));
+    // mysql_note([mysql_mark(), ]condition)
+    function("mysql_note", (1, 2), |args| {
+        let condition = &args[args.len() - 1];
+        NOTED.set(condition.as_integer().unwrap_or(0));
+        if args.len() == 2 && NOTED.get() != 0 {
+            with_current(Collector::forget_test);
+        }
         with_current(|current| match NOTED.get() {
             1 => current.counts.updated += 1,
             _ => current.counts.unchanged += 1,
         });
-        Ok(args[0].clone())
+        Ok(condition.clone())
     }),
     function("mysql_noted", (1, 1), |_| Ok(Value::Integer(NOTED.take()))),
 ];

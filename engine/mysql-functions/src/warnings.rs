@@ -80,7 +80,20 @@ pub(crate) struct Collector {
     pub(crate) raised: Warnings,
     pub(crate) counts: Counts,
     /// `count` and `notes` when the current row began.
-    pub(crate) before_row: (u64, u64),
+    before_row: (u64, u64),
+}
+
+impl Collector {
+    pub(crate) fn mark(&mut self) {
+        self.before_row = (self.raised.count, self.raised.notes);
+    }
+
+    /// Drops what was raised since the mark: SET computes the values of that test again.
+    pub(crate) fn forget_test(&mut self) {
+        (self.raised.count, self.raised.notes) = self.before_row;
+        let kept = self.raised.count.min(KEPT_MAX as u64);
+        self.raised.kept.truncate(kept as usize);
+    }
 }
 
 thread_local! {

@@ -27,6 +27,7 @@ use super::prepared::given;
 use super::raised::shift_row;
 use super::session::Session;
 use super::step::{shown, writes};
+use super::written::Written;
 
 /// Name of the savepoint around several steps.
 const SAVEPOINT: &str = "mysql_statement";
@@ -75,7 +76,10 @@ impl Session {
             }
             return match &plan.plan {
                 Plan::Refuse(refusal) => Err(refusal.clone()),
-                Plan::Nothing => Ok(Answer::NOTHING),
+                Plan::Nothing => {
+                    self.diagnostics.info = Written::default().end(&plan.outline, false).0;
+                    Ok(Answer::NOTHING)
+                }
                 Plan::Rows { columns, rows } => {
                     self.set_found_rows(rows.len() as i64);
                     Ok(shown(columns.clone(), rows.clone()))

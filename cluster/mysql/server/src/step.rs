@@ -65,7 +65,7 @@ impl Session {
             outcome.raised.by_engine.append(report.warnings);
             outcome
                 .written
-                .add_counts(&step.answers, result.changes, report.counts);
+                .add_counts(&step.answers, &result, report.counts);
         }
         self.take_result(step, result, given, outcome).await
     }

@@ -56,11 +56,14 @@ impl Info {
 
 impl Written {
     /// Adds what the engine has reported for a step, before [`Self::add`].
-    pub fn add_counts(&mut self, answers: &Answers, changes: u64, counts: Counts) {
+    pub fn add_counts(&mut self, answers: &Answers, result: &ResultSet, counts: Counts) {
+        let changes = result.changes;
         match answers {
             // Its rows tell which count twice.
-            Answers::Upserted(_) => {}
-            Answers::Count | Answers::Inserted { .. } => self.count += counts.updated,
+            Answers::Upserted(_) if result.rows.iter().any(|row| row[0] == Value::Integer(1)) => {}
+            Answers::Upserted(_) | Answers::Count | Answers::Inserted { .. } => {
+                self.count += counts.updated
+            }
             _ => return,
         }
         self.count += counts.replaced;
@@ -101,6 +104,7 @@ impl Written {
         let changed = self.changes.saturating_sub(found);
         let duplicates = match outline.ignores {
             true => rows.saturating_sub(changed),
+            false if self.listed == 0 => counts.replaced + counts.updated,
             false => counts.replaced + counts.updated + found,
         };
         let info = match outline.action {

@@ -155,8 +155,8 @@ impl Writer<'_> {
     /// INSERT … SELECT with ids of its own. After an upsert the engine's last id may be an earlier statement's.
     fn selected_step(&mut self, sql: Sql, id: &str, updates: bool) -> Step {
         match (is_miscounted(&sql), updates) {
-            (true, _) => self.returning(&sql, &compose("0, {id}", &[&id]), inserted(false)),
-            (false, true) => self.step(sql, Answers::Count),
+            (true, false) => self.returning(&sql, &compose("0, {id}", &[&id]), inserted(false)),
+            (_, true) => self.counted(sql),
             (false, false) => self.step(sql, inserted(false)),
         }
     }

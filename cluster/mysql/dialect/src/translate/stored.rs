@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED};
 use tidegate_mysql_functions::members::collation_entry;
+use tidegate_mysql_functions::warnings::{Level, Warnings};
 use tidegate_mysql_functions::{errors, warnings};
 use tidegate_mysql_query::convert::Purpose;
 use tidegate_mysql_query::sql::{Sql, compose};
@@ -180,12 +181,9 @@ impl Writer<'_> {
                     value => value,
                 };
                 let value = value.unwrap_or(Value::Null);
-                return self.fitted_constant(column_limits::fit_constant(
-                    &fit,
-                    typed.class,
-                    digits,
-                    value,
-                ));
+                return self.fitted_constant(|| {
+                    column_limits::fit_constant(&fit, typed.class, digits, value)
+                });
             }
             _ if is_trusted && column_limits::fits_already(column, typed.class, &typed.kind) => {
                 self.in_its_form(typed)
@@ -212,7 +210,11 @@ impl Writer<'_> {
 
     /// The session asks for the exact plan when a parameter of a SET does not fit: that is an error only for a row.
     fn fitted_parameter(&mut self, given: usize, fit: Arc<Fit>) -> Sql {
-        if !(self.written.may_go_unused && fit.strict && self.statement.variant == Variant::Exact) {
+        let is_deferred = match fit.strict {
+            true => self.written.may_go_unused && self.statement.variant == Variant::Exact,
+            false => self.upsert.is_updating && fit.for_null.is_none(),
+        };
+        if !is_deferred {
             return self.bind(Parameter::Fitted(given, fit));
         }
         let value = self.bind(Parameter::Given(given));
@@ -222,12 +224,26 @@ impl Writer<'_> {
         )
     }
 
-    fn fitted_constant(&mut self, fitted: Result<Value, MysqlError>) -> Result<Sql, MysqlError> {
+    fn fitted_constant(
+        &mut self,
+        fit: impl FnOnce() -> Result<Value, MysqlError>,
+    ) -> Result<Sql, MysqlError> {
+        let (fitted, raised) = match self.upsert.is_updating && self.has_newest_functions() {
+            true => warnings::collect(false, fit),
+            false => (fit(), Warnings::default()),
+        };
         match fitted {
             Err(error) if self.written.may_go_unused && self.has_newest_functions() => Ok(compose(
                 "mysql_warn(NULL, {}, 1)",
                 &[&self.bind_value(error.text())],
             )),
+            Ok(value) if let [(Level::Warning, code, message), ..] = &raised.kept[..] => {
+                let (value, warning) = (
+                    self.stored_constant(value),
+                    self.bind_value(code.text(message)),
+                );
+                Ok(compose("mysql_warn({}, {})", &[&value, &warning]))
+            }
             fitted => Ok(self.stored_constant(fitted?)),
         }
     }

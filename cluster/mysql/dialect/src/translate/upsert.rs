@@ -62,6 +62,7 @@ impl Writer<'_> {
             alias: self.upsert.row_alias.take(),
         };
         self.allow_chosen_id_in_upsert(table, sets);
+        self.upsert.is_updating = true;
         let is_selected = self.upsert.selected.is_some();
         let selected = self.upsert.selected.take();
         self.scopes.extend(selected);
@@ -100,6 +101,11 @@ impl Writer<'_> {
                 "2 + ({}.{} IS NULL)",
                 &[&names::quote(name), &row_id(table)],
             ),
+        };
+        let is_lax = !self.context.modes.strict || self.upsert.ignores;
+        let note = match is_lax && self.has_newest_functions() {
+            true => compose("mysql_mark(), {}", &[&note]),
+            false => note,
         };
         let mut sql = Sql::EMPTY;
         for target in self.conflict_targets(table).iter().chain([&Sql::EMPTY]) {

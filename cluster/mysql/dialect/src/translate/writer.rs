@@ -47,6 +47,8 @@ pub(super) struct Written {
 /// What an INSERT and its ON DUPLICATE KEY UPDATE tell each other.
 #[derive(Default)]
 pub(super) struct Upsert {
+    /// The values are those of its update.
+    pub is_updating: bool,
     /// `AS new` behind VALUES.
     pub row_alias: Option<(String, Vec<String>)>,
     /// In INSERT … SELECT: the columns of the SELECT that become values of the new row unchanged.
