@@ -96,7 +96,7 @@ impl Translator<'_> {
                 let number = of(name, arg.number());
                 Typed::new(compose("mysql_time({number})", &[&number]), Class::Time)
             }
-            "min" | "max" | "any_value" => {
+            "min" | "max" => {
                 let function = if name == "max" { name } else { "min" };
                 let sql = match arg.class {
                     Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
@@ -105,7 +105,7 @@ impl Translator<'_> {
                             of(function, value)
                         })
                     }
-                    _ if name != "any_value" && arg.needs_folding() => {
+                    _ if arg.needs_folding() => {
                         self.extreme_text(&arg, |text| of(function, text))
                     }
                     _ => of(function, arg.collated()),

@@ -100,6 +100,12 @@ impl Translator<'_> {
             }
             ("rand", [seed]) => self.seeded_random(seed)?,
             ("default", [column]) => self.default_call(column)?,
+            ("any_value", [value]) => {
+                let reads = self.reads_of_groups();
+                let value = self.expression(value)?;
+                self.note_reads_within(reads, None);
+                value
+            }
             ("row", _) => return Err(not_as_wide(1)),
             ("values", _) => {
                 return Err(MysqlError::unsupported(

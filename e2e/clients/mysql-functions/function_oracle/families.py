@@ -6,10 +6,17 @@ from random import Random
 from types import ModuleType
 
 from .calls import Call, Row, make_call
-from .forms import dates, documents, numbers, others, strings
+from .forms import dates, documents, numbers, others, queries, strings
 from .values import random_row
 
-FAMILIES = {"dates": dates, "json": documents, "numbers": numbers, "others": others, "strings": strings}
+FAMILIES = {
+    "dates": dates,
+    "json": documents,
+    "numbers": numbers,
+    "others": others,
+    "queries": queries,
+    "strings": strings,
+}
 
 
 def rows_of(seed: int) -> list[Row]:
