@@ -21,7 +21,12 @@ def run(node: Node, *statements: str) -> Rows:
 
 
 def found(node: Node, word: str) -> list[int]:
-    return [row[0] for row in run(node, f"SELECT id FROM t WHERE MATCH (a) AGAINST ('{word}') ORDER BY id")]
+    return [
+        row[0]
+        for row in run(
+            node, f"SELECT id FROM t WHERE MATCH (a) AGAINST ('{word}') ORDER BY id"
+        )
+    ]
 
 
 def is_duplicate(node: Node, sql: str) -> bool:
@@ -43,11 +48,17 @@ def write_as_other_build(node: Node, script: str) -> None:
     """In that build a text is its own key."""
     node.stop()
     with closing(sqlite3.connect(node.data / "tidegate.db")) as file:
-        file.create_function("numeric_encode", 2, lambda text, _: text.encode(), deterministic=True)
+        file.create_function(
+            "numeric_encode", 2, lambda text, _: text.encode(), deterministic=True
+        )
         file.executescript(script)
 
 
 def check_copies(primary: Node, replica: Node) -> None:
+    wait_for(
+        "the replica",
+        lambda: any(it["state"] != "disconnected" for it in primary.status()["replicas"]),
+    )
     primary.converge()
     for node in (primary, replica):
         with Client(node.client_port) as client:
@@ -56,12 +67,17 @@ def check_copies(primary: Node, replica: Node) -> None:
 
 def test_other_weights_are_replaced_and_colliding_rows_stay() -> None:
     with pair() as (primary, replica):
-        run(primary, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a CHAR(9) UNIQUE, b CHAR(9), KEY (b))")
+        run(
+            primary,
+            "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, a CHAR(9) UNIQUE, b CHAR(9), KEY (b))",
+        )
         run(primary, "INSERT INTO t VALUES (1, 'é', 'x'), (2, 'f', 'y'), (3, 'g', 'z')")
         primary.converge()
         stamp = "UPDATE _tidegate_meta SET value = 'other' WHERE key = 'weights'"
         for node in (replica, primary):
-            write_as_other_build(node, f"REINDEX t; UPDATE t SET a = 'e' WHERE id = 2; {stamp}")
+            write_as_other_build(
+                node, f"REINDEX t; UPDATE t SET a = 'e' WHERE id = 2; {stamp}"
+            )
         for node in (primary, replica):
             node.start()
             node.wait_ready()
@@ -70,10 +86,18 @@ def test_other_weights_are_replaced_and_colliding_rows_stay() -> None:
         run(primary, "UPDATE t SET b = 'w' WHERE id = 2")
         check_copies(primary, replica)
         for node in (primary, replica):
-            assert run(node, "SELECT id FROM t WHERE a = 'E' ORDER BY id") == [(1,), (2,)]
+            assert run(node, "SELECT id FROM t WHERE a = 'E' ORDER BY id") == [
+                (1,),
+                (2,),
+            ]
             assert run(node, "SELECT id FROM t WHERE b = 'Ž'") == [(3,)]
         assert is_duplicate(primary, "INSERT INTO t VALUES (4, 'ĝ', '')")
-        run(primary, "UPDATE t SET a = 'f' WHERE id = 2", "CREATE INDEX again ON t (id)", "DROP INDEX again ON t")
+        run(
+            primary,
+            "UPDATE t SET a = 'f' WHERE id = 2",
+            "CREATE INDEX again ON t (id)",
+            "DROP INDEX again ON t",
+        )
         assert is_duplicate(primary, "UPDATE t SET a = 'e' WHERE id = 2")
         restart(primary, primary.command[0])
         assert primary.log().count("other collation data") == 1
@@ -83,8 +107,13 @@ def test_words_of_another_fingerprint_are_indexed_again() -> None:
     with single_node() as node:
         run(node, WORDS, "INSERT INTO t VALUES (1, 'Café')")
         own = node.status()["keys_fingerprint"]
-        renamed = ", ".join(f"{it} = replace({it}, '{own}', 'other')" for it in ("name", "tbl_name", "sql"))
-        write_as_other_build(node, f"PRAGMA writable_schema = 1; UPDATE sqlite_schema SET {renamed}")
+        renamed = ", ".join(
+            f"{it} = replace({it}, '{own}', 'other')"
+            for it in ("name", "tbl_name", "sql")
+        )
+        write_as_other_build(
+            node, f"PRAGMA writable_schema = 1; UPDATE sqlite_schema SET {renamed}"
+        )
         node.start()
         node.wait_ready()
         wait_for("the step", lambda: RENEWED in node.log())
@@ -95,39 +124,56 @@ def test_words_are_folded_once_every_member_can(old: str, first: int) -> None:
     new = os.environ["TIDEGATE_BIN"]
     with (
         single_node(program=old) as primary,
-        Node("replica", "--role=replica", f"--primary={primary.peer_url}", program=old) as replica,
+        Node(
+            "replica", "--role=replica", f"--primary={primary.peer_url}", program=old
+        ) as replica,
     ):
         nodes = (primary, replica)
         replica.wait_ready()
         run(primary, WORDS, "INSERT INTO t VALUES (1, 'Café'), (2, 'Café noir')")
         restart(nodes[first], new)
-        replica.wait_ready()
-        run(replica, "UPDATE t SET id = 3 WHERE MATCH (a) AGAINST ('+café +noir' IN BOOLEAN MODE)")
+        check_copies(primary, replica)
+        run(
+            replica,
+            "UPDATE t SET id = 3 WHERE MATCH (a) AGAINST ('+café +noir' IN BOOLEAN MODE)",
+        )
         primary.converge()
         assert [found(node, "CAFÉ") for node in nodes] == [[1, 3]] * 2
         assert RENEWED not in primary.log()
         restart(nodes[1 - first], new)
         wait_for("the step", lambda: RENEWED in primary.log())
-        replica.wait_ready()
         check_copies(primary, replica)
         assert [found(node, "cafe") for node in nodes] == [[1, 3]] * 2
 
         restart(primary, old)
-        run(primary, "INSERT INTO t VALUES (4, 'café crème brûlée')", "DELETE FROM t WHERE id = 1")
+        run(
+            primary,
+            "INSERT INTO t VALUES (4, 'café crème brûlée')",
+            "DELETE FROM t WHERE id = 1",
+        )
         assert found(primary, "CAFÉ") == [3, 4]
         restart(primary, new)
         assert found(primary, "CAFÉ") == [3, 4]
         run(primary, "DELETE FROM t")
-        replica.wait_ready()
         check_copies(primary, replica)
 
 
 def test_the_last_of_many_tables_has_its_size() -> None:
     with single_node() as node:
-        run(node, *(f"CREATE TABLE t{number:03} (a INT)" for number in range(340)), "INSERT INTO t339 VALUES (1), (2)")
+        tables = "".join(f"CREATE TABLE t{number:03} (a INT);" for number in range(340))
+        write_as_other_build(
+            node, f"BEGIN; {tables} INSERT INTO t339 VALUES (1), (2); COMMIT"
+        )
+        node.start()
+        node.wait_ready()
         assert run(node, "SHOW TABLE STATUS")[-1][4] == 2
-        assert [row[4] for row in run(node, "SHOW TABLE STATUS WHERE Name = 't339'")] == [2]
-        assert run(node, "SELECT table_name FROM information_schema.tables WHERE table_rows > 0") == [("t339",)]
+        assert [
+            row[4] for row in run(node, "SHOW TABLE STATUS WHERE Name = 't339'")
+        ] == [2]
+        assert run(
+            node,
+            "SELECT table_name FROM information_schema.tables WHERE table_rows > 0",
+        ) == [("t339",)]
 
 
 if __name__ == "__main__":
