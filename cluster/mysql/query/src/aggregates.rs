@@ -283,6 +283,7 @@ fn as_json_key(typed: &Typed) -> Sql {
     match typed.class {
         _ if typed.members.is_some() => typed.number(),
         Class::Time => typed.number(),
+        _ if typed.is_document() => compose("mysql_hex({})", &[&typed.json_key()]),
         _ if let Some(mark) = typed.mark() => compose("mysql_hex({})", &[&typed.key(&mark)]),
         _ if typed.may_be_digits() => compose("mysql_hex({})", &[&typed.key(DECIMAL)]),
         _ if Strings::of([typed]).counts_case => compose("mysql_hex({})", &[&typed.blob()]),

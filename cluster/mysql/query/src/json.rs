@@ -8,13 +8,13 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_limits::fit_for;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
-use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_schema::types::{MysqlError, wire};
 
 use super::Translator;
 use super::calls::{arguments, wrong_count};
 use super::derivation::Rank;
 use super::sql::{Joined, Sql, compose};
-use super::typed::Typed;
+use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Family, Type};
 
 /// The marks that tell our functions what a value is.
@@ -31,13 +31,8 @@ impl Typed {
         match self.family() {
             Family::Json => (self.sql.clone(), DOCUMENT),
             Family::Integer if self.is_truth => (self.sql.clone(), TRUTH),
-            Family::Bit => {
-                let bytes = self.clone().with_bits_as_bytes();
-                (
-                    compose("('base64:type16:' || mysql_to_base64({}))", &[&bytes.sql]),
-                    PLAIN,
-                )
-            }
+            Family::Bit => (self.opaque(), PLAIN),
+            Family::Float => (self.double_text(), DOCUMENT),
             Family::Integer if self.may_be_digits() => (self.argument(), DOCUMENT),
             // Without its origin it has no ZEROFILL.
             Family::Decimal => (
@@ -50,6 +45,33 @@ impl Typed {
             ),
             _ => (self.sql.clone(), PLAIN),
         }
+    }
+
+    /// MySQL's string for bytes, which has the number of their type.
+    fn opaque(&self) -> Sql {
+        let number: u8 = match (self.kind.wire, self.kind.length) {
+            _ if self.origin.is_none() => 15,
+            (wire::BLOB, ..=0xFF) => 249,
+            (wire::BLOB, 0x100..=0xFFFF) => 252,
+            (wire::BLOB, 0x1_0000..=0xFF_FFFF) => 250,
+            (wire::BLOB, _) => 251,
+            (own @ (wire::BIT | wire::STRING), _) => own,
+            _ => 15,
+        };
+        let bytes = self.clone().with_bits_as_bytes();
+        compose(
+            "('base64:type{}:' || mysql_to_base64({}))",
+            &[&number, &bytes.sql],
+        )
+    }
+
+    /// A whole number ends in `.0`.
+    fn double_text(&self) -> Sql {
+        let template = match self.is_repeatable() {
+            true => "(mysql_text({x}) || iif({x} = round({x}) AND abs({x}) < 1e15, '.0', ''))",
+            false => "mysql_text({})",
+        };
+        compose(template, &[&self.operand()])
     }
 
     /// The two arguments by which a function takes it into a document.
@@ -74,8 +96,12 @@ impl Typed {
         let (value, mark) = self.with_mark();
         let template = match self.family() {
             _ if mark == TRUTH => "CASE {} WHEN 1 THEN 'true' WHEN 0 THEN 'false' END",
-            Family::Float | Family::Double if self.is_repeatable() => {
-                "(mysql_text({x}) || iif(({x}) = round({x}) AND abs({x}) < 1e15, '.0', ''))"
+            Family::Double => return self.double_text(),
+            // Drivers also bind text as bytes.
+            Family::Bytes | Family::Hex
+                if self.is_hex || !matches!(self.shape, Shape::Given(_)) =>
+            {
+                return compose("mysql_json_quote({})", &[&self.opaque()]);
             }
             Family::Date | Family::Bit => "mysql_json_quote({})",
             Family::Moment => "mysql_json_quote(mysql_moment({}, 6))",
@@ -148,6 +174,17 @@ impl Translator<'_> {
         let sql = match (name, args) {
             ("json_array", _) => compose("mysql_json_array({})", &[&each(Typed::marked)]),
             ("json_object", _) => compose("mysql_json_object({})", &[&pairs(args)?]),
+            (_, [first, ..]) if first.family() == Family::Bit && name.starts_with("json_") => {
+                if name == "json_valid" {
+                    return self
+                        .call_of_values(name, &[first.clone().with_bits_as_bytes()])
+                        .map(Some);
+                }
+                return Err(MysqlError::of(
+                    errors::INVALID_TYPE_FOR_JSON,
+                    format!("A BIT is no document for {name}."),
+                ));
+            }
             ("json_insert", _) => changed("mysql_json_set({}, 1, {})")?,
             ("json_replace", _) => changed("mysql_json_set({}, 2, {})")?,
             ("json_set", _) => changed("mysql_json_set({}, 3, {})")?,

@@ -54,6 +54,7 @@ impl Translator<'_> {
         let mut expected = Vec::new();
         let text = order_text(order, |at, typed| match typed.class {
             _ if let Some(key) = typed.own_key() => key,
+            Class::Json if self.has_newest_functions() => typed.json_key(),
             // Equal instants are neighbours in both forms.
             Class::Moment if at + 1 == order.len() && self.is_indexed(typed) => {
                 term(typed).bare().clone()

@@ -223,7 +223,11 @@ impl Translator<'_> {
                 other => Self::constant_number(other)
                     .and_then(|at| usize::try_from(at).ok()?.checked_sub(1)),
             };
-            let Some(at) = at.filter(|at| *at < outputs.len()) else {
+            let Some(at) = at.filter(|at| {
+                outputs
+                    .get(*at)
+                    .is_some_and(|(_, it)| it.class != Class::Json)
+            }) else {
                 return self.ordered_by_expressions(&sql, order, outputs);
             };
             terms.push((at, if is_descending(term) { " DESC" } else { "" }));

@@ -52,3 +52,5 @@ SELECT doc, wide, price FROM t WHERE id = 1
 UPDATE t SET doc = JSON_SET(doc, '$[*]', 0)
 => error 4044
 =! error 3149
+SELECT GROUP_CONCAT(id ORDER BY JSON_EXTRACT(doc, '$.n') DESC), COUNT(DISTINCT id, doc) FROM t WHERE id > 1
+=> '3,2' | '2'

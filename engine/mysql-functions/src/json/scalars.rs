@@ -154,7 +154,7 @@ fn value(args: &[Value]) -> Outcome {
         let json = match document(&args[0]) {
             Ok(json) => json,
             Err(error) => {
-                warnings::warn(errors::INVALID_JSON_TEXT_IN_PARAM, || {
+                warnings::warn_only(errors::INVALID_JSON_TEXT_IN_PARAM, || {
                     "Invalid JSON text in argument 1 to function json_value".into()
                 });
                 return instead(6, error);
@@ -188,7 +188,12 @@ fn returned(found: &Json, kind: &str, rule: &Value) -> Outcome {
     }
     let text = Value::Text(text);
     if *rule != Value::Null {
-        crate::named("mysql_fit")?.call(&[text.clone(), rule.clone()])?;
+        let fit = crate::named("mysql_fit")?;
+        let fitted = warnings::quietly(|| fit.call(&[text.clone(), rule.clone()]))?;
+        // Rounded here, so that the CAST raises no note.
+        if kind == "number" && !matches!(fitted, Value::Blob(_)) {
+            return Ok(fitted);
+        }
     }
     Ok(text)
 }

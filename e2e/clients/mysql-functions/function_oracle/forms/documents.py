@@ -1,5 +1,7 @@
 """JSON."""
 
+import json
+
 from ..calls import Difference
 from ..values import listed
 
@@ -39,5 +41,20 @@ POOLS: dict[str, list[str]] = {
 }
 
 
+def without_layout(text: str | None) -> str | None:
+    try:
+        return json.dumps(json.loads(text or "", parse_float=lambda digits: {"digits": digits}), sort_keys=True)
+    except ValueError:
+        return None
+
+
 def excuse(found: Difference) -> str | None:
+    ours, theirs = found.ours.value, found.mariadb.value
+    if found.verdict in ("answer", "stored") and (document := without_layout(ours)):
+        if ours != theirs and document == without_layout(theirs):
+            return "MariaDB's document, with MySQL's spaces and order of keys"
+        if theirs and "\\x" in theirs:
+            return "beside a binary string, MariaDB makes a document that is not UTF-8"
+    if found.ours.error == 1264 and found.call.target == "w_int" and (found.mysql.value or "").startswith("-"):
+        return "MySQL wraps a JSON number that is beyond BIGINT around"
     return None
