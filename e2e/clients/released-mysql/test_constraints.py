@@ -72,6 +72,10 @@ def tables_of_other_clients(node):
     for values, number in [("'ab', 1", 1062), ("'é', 1", 3819), ("'cd', 3", 3819)]:
         assert node.mysql(f"INSERT INTO copy VALUES ({values})")[0] == number
 
+    node.sqlite("CREATE TABLE placed (k TEXT PRIMARY KEY, p INT UNIQUE) WITHOUT ROWID")
+    node.sqlite("INSERT INTO placed VALUES ('a', 1), ('b', 2)")
+    assert node.mysql("UPDATE placed SET p = p + 1 ORDER BY p DESC", "SELECT sum(p) FROM placed") == [(5,)]
+
     node.sqlite("CREATE TABLE plain (s TEXT NOT NULL, n INT)")
     node.sqlite("CREATE VIEW seen AS SELECT n FROM plain")
     node.sqlite("INSERT INTO plain (rowid, s, n) VALUES (7, 'a', 1)")

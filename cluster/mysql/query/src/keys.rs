@@ -176,7 +176,12 @@ impl Translator<'_> {
         if !list.iter().all(is_compared_so) {
             return None;
         }
-        let sql = if list.len() > EQUALITIES_MAX {
+        // A constraint can have no subquery.
+        let is_of_row = matches!(
+            self.site.clause,
+            super::Within::Check | super::Within::GeneratedColumn
+        );
+        let sql = if list.len() > EQUALITIES_MAX && (!is_of_row || leads_index(value)) {
             let rows = list.iter().map(|member| match mark == DECIMAL {
                 true => compose("({})", &[&member.exact_number()]),
                 false => compose("({})", &[&member.sql]),

@@ -283,8 +283,12 @@ impl Scope {
 /// The name that means a table's row number.
 pub fn row_id(table: &Table) -> &'static str {
     let is_free = |name: &&&str| table.find(name).is_none();
+    // A WITHOUT ROWID table has only the second name. No MySQL client makes one.
+    let may_lack_first =
+        table.columns.iter().any(|it| it.is_of_other_client) && is_free(&&"_rowid_");
     ["rowid", "_rowid_", "oid"]
         .iter()
+        .skip(may_lack_first.into())
         .find(is_free)
         .copied()
         .unwrap_or("rowid")

@@ -145,6 +145,9 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError
             errors::QUERY_TIMEOUT,
             "Query execution was interrupted, maximum statement execution time exceeded",
         ),
+        _ if ours == "integer overflow" => {
+            said(errors::DATA_OUT_OF_RANGE, "BIGINT value is out of range")
+        }
         "SQLITE_FULL" => said(errors::RECORD_FILE_FULL, "The table is full"),
         code if code.starts_with("SQLITE_") => of_statement(ours, database),
         _ => MysqlError::of(errors::UNKNOWN_ERROR, ours),

@@ -98,7 +98,15 @@ pub(super) fn condition_sql(
     check: &Check,
     call: Option<&str>,
 ) -> Result<Option<String>, MysqlError> {
-    let (tokens, given) = with_parameters(check);
+    let (mut tokens, given) = with_parameters(check);
+    // SQLite has no integer beyond 64 bits.
+    for token in tokens.iter_mut().filter(|_| call.is_none()) {
+        if let Token::Number(digits, _) = &mut token.token
+            && digits.parse::<u128>().is_ok_and(|number| number > 1 << 63)
+        {
+            digits.push_str("e0");
+        }
+    }
     let condition = parser(tokens, Modes::DEFAULT)
         .parse_expr()
         .map_err(|error| syntax(&error))?;
