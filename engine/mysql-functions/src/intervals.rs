@@ -1,8 +1,8 @@
 //! Computing with days: `DATE_ADD`, `DATEDIFF`, `TIMESTAMPDIFF`, seconds since 1970.
 
 use super::convert::{integer, text};
-use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, is_in_time_range, push_fraction};
-use super::time_arguments::{Digits, date, day, or_null, overflow, seconds, time};
+use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, is_in_time_range};
+use super::time_arguments::{Digits, date, day, or_null, overflow, print_seconds, seconds, time};
 use super::times::unit_parts;
 use super::zones::Zone;
 use super::{Function, Outcome, function};
@@ -121,7 +121,7 @@ fn compound(amount: &str, sizes: &[i64]) -> Option<i64> {
         .filter(|c| *c != ' ')
         .take_while(|c| *c == '-');
     match numbers.next() {
-        Some(_) => overflow("interval"),
+        Some(_) => None,
         None => Some(if signs.count() % 2 == 1 { -sum } else { sum }),
     }
 }
@@ -167,11 +167,7 @@ fn unix(args: &[Value]) -> Option<Value> {
         .filter(|us| (0..=UNIX_MAX_US).contains(us))
         .unwrap_or(0);
     Some(match Digits::of(args.get(2)).0 {
-        Some(digits) => {
-            let mut text = (micros / SECOND_US).to_string();
-            push_fraction(&mut text, micros % SECOND_US, digits);
-            Value::Text(text)
-        }
+        Some(_) => print_seconds(micros),
         None if micros % SECOND_US == 0 => Value::Integer(micros / SECOND_US),
         None => Value::Real(micros as f64 / 1e6),
     })

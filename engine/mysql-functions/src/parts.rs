@@ -65,7 +65,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_dayname", (1, 1), |a| {
         of_day(a, |m| weekday(m).map(day_name))
     }),
-    function("mysql_as_number", (1, 1), as_number),
+    function("mysql_as_number", (1, 2), as_number),
     function("mysql_as_year", (1, 1), |a| or_null(|| as_year(&a[0]))),
     function("mysql_makedate", (2, 2), |a| or_null(|| makedate(a))),
     function("mysql_period_add", (2, 2), |a| unless_null(a, period_add)),
@@ -193,7 +193,8 @@ fn whole(args: &[Value]) -> Outcome {
     or_null(|| Some(Digits::of(args.get(1)).moment(read?.moment)))
 }
 
-/// A day or a moment as the number that it is where numbers are wanted: 20240203040506.
+/// A day or a moment as the number that it is where numbers are wanted: 20240203040506. With a second argument, as the
+/// digits of a DECIMAL: none behind the point, or six.
 fn as_number(args: &[Value]) -> Outcome {
     let Some(Value::Text(text)) = args.first() else {
         return Ok(args.first().cloned().unwrap_or(Value::Null));
@@ -208,7 +209,12 @@ fn as_number(args: &[Value]) -> Outcome {
     let fraction = text.split_once('.').map_or(0.0, |(_, fraction)| {
         format!("0.{fraction}").parse::<f64>().unwrap_or(0.0)
     });
+    let minus = if sign < 0 { "-" } else { "" };
     Ok(match fraction == 0.0 {
+        true if args.len() > 1 => Value::Text(whole.to_string()),
+        false if args.len() > 1 => {
+            Value::Text(format!("{minus}{}.{:06.0}", whole.abs(), fraction * 1e6))
+        }
         true => Value::Integer(whole),
         false => Value::Real(whole as f64 + sign as f64 * fraction),
     })

@@ -71,6 +71,9 @@ pub(super) fn seconds(value: &Value) -> Option<i64> {
         return Some(whole.saturating_mul(SECOND_US));
     }
     let number = wide::exact(value)?.rounded(6);
+    if number.is_wider_than(18) {
+        warn_truncated("DECIMAL", &text(value)?);
+    }
     match number.is_wider_than(12) {
         true => Some(if number.is_negative() {
             -i64::MAX
@@ -79,6 +82,15 @@ pub(super) fn seconds(value: &Value) -> Option<i64> {
         }),
         false => number.print(6).replace('.', "").parse().ok(),
     }
+}
+
+/// The reverse, as the digits of a DECIMAL. A text column stores none behind the point, or six.
+pub(super) fn print_seconds(micros: i64) -> Value {
+    let sign = if micros < 0 { "-" } else { "" };
+    Value::Text(match (micros.abs() / SECOND_US, micros.abs() % SECOND_US) {
+        (whole, 0) => format!("{sign}{whole}"),
+        (whole, fraction) => format!("{sign}{whole}.{fraction:06}"),
+    })
 }
 
 /// The digits of a result behind the second, which are a function's optional last argument. Without it, a result has

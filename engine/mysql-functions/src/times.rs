@@ -4,12 +4,17 @@
 use super::convert::{integer, text, warn_truncated};
 use super::dates::{DAY_US, Moment, SECOND_US, is_in_time_range};
 use super::read_date::{self, Clock};
-use super::time_arguments::{Digits, date, incorrect, or_null, overflow, seconds, time};
-use super::{Function, Outcome, function};
+use super::time_arguments::{
+    Digits, compared_time, date, incorrect, or_null, overflow, print_seconds, seconds, time,
+};
+use super::{Function, Outcome, function, unless_null};
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_time", (1, 2), |a| {
+        if a.get(1) == Some(&Value::Integer(read_date::COMPARED)) {
+            return unless_null(a, |a| Ok(compared_time(&a[0]).into()));
+        }
         let digits = Digits::of(a.get(1));
         or_null(|| Some(digits.time(digits.clock(&a[0])?.span())))
     }),
@@ -43,7 +48,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
             let micros = Digits::of(a.get(1)).clock(&a[0])?.span();
             Some(match a.len() {
                 1 => Value::Integer(micros / SECOND_US),
-                _ => Value::Real(micros as f64 / 1e6),
+                _ => print_seconds(micros),
             })
         })
     }),

@@ -32,7 +32,11 @@ impl Translator<'_> {
                     0 => Typed::new(value.number(), Class::Integer),
                     _ if !self.has_all_functions() => Typed::new(value.number(), Class::Double),
                     scale => {
-                        Typed::of_digits(value.time_digits().marked(Trait::Wide), scale.min(6))
+                        let digits = match self.has_newest_functions() {
+                            true => compose("mysql_as_number({}, 1)", &[&value.sql]),
+                            false => value.time_digits(),
+                        };
+                        Typed::of_digits(digits.marked(Trait::Wide), scale.min(6))
                     }
                 };
                 made.with_magnitude(if value.class == Class::Moment { 14 } else { 8 })

@@ -129,7 +129,13 @@ impl Translator<'_> {
 
     /// A time with the digits of this type behind the second.
     pub(super) fn limited_to(&mut self, time: Sql, to: &Type) -> Sql {
-        let rule = lax(ColumnLimit::Time(to.kind.decimals.min(6).into())).print();
+        let fit = lax(ColumnLimit::Time(to.kind.decimals.min(6).into()));
+        // Without a column it raises no warning.
+        let rule = Fit {
+            column: String::new(),
+            ..fit
+        }
+        .print();
         compose("mysql_fit({}, {})", &[&time, &self.bind_text(&rule)])
     }
 }

@@ -5,6 +5,7 @@
 //! range and length, are then applied by `mysql_fit`, which sees only a text or a number.
 
 use tidegate_mysql_functions::fit::Fit;
+use tidegate_mysql_functions::read_date::COMPARED;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 
@@ -67,12 +68,22 @@ impl Translator<'_> {
                 _ if value.holds_time => {
                     // MySQL stores the result of date arithmetic, and casts it to an integer, as the text that it is.
                     let is_cast = matches!(purpose, Purpose::Cast) && to.class == Class::Integer;
-                    let is_text = is_cast || matches!(purpose, Purpose::Store);
+                    let is_text =
+                        (is_cast || matches!(purpose, Purpose::Store)) && !value.is_parsed_time;
                     let read = match is_text {
                         true => Typed::new(value.operand(), Class::Text),
                         false => Typed::new(value.number(), Class::Double),
                     };
                     self.convert(&read, to, purpose)
+                }
+                // Seconds are rounded as a time: 59.9 of them are not 60.
+                Purpose::Store | Purpose::Cast
+                    if to.family() == F::Integer
+                        && value.class.is_time()
+                        && value.kind.decimals > 0 =>
+                {
+                    let whole = self.cast_value(value, Type::of(value.class));
+                    self.convert(&whole, to, purpose)
                 }
                 Purpose::Compare(other) => self.compared_number(value, other),
                 Purpose::Store => stored_number(value, to),
@@ -259,7 +270,10 @@ impl Translator<'_> {
         use Family as F;
         let readable = match value.family() {
             F::Date | F::Json => self.time_argument(value),
-            F::Text if value.holds_time && !matches!(purpose, Purpose::Store) => {
+            F::Text
+                if value.is_parsed_time
+                    || (value.holds_time && !matches!(purpose, Purpose::Store)) =>
+            {
                 self.time_argument(value)
             }
             F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes().sql,
@@ -282,6 +296,10 @@ impl Translator<'_> {
                 Shape::Given(given) => {
                     compose("mysql_as_number({})", &[&self.bind(Parameter::Span(given))])
                 }
+                _ if self.has_newest_functions() => compose(
+                    "mysql_as_number(mysql_time({}, {}))",
+                    &[&readable, &COMPARED],
+                ),
                 _ => {
                     // What is no time counts as zero.
                     let mut longest = to.clone();

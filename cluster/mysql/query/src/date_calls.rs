@@ -2,16 +2,17 @@
 
 use Class::{Date, Decimal, Integer, Moment, Text, Time};
 use tidegate_mysql_functions::parse_date::Parsed;
+use tidegate_mysql_functions::read_date::{COMPARED, COMPARED_STRICTLY};
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
 use super::Translator;
 use super::calls::wrong_count;
-use super::convert::Purpose;
 use super::date_arguments::{AS_NEEDED, seconds};
+use super::moments::TimeChecks;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Shape, Typed};
+use super::typed::Typed;
 use super::value_type::Type;
 
 /// Those that are one call of `mysql_NAME`. An argument is a `d`ate, a `t`ime, an `i`nteger or a `s`tring.
@@ -146,19 +147,26 @@ impl Translator<'_> {
             .filter(|class| class.is_time());
         let class = classes.reduce(|a, b| if a == b { a } else { Moment })?;
         let digits = args.iter().map(|arg| self.time_digits(arg)).max()?;
-        let longest = Typed::new(Sql::EMPTY, if class == Time { Time } else { Moment })
-            .with_decimals(6)
-            .shaped(Shape::Column);
-        let all = Vec::from_iter(args.iter().map(|arg| match class {
-            Time => self.convert(arg, &longest, Purpose::Compare(&longest)),
-            _ => {
-                let date = Typed::new(self.date_argument(arg), Text);
-                self.longest_moment(&date)
+        let how = if self.site.time_checks == TimeChecks::All {
+            COMPARED_STRICTLY
+        } else {
+            COMPARED
+        };
+        let all = Vec::from_iter(args.iter().map(|arg| {
+            match class {
+                Time if arg.class == Time => arg.number(),
+                Time => self
+                    .timed("time", &[self.time_argument(arg)], Time, 6)
+                    .number(),
+                _ => compose("mysql_moment({}, {})", &[&self.date_argument(arg), &how]),
             }
         }));
         let found = [compose("{}({})", &[&function, &all.joined(", ")])];
         Some(match class {
             Date => self.timed("date", &found, Date, 0),
+            Time if digits == 0 => {
+                self.cast_value(&Typed::new(found.joined(""), Decimal), Type::of(Time))
+            }
             Time => self.timed("time", &found, Time, digits),
             _ => self.timed("moment", &found, Moment, digits),
         })
@@ -231,20 +239,16 @@ impl Translator<'_> {
     /// A call that gives the seconds of `time`, with its digits.
     fn in_seconds(&self, function: &str, args: &[Sql], time: &Typed) -> Typed {
         let digits = self.time_digits(time);
-        let is_wide = function == "unix" && digits > UNIX_DOUBLE_DIGITS && digits != AS_NEEDED;
-        let last = self.optional(if function != "unix" || is_wide {
-            digits
-        } else {
-            0
-        });
-        let sql = compose("mysql_{}({}{})", &[&function, &args.joined(", "), &last]);
+        let sql = compose(
+            "mysql_{}({}{})",
+            &[&function, &args.joined(", "), &self.optional(digits)],
+        );
         match digits {
             0 => Typed::new(sql, Integer),
-            AS_NEEDED => Typed::new(sql, Class::Double),
-            _ if is_wide && self.has_newest_functions() => {
-                Typed::of_digits(sql.marked(Trait::Wide), digits)
-            }
-            _ => Typed::new(sql, Decimal).with_decimals(digits),
+            AS_NEEDED => Typed::new(compose("mysql_number({})", &[&sql]), Class::Double),
+            _ if !self.has_newest_functions() => Typed::new(sql, Decimal).with_decimals(digits),
+            ..=UNIX_DOUBLE_DIGITS => Typed::of_digits(sql, digits),
+            _ => Typed::of_digits(sql.marked(Trait::Wide), digits),
         }
     }
 
@@ -292,9 +296,7 @@ impl Translator<'_> {
             Some(Parsed::Time(digits)) => (Time, digits),
             Some(Parsed::Moment(digits)) => (Moment, digits),
             // The text of a computed constant's result shows which type it has.
-            None if format.is_constant() && !matches!(format.shape, Shape::Given(_)) => {
-                (Text, AS_NEEDED)
-            }
+            None if format.is_constant() => (Text, AS_NEEDED),
             None => (Moment, 6),
         };
         let last = match parsed.is_none() && class == Moment && self.has_newest_functions() {
@@ -313,6 +315,7 @@ impl Translator<'_> {
         }
         let mut made = Typed::new(sql, class).with_decimals(digits);
         made.holds_time = class == Text;
+        made.is_parsed_time = class == Text;
         made.over([text, format])
     }
 }

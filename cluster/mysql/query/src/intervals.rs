@@ -56,10 +56,9 @@ impl Translator<'_> {
                 let day = self.expression(day)?;
                 self.add_interval(&day, interval, matches!(name, "date_sub" | "subdate"))?
             }
-            ("adddate" | "subdate" | "add_months", [day, amount]) => {
+            ("adddate" | "subdate", [day, amount]) => {
                 let (day, amount) = (self.expression(day)?, self.expression(amount)?);
-                let unit = if name == "add_months" { "MONTH" } else { "DAY" };
-                self.added(&day, &amount, unit, name == "subdate")
+                self.added(&day, &amount, "DAY", name == "subdate")
             }
             ("timestampadd", [unit, amount, day]) => {
                 let (amount, day) = (self.expression(amount)?, self.expression(day)?);

@@ -106,6 +106,9 @@ impl Translator<'_> {
             return super::json::keys_between(left, right)
                 .or_else(|| self.wide_between(left, right));
         }
+        if let Some(times) = self.beside_parsed_time(left, right) {
+            return Some(times);
+        }
         let is_stored = |side: &Typed| side.sql.as_stored().is_some();
         let strings = Strings::of([left, right]);
         match self.collation_between(&[left, right]) {

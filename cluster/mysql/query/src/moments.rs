@@ -192,6 +192,21 @@ impl Translator<'_> {
         })
     }
 
+    /// The result of STR_TO_DATE and another string. The format, which is computed later, makes them dates or times.
+    pub(super) fn beside_parsed_time(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
+        let parsed = [left, right].into_iter().find(|side| side.is_parsed_time)?;
+        let read = |side: &Typed| {
+            compose(
+                "(CASE WHEN instr({}, '-') THEN {} ELSE mysql_time({}) END)",
+                &[&parsed.sql, &self.longest_moment(side), &side.sql],
+            )
+        };
+        [left, right]
+            .iter()
+            .all(|side| side.is_string() && side.is_repeatable())
+            .then(|| (read(left), read(right)))
+    }
+
     /// In a strict write, a condition that is true, or fails if `other` cannot be read as a value like `time`.
     pub(super) fn time_check(
         &mut self,
@@ -213,6 +228,12 @@ impl Translator<'_> {
             return Some(compose(
                 "mysql_moment({value}, CASE WHEN {row} IS NULL THEN {COMPARED} ELSE {COMPARED_STRICTLY} END) IS NOT ''",
                 &[&value, &row, &COMPARED, &COMPARED_STRICTLY],
+            ));
+        }
+        if self.has_newest_functions() {
+            return Some(compose(
+                "mysql_time(CASE WHEN {} IS NOT NULL THEN nullif({}, '') END, 6) IS NOT ''",
+                &[&row, &value],
             ));
         }
         let column = time.origin.clone().unwrap_or_default().column;

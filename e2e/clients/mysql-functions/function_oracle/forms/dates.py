@@ -17,7 +17,7 @@ FORMS = listed("""
     TIMESTAMPDIFF({unit}, {date}, {date}); TIMESTAMPADD({unit}, {count}, {date}); MAKEDATE({2024|70|0}, {count})
     DATE_FORMAT({date}, {format}); TIME_FORMAT({time}, {format}); STR_TO_DATE({either}, {format})
     CONVERT_TZ({date}, '+00:00', '+05:30'); CAST({either} AS {DATE|DATETIME|DATETIME(3)|TIME|TIME(6)})
-    {either} {+|-} INTERVAL {amount} {compound}; EXTRACT({compound} FROM {either}); ADD_MONTHS({date}, {count})
+    {either} {+|-} INTERVAL {amount} {compound}; EXTRACT({compound} FROM {either})
     MAKETIME({count}, {count}, {count}); PERIOD_ADD({period}, {count!}); PERIOD_DIFF({period}, {period})
     GET_FORMAT({DATE|TIME|DATETIME|TIMESTAMP}, {standard}); STR_TO_DATE({either}, GET_FORMAT({DATE|TIME}, {standard}))
     STR_TO_DATE({formatted}); FROM_UNIXTIME({number}, {format}); CAST({count} AS YEAR)
