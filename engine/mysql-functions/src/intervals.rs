@@ -1,6 +1,6 @@
 //! Computing with days: `DATE_ADD`, `DATEDIFF`, `TIMESTAMPDIFF`, seconds since 1970.
 
-use super::convert::{integer, text};
+use super::convert::{integer, number, text};
 use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, is_in_time_range};
 use super::time_arguments::{Digits, date, day, or_null, overflow, print_seconds, seconds, time};
 use super::times::unit_parts;
@@ -74,8 +74,8 @@ fn moved(from: Moment, by: Interval) -> Option<Moment> {
 
 fn add_to_time(args: &[Value]) -> Option<String> {
     let sum = time(&args[0])?.saturating_add(match interval(&args[1], &args[2])? {
-        Interval::Months(_) => return overflow("time"),
-        Interval::Days(days) => days.saturating_mul(DAY_US),
+        Interval::Days(days) if args[2].as_text() == Some("DAY") => days.saturating_mul(DAY_US),
+        Interval::Months(_) | Interval::Days(_) => return overflow("time"),
         Interval::Micros(micros) => micros,
     });
     match is_in_time_range(sum) {
@@ -110,7 +110,9 @@ fn compound(amount: &str, sizes: &[i64]) -> Option<i64> {
     for (size, digits) in sizes.iter().rev().zip(&mut numbers) {
         // Behind seconds, microseconds are a fraction: `1.5` has 500,000.
         let number = match *size == 1 && sizes.contains(&SECOND_US) {
-            true => format!("{digits:0<6.6}").parse(),
+            true => digits
+                .parse::<i64>()
+                .and_then(|_| format!("{digits:0<6.6}").parse()),
             false => digits.parse(),
         };
         sum = sum.saturating_add(size.saturating_mul(number.unwrap_or(i64::MAX)));
@@ -127,7 +129,8 @@ fn compound(amount: &str, sizes: &[i64]) -> Option<i64> {
 }
 
 fn two(args: &[Value], run: impl FnOnce(Moment, Moment) -> Option<Value>) -> Outcome {
-    or_null(|| run(day(&args[0])?.moment, day(&args[1])?.moment))
+    let (a, b) = (day(&args[0]), day(&args[1]));
+    or_null(|| run(a?.moment, b?.moment))
 }
 
 /// `mysql_diff(unit, from, to)`: whole units.
@@ -175,7 +178,8 @@ fn unix(args: &[Value]) -> Option<Value> {
 
 /// `mysql_from_unix(seconds, zone, digits)`
 fn from_unix(args: &[Value]) -> Option<String> {
-    let micros = seconds(&args[0]).filter(|us| (0..=UNIX_MAX_US).contains(us))?;
+    let micros =
+        seconds(&args[0]).filter(|us| *us <= UNIX_MAX_US && number(&args[0]) >= Some(0.0))?;
     let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));
     Some(Digits::of(args.get(2)).moment(Moment::from_micros(zone.local(micros))?))
 }

@@ -2,10 +2,11 @@
 
 use super::convert::{integer, text};
 use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, days_of, with_century};
+use super::exact::Exact;
 use super::time_arguments::{
     Digits, allows, compared_moment, date, date_if, day, incorrect, or_null,
 };
-use super::{Function, Outcome, function, read_date, unless_null};
+use super::{Function, Outcome, function, read_date, unless_null, wide};
 use crate::errors;
 use crate::value::Value;
 
@@ -196,6 +197,10 @@ fn whole(args: &[Value]) -> Outcome {
 /// A day or a moment as the number that it is where numbers are wanted: 20240203040506. With a second argument, as the
 /// digits of a DECIMAL: none behind the point, or six.
 fn as_number(args: &[Value]) -> Outcome {
+    // A double that stands for a datetime has the microseconds of its binary value, not those of its shortest print.
+    if let [Value::Real(number @ 1e8..1e14), _] = args {
+        return Ok(wide::stored(&Exact::read(&format!("{number:.6}"))));
+    }
     let Some(Value::Text(text)) = args.first() else {
         return Ok(args.first().cloned().unwrap_or(Value::Null));
     };

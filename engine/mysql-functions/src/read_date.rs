@@ -84,7 +84,7 @@ impl Read {
 fn parts_of_text(text: &str) -> Option<Read> {
     let text = text.trim();
     let (digits, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
-    if digits.len() >= 5 {
+    if digits.len() >= 5 && !rest.starts_with(['-', ':', '/']) {
         return compact_with(digits, rest);
     }
     let mut parts = Parts { rest: text };
@@ -137,7 +137,6 @@ fn compact_with(digits: &str, rest: &str) -> Option<Read> {
             parts.rest = rest;
             compact(&format!("{digits}{time}"))?
         }
-        _ if rest.starts_with(['-', ':', '/']) => return None,
         _ => compact(digits)?,
     };
     if read.has_time {
@@ -244,12 +243,6 @@ const HOURS_MAX: i64 = 100_000_000;
 pub(super) fn clock(value: &Value) -> Option<(Clock, bool)> {
     let is_day = match number_parts(value) {
         Some((10_000_000..=99_991_231_235_959, _)) => true,
-        Some((whole, _)) if whole.unsigned_abs() > 8_385_959 => {
-            return Some((
-                Clock::Span(whole.signum() * span_of(HOURS_MAX, 0, 0)?),
-                true,
-            ));
-        }
         Some(_) => false,
         None => has_day_and_time(convert::text(value)?.trim()),
     };
@@ -261,6 +254,7 @@ pub(super) fn clock(value: &Value) -> Option<(Clock, bool)> {
 
 fn has_day_and_time(text: &str) -> bool {
     let mut parts = Parts { rest: text };
+    parts.sign();
     match parts.number() {
         Some((_, 12..)) => !parts.rest.starts_with(':'),
         Some((_, 5..)) => parts.rest.starts_with('T'),

@@ -105,9 +105,7 @@ impl Translator<'_> {
                             of(function, value)
                         })
                     }
-                    _ if arg.needs_folding() => {
-                        self.extreme_text(&arg, |text| of(function, text))
-                    }
+                    _ if arg.needs_folding() => self.extreme_text(&arg, |text| of(function, text)),
                     _ => of(function, arg.collated()),
                 };
                 Typed::of(sql, Type::merged([&arg.ty]))

@@ -28,7 +28,7 @@ impl Translator<'_> {
             }
             F::Hex => Typed::new(value.number(), Class::Integer),
             F::Date | F::Time | F::Moment => {
-                let made = match value.kind.decimals {
+                let made = match self.time_digits(value) {
                     0 => Typed::new(value.number(), Class::Integer),
                     _ if !self.has_all_functions() => Typed::new(value.number(), Class::Double),
                     scale => {

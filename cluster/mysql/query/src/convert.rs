@@ -80,10 +80,10 @@ impl Translator<'_> {
                 Purpose::Store | Purpose::Cast
                     if to.family() == F::Integer
                         && value.class.is_time()
-                        && value.kind.decimals > 0 =>
+                        && self.time_digits(value) > 0 =>
                 {
                     let whole = self.cast_value(value, Type::of(value.class));
-                    self.convert(&whole, to, purpose)
+                    self.convert(&Typed::new(whole.number(), Class::Integer), to, purpose)
                 }
                 Purpose::Compare(other) => self.compared_number(value, other),
                 Purpose::Store => stored_number(value, to),
@@ -238,6 +238,15 @@ impl Translator<'_> {
             }
             F::Json => Typed::new(value.unquoted(), Class::Text),
             F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes(),
+            F::Double
+                if matches!(purpose, Purpose::Cast | Purpose::Store)
+                    && self.has_newest_functions() =>
+            {
+                Typed::new(
+                    compose("mysql_as_number({}, 1)", &[&value.sql]),
+                    Class::Decimal,
+                )
+            }
             F::Decimal if value.may_be_digits() => value.clone(),
             // A double cannot hold a datetime with its fraction.
             F::Decimal if value.is_long_constant() || value.digits().is_some() => {

@@ -72,11 +72,12 @@ impl Translator<'_> {
             },
             (Class::Integer | Class::Date | Class::Null, _) => 0,
             (Class::Moment | Class::Time, _) if value.sql.has(Trait::Fraction) => AS_NEEDED,
-            (Class::Moment | Class::Time | Class::Decimal, _) => value.kind.decimals.min(6),
+            (Class::Moment | Class::Time | Class::Decimal | Class::Double, _) => {
+                value.kind.decimals.min(6)
+            }
             _ if value.holds_time => value.kind.decimals.min(AS_NEEDED),
             // MySQL computes a constant to see its digits.
             _ if value.shape == Shape::Made && value.is_constant() => AS_NEEDED,
-            (Class::Double, _) => value.kind.decimals.min(6),
             _ => 6,
         }
     }

@@ -161,14 +161,28 @@ impl Translator<'_> {
                 _ => compose("mysql_moment({}, {})", &[&self.date_argument(arg), &how]),
             }
         }));
-        let found = [compose("{}({})", &[&function, &all.joined(", ")])];
+        let found = compose("{}({})", &[&function, &all.joined(", ")]);
+        let are_typed = args.iter().all(|arg| arg.class.is_time());
+        let modes = self.optional(if are_typed { 0 } else { self.zero_modes() });
         Some(match class {
-            Date => self.timed("date", &found, Date, 0),
-            Time if digits == 0 => {
-                self.cast_value(&Typed::new(found.joined(""), Decimal), Type::of(Time))
+            Date => Typed::new(compose("mysql_date({}{})", &[&found, &modes]), Date),
+            Time if digits == 0 => self.cast_value(&Typed::new(found, Decimal), Type::of(Time)),
+            Time => self.timed("time", &[found], Time, digits),
+            _ if digits == AS_NEEDED => self.timed("moment", &[found], Moment, digits),
+            _ => {
+                // A string that is no date counts as one with six digits.
+                let shown = match args.iter().find(|arg| self.content_of(arg).is_some()) {
+                    Some(given) => {
+                        compose("iif(mysql_date({}) IS NULL, 6, {})", &[&given.sql, &digits])
+                    }
+                    None => Sql::number(digits),
+                };
+                Typed::new(
+                    compose("mysql_moment({}, {}{})", &[&found, &shown, &modes]),
+                    Moment,
+                )
+                .with_decimals(digits)
             }
-            Time => self.timed("time", &found, Time, digits),
-            _ => self.timed("moment", &found, Moment, digits),
         })
     }
 
@@ -199,6 +213,7 @@ impl Translator<'_> {
 
     fn add_time(&mut self, name: &str, start: &Typed, time: &Typed) -> Typed {
         let digits = self.time_digits(start).max(self.time_digits(time));
+        let is_number = start.class.is_number();
         let (start, class) = match start.class {
             _ if name == "timestamp" => (
                 compose("mysql_moment({})", &[&self.date_argument(start)]),
@@ -217,7 +232,21 @@ impl Translator<'_> {
             ),
             _ => ("addtime", time),
         };
-        self.timed(function, &[start, time], class, digits)
+        if class != Text || !self.has_newest_functions() {
+            return self.timed(function, &[start, time], class, digits);
+        }
+        // A string is computed with six digits, and drops them if they are zeros.
+        let is_fixed = is_number && digits != AS_NEEDED;
+        let mut made = self.timed(
+            function,
+            &[start, time, Sql::number(if is_fixed { digits } else { 6 })],
+            Text,
+            digits,
+        );
+        if !is_fixed {
+            made.sql = compose("replace({}, '.000000', '')", &[&made.sql]);
+        }
+        made
     }
 
     fn timediff(&self, a: &Typed, b: &Typed) -> Typed {
@@ -269,8 +298,8 @@ impl Translator<'_> {
 
     /// FROM_UNIXTIME. As in MariaDB, the whole seconds of a string or a double get no zeros.
     fn local_time(&mut self, count: &Typed) -> Typed {
-        let digits = match self.second_digits(count) {
-            6 if count.class != Decimal && !count.class.is_time() => AS_NEEDED,
+        let digits = match self.time_digits(count) {
+            1.. if count.class != Decimal && !count.class.is_time() => AS_NEEDED,
             digits => digits,
         };
         let args = [seconds(count), self.zone_argument()];

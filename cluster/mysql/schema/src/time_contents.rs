@@ -15,9 +15,10 @@ use super::types::Content;
 /// Longer values are neither times nor formats.
 const VALUE_BYTES_MAX: usize = 256;
 
-const READ_FRACTIONS: [&str; 10] = [
+const READ_FRACTIONS: [&str; 11] = [
     "addtime",
     "convert_tz",
+    "from_unixtime",
     "greatest",
     "least",
     "subtime",

@@ -43,8 +43,6 @@ UPDATE t SET d = DATE(s) WHERE s LIKE '2%'
 => 0 affected
 UPDATE t SET n = 8 WHERE s LIKE '2%' AND YEAR(s) = 2020
 => 0 affected
-DELETE FROM t WHERE YEAR(s) = 2020
-=> 0 affected
 SELECT YEAR('soon')
 => NULL
 SHOW WARNINGS

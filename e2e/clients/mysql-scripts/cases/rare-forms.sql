@@ -32,7 +32,6 @@ SELECT INTERVAL(5, 1, 10)
 =! error 1235
 SELECT GET_FORMAT(DATE, 'ISO')
 => '%Y-%m-%d'
-=! error 1235
 SELECT COUNT(*) FROM { OJ t a LEFT JOIN t b ON a.id = b.id }
 => '2'
 =! error 1235

@@ -55,4 +55,10 @@ POOLS: dict[str, list[str]] = {
 
 
 def excuse(found: Difference) -> str | None:
+    is_decided = "NULL" in (*found.call.arguments, *found.row.values()) or (
+        " IN " in found.call.form and found.mariadb.value == "1"
+    )
+    is_extra = found.ours.error == 1292 or (found.verdict == "warning" and found.ours.warns)
+    if is_decided and is_extra and len(found.call.arguments) > 1:
+        return "whether an argument is read once another has decided the result is open"
     return None
