@@ -53,10 +53,7 @@ fn logarithm(args: &[Value], of: fn(f64) -> f64) -> Outcome {
 /// ROUND or TRUNCATE of a number to some places. MySQL shifts it in floating point, and so does this.
 pub(super) fn shortened(args: &[Value], to_whole: fn(f64) -> f64) -> Outcome {
     let (given, places) = (real(&args[0]), integer(&args[1]).unwrap_or(0));
-    let unit = match places.unsigned_abs() {
-        exact @ ..=22 => 10_f64.powi(exact as i32),
-        more => format!("1e{more}").parse().unwrap_or(f64::INFINITY),
-    };
+    let unit = power_of_ten(places.unsigned_abs());
     finite(match places {
         ..0 if unit.is_infinite() => 0.0,
         ..0 => to_whole(given / unit) * unit,
@@ -64,4 +61,12 @@ pub(super) fn shortened(args: &[Value], to_whole: fn(f64) -> f64) -> Outcome {
         // Without the sign of a zero, as in MariaDB.
         _ => to_whole(given * unit) / unit + 0.0,
     })
+}
+
+/// The nearest double, which repeated multiplication misses beyond 10^22.
+pub(super) fn power_of_ten(digits: u64) -> f64 {
+    match digits {
+        ..=22 => 10_f64.powi(digits as i32),
+        _ => format!("1e{digits}").parse().unwrap_or(f64::INFINITY),
+    }
 }

@@ -118,7 +118,7 @@ impl Fit {
             return self.out_of_range(Value::Real(0.0));
         }
         if let Some((size, scale)) = bounds.digits {
-            let power = |digits: u32| 10_f64.powi(digits.min(255).cast_signed());
+            let power = |digits: u32| super::doubles::power_of_ten(digits.min(255).into());
             let most = power(size.saturating_sub(scale)) - 1.0 / power(scale);
             let fraction = (number - number.floor()) * power(scale);
             number = number.floor() + fraction.round_ties_even() / power(scale);

@@ -24,7 +24,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_wide_cast(number, is_unsigned): CAST to a 64-bit integer.
     function("mysql_wide_cast", (2, 2), |a| unless_null(a, cast)),
     // mysql_wide_integer(a, operator, b): arithmetic and bit operations with an unsigned result.
-    function("mysql_wide_integer", (3, 3), |a| unless_null(a, compute)),
+    function("mysql_wide_integer", (3, 3), compute),
 ];
 
 const UNSIGNED_MAX: i128 = u64::MAX as i128;
@@ -164,7 +164,11 @@ pub(super) fn bits(value: &Value, number: i128) -> u64 {
 }
 
 fn compute(args: &[Value]) -> Outcome {
-    let (a, b) = (whole(&args[0]), whole(&args[2]));
+    // The left one warns also beside NULL.
+    let read = |value: &Value| (*value != Value::Null).then(|| whole(value));
+    let Some((a, b)) = read(&args[0]).and_then(|a| Some((a, read(&args[2])?))) else {
+        return Ok(Value::Null);
+    };
     let (x, y) = (bits(&args[0], a), || bits(&args[2], b));
     let places = || match args[2] {
         Value::Real(_) => u32::try_from(b).unwrap_or(u32::MAX),

@@ -100,6 +100,10 @@ impl Translator<'_> {
                 let function = if name == "max" { name } else { "min" };
                 let sql = match arg.class {
                     Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
+                    _ if let Some(digits) = arg.digits().filter(|_| self.keeps_scales()) => {
+                        let digits = [Typed::new(digits.clone(), Class::Text)];
+                        Sql::of_digits(keys::extreme(&digits, DECIMAL, |value| of(name, value)))
+                    }
                     _ if let Some(mark) = arg.mark() => {
                         keys::extreme(std::slice::from_ref(&arg), &mark, |value| {
                             of(function, value)

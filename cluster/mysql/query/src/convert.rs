@@ -249,7 +249,7 @@ impl Translator<'_> {
             }
             F::Decimal if value.may_be_digits() => value.clone(),
             // A double cannot hold a datetime with its fraction.
-            F::Decimal if value.is_long_constant() || value.digits().is_some() => {
+            F::Decimal if value.is_long_constant() => {
                 Typed::new(value.with_all_digits(), Class::Text)
             }
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.clone(),
@@ -362,6 +362,7 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
             value.sql.clone()
         }
         // A short column rounds it.
+        (F::Float, Purpose::Store) if !is_json && value.origin.is_none() => value.sql.clone(),
         (F::Double, Purpose::Store)
             if !is_json && (value.kind.decimals >= 31 || value.origin.is_none()) =>
         {

@@ -74,6 +74,7 @@ impl Translator<'_> {
     pub(super) fn bits_of_all(name: &str, arg: &Typed, of: Of<'_>) -> Typed {
         let bits = match arg.class {
             Class::Integer => arg.argument(),
+            Class::Time | Class::Moment => compose("CAST({} AS INTEGER)", &[&arg.time_digits()]),
             Class::Decimal => compose("mysql_wide_cast({}, 2)", &[&wide::whole(arg)]),
             _ => compose("mysql_wide_cast({}, 0)", &[&wide::whole(arg)]),
         };

@@ -158,9 +158,6 @@ impl Translator<'_> {
             {
                 (compose("({} * 1.0)", &[&wide.number()]), other.operand())
             }
-            (Form::Decimal, _) if other.family() == Family::Text && wide.shape == Shape::Made => {
-                (wide.number(), self.checked_number(other))
-            }
             // The nearest double is on the same side of every number of 15 digits.
             (_, Class::Integer | Class::Decimal)
                 if (is_sought(other) || is_narrow)

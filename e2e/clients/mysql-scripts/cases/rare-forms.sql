@@ -82,7 +82,6 @@ INSERT INTO counted VALUES (1, 1) ON DUPLICATE KEY UPDATE n = (SELECT 2)
 =! error 1235
 SELECT CAST('a' AS CHAR(2) BINARY)
 => 'a'
-=! error 1235
 SELECT GROUP_CONCAT(n LIMIT 1, 1) FROM counted
 => ''
 =! error 1235

@@ -25,10 +25,8 @@ INSERT INTO i VALUES (11, 9223372036854775807), (12, 5e0 / 2), (13, 0.145 * 100)
 => 5 affected
 UPDATE i SET a = a + 1 WHERE n = 11
 => error 1690
-=! error 1264
 UPDATE i SET a = a * 2 WHERE n = 11
 => error 1690
-=! error 1264
 SELECT * FROM i ORDER BY n
 => '2' | '9007199254740993'
 => '3' | '9007199254740993'

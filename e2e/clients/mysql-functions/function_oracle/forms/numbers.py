@@ -48,6 +48,6 @@ def excuse(found: Difference) -> str | None:
     if found.verdict == "warning" and not found.ours.warns and "SELECT" in found.call.sql and "/" in found.call.sql:
         return "whether a quotient passes through a temporary table, which notes its rounding, depends on the plan"
     may_skip = "NULL" in arguments or " BETWEEN " in found.call.sql or " IN " in found.call.sql
-    if found.verdict in ("warning", "error") and may_skip and (found.ours.warns or found.ours.error == 1292):
+    if may_skip and (found.verdict == "warning" or found.ours.error == 1292):
         return "whether an argument that cannot change the result is converted is left open"
     return None
