@@ -57,7 +57,14 @@ fn single_byte(charset: &str) -> Result<&'static Encoding, String> {
 }
 
 fn narrowed(given: &str, charset: &str) -> Outcome {
-    let keeping = |has: &dyn Fn(char) -> bool| Value::Text(given.replace(|c| !has(c), "?"));
+    let keeping = |has: &dyn Fn(char) -> bool| {
+        if let Some(lost) = given.chars().find(|c| !has(*c)) {
+            warnings::warn(errors::CANNOT_CONVERT_CHARACTER, || {
+                format!("Cannot convert the character '{lost}' to '{charset}'")
+            });
+        }
+        Value::Text(given.replace(|c| !has(c), "?"))
+    };
     Ok(match charset {
         _ if given.is_ascii() || COMPLETE.contains(&charset) => given.into(),
         "utf8mb3" | "ucs2" => keeping(&|c| c.len_utf8() < 4),

@@ -1,11 +1,11 @@
-//! Searches in text under a collation: LOCATE and FIND_IN_SET.
+//! Searches in text under a collation: LOCATE, FIND_IN_SET, GREATEST and LEAST.
 
 use std::collections::HashMap;
 
 use super::binary::on_strings;
 use super::collation::Collation;
 use super::convert::{integer, text};
-use super::{Function, errors, function};
+use super::{Function, MANY, errors, function, unless_null};
 use crate::value::Value;
 
 /// The bytes that one search may weigh. Its work can grow with the product of both lengths.
@@ -25,6 +25,17 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Ok(counted_from_one(
                 found.map(|at| given[..start + at].chars().count()),
             ))
+        })
+    }),
+    // mysql_extreme_text(1 for the greatest, mark, texts…): the first of equal ones.
+    function("mysql_extreme_text", (3, MANY), |a| {
+        unless_null(a, |a| {
+            let (all, collation) = (a[2..].iter().filter_map(text), marked(&a[1]));
+            let found = match integer(&a[0]) {
+                Some(1) => all.rev().max_by_key(|one| collation.key(one)),
+                _ => all.min_by_key(|one| collation.key(one)),
+            };
+            Ok(found.map_or(Value::Null, |found| Value::Text(found.into_owned())))
         })
     }),
     // mysql_list_position(wanted, list, mark)

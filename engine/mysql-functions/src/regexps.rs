@@ -46,6 +46,10 @@ struct Search<'a> {
 
 fn search(args: &[Value], flags_at: usize, run: fn(&Search<'_>) -> Outcome) -> Outcome {
     let is_binary = has_blob(args);
+    // A bad pattern is an error whatever the text is.
+    if let (Value::Null, Value::Text(pattern)) = (&args[0], &args[1]) {
+        compiled(pattern, Options::default())?;
+    }
     on_strings(args, |args| {
         let [given, pattern] = [0, 1].map(|at| text(&args[at]).unwrap_or_default());
         let mut options = Options {

@@ -8,6 +8,10 @@ use crate::value::Value;
 const DIGITS: &[u8; 26] = b"01230120022455012623010202";
 
 pub(super) const FUNCTIONS: &[Function] = &[function("mysql_soundex", (1, 1), |a| {
+    if let Value::Blob(bytes) = &a[0] {
+        let ascii = bytes.iter().copied().filter(u8::is_ascii).map(char::from);
+        return Ok(Value::Text(soundex(&String::from_iter(ascii))));
+    }
     Ok(text(&a[0]).map_or(Value::Null, |given| Value::Text(soundex(&given))))
 })];
 

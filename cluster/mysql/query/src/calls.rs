@@ -156,8 +156,9 @@ impl Translator<'_> {
             }
             (
                 "replace" | "char_length" | "character_length" | "locate" | "instr" | "find_in_set"
-                | "strcmp" | "elt" | "field" | "format" | "make_set" | "export_set" | "regexp_like"
-                | "regexp_instr" | "regexp_substr" | "regexp_replace",
+                | "strcmp" | "elt" | "conv" | "bin" | "oct" | "field" | "format" | "make_set"
+                | "export_set" | "regexp_like" | "regexp_instr" | "regexp_substr"
+                | "regexp_replace",
                 _,
             ) => return Err(wrong_count(name)),
             ("if", [test, yes, no]) => self.one_of(&[yes, no], |both| {

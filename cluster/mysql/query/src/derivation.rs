@@ -179,7 +179,9 @@ impl Translator<'_> {
     /// CHARSET, COLLATION and COERCIBILITY.
     pub(super) fn described(&mut self, function: &str, value: &Typed) -> Typed {
         let name = match value.class {
-            Class::Text => self.collation_name(&value.derivation).to_lowercase(),
+            Class::Text if value.rank() != Rank::Null => {
+                self.collation_name(&value.derivation).to_lowercase()
+            }
             Class::Json => "utf8mb4_bin".into(),
             _ => "binary".into(),
         };

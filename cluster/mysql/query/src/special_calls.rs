@@ -151,7 +151,8 @@ impl Translator<'_> {
                 return Some(time.with_decimals(digits));
             }
             "current_user" | "user" | "session_user" | "system_user" => {
-                (Parameter::User, Class::Text)
+                let ty = Type::in_charset(Derivation::of_charset(Rank::System, "utf8mb3"));
+                return Some(Typed::of(self.bind(Parameter::User), ty).shaped(Shape::Constant));
             }
             _ => return None,
         };

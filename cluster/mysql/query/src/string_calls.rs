@@ -7,7 +7,7 @@ use tidegate_sql::forms::DECIMAL;
 use super::sql::{Joined, Sql, compose};
 use super::strings::Strings;
 use super::typed::Typed;
-use super::value_type::Collation;
+use super::value_type::{Collation, Family};
 use super::{Translator, wide};
 
 /// Calls that read the bytes of their first argument, in its character set.
@@ -85,6 +85,9 @@ impl Translator<'_> {
             ("format", [value, places, locale @ ..]) if locale.len() <= 1 => {
                 text(formatted(value, places, locale.first()))
             }
+            ("conv", [value, from, to]) => text(in_base(value, bits_of(from), bits_of(to))),
+            ("bin", [value]) => text(in_base(value, Sql::number(10), Sql::number(2))),
+            ("oct", [value]) => text(in_base(value, Sql::number(10), Sql::number(8))),
             ("ord", [value]) if value.class == Class::Text && is_new => {
                 integer(compose("mysql_ord({})", &[&value.sql]))
             }
@@ -204,6 +207,16 @@ pub(super) fn bits_of(value: &Typed) -> Sql {
         true => compose("mysql_wide_cast({}, 0)", &[&wide::whole(value)]),
         false => value.count(),
     }
+}
+
+/// CONV reads the text of a value, but the number of a BIT.
+fn in_base(value: &Typed, from: Sql, to: Sql) -> Sql {
+    let (digits, from) = match value.family() {
+        Family::Bit => (value.text(), Sql::number(10)),
+        Family::Hex => (compose("mysql_hex({})", &[&value.sql]), Sql::number(16)),
+        _ => (value.text(), from),
+    };
+    compose("mysql_conv({})", &[&[digits, from, to].joined(", ")])
 }
 
 /// FORMAT. Halves of a double go to the even neighbour.

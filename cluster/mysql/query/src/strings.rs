@@ -4,6 +4,7 @@
 //! if it is not, and all text sorts before all blobs: so it is cast to a blob to be ordered or counted. And NOCASE
 //! ignores what follows a NUL: so text that may hold one is compared by its bytes in lower case.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 
 use tidegate_mysql_functions::convert::from_bytes;
@@ -59,7 +60,12 @@ pub(super) struct Strings {
 impl Strings {
     /// By MySQL's order: COLLATE, then columns and what is made of them, then constants. Among equals binary wins.
     pub fn of<'t>(parts: impl IntoIterator<Item = &'t Typed>) -> Self {
-        let parts: Vec<&Typed> = parts.into_iter().filter(|part| part.is_string()).collect();
+        let mut parts = Vec::from_iter(parts.into_iter().map(Typed::with_json_as_text));
+        let rank = match parts.iter().all(|part| part.class == Class::Null) {
+            true => Rank::Null,
+            false => Rank::Constant,
+        };
+        parts.retain(|part| part.is_string());
         // A column of version 1 compares as it always has, and keeps its index.
         let is_earlier = |part: &Typed| part.has_collation() && part.derivation.is_earlier;
         // A constant such as `CAST(? AS CHAR)` leaves a column its index.
@@ -82,12 +88,12 @@ impl Strings {
             are_bytes,
             counts_case: are_bytes || collation == Collation::Binary,
             collation,
-            derivation: deciding
-                .map(|part| Derivation {
-                    rank: part.rank(),
-                    ..part.derivation.clone()
-                })
-                .unwrap_or_default(),
+            derivation: Derivation {
+                rank: deciding.map_or(rank, |part| part.rank()),
+                ..deciding
+                    .map(|part| part.derivation.clone())
+                    .unwrap_or_default()
+            },
             charset: deciding
                 .filter(|_| !are_bytes)
                 .map(|part| part.kind.charset),
@@ -134,6 +140,16 @@ impl Strings {
 }
 
 impl Typed {
+    /// Beside strings, a JSON document is text in `utf8mb4_bin`.
+    fn with_json_as_text(&self) -> Cow<'_, Self> {
+        if self.class != Class::Json || !(self.is_binary() || self.is_document()) {
+            return Cow::Borrowed(self);
+        }
+        let mut text = Self::new(self.sql.clone(), Class::Text).with_collation(Collation::Binary);
+        text.derivation = Derivation::new(Rank::Implicit, "utf8mb4_bin");
+        Cow::Owned(text)
+    }
+
     /// True for a string that is not known to be UTF-8.
     pub fn may_be_blob(&self) -> bool {
         match self.content {

@@ -18,16 +18,28 @@ impl Translator<'_> {
         let of =
             |each: &dyn Fn(&Typed) -> Sql| compose("{function}({})", &[&function, &list(each)]);
         let ty = Type::merged(args.iter().map(|arg| &arg.ty));
-        let class = ty.class;
+        // JSON is compared as its text.
+        let class = if ty.class == Class::Json {
+            Class::Text
+        } else {
+            ty.class
+        };
         let strings = Strings::of(args);
         let sql = match class {
-            Class::Text | Class::Bytes if strings.counts_case || strings.may_be_blob => {
+            Class::Text | Class::Bytes if strings.counts_case => {
                 return strings.result(compose("mysql_text({})", &[&of(&Typed::blob)]));
             }
             Class::Text
                 if let Collation::Unicode(weights) =
                     self.collation_between(&Vec::from_iter(args)) =>
             {
+                if self.has_newest_functions() {
+                    let (way, all) = (u8::from(name == "greatest"), list(&Typed::text));
+                    return strings.result(compose(
+                        "mysql_extreme_text({}, '{}', {})",
+                        &[&way, &weights.to_string(), &all],
+                    ));
+                }
                 let of = |values| compose("{}({})", &[&function, &values]);
                 return strings.result(keys::extreme(args, &weights.to_string(), of));
             }

@@ -1,7 +1,10 @@
 """Strings, and choices between values."""
 
 from ..calls import Difference
+from ..judge import LACKS_FORM
 from ..values import listed
+
+MIXED_COLLATIONS = (1267, 1270, 1271, 3854, 3995)
 
 FORMS = listed("""
     LENGTH({text}); OCTET_LENGTH({text}); BIT_LENGTH({text}); CHAR_LENGTH({text}); CHARACTER_LENGTH({text})
@@ -16,7 +19,7 @@ FORMS = listed("""
     MID({text}, {count}, {count}); REPEAT({text}, {count!}); SPACE({count!}); REPLACE({text}, {text}, {text})
     SUBSTRING_INDEX({text}, {text}, {count}); INSERT({text}, {count}, {count}, {text})
     CONCAT_WS({text}, {any}, {any}); ELT({count}, {text}, {text}); FIELD({text}, {text}, {text})
-    IF({any}, {any}, {any}); ISNULL({any}); BIN({number}); OCT({number}); CONV({any}, {2|10|16}, {2|-10|36})
+    IF({any}, {any}, {any}); ISNULL({any}); BIN({number}); OCT({number}); CONV({any}, {2|-10|16}, {2|-10|36})
     LENGTHB({text}); LPAD({text}, {count!}); RPAD({text}, {count!}); POSITION(({text}) IN ({text})); HEX({any})
     LOCATE({text}, {text}, {count}); LOCATE({letter}, {word}); FIND_IN_SET({letter}, {word}); UPPER({word})
     LOWER({word}); TRIM({BOTH|LEADING|TRAILING} {text} FROM {text}); SUBSTRING({text} FROM {count} FOR {count})
@@ -68,4 +71,14 @@ POOLS: dict[str, list[str]] = {
 
 
 def excuse(found: Difference) -> str | None:
+    ours, theirs = found.ours, [it for it in (found.mariadb, found.mysql) if it.error not in LACKS_FORM]
+    arguments = [*found.call.arguments, *found.row.values()]
+    if found.verdict == "warning" and "NULL" in arguments:
+        return "which arguments are converted beside a NULL is open"
+    if found.call.sql.startswith("LOCATE(") and "''" in arguments and not "".join(arguments).isascii():
+        return "the servers give the place of an empty string in bytes"
+    if all(it.error in MIXED_COLLATIONS for it in theirs) and not ours.error:
+        return "the servers refuse to choose between two collations"
+    if ours.error == 1366 and found.place == "lax" and found.call.target == "w_text" and all(it.warns for it in theirs):
+        return "a text column refuses bytes that are not UTF-8 in every mode"
     return None
