@@ -174,22 +174,24 @@ fn conv(args: &[Value]) -> Outcome {
         let given = text(&args[0]).unwrap_or_default();
         let (is_negative, digits) = match given.trim().strip_prefix('-') {
             Some(rest) => (true, rest),
-            None => (false, given.trim()),
+            None => (
+                false,
+                given.trim().strip_prefix('+').unwrap_or(given.trim()),
+            ),
         };
-        let mut number = 0_u64;
-        for digit in digits.chars().map_while(|c| c.to_digit(from)) {
-            number = number
-                .saturating_mul(u64::from(from))
-                .saturating_add(u64::from(digit));
-        }
-        let to = u64::from(to);
-        Ok(Value::Text(match (is_negative, is_signed) {
-            (true, true) => format!("-{}", in_base(number, to)),
-            (true, false) => in_base(number.wrapping_neg(), to),
-            (false, true) if number.cast_signed() < 0 => {
-                format!("-{}", in_base(number.wrapping_neg(), to))
-            }
-            (false, _) => in_base(number, to),
+        let digits = digits.chars().map_while(|c| c.to_digit(from));
+        let size = digits.fold(0_i128, |size, digit| {
+            (size * i128::from(from) + i128::from(digit)).min(1 << 64)
+        });
+        let number = if is_negative { -size } else { size };
+        let bits = match integer(&args[1]) < Some(0) {
+            true => number.clamp(i64::MIN.into(), i64::MAX.into()) as u64,
+            false if size > u64::MAX.into() => u64::MAX,
+            false => number as u64,
+        };
+        Ok(Value::Text(match is_signed && bits.cast_signed() < 0 {
+            true => format!("-{}", in_base(bits.wrapping_neg(), to.into())),
+            false => in_base(bits, to.into()),
         }))
     })
 }

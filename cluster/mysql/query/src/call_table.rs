@@ -1,8 +1,7 @@
 //! Calls that are one expression of their arguments.
 //!
 //! In a template `$1` is the first argument as it is, `#1` the same as a number and `&1` as text; `*` stands
-//! for all of them as text. `~1` is the first one as a number with all its digits,
-//! and `^1` as an integer.
+//! for all of them as text. `^1` is the first one as an integer.
 
 use tidegate_mysql_schema::column_type::Class::{self, Double, Integer, Json, Text};
 

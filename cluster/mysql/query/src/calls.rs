@@ -282,15 +282,14 @@ fn fill(template: &'static str, args: &[Typed]) -> Sql {
         );
     }
     let (mut parts, mut rest) = (Vec::new(), template);
-    while let Some(at) = rest.find(['$', '#', '^', '&', '~']) {
+    while let Some(at) = rest.find(['$', '#', '^', '&']) {
         let [letter, digit] = [rest.as_bytes()[at], rest.as_bytes()[at + 1]];
         let arg = &args[usize::from(digit - b'1')];
         parts.push(Sql::fixed(&rest[..at]));
         parts.push(match letter {
             b'$' => arg.argument(),
             b'^' => arg.count(),
-            b'~' if arg.may_be_digits() => arg.argument(),
-            b'#' | b'~' => arg.number(),
+            b'#' => arg.number(),
             _ => arg.text(),
         });
         rest = &rest[at + 2..];

@@ -214,7 +214,7 @@ fn in_base(value: &Typed, from: Sql, to: Sql) -> Sql {
     let (digits, from) = match value.family() {
         Family::Bit => (value.text(), Sql::number(10)),
         Family::Hex => (compose("mysql_hex({})", &[&value.sql]), Sql::number(16)),
-        _ => (value.text(), from),
+        _ => (compose("nullif({}, '')", &[&value.text()]), from),
     };
     compose("mysql_conv({})", &[&[digits, from, to].joined(", ")])
 }

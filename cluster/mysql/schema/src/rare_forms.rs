@@ -52,8 +52,8 @@ struct Level {
     is_set: bool,
     /// It is `CHAR(… USING …)`.
     has_charset: bool,
-    /// It is `GROUP_CONCAT(… LIMIT …)`, whose offset and count become a row.
-    has_limit: bool,
+    /// It is `GROUP_CONCAT(… LIMIT …)`, whose offset and count become a row. Its SEPARATOR has to follow them.
+    behind_limit: Option<Vec<TokenWithSpan>>,
 }
 
 /// The same statement in forms that the parser knows.
@@ -106,7 +106,8 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
                     ]);
                 } else if ends_binary_char(tokens, before) {
                     all.extend([keyword("COLLATE"), keyword("utf8mb4_bin")]);
-                } else if inner.has_limit {
+                } else if let Some(separator) = inner.behind_limit {
+                    all.extend(separator);
                     all.push(token.clone());
                 } else if inner.has_charset {
                     all.splice(
@@ -125,7 +126,10 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
             _ if is(tokens, at, "LIMIT")
                 && is(&all, level.start.wrapping_sub(2), "GROUP_CONCAT") =>
             {
-                level.has_limit = true;
+                let has_separator =
+                    all.len() >= level.start + 2 && is(&all, all.len() - 2, "SEPARATOR");
+                level.behind_limit =
+                    Some(all.split_off(all.len() - 2 * usize::from(has_separator)));
                 all.extend([token.clone(), mark(Token::LParen)]);
             }
             _ if ends_binary_char(tokens, at) => {}

@@ -26,10 +26,8 @@ SELECT INET6_NTOA(INET6_ATON('2001:DB8:0:0:0:0:0:1')), INET6_NTOA(INET6_ATON('::
 => '2001:db8::1' | '::ffff:1.2.3.4' | '10.0.0.1' | NULL
 SELECT id FROM t WHERE s SOUNDS LIKE 'ef'
 => '2'
-=! error 1235
 SELECT INTERVAL(5, 1, 10)
 => '1'
-=! error 1235
 SELECT GET_FORMAT(DATE, 'ISO')
 => '%Y-%m-%d'
 SELECT COUNT(*) FROM { OJ t a LEFT JOIN t b ON a.id = b.id }
@@ -44,7 +42,6 @@ SELECT (1))
 => error 1064
 SELECT GROUP_CONCAT(id ORDER BY id SEPARATOR '-' LIMIT 1) FROM t
 => '1'
-=! error 1235
 
 -- The semicolons of a body do not make it several statements.
 CREATE PROCEDURE p(IN a INT) BEGIN DECLARE b INT; SELECT a INTO b; END
@@ -84,4 +81,3 @@ SELECT CAST('a' AS CHAR(2) BINARY)
 => 'a'
 SELECT GROUP_CONCAT(n LIMIT 1, 1) FROM counted
 => ''
-=! error 1235
