@@ -24,7 +24,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Some(384) => Ok(in_hex(&a[0], |message| Sha384::digest(message))),
             Some(512) => Ok(in_hex(&a[0], |message| Sha512::digest(message))),
             _ => {
-                warnings::warn(errors::WRONG_PARAMETERS_TO_NATIVE_FCT, || {
+                warnings::note(errors::WRONG_PARAMETERS_TO_NATIVE_FCT, || {
                     "Incorrect parameters in the call to native function 'sha2'".into()
                 });
                 Ok(Value::Null)

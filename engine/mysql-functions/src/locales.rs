@@ -43,7 +43,7 @@ fn style(locale: &Value) -> Style {
         .iter()
         .find(|(_, all)| all.split(' ').any(|one| one.eq_ignore_ascii_case(&name)));
     if found.is_none() {
-        warnings::warn(errors::UNKNOWN_LOCALE, || {
+        warnings::note(errors::UNKNOWN_LOCALE, || {
             format!("Unknown locale: '{name:.64}'")
         });
     }

@@ -76,7 +76,11 @@ impl Translator<'_> {
         let ([arg], true) = (args.as_slice(), is_plain) else {
             return Err(MysqlError::unsupported(&format!("this form of {name}()")));
         };
-        let arg = self.expression(arg)?;
+        let mut arg = self.expression(arg)?;
+        // These compare the members of an ENUM as text.
+        if matches!(name, "min" | "max") {
+            arg.collation = arg.collation_as_text();
+        }
         // Quotients that look alike are alike.
         let arg = if is_distinct(list) {
             arg.exact_if_computed()

@@ -19,16 +19,17 @@ use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Family, Type};
 
 impl Translator<'_> {
+    fn sends_bytes(&self) -> bool {
+        let client = self.variable("character_set_client");
+        client.is_some_and(|name| name.eq_ignore_ascii_case("binary"))
+    }
+
     /// A value that is stored in a column of this character set.
     pub fn decoded_for(&self, charset: Introducer, value: Typed) -> Result<Typed, MysqlError> {
-        let sends_bytes = || {
-            let client = self.variable("character_set_client");
-            client.is_some_and(|name| name.eq_ignore_ascii_case("binary"))
-        };
         let call = match charset {
             Introducer::Utf8 | Introducer::Binary => return Ok(value),
             _ if value.class != Class::Bytes
-                && !(matches!(value.shape, Shape::Given(_)) && sends_bytes()) =>
+                && !(matches!(value.shape, Shape::Given(_)) && self.sends_bytes()) =>
             {
                 return Ok(value);
             }
@@ -90,6 +91,7 @@ impl Translator<'_> {
                 ));
             }
             Some(name) => Derivation::of_charset(rank, name),
+            None if self.sends_bytes() => return Ok(self.binary_of(value.clone())),
             None => Derivation {
                 rank,
                 ..Derivation::default()

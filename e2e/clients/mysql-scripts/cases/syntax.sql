@@ -35,7 +35,6 @@ SELECT CAST(s AS CHAR CHARACTER SET utf8), CAST(n AS CHAR(1) CHARSET utf8mb4) FR
 => 'C' | NULL
 SELECT CAST('ж' AS CHAR CHARACTER SET latin1)
 => '?'
-=! error 1235
 SELECT information_schema.tables.table_name FROM information_schema.tables WHERE table_schema = DATABASE() ORDER BY 1
 => 'b'
 => 't'
