@@ -323,6 +323,7 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
         "/" | "%" if b.units.sign() == Sign::NoSign => return Ok(Value::Null),
         "/" | "%" if a.units.sign() == Sign::NoSign => Decimal::default(),
         "/" => a.divided(&b),
+        "%" if a.is_negative() => a.aligned(b, |a, b| a % b).bare_if_zero(true),
         "%" => a.aligned(b, |a, b| a % b),
         how @ ("floor" | "ceil") => {
             let has_fraction = (&a.units % power(a.scale)).sign() != Sign::NoSign;

@@ -23,8 +23,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_wide_bound", (1, 1), |a| unless_null(a, bound)),
     // mysql_wide_cast(number, is_unsigned): CAST to a 64-bit integer.
     function("mysql_wide_cast", (2, 2), |a| unless_null(a, cast)),
-    // mysql_wide_integer(a, operator, b): arithmetic and bit operations with an unsigned result.
-    function("mysql_wide_integer", (3, 3), compute),
+    // mysql_wide_integer(a, operator, b): arithmetic and bit operations with an unsigned result. With a fourth
+    // argument it has to be a signed one.
+    function("mysql_wide_integer", (3, 4), compute),
 ];
 
 const UNSIGNED_MAX: i128 = u64::MAX as i128;
@@ -189,8 +190,11 @@ fn compute(args: &[Value]) -> Outcome {
         ">>" => Some(x.checked_shr(places()).unwrap_or(0).into()),
         _ => None,
     };
-    let result = result.filter(|number| (i128::from(i64::MIN)..=UNSIGNED_MAX).contains(number));
-    let message = "BIGINT UNSIGNED value is out of range";
+    let (most, message) = match args.len() {
+        3 => (UNSIGNED_MAX, "BIGINT UNSIGNED value is out of range"),
+        _ => (i64::MAX.into(), "BIGINT value is out of range"),
+    };
+    let result = result.filter(|number| (i128::from(i64::MIN)..=most).contains(number));
     result
         .map(stored_whole)
         .ok_or_else(|| errors::DATA_OUT_OF_RANGE.text(message))

@@ -16,6 +16,9 @@ pub(super) const FREE: u8 = 31;
 /// What a quotient's scale has more than that of its dividend.
 pub(super) const QUOTIENT_DIGITS: u8 = 4;
 
+/// A check around each operator would double the depth of a long sum, which the engine limits.
+const CHECKED_DEPTH_MAX: usize = 4;
+
 impl Translator<'_> {
     /// An operand as the integer, the DECIMAL or the double that MySQL computes with.
     pub(super) fn numeric(&self, value: &Typed) -> Typed {
@@ -144,6 +147,15 @@ impl Translator<'_> {
         let only_shrinks = *op == Op::Modulo || (*op == Op::MyIntegerDivide && is_positive(b));
         let fits = digits <= INTEGER_DIGITS || only_shrinks;
         let is_wide = a.may_be_digits() || b.may_be_digits() || (is_unsigned && !fits);
+        if !fits && !is_wide && self.site.depth > CHECKED_DEPTH_MAX && self.has_newest_functions() {
+            let write = |x: &Sql, y: &Sql| {
+                compose("mysql_wide_integer({}, '{}', {}, 1)", &[x, &sign_of(op), y])
+            };
+            return Typed::new(
+                self.applied([a, b], op, Typed::operand, write),
+                Class::Integer,
+            );
+        }
         let made = match is_wide && self.has_all_functions() {
             true => Typed::unsigned(self.applied([a, b], op, Typed::operand, |x, y| {
                 wide::integer_operation(x, sign_of(op), y)
@@ -195,7 +207,7 @@ impl Translator<'_> {
             .min(FREE);
         let made = Typed::new(self.in_engine(a, op, b), Class::Double).bound(Bond::Operator);
         // The server finds infinity in a result, which spares a scan the call.
-        match self.computes_stored_value() {
+        match self.computes_stored_value() && self.site.depth <= CHECKED_DEPTH_MAX {
             true => self.finite(made),
             false => made,
         }

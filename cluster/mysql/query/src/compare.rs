@@ -389,6 +389,13 @@ impl Translator<'_> {
             && all.len() <= EXACT_TEXTS_MAX
         {
             true => None,
+            false
+                if all
+                    .iter()
+                    .any(|one| super::wide::needs_whole_bound(&expr, one)) =>
+            {
+                None
+            }
             false => self.against_all(&expr, &all)?,
         };
         let times = Some(&all).filter(|all| !negated && all.len() <= SOUGHT_MOMENTS_MAX);

@@ -368,6 +368,11 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         {
             value.sql.clone()
         }
+        (F::Bit, Purpose::Store)
+            if value.shape == Shape::Made && value.origin.is_none() && !has_members =>
+        {
+            value.text()
+        }
         (F::Bit, Purpose::Store) if takes_number && !has_members => value.text(),
         (F::Bit, Purpose::Store | Purpose::Cast | Purpose::Merge) if !is_json && !has_members => {
             to_string(&value.clone().with_bits_as_bytes(), to, purpose)

@@ -155,7 +155,7 @@ impl Translator<'_> {
             && !b.may_be_digits();
         let has_digits = self.computes_stored_value() || a.digits().or(b.digits()).is_some();
         let (name, scale) = (name.filter(|_| !has_digits), scale.min(30));
-        let made = if !self.has_all_functions() || (fits && name.is_some()) {
+        let mut made = if !self.has_all_functions() || (fits && name.is_some()) {
             let made = Typed::new(self.in_engine(a, op, b), Class::Decimal).with_decimals(scale);
             match op {
                 Op::Divide => made.bound(Bond::Operator),
@@ -169,6 +169,9 @@ impl Translator<'_> {
         } else {
             Typed::of_digits(self.digits_of(a, op, b).marked(Trait::Wide), scale)
         };
+        made.has_own_scale = scale == 30
+            && matches!(op, Op::Plus | Op::Minus)
+            && (a.has_own_scale || b.has_own_scale);
         made.with_magnitude(whole)
     }
 

@@ -21,7 +21,7 @@ impl Translator<'_> {
         };
         let is_new = self.has_newest_functions();
         Some(match (name, args) {
-            ("abs", [a]) => Self::absolute(&self.numeric(a)),
+            ("abs", [a]) => self.absolute(&self.numeric(a)),
             ("ceil" | "ceiling", [a]) => self.whole("ceil", a),
             ("floor", [a]) => self.whole("floor", a),
             ("round", [a]) => self.rounded(name, a, &Typed::new(Sql::number(0), Class::Integer)),
@@ -44,11 +44,20 @@ impl Translator<'_> {
         })
     }
 
-    fn absolute(value: &Typed) -> Typed {
+    fn absolute(&self, value: &Typed) -> Typed {
         let made = match value.class {
             Class::Integer if value.is_unsigned() => plain_integer(value),
             Class::Integer if value.may_be_digits() => {
                 Typed::unsigned(Sql::of_digits(unary("abs", value)))
+            }
+            // The difference makes a double of the least integer, at which `abs` has an error of its own.
+            Class::Integer
+                if value.whole_digits() > INTEGER_DIGITS && self.has_newest_functions() =>
+            {
+                self.in_range(
+                    Typed::new(compose("abs(0 - {})", &[&value.operand()]), Class::Integer),
+                    false,
+                )
             }
             Class::Decimal if value.needs_digits() => {
                 Typed::of_digits(unary("abs", value), value.scale())

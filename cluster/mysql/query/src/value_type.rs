@@ -28,7 +28,7 @@ pub struct Type {
     pub form: Form,
     /// For an exact number: no value has more digits in front of the point. `None` if that is not known.
     pub magnitude: Option<u8>,
-    /// A DECIMAL whose scale depends on a parameter, so that only its digits tell it.
+    /// A DECIMAL whose scale depends on a parameter or is beyond 30, so that only its digits tell it.
     pub has_own_scale: bool,
     /// Of a column that is part of an index.
     pub is_in_key: bool,

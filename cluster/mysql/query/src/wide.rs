@@ -107,13 +107,15 @@ impl Translator<'_> {
             _ if number.significant() > DOUBLE_DIGITS
                 || number.is_wider_than(DOUBLE_DIGITS as u32) =>
             {
-                let digits = compose("'{}'", &[&text]).marked(Trait::Wide);
-                let scale = scale.unwrap_or(0).min(SCALE_MAX) as u8;
-                Some(
-                    Typed::of_digits(digits, scale)
-                        .with_magnitude(precision::of_constant(text))
-                        .shaped(Shape::Constant),
+                let digits = compose(
+                    "'{}'",
+                    &[&number.print(scale.unwrap_or(0).min(DIGITS_MAX as usize) as u32)],
                 )
+                .marked(Trait::Wide);
+                let shown = scale.unwrap_or(0).min(SCALE_MAX) as u8;
+                let mut made = Typed::of_digits(digits, shown).shaped(Shape::Constant);
+                made.has_own_scale = scale > Some(SCALE_MAX);
+                Some(made.with_magnitude(precision::of_constant(text)))
             }
             _ => None,
         }
@@ -136,8 +138,15 @@ impl Translator<'_> {
 
     /// Both sides of a comparison of numbers, if one may be a blob.
     pub(super) fn wide_between(&self, left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
-        let is_first =
-            left.may_be_digits() && (right.form != Form::Decimal || left.form == Form::Decimal);
+        // The other side is converted for this one, which may have an index.
+        let rank = |side: &Typed| {
+            (
+                side.may_be_digits(),
+                side.shape == Shape::Column,
+                side.form == Form::Decimal,
+            )
+        };
+        let is_first = rank(left) >= rank(right);
         let (wide, other) = if is_first {
             (left, right)
         } else {
@@ -250,7 +259,14 @@ impl Translator<'_> {
             Op::PGBitwiseShiftRight => ">>",
             _ => return None,
         };
-        Some(Typed::unsigned(integer_operation(&whole(a), sign, &whole(b))).with_sign(true))
+        // MariaDB reads a double beside a DECIMAL as one.
+        let [x, y] = [(a, b), (b, a)].map(|(own, other)| match (own.class, other.class) {
+            (Class::Double, Class::Decimal) if matches!(sign, "&" | "|") => {
+                compose("mysql_wide({}, 0)", &[&own.sql])
+            }
+            _ => whole(own),
+        });
+        Some(Typed::unsigned(integer_operation(&x, sign, &y)).with_sign(true))
     }
 }
 
@@ -258,7 +274,6 @@ impl Translator<'_> {
 pub(super) fn needs_whole_bound(column: &Typed, bound: &Typed) -> bool {
     (column.class, &column.shape, bound.form) == (Class::Integer, &Shape::Column, Form::Decimal)
         && !precision::fits_double(column.whole_digits(), 0)
-        && !column.may_be_digits()
         && bound.scale() > 0
         && bound.shape != Shape::Column
         && bound.is_repeatable()

@@ -133,7 +133,6 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
                 all.extend([token.clone(), mark(Token::LParen)]);
             }
             _ if ends_binary_char(tokens, at) => {}
-            _ if is(tokens, at, "PRECISION") && is_any(before, &["DOUBLE"]) => {}
             _ if is(tokens, at, "MID") && opens(tokens, at + 1) => all.push(keyword("SUBSTRING")),
             _ if is(tokens, at, "FROM") && is_any(before, &["BOTH", "LEADING", "TRAILING"]) => {
                 all.extend([mark(Token::SingleQuotedString(" ".into())), token.clone()]);

@@ -98,3 +98,10 @@ CREATE TABLE c SELECT MAX(x) AS x, ROUND(1.5e0, 3) AS r, 123456789012345678.00 A
 => ok
 SELECT * FROM c
 => '5' | '1.500' | '123456789012345678.00'
+-- A long sum is checked in each step, and a decided term is not computed.
+SELECT n + 1 - n + 1 + 1 + 1 + 1 + 1 FROM t
+=> error 1690
+UPDATE t SET k = 10 + (u = 0 OR 1 / u > 2) WHERE id = 3
+=> 1 affected
+SELECT id FROM t WHERE n IN (9007199254740992.5, 9007199254740993.5, 7)
+=> '3'
