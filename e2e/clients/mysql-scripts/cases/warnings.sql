@@ -82,9 +82,13 @@ UPDATE t SET u = u + 10 ORDER BY u DESC
 UPDATE t SET n = (@k := 2) WHERE id < 4
 => 1 affected
 => Rows matched: 3  Changed: 1  Warnings: 0
+-- It warns, as in MySQL 8.
 UPDATE IGNORE t SET u = 20 WHERE id < 4
 => 0 affected
 => Rows matched: 3  Changed: 0  Warnings: 0
+=! 0 affected
+=! Rows matched: 3  Changed: 0  Warnings: 2
+=! 2 raised: Warning 1062, Warning 1062
 UPDATE s SET d = w + 0 WHERE EXISTS (SELECT 1 FROM t WHERE t.id = s.id AND t.u < 40)
 => 2 affected
 => Rows matched: 2  Changed: 2  Warnings: 0

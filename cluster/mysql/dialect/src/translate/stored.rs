@@ -160,7 +160,14 @@ impl Writer<'_> {
                 )
             }
             Shape::Given(given) | Shape::Number(given) if !is_hex_number(column, typed) => {
-                return Ok(self.fitted_parameter(given, fit));
+                if !self.fits_by_row(&fit) {
+                    return Ok(self.bind(Parameter::Fitted(given, fit)));
+                }
+                let rule = self.bind_text(&fit.print_for_double());
+                compose(
+                    "mysql_fit({}, {})",
+                    &[&self.bind(Parameter::Given(given)), &rule],
+                )
             }
             // Only a literal of more than 8 bytes is a parameter.
             Shape::Given(_) if manner.strict => {
@@ -208,20 +215,13 @@ impl Writer<'_> {
         })
     }
 
-    /// The session asks for the exact plan when a parameter of a SET does not fit: that is an error only for a row.
-    fn fitted_parameter(&mut self, given: usize, fit: Arc<Fit>) -> Sql {
-        let is_deferred = match fit.strict {
+    /// True where the engine converts a parameter, so that it warns or fails only for a row that takes it. The session
+    /// asks for the exact plan when one of a strict SET does not fit.
+    fn fits_by_row(&self, fit: &Fit) -> bool {
+        match fit.strict {
             true => self.written.may_go_unused && self.statement.variant == Variant::Exact,
-            false => self.upsert.is_updating && fit.for_null.is_none(),
-        };
-        if !is_deferred {
-            return self.bind(Parameter::Fitted(given, fit));
+            false => self.upsert.is_updating && self.has_newest_functions(),
         }
-        let value = self.bind(Parameter::Given(given));
-        compose(
-            "mysql_fit({}, {})",
-            &[&value, &self.bind_text(&fit.print_for_double())],
-        )
     }
 
     fn fitted_constant(
