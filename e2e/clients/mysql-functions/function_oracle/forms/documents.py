@@ -55,6 +55,7 @@ def excuse(found: Difference) -> str | None:
             return "MariaDB's document, with MySQL's spaces and order of keys"
         if theirs and "\\x" in theirs:
             return "beside a binary string, MariaDB makes a document that is not UTF-8"
-    if found.ours.error == 1264 and found.call.target == "w_int" and (found.mysql.value or "").startswith("-"):
+    is_too_large = found.ours.error == 1264 or ours == str(2**63 - 1)
+    if is_too_large and found.call.target == "w_int" and (found.mysql.value or "").startswith("-"):
         return "MySQL wraps a JSON number that is beyond BIGINT around"
     return None
