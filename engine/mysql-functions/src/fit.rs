@@ -331,7 +331,7 @@ impl Fit {
         if matches!(clock, Clock::Day(read) if is_whole && !read.moment.is_zero_date()) {
             self.note_truncated();
         }
-        let span = clock.span();
+        let span = clock.stored_span();
         let rounded = nearest_span(span, digits as usize);
         let fitted = Value::Text(print_span(rounded, digits as usize));
         match is_whole && is_in_time_range(span) {

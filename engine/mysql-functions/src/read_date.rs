@@ -3,7 +3,7 @@
 //! MySQL takes any punctuation between the parts, one digit for two, years of two digits, and numbers
 //! without any separator at all.
 
-use super::dates::{Moment, SECOND_US, is_in_time_range, print_span, with_century};
+use super::dates::{DAY_US, Moment, SECOND_US, is_in_time_range, print_span, with_century};
 use super::{convert, wide};
 use crate::value::Value;
 
@@ -209,7 +209,7 @@ pub fn span(value: &Value) -> Option<i64> {
 
 /// The same, and whether nothing was left behind it.
 pub(super) fn span_and_end(value: &Value) -> Option<(i64, bool)> {
-    clock(value).map(|(clock, is_whole)| (clock.span(), is_whole))
+    clock(value).map(|(clock, is_whole)| (clock.stored_span(), is_whole))
 }
 
 /// The text of `TIME '…'`, which has to be a TIME and nothing more.
@@ -227,6 +227,23 @@ pub(super) enum Clock {
 }
 
 impl Clock {
+    /// For a column or a comparison, where a day without year and month counts as 24 hours.
+    pub fn stored_span(self) -> i64 {
+        match self {
+            Self::Day(Read {
+                moment:
+                    Moment {
+                        year: 0,
+                        month: 0,
+                        day,
+                        ..
+                    },
+                ..
+            }) => day * DAY_US + self.span(),
+            _ => self.span(),
+        }
+    }
+
     pub fn span(self) -> i64 {
         match self {
             Self::Span(micros) => micros,

@@ -67,6 +67,9 @@ pub(super) fn allows(modes: Option<&Value>, date: Moment) -> bool {
 
 /// A number of seconds in microseconds.
 pub(super) fn seconds(value: &Value) -> Option<i64> {
+    if let Some(blank) = value.as_text().filter(|text| text.trim_ascii().is_empty()) {
+        warn_truncated("DECIMAL", blank);
+    }
     if let Value::Integer(whole) = numeric(value) {
         return Some(whole.saturating_mul(SECOND_US));
     }

@@ -98,7 +98,7 @@ impl Translator<'_> {
             // As texts, 101 hours would come before 12.
             "min" | "max" if arg.class == Class::Time => {
                 let number = of(name, arg.number());
-                Typed::new(compose("mysql_time({number})", &[&number]), Class::Time)
+                self.timed("time", &[number], Class::Time, self.time_digits(&arg))
             }
             "min" | "max" => {
                 let function = if name == "max" { name } else { "min" };

@@ -86,6 +86,10 @@ SELECT d - INTERVAL '-1 2' DAY_HOUR, d + INTERVAL '1.9' DAY, EXTRACT(MINUTE_MICR
 => '2020-01-03 02:00:00' | '2020-01-03' | '-203400000'
 SELECT PERIOD_ADD(202411, 3), PERIOD_DIFF(2401, 199912), TO_SECONDS(d), MAKETIME(-30, 1, 2.5), MAKEDATE(24, 60) FROM t
 => '202502' | '289' | '63745142400' | '-30:01:02.5' | '2024-02-29'
+UPDATE t SET c = '0000-00-02 01:02:03.5'
+=> 1 affected
+SELECT MAX(c), MAX(c) + 1 FROM t
+=> '49:02:03.500' | '490204.500'
 
 -- A TIMESTAMP's default is declared and shown in the session's zone.
 SET time_zone = '+02:00'
