@@ -40,17 +40,7 @@ impl Translator<'_> {
             ("locate", [wanted, given, from]) => {
                 integer(self.located(wanted, given, &from.count()))
             }
-            ("find_in_set", [wanted, list]) => {
-                let both = [wanted.text(), list.text()].joined(", ");
-                integer(match self.collation_between(&[wanted, list]) {
-                    Collation::Unicode(weights) if is_new => compose(
-                        "mysql_list_position({}, '{}')",
-                        &[&both, &weights.to_string()],
-                    ),
-                    Collation::Binary => compose("mysql_find_in_set({}, 1)", &[&both]),
-                    _ => compose("mysql_find_in_set({})", &[&both]),
-                })
-            }
+            ("find_in_set", [wanted, list]) => integer(self.find_in_set(wanted, list)),
             ("strcmp", [_, _]) => integer(compose("mysql_strcmp({})", &[&self.comparable(args)])),
             ("field", [_, _, ..]) => integer(self.field(args)),
             ("interval", [_, _, ..]) => {
@@ -114,6 +104,38 @@ impl Translator<'_> {
             }
             _ => return Ok(self.regexp_call(name, args)),
         }))
+    }
+
+    fn find_in_set(&mut self, wanted: &Typed, list: &Typed) -> Sql {
+        let (collation, is_new) = (
+            self.collation_between(&[wanted, list]),
+            self.has_newest_functions(),
+        );
+        let place = |list: Sql| {
+            let both = [wanted.text(), list].joined(", ");
+            match collation {
+                Collation::Unicode(weights) if is_new => compose(
+                    "mysql_list_position({}, '{}')",
+                    &[&both, &weights.to_string()],
+                ),
+                Collation::Binary => compose("mysql_find_in_set({}, 1)", &[&both]),
+                _ => compose("mysql_find_in_set({})", &[&both]),
+            }
+        };
+        // For a constant in a SET column, MySQL gives the member's place in the definition.
+        let origin = list.origin.as_ref().filter(|_| wanted.is_constant());
+        let column =
+            origin.and_then(|it| self.context.definitions.table(&it.table)?.find(&it.column));
+        match column
+            .filter(|it| it.kind.word == "set")
+            .map(|it| it.kind.members.join(","))
+        {
+            Some(all) => compose(
+                "(({} > 0) * {})",
+                &[&place(list.text()), &place(self.bind_text(&all))],
+            ),
+            None => place(list.text()),
+        }
     }
 
     fn located(&self, wanted: &Typed, given: &Typed, from: &Sql) -> Sql {

@@ -72,3 +72,5 @@ SELECT UPPER('Maße'), LOCATE('è', 'thé'), LOCATE('e', 'thé'), 'é' REGEXP 'e
 SELECT 'oo' REGEXP '(o)\\1'
 => '1'
 =! error 1235
+SELECT FIND_IN_SET('né', s), GREATEST('a', 'A'), LEAST('a', 'A'), CONV('', 10, 2) FROM m WHERE id = 2
+=> '2' | 'a' | 'a' | NULL

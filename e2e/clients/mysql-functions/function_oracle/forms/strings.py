@@ -2,7 +2,7 @@
 
 from ..calls import Difference
 from ..judge import LACKS_FORM
-from ..values import listed
+from ..values import COLUMNS, listed
 
 MIXED_COLLATIONS = (1267, 1270, 1271, 3854, 3995)
 
@@ -44,7 +44,7 @@ FORMS = listed("""
     {text} {IN|NOT IN} ({text}, {text}); {word} IN ({letter}, {word}); {text} BETWEEN {text} AND {text}
     CASE {text} WHEN {text} THEN {any} ELSE {any} END; CASE WHEN {any} THEN {any} END; GREATEST({text}, {text})
     (SELECT GROUP_CONCAT({g.any}, {g.text} ORDER BY g.id DESC SEPARATOR '-') FROM g)
-    (SELECT GROUP_CONCAT(g.id ORDER BY {g.any}, g.id {|LIMIT 2|LIMIT 1, 2|LIMIT 0}) FROM g)
+    (SELECT GROUP_CONCAT(g.id ORDER BY {sorted}, g.id {|LIMIT 2|LIMIT 1, 2|LIMIT 0}) FROM g)
     (SELECT GROUP_CONCAT(DISTINCT {g.any} ORDER BY 1) FROM g)
 """)
 
@@ -56,6 +56,8 @@ POOLS: dict[str, list[str]] = {
     "made": listed("""
         {any}; {word}; CONCAT({text}, {any}); LOWER({word}); IFNULL({word}, {text}); HEX({word}); _latin1'a'
         LEFT({any}, 1); CAST({word} AS CHAR); CONVERT({word} USING {charset}); (SELECT MAX({g.text}) FROM g)"""),
+    # In GROUP_CONCAT the servers sort NULL as zero, against their manuals.
+    "sorted": [f"g.{name} IS NULL, g.{name}" for name in COLUMNS],
     "charset": listed("utf8mb4; utf8mb4; utf8mb3; latin1; ascii; binary"),
     "code": listed("65; 97; 0; 233; 50089; {count}"),
     "locale": listed("'en_US'; 'de_DE'; 'de_CH'; 'fr_FR'; 'en_IN'; 'RU_ru'; 'nowhere'; NULL"),
@@ -77,6 +79,8 @@ def excuse(found: Difference) -> str | None:
         return "which arguments are converted beside a NULL is open"
     if found.call.sql.startswith("LOCATE(") and "''" in arguments and not "".join(arguments).isascii():
         return "the servers give the place of an empty string in bytes"
+    if "GROUP_CONCAT" in found.call.sql and "c_json" in found.row and "DESC" not in found.call.sql and not ours.error:
+        return "in GROUP_CONCAT, MySQL does not sort JSON in its documented order"
     if all(it.error in MIXED_COLLATIONS for it in theirs) and not ours.error:
         return "the servers refuse to choose between two collations"
     if ours.error == 1366 and found.place == "lax" and found.call.target == "w_text" and all(it.warns for it in theirs):
