@@ -396,6 +396,15 @@ impl Translator<'_> {
             {
                 None
             }
+            // A strict write checks the dates of a list unless they are all constants.
+            false
+                if self.site.time_checks == TimeChecks::All
+                    && expr.is_day()
+                    && all.len() <= EXACT_TEXTS_MAX
+                    && !all.iter().all(Typed::is_constant) =>
+            {
+                None
+            }
             false => self.against_all(&expr, &all)?,
         };
         let times = Some(&all).filter(|all| !negated && all.len() <= SOUGHT_MOMENTS_MAX);
