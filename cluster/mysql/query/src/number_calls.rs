@@ -118,18 +118,19 @@ impl Translator<'_> {
             (Class::Integer, None) => {
                 self.in_range(Typed::new(call(""), Class::Integer), value.is_unsigned())
             }
-            (Class::Decimal, _)
-                if known.is_none() && places.is_constant() && self.has_all_functions() =>
-            {
-                let digits = operation(&value.with_all_digits(), scale, name, &places.count(), 0);
-                let mut made = Typed::of_digits(digits, scale);
-                made.has_own_scale = true;
+            (Class::Decimal, _) if known.is_none() && self.has_all_functions() => {
+                let count = match places.is_constant() {
+                    true => places.count(),
+                    false => compose("min({}, {})", &[&places.count(), &scale]),
+                };
+                let mut made = Typed::of_digits(
+                    operation(&value.with_all_digits(), scale, name, &count, 0),
+                    scale,
+                );
+                made.has_own_scale = places.is_constant();
                 made
             }
-            (Class::Decimal, Some(exact)) if known.is_some() => {
-                Typed::of_digits(exact, scale.min(30))
-            }
-            (Class::Decimal, Some(exact)) => Typed::of_digits(exact, scale).exact(),
+            (Class::Decimal, Some(exact)) => Typed::of_digits(exact, scale.min(30)),
             (Class::Decimal, None) => {
                 Typed::new(call(""), Class::Decimal).with_decimals(scale.min(30))
             }
