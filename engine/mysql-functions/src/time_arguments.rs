@@ -57,7 +57,7 @@ pub(super) fn date_if(value: &Value, is_allowed: impl FnOnce(Moment) -> bool) ->
 
 /// False for a date with zeros that these modes forbid.
 pub(super) fn allows(modes: Option<&Value>, date: Moment) -> bool {
-    let mode = match date.is_zero_date() {
+    let mode = match date == Moment::default() {
         true => NO_ZERO_DATE,
         false if date.month == 0 || date.day == 0 => NO_ZERO_IN_DATE,
         false => 0,
