@@ -122,7 +122,7 @@ impl Translator<'_> {
                 _ => compose("mysql_find_in_set({})", &[&both]),
             }
         };
-        // For a constant in a SET column, MySQL gives the member's place in the definition.
+        // For a constant in a SET column, MySQL gives the member's place in the definition, unless accents differ.
         let origin = list.origin.as_ref().filter(|_| wanted.is_constant());
         let column =
             origin.and_then(|it| self.context.definitions.table(&it.table)?.find(&it.column));
@@ -131,8 +131,17 @@ impl Translator<'_> {
             .map(|it| it.kind.members.join(","))
         {
             Some(all) => compose(
-                "(({} > 0) * {})",
-                &[&place(list.text()), &place(self.bind_text(&all))],
+                "max({place}, ({place} > 0) * mysql_find_in_set({}, {}{}))",
+                &[
+                    &place(list.text()),
+                    &wanted.text(),
+                    &self.bind_text(&all),
+                    &if collation == Collation::Binary {
+                        ", 1"
+                    } else {
+                        ""
+                    },
+                ],
             ),
             None => place(list.text()),
         }
