@@ -159,7 +159,7 @@ const MYSQL: &str = "\
     mysql_expect_unsigned mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
     mysql_finite mysql_fit mysql_fixed mysql_forbid mysql_format mysql_from_base64 \
     mysql_from_charset mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc \
-    mysql_get_format mysql_hex mysql_hour mysql_in_charset mysql_in_zone mysql_index \
+    mysql_get_format mysql_hex mysql_hold mysql_hour mysql_in_charset mysql_in_zone mysql_index \
     mysql_inet6_aton mysql_inet6_ntoa mysql_inet_aton mysql_inet_ntoa mysql_insert mysql_interval \
     mysql_is_uuid mysql_joined mysql_json mysql_json_append mysql_json_array mysql_json_array_insert \
     mysql_json_contains mysql_json_contains_path mysql_json_depth mysql_json_extract mysql_json_key \
@@ -173,9 +173,9 @@ const MYSQL: &str = "\
     mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted mysql_number \
     mysql_octets mysql_ord mysql_other_client mysql_pad mysql_period_add mysql_period_diff \
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
-    mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_repeat \
+    mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_release mysql_repeat \
     mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second \
-    mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
+    mysql_settle mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
     mysql_substring_index mysql_subtime mysql_sum mysql_text mysql_time mysql_time_format \
     mysql_time_to_sec mysql_timediff mysql_to_base64 mysql_to_charset mysql_to_days mysql_to_latin1 \
     mysql_to_seconds mysql_to_utc mysql_trim mysql_truncate mysql_try mysql_uncompress \

@@ -19,6 +19,7 @@ mod compression;
 pub mod convert;
 pub mod dates;
 mod decimals;
+mod deferred;
 mod definition;
 mod digests;
 mod doubles;

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use crate::errors::Code;
 use crate::value::Value;
 use crate::warnings::{Collector, KEPT_MAX, Level, Warnings, under, warn, with_current};
-use crate::{Function, MANY, error_text, function};
+use crate::{Function, MANY, deferred, error_text, function};
 
 /// The function around an UPDATE's test whether a row changes, which is its second argument.
 pub const DIFFERS: &str = "mysql_differs";
@@ -35,6 +35,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
         });
         Ok(Value::Integer((differs || writes_all).into()))
     }),
+    function("mysql_hold", (0, 0), deferred::hold),
+    function("mysql_release", (2, 2), deferred::release),
+    function("mysql_settle", (1, 1), deferred::settle),
     // mysql_warn(value, error text[, 1]): the value with that warning, or with a third argument that error.
     function("mysql_warn", (2, 3), |args| {
         if let [_, Value::Text(error), _] = args {

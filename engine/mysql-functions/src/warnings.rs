@@ -5,6 +5,7 @@
 
 use std::cell::RefCell;
 
+use crate::deferred::Held;
 use crate::errors::Code;
 use crate::report::Counts;
 
@@ -77,6 +78,8 @@ pub(crate) struct Collector {
     pub(crate) is_strict: bool,
     /// The first warning that is an error in a strict write.
     pub(crate) failure: Option<String>,
+    /// While there are any, no call fails for a warning.
+    pub(crate) held: Vec<Held>,
     pub(crate) raised: Warnings,
     pub(crate) counts: Counts,
     /// `count` and `notes` when the current row began.
@@ -90,7 +93,11 @@ impl Collector {
 
     /// Drops what was raised since the mark: SET computes the values of that test again.
     pub(crate) fn forget_test(&mut self) {
-        (self.raised.count, self.raised.notes) = self.before_row;
+        self.forget_since(self.before_row);
+    }
+
+    pub(crate) fn forget_since(&mut self, counts: (u64, u64)) {
+        (self.raised.count, self.raised.notes) = counts;
         let kept = self.raised.count.min(KEPT_MAX as u64);
         self.raised.kept.truncate(kept as usize);
     }
@@ -176,6 +183,10 @@ pub fn quietly<T>(run: impl FnOnce() -> T) -> T {
 /// Runs a function, which fails if it has warned in a strict write.
 pub fn checked<T>(run: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     let outcome = run();
-    let failure = with_current(|current| current.failure.take_if(|_| current.is_strict));
+    let failure = with_current(|current| {
+        current
+            .failure
+            .take_if(|_| current.is_strict && current.held.is_empty())
+    });
     failure.flatten().map_or(outcome, Err)
 }

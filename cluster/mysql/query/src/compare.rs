@@ -286,9 +286,9 @@ impl Translator<'_> {
             Typed::new(self.longest_moment(&value), Class::Moment)
                 .with_decimals(6)
                 .over([&value])
-        } else if has(|bound| bound.class.is_number())
-            || (value.is_document() && bounds.iter().any(|bound| bound.class.is_number()))
-        {
+        } else if value.is_document() && bounds.iter().any(|bound| bound.class.is_number()) {
+            Typed::new(value.json_compared(), Class::Double).over([&value])
+        } else if has(|bound| bound.class.is_number()) {
             Typed::new(value.number(), Class::Double).over([&value])
         } else {
             value

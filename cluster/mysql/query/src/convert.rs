@@ -58,9 +58,10 @@ impl Translator<'_> {
     pub fn convert(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         use Family as F;
         match to.family() {
-            _ if value.is_document() && to.class.is_number() => {
-                self.convert(&value.json_as(to.class), to, purpose)
-            }
+            _ if value.is_document() && to.class.is_number() => match purpose {
+                Purpose::Compare(_) => value.json_compared(),
+                _ => self.convert(&value.json_as(to.class), to, purpose),
+            },
             F::Json if matches!(purpose, Purpose::Cast) => {
                 compose("mysql_json({})", &[&value.json_text()])
             }

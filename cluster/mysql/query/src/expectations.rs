@@ -35,6 +35,10 @@ pub enum Variant {
     PreviousPrimary,
     /// [`Self::Exact`] for such a primary.
     ExactForPreviousPrimary,
+    /// [`Self::Usual`] for a strict write that has failed for a warning, perhaps about a value that it does not use.
+    Deferring,
+    /// [`Self::Exact`] for such a write.
+    ExactDeferring,
 }
 
 impl Variant {
@@ -48,8 +52,11 @@ impl Variant {
         let lacks_forms = is_refused && says(forms::FEATURE);
         match self {
             Self::Usual if is_unexpected => Some(Self::Exact),
-            Self::Usual if lacks_function => Some(Self::PreviousPrimary),
-            Self::Exact if lacks_function => Some(Self::ExactForPreviousPrimary),
+            Self::Deferring if is_unexpected => Some(Self::ExactDeferring),
+            Self::Usual | Self::Deferring if lacks_function => Some(Self::PreviousPrimary),
+            Self::Exact | Self::ExactDeferring if lacks_function => {
+                Some(Self::ExactForPreviousPrimary)
+            }
             Self::PreviousPrimary if is_unexpected => Some(Self::ExactForPreviousPrimary),
             Self::Usual | Self::PreviousPrimary if lacks_function || lacks_forms => {
                 Some(Self::EarlierPrimary)
@@ -62,7 +69,11 @@ impl Variant {
 impl Translator<'_> {
     /// False where the text may use only the functions that release 0.2.0 has, or fewer.
     pub fn has_newest_functions(&self) -> bool {
-        !self.site.is_in_schema && matches!(self.statement.asked, Variant::Usual | Variant::Exact)
+        !self.site.is_in_schema
+            && matches!(
+                self.statement.asked,
+                Variant::Usual | Variant::Exact | Variant::Deferring | Variant::ExactDeferring
+            )
     }
 
     /// True for a column that is sorted or grouped as it is stored, so that its index serves.

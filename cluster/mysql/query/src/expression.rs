@@ -31,6 +31,7 @@ impl Translator<'_> {
             .with_form_of_digits()
             .with_magnitude_of(bare);
         self.note_for_json(bare, &mut typed);
+        let typed = self.forgiven(bare, typed);
         self.spend(EXPRESSION + typed.size())?;
         self.note_reads_within(reads, Some(&typed.sql));
         Ok(self.key_of_rollup(&typed).unwrap_or(typed))
@@ -159,9 +160,8 @@ impl Translator<'_> {
         let condition = self.expression(expr)?;
         if condition.is_string() || condition.class == Class::Json {
             // A text is true when the number that it begins with is.
-            return Ok(
-                Typed::new(self.checked_number(&condition), Class::Double).over([&condition])
-            );
+            let number = Typed::new(self.checked_number(&condition), Class::Double);
+            return Ok(self.forgiven(bare, number.over([&condition])));
         }
         Ok(condition)
     }

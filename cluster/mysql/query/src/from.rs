@@ -40,7 +40,8 @@ impl Translator<'_> {
                 alias: Some(alias),
                 sample: None,
             } => {
-                let (sql, mut fields) = self.outside(|this| this.subquery(subquery))?;
+                let (sql, outputs) = self.outside(|this| this.table_query(subquery))?;
+                let mut fields = Vec::from_iter(outputs.into_iter().map(super::select::field));
                 rename(&mut fields, alias);
                 let sql = if alias.columns.is_empty() {
                     sql

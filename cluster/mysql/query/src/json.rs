@@ -120,6 +120,11 @@ impl Typed {
         compose("mysql_json_key({})", &[&self.marked()])
     }
 
+    /// A document beside a number. An integer stays one, with all its digits.
+    pub(super) fn json_compared(&self) -> Sql {
+        compose("(mysql_json_number({}, 2) + 0)", &[&self.sql])
+    }
+
     /// What a document is on its way to a number of this class; any other value as it is.
     pub(super) fn json_as(&self, class: Class) -> Self {
         let (template, class) = match class {
@@ -132,10 +137,9 @@ impl Typed {
     }
 }
 
-/// Both sides of a comparison of a document with another one, or with a number.
+/// Both sides of a comparison of a document with another one.
 pub(super) fn keys_between(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
-    let is_pair =
-        |a: &Typed, b: &Typed| a.is_document() && (b.class == Class::Json || b.class.is_number());
+    let is_pair = |a: &Typed, b: &Typed| a.is_document() && b.class == Class::Json;
     (is_pair(left, right) || is_pair(right, left)).then(|| (left.json_key(), right.json_key()))
 }
 

@@ -23,6 +23,7 @@ mod date_arguments;
 mod date_calls;
 mod decimals;
 mod decoding;
+mod deferring;
 mod derivation;
 mod distinct;
 pub mod expectations;

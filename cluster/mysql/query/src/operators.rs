@@ -108,7 +108,7 @@ impl Translator<'_> {
         let mut texts: Vec<Sql> = terms.iter().map(|term| term.within(next)).collect();
         let word = if bond == Bond::And { " AND " } else { " OR " };
         if self.site.clause == Within::FieldList {
-            skip_when_decided(&mut texts, word, u8::from(bond == Bond::Or));
+            skip_when_decided(&mut texts, word, u8::from(bond == Bond::Or), self.defers());
         }
         Ok(Typed::new(texts.joined(word), Class::Integer)
             .bound(bond)
@@ -155,11 +155,12 @@ impl Translator<'_> {
 }
 
 /// Outside a condition the engine computes all terms, so `n = 0 OR 1 / n > 2` would divide by zero.
-fn skip_when_decided(terms: &mut [Sql], word: &'static str, decided: u8) {
+fn skip_when_decided(terms: &mut [Sql], word: &'static str, decided: u8, skips_any: bool) {
     const TERMS_MAX: usize = 16;
     for at in 1..terms.len().min(TERMS_MAX) {
         let before = Typed::new(terms[..at].joined(word), Class::Integer);
-        if terms[at].has(Trait::Warns) && before.is_repeatable() && !before.sql.has(Trait::Query) {
+        let is_worth_it = terms[at].has(Trait::Warns) && !before.sql.has(Trait::Query);
+        if (skips_any || is_worth_it) && before.is_repeatable() {
             terms[at] = compose(
                 "CASE WHEN (NOT ({})) <> {decided} THEN {decided} ELSE {} END",
                 &[&before.sql, &decided, &terms[at]],

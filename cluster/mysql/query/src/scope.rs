@@ -7,6 +7,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::Within;
+use super::deferring::settled;
 use super::sql::{ColumnId, Sql};
 use super::typed::{Bond, Origin, Shape, Typed};
 use super::value_type::Type;
@@ -24,6 +25,8 @@ pub struct Field {
     pub decoding: Option<[Sql; 2]>,
     /// USING has made one of it and another, which the name means.
     pub merged: bool,
+    /// See [`Typed::is_deferred`].
+    pub is_deferred: bool,
     /// What stands for it, where its table is not in the engine's FROM.
     pub value: Option<Sql>,
     /// Set once it is read, for a column that is only computed then.
@@ -146,6 +149,7 @@ impl Field {
             origin: None,
             decoding: None,
             merged: false,
+            is_deferred: false,
             value: None,
             demand: None,
         }
@@ -153,7 +157,10 @@ impl Field {
 
     /// As a query around its own reads it, without a table's name.
     pub fn unqualified(&self) -> Typed {
-        Typed::of(Sql::column("", &self.name), self.ty.clone())
+        Typed::of(
+            settled(Sql::column("", &self.name), self.is_deferred),
+            self.ty.clone(),
+        )
     }
 }
 
@@ -182,6 +189,7 @@ impl Source {
             .value
             .clone()
             .unwrap_or_else(|| Sql::column(&alias, &field.name));
+        sql = settled(sql, field.is_deferred);
         if let Some(around) = &field.decoding {
             sql = Sql::decoded(around, sql);
         }

@@ -12,6 +12,7 @@ use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
 use tidegate_sql::names;
 
 use super::budget::STRUCTURE;
+use super::deferring::{held, is_computed, settled_rows};
 use super::distinct::distinct_rows;
 use super::found_rows::{counts_all, drop_limit};
 use super::groups::Clauses;
@@ -36,6 +37,8 @@ pub(super) struct Reader {
     takes_digits: bool,
     /// MySQL puts the rows into a table first, which rounds each DECIMAL to its scale.
     is_stored: bool,
+    /// It is a FROM, which may not need each row and column.
+    is_from: bool,
 }
 
 impl Reader {
@@ -43,6 +46,7 @@ impl Reader {
         is_query: true,
         is_stored: true,
         takes_digits: false,
+        is_from: false,
     };
 }
 
@@ -65,6 +69,7 @@ impl Translator<'_> {
         self.allow_chosen_id_in_query(query);
         let reader = Reader {
             is_query: false,
+            is_from: false,
             is_stored: false,
             takes_digits: is_plain_select(query) && self.has_all_functions(),
         };
@@ -95,6 +100,15 @@ impl Translator<'_> {
     pub(super) fn subquery(&mut self, query: &Query) -> Result<(Sql, Vec<Field>), MysqlError> {
         let (sql, outputs) = self.in_clause(Within::FieldList, |this| this.query(query, true))?;
         Ok((sql, outputs.into_iter().map(field).collect()))
+    }
+
+    /// One in FROM, whose columns are read as [`field`]s.
+    pub(super) fn table_query(&mut self, query: &Query) -> Result<(Sql, Vec<Output>), MysqlError> {
+        let reader = Reader {
+            is_from: true,
+            ..Reader::QUERY
+        };
+        self.in_clause(Within::FieldList, |this| this.query_for(query, reader))
     }
 
     /// One that gives a single column, as values need it.
@@ -132,6 +146,7 @@ impl Translator<'_> {
             query,
             Reader {
                 is_query: is_read,
+                is_from: false,
                 is_stored: true,
                 takes_digits: false,
             },
@@ -159,7 +174,7 @@ impl Translator<'_> {
             .map(|with| self.with_tables(with))
             .transpose()?;
         let order = query.order_by.as_ref();
-        let (mut sql, outputs) = match query.body.as_ref() {
+        let (mut sql, mut outputs) = match query.body.as_ref() {
             SetExpr::Select(select) => {
                 self.select(select, Some((order, query.limit_clause.as_ref())), reader)?
             }
@@ -173,6 +188,9 @@ impl Translator<'_> {
         };
         if let Some(limit) = &query.limit_clause {
             sql += self.limit(limit)?;
+        }
+        if !reader.is_from {
+            sql = settled_rows(sql, &mut outputs);
         }
         self.with.truncate(seen);
         self.spend(sql.len() + with.as_ref().map_or(0, Sql::len))?;
@@ -257,6 +275,13 @@ impl Translator<'_> {
             is_stored: reader.is_stored && !is_merged,
             ..reader
         };
+        let may_go_unused = reader.is_from || (limit.is_some() && !order.is_empty());
+        if self.defers() && may_go_unused && select.distinct.is_none() && !self.site.is_in_condition
+        {
+            for (_, typed) in &mut outputs {
+                typed.is_deferred = is_row_by_row && is_computed(typed);
+            }
+        }
         let (mut sql, is_wrapped) = self.select_list(select, &outputs, reader, needs_keys)?;
         if !from.is_empty() {
             sql += compose(" FROM {from}", &[&from]);
@@ -353,6 +378,11 @@ impl Translator<'_> {
                 _ if is_distinct || reader.is_query => typed.collated(),
                 Class::Bytes => typed.sql.bare().clone(),
                 _ => typed.sql.clone(),
+            };
+            let sql = if typed.is_deferred {
+                held(&sql, true)
+            } else {
+                sql
             };
             let name = if is_wrapped {
                 column_at(at)
@@ -497,14 +527,15 @@ fn title_of(expr: &Expr) -> String {
 }
 
 pub(super) fn field((name, typed): Output) -> Field {
-    Field::new(
-        &name,
-        Type {
-            is_hex: false,
-            holds_time: false,
-            ..typed.ty
-        },
-    )
+    let ty = Type {
+        is_hex: false,
+        holds_time: false,
+        ..typed.ty
+    };
+    Field {
+        is_deferred: typed.is_deferred,
+        ..Field::new(&name, ty)
+    }
 }
 
 /// As the client sees it.

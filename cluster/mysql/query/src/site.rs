@@ -47,6 +47,8 @@ pub struct Site {
     pub clause: Within,
     /// Expressions around it.
     pub depth: usize,
+    /// In a WHERE or an ON, or in a subquery of one.
+    pub is_in_condition: bool,
     /// In a statement that stores rows or deletes them.
     pub is_write: bool,
     /// A division by zero is an error.
@@ -64,6 +66,7 @@ impl Site {
     pub const READ: Self = Self {
         clause: Within::FieldList,
         depth: 0,
+        is_in_condition: false,
         is_write: false,
         refuses_zero: false,
         refuses_words: false,
@@ -123,7 +126,15 @@ pub trait Scoped<'a>: Sized {
     /// Runs in another clause.
     fn in_clause<T>(&mut self, clause: Within, run: impl FnOnce(&mut Self) -> Done<T>) -> Done<T> {
         let outer = self.translator().site;
-        self.at(Site { clause, ..outer }, run)
+        let is_in_condition = outer.is_in_condition || matches!(clause, Within::Where | Within::On);
+        self.at(
+            Site {
+                clause,
+                is_in_condition,
+                ..outer
+            },
+            run,
+        )
     }
 
     /// Runs with the columns of one more table.

@@ -35,7 +35,7 @@ pub struct Translator<'a> {
 pub struct StatementState<'a> {
     /// Which of its plans this is.
     pub(super) asked: Variant,
-    /// The same, without regard to a primary of the previous release.
+    /// The same, without regard to a primary of the previous release, or to deferring.
     pub variant: Variant,
     /// What its parameters hold; a missing one is plain.
     pub contents: &'a [Content],
@@ -86,8 +86,8 @@ impl<'a> Translator<'a> {
             statement: StatementState {
                 asked: input.variant,
                 variant: match input.variant {
-                    Variant::PreviousPrimary => Variant::Usual,
-                    Variant::ExactForPreviousPrimary => Variant::Exact,
+                    Variant::PreviousPrimary | Variant::Deferring => Variant::Usual,
+                    Variant::ExactForPreviousPrimary | Variant::ExactDeferring => Variant::Exact,
                     other => other,
                 },
                 contents: input.contents,

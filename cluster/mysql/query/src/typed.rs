@@ -68,6 +68,8 @@ pub struct Typed {
     pub bond: Bond,
     /// It holds an aggregate.
     pub aggregate: bool,
+    /// For a column of a result: its warning is raised where it is read.
+    pub is_deferred: bool,
     /// For a column.
     pub origin: Option<Origin>,
     /// What a string is known to hold.
@@ -91,6 +93,7 @@ impl Typed {
             shape: Shape::Made,
             bond: Bond::Whole,
             aggregate: false,
+            is_deferred: false,
             origin: None,
             content: None,
         }

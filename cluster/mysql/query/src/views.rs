@@ -15,7 +15,7 @@ use super::sets::{column_at, numbered};
 use super::site::QuerySite;
 use super::sql::{Joined, Sql, compose};
 use super::typed::Output;
-use super::{Input, Scoped, Site, Translator, Within};
+use super::{Input, Scoped, Site, Translator};
 
 /// Views within each other. A view that names itself ends here too.
 const NESTING_MAX: usize = 16;
@@ -122,8 +122,7 @@ impl<'a> Translator<'a> {
                         "You have an error in your SQL syntax: a view needs a SELECT",
                     ));
                 };
-                let (sql, mut outputs) =
-                    this.in_clause(Within::FieldList, |this| this.query(&query, true))?;
+                let (sql, mut outputs) = this.table_query(&query)?;
                 for (at, title) in titles::placed(titles, outputs.len()) {
                     outputs[at].0 = title;
                 }

@@ -6,6 +6,7 @@ use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
+use super::Translator;
 use super::distinct::{distinct_rows, has_weights};
 use super::scope::Field;
 use super::select::field;
@@ -14,7 +15,6 @@ use super::site::QuerySite;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Output, Typed};
 use super::value_type::Type;
-use super::{Scoped, Translator, Within};
 
 /// One that can be seen.
 #[derive(Clone)]
@@ -66,8 +66,7 @@ impl Translator<'_> {
             }
             self.see_with_table(table, outputs, name.clone(), true);
         }
-        let (sql, outputs) =
-            self.in_clause(Within::FieldList, |this| this.query(&table.query, true))?;
+        let (sql, outputs) = self.table_query(&table.query)?;
         let outputs = named(table, outputs);
         let list = Vec::from_iter(
             outputs

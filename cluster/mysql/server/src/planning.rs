@@ -63,6 +63,11 @@ impl Verb {
     }
 }
 
+/// True for a write, and for what may be CREATE TABLE … SELECT.
+fn stores_rows(shape: &str) -> bool {
+    Verb::of(shape) == Verb::Writes || words(shape, 1).iter().any(|verb| verb.is("CREATE"))
+}
+
 impl Session {
     /// Runs a statement of this shape. `given` are the values for each `?`.
     pub(super) async fn planned(
@@ -73,7 +78,14 @@ impl Session {
         self.variant = Variant::Usual;
         loop {
             let answer = self.planned_now(shape, given).await;
-            let next = (answer.as_ref().err()).and_then(|error| self.variant.after(error));
+            let next = (answer.as_ref().err()).and_then(|error| {
+                let deferring = || {
+                    self.variant
+                        .after_warning(error)
+                        .filter(|_| stores_rows(shape))
+                };
+                self.variant.after(error).or_else(deferring)
+            });
             // The statement has changed nothing, unless its transaction has ended with it.
             match next.filter(|_| self.lost.is_none()) {
                 Some(variant) => self.variant = variant,

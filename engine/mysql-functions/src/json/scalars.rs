@@ -125,7 +125,8 @@ fn overlaps(a: Json, b: Json) -> bool {
 fn as_number(args: &[Value]) -> Outcome {
     let json = document(&args[0]).unwrap_or(Json::Null);
     let (digits, is_valid) = json.digits(args.get(1) == Some(&Value::Integer(1)));
-    if !is_valid {
+    // A comparison, which passes 2, takes any document.
+    if !is_valid && args.get(1) != Some(&Value::Integer(2)) {
         warnings::warn(errors::INVALID_JSON_VALUE_FOR_CAST, || {
             "Invalid JSON value for CAST to a number".into()
         });
