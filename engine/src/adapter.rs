@@ -33,6 +33,7 @@ mod keys;
 mod like_patterns;
 mod listing;
 mod log_file;
+mod mended;
 mod moments;
 mod nested;
 mod percentiles;

@@ -60,16 +60,15 @@ Functions and operators give SQLite's results, with these exceptions:
 - Text is always UTF-8. Other bytes become U+FFFD when a blob is used as text.
 - `||` of two blobs gives a blob, which keeps their bytes ([why](adr/0301-two-differences-stay-as-released.md)).
   Cast it to TEXT for SQLite's result.
-- In the schema, and on a column that an index's expression or a generated column reads, the arrows misread JSON5's escape
-  for a vertical tab and hexadecimal numbers beyond 63 bits, and `->>` ends a string at an unpaired surrogate. Use
-  `json_extract`. The JSON aggregates misread that escape in the JSONB of a view, a trigger or a column of a text or number
-  type. Pass it to `json()`.
-- In the schema and on such a column, `CAST` to NUMERIC gives NULL for an integer of more than 308 digits. Cast it to REAL.
-- In a table's definition and on such a column, `timediff` from 24:00 after the 28th of a month is wrong, as in SQLite.
-  Pass that time to `julianday()`.
-- The modifier `utc` is an hour off around a change of daylight saving time in a CHECK, where SQLite rejects it, in a default
-  that was imported or created by 0.2.0 or earlier, and for a time that calls `random()`. If the modifier is computed,
-  that also holds on such a column and in a view that a trigger reads.
+- An index, a generated column or a CHECK cannot compute a few rare values. A write of such a row fails with
+  `the schema cannot compute`, as do CREATE INDEX and ADD COLUMN if the table has one
+  ([why](adr/0320-rare-values-are-kept-out-of-stored-expressions.md)). Rows that were imported, or written by 0.2.0 or
+  earlier, [are not checked](upgrading.md#values-that-may-be-wrong).
+  - An arrow that selects JSON5's escape for a vertical tab or a line break, a hexadecimal number beyond 63 bits, or an
+    unpaired surrogate. Use `json_extract`.
+  - `CAST` to NUMERIC of an integer of more than 308 digits. Cast it to REAL.
+  - `timediff` from 24:00 after the 28th of a month. Pass that time to `julianday()`.
+  - The modifier `utc` around a change of daylight saving time. SQLite rejects it there at any time.
 - `printf` fails for a number with more than 1,000 decimals or 1,000,000 characters.
 - `median` and the percentiles also accept numbers that are stored as text.
 - Results can differ where SQLite leaves them open: for text with NUL or invalid UTF-8, for dates outside the years 0 to 9999,

@@ -13,6 +13,7 @@ use super::schema_facts::{Definition, Form, IndexFacts, Object, SchemaFacts, Tab
 use super::search::SearchTable;
 use super::vectors;
 use super::workarounds::exact_like::depends_on_case;
+use super::workarounds::guards::Guards;
 
 impl Definition {
     /// `None` for any other statement.
@@ -22,6 +23,7 @@ impl Definition {
                 let search = SearchTable::of_stand_in(statement).and_then(Result::ok);
                 let table = Object::Table {
                     facts: Arc::new(TableFacts {
+                        guards: Guards::of(statement),
                         depends_on_case: depends_on_case(statement),
                         ..table_facts(tbl_name.name.as_str(), body)
                     }),
@@ -48,6 +50,7 @@ impl Definition {
                     .map(|it| &it.expr)
                     .chain(where_clause);
                 let facts = Arc::new(IndexFacts {
+                    guards: Guards::of(statement),
                     computed_from: computed.flat_map(|expr| inputs(expr)).collect(),
                     table: tbl_name.as_str().to_owned(),
                     has_expression: !columns.iter().all(is_column),
@@ -83,6 +86,7 @@ impl SchemaFacts {
                 indexed,
                 search,
             } => {
+                self.has_guards |= facts.guards.are_needed;
                 self.has_irregular_keys |= facts.has_irregular_key();
                 self.tables.insert(name.clone(), facts.clone());
                 self.indexed.insert(name.clone(), indexed.clone());
@@ -91,6 +95,7 @@ impl SchemaFacts {
                 }
             }
             Object::Index { facts, order } => {
+                self.has_guards |= facts.guards.are_needed;
                 self.has_vector_indexes |= facts.vector.is_some();
                 self.indexes.insert(name.clone(), facts.clone());
                 if let Some(order) = order {

@@ -14,6 +14,7 @@ use turso_parser::ast::*;
 use super::trigger_body::TriggerBody;
 use super::types::ColumnType;
 use super::view_facts::ViewFacts;
+use super::workarounds::guards::Guards;
 use crate::names;
 
 /// The schema as far as the gate needs it. Cheap to share in an `Arc`.
@@ -43,6 +44,8 @@ pub struct SchemaFacts {
     pub(super) indexed: BTreeMap<String, Arc<super::index_facts::Indexed>>,
     /// The objects that these facts were read from, in the order of the schema table.
     pub(super) stored: Arc<Vec<Arc<Stored>>>,
+    /// Some table or index may need [`Guards`].
+    pub(super) has_guards: bool,
     /// Some index may be a vector index.
     pub(super) has_vector_indexes: bool,
 }
@@ -135,6 +138,7 @@ pub struct TableFacts {
     pub(super) ignoring_keys: Vec<usize>,
     /// Its definition has a LIKE that `PRAGMA case_sensitive_like` would change.
     pub(super) depends_on_case: bool,
+    pub(super) guards: Guards,
     /// It was declared WITHOUT ROWID.
     pub(super) is_without_rowid: bool,
     /// The place of the primary key among `keys`.
@@ -183,6 +187,7 @@ pub(super) struct IndexFacts {
     pub unique_inputs: Vec<String>,
     /// Of a unique one: its terms and its condition.
     pub unique_terms: Option<(Vec<Expr>, Option<Box<Expr>>)>,
+    pub guards: Guards,
     pub vector: Option<VectorIndex>,
     /// The column and the value, if it marks a default that a MySQL client has changed.
     pub default: Option<(String, Expr)>,

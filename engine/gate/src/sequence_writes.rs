@@ -4,6 +4,7 @@ use turso_parser::ast::*;
 
 use super::workarounds::parsed::select_of;
 use super::{objects, refusals, rewrite};
+use crate::builtins::FAIL;
 use crate::error::Result;
 use crate::names;
 
@@ -54,11 +55,13 @@ fn lower_rows(columns: &[Name], select: &mut Select) -> Result<()> {
     }
     let mut values = Vec::from_iter(columns.into_iter().map(names::quote));
     let columns = values.join(", ");
-    values[at] = "lower(name)".to_owned();
-    *select = select_of(&format!(
-        "WITH \"~rows\"({columns}) AS MATERIALIZED ({select}) SELECT {} FROM \"~rows\" WHERE {}",
-        values.join(", "),
+    values[at] = format!(
+        "CASE WHEN {} THEN lower(name) ELSE {FAIL}('a name in sqlite_sequence cannot be NULL or reserved') END",
         rewrite::IS_CLIENTS_SEQUENCE
+    );
+    *select = select_of(&format!(
+        "WITH \"~rows\"({columns}) AS MATERIALIZED ({select}) SELECT {} FROM \"~rows\"",
+        values.join(", ")
     ))?;
     Ok(())
 }

@@ -9,18 +9,18 @@
 //! - The triggers of a foreign key's action run [with OR ABORT](ActionTriggers).
 //! - Beside FAIL, the triggers of a FULLTEXT index fire first, so that each row which stays is in the index.
 //! - An UPDATE of a WITHOUT ROWID table becomes [an upsert](Ordered), which takes the rows in key order.
-//! - An arrow whose operand could not be respelled calls our function.
+//! - Expressions that are wrong for rare values are [mended or guarded](Mending).
 
 use std::collections::BTreeSet;
 
 use turso_parser::ast::*;
 
 use super::action_triggers::ActionTriggers;
+use super::mending::Mending;
 use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, key};
 use super::steps::{self, Cause, Step};
 use super::trigger_body::calls;
 use super::walk::{self, Reach};
-use super::workarounds::arrow_operands::fix_raw;
 use super::workarounds::parsed::{expr_of, select_of};
 use super::workarounds::trigger_key_order::Ordered;
 use super::{joined_upserts, search};
@@ -36,8 +36,8 @@ pub struct Tracing {
     first: BTreeSet<String>,
     /// Of those with [upserts to join](joined_upserts).
     joining: BTreeSet<String>,
-    /// Of those with an arrow that needs our function.
-    with_arrows: BTreeSet<String>,
+    /// It also concerns tables and views.
+    pub mending: Mending,
     of_actions: ActionTriggers,
     ordered: Option<Ordered>,
     /// The CREATE TRIGGER of each that reports rows. They must fire before the others.
@@ -76,19 +76,13 @@ impl Tracing {
         let first = fired().filter(|t| may_keep_rows && t.feeds_words());
         let first = BTreeSet::from_iter(first.map(|t| key(&t.name)));
         let ordered = Ordered::of(steps, ignores, facts);
-        let with_arrows = BTreeSet::from_iter(
-            fired()
-                .filter(|t| t.body.has_raw_arrow)
-                .map(|t| key(&t.name)),
-        );
-        let are_plain = [&of_actions.aborting, &first, &with_arrows]
-            .iter()
-            .all(|it| it.is_empty());
+        let mending = Mending::of(steps, facts);
+        let are_plain = of_actions.aborting.is_empty() && first.is_empty() && mending.is_empty();
         (reports || ordered.is_some() || !are_plain).then(|| Self {
             reporting: fired().filter(|_| reports).map(|t| key(&t.name)).collect(),
             first,
             joining,
-            with_arrows,
+            mending,
             of_actions,
             ordered,
             tallies: match tallies {
@@ -108,7 +102,7 @@ impl Tracing {
             || [
                 &self.reporting,
                 &self.first,
-                &self.with_arrows,
+                &self.mending.triggers,
                 &self.of_actions.aborting,
             ]
             .iter()
@@ -133,8 +127,8 @@ impl Tracing {
         when: &mut Option<Expr>,
         commands: &mut Vec<TriggerCmd>,
     ) -> Result<()> {
-        if self.with_arrows.contains(&key(trigger)) {
-            fix_arrows(when, commands);
+        if self.mending.triggers.contains(&key(trigger)) {
+            self.mending.mend_trigger(when, commands);
         }
         if self.joining.contains(&key(trigger)) {
             joined_upserts::apply(commands, Self::FUNCTION)?;
@@ -202,15 +196,6 @@ impl Tracing {
             *expr = expr_of(&call(asked, ""))?;
         }
         Ok(())
-    }
-}
-
-fn fix_arrows(when: &mut Option<Expr>, commands: &mut [TriggerCmd]) {
-    if let Some(when) = when {
-        walk::each_mut(when, Reach::Subqueries, fix_raw);
-    }
-    for command in commands {
-        walk::each_mut(command, Reach::Subqueries, fix_raw);
     }
 }
 

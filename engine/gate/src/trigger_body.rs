@@ -4,7 +4,7 @@ use turso_parser::ast::*;
 
 use super::buffers::Buffers;
 use super::walk::{self, Reach};
-use super::workarounds::{arrow_operands, exact_like};
+use super::workarounds::{exact_like, rare_forms};
 use crate::names;
 
 /// See the module's head.
@@ -22,8 +22,8 @@ pub(super) struct TriggerBody {
     pub gives_commands: bool,
     /// It has a LIKE that `PRAGMA case_sensitive_like` would change.
     pub depends_on_case: bool,
-    /// It has an arrow whose operand could not be respelled.
-    pub has_raw_arrow: bool,
+    /// It has an expression that the engine gets wrong for rare values.
+    pub has_rare_form: bool,
 }
 
 impl TriggerBody {
@@ -44,7 +44,7 @@ impl TriggerBody {
             says_fail: commands.iter().any(fails)
                 || has(|expr| matches!(expr, Expr::Raise(ResolveType::Fail, _))),
             depends_on_case: exact_like::depends_on_case(trigger),
-            has_raw_arrow: has(arrow_operands::is_raw),
+            has_rare_form: has(rare_forms::is_rare_form),
             gives_commands: commands.iter().any(gives_command),
         }
     }

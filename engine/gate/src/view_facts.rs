@@ -53,8 +53,8 @@ pub(crate) struct ViewSigns {
     pub aliases: BTreeSet<String>,
     /// A column of it may be made by a subquery or a CAST to NUMERIC, whose types the engine mistakes.
     pub has_odd_type: bool,
-    /// It calls a date function that is wrong for some times.
-    pub has_odd_time: bool,
+    /// It has an expression that the engine gets wrong for rare values.
+    pub has_rare_form: bool,
     /// One of its expressions has a subquery.
     pub has_subquery: bool,
     pub joins: bool,
@@ -71,7 +71,7 @@ struct Total {
 impl ViewSigns {
     /// True when statements that read the view must be looked at.
     pub fn any(&self) -> bool {
-        self.has_odd_type || self.has_odd_time || !self.aliases.is_empty()
+        self.has_odd_type || self.has_rare_form || !self.aliases.is_empty()
     }
 
     /// Takes over those of a view that this one reads. True if there were new ones.
@@ -80,7 +80,7 @@ impl ViewSigns {
         self.aliases.extend(read.aliases.iter().cloned());
         self.has_odd_type |= read.has_odd_type;
         self.has_subquery |= read.has_subquery;
-        self.has_odd_time |= read.has_odd_time;
+        self.has_rare_form |= read.has_rare_form;
         self.joins |= read.joins;
         before != *self
     }

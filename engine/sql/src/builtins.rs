@@ -62,6 +62,12 @@ pub const LONG_ARROW: &str = "_tidegate_long_arrow";
 pub const JOIN: &str = "_tidegate_join";
 /// `or_infinity(x)`: `CAST(x AS NUMERIC)`, where an integer beyond the range of reals is infinite.
 pub const OR_INFINITY: &str = "_tidegate_or_infinity";
+/// `fail(message)`: undoes the statement with this error.
+pub const FAIL: &str = "_tidegate_fail";
+/// `may_be_misread(document)`: false if it has neither an escape nor a hexadecimal number.
+pub const MAY_BE_MISREAD: &str = "_tidegate_may_be_misread";
+/// `in_zone(function, …)`: that date function of the other arguments, with SQLite's `'utc'`.
+pub const IN_ZONE: &str = "_tidegate_in_zone";
 /// The functions that stand for operators.
 pub const OPERATORS: [&str; 4] = [ARROW, LONG_ARROW, JOIN, OR_INFINITY];
 /// `query(sql, …)`: the first value of a query that runs inside the statement, with the other arguments as parameters.

@@ -8,6 +8,7 @@ use tc::schema::{Schema, Trigger};
 use turso_core as tc;
 use turso_parser::ast::ResolveType;
 
+use super::mended::Mended;
 use super::translate::contain;
 use super::watch::parse_trigger;
 use super::{Connection, undo};
@@ -51,13 +52,14 @@ impl Connection {
             .flat_map(|table| schema.get_triggers_for_table(ROOT, table));
         let stored = Vec::from_iter(stored.map(|trigger| Trigger::clone(trigger)));
         self.marked_under = Some(schema.schema_version);
+        let mut mended = Mended::of(&tracing.mending, &schema);
         // A schema that is shared would be copied.
         drop(schema);
         let traced = traced(&stored, tracing)?;
-        self.swap_triggers(&stored, &traced)?;
+        self.swap_forms(&stored, &traced, &mut mended)?;
         let statement = self.take_statement(sql);
         if !self.broken {
-            self.swap_triggers(&traced, &stored)?;
+            self.swap_forms(&traced, &stored, &mut mended)?;
         }
         let mut statement = statement?;
         // The caller rolls back, if the tallies show that the clause applies to the error.
@@ -71,8 +73,14 @@ impl Connection {
     }
 
     /// The new triggers fire in their order, and before those that stay.
-    fn swap_triggers(&mut self, old: &[Trigger], new: &[Trigger]) -> Result<()> {
+    fn swap_forms(
+        &mut self,
+        old: &[Trigger],
+        new: &[Trigger],
+        mended: &mut Mended<'_>,
+    ) -> Result<()> {
         let swap = |schema: &mut Schema| {
+            mended.swap(schema);
             old.iter()
                 .try_for_each(|t| schema.remove_trigger(ROOT, &t.name))?;
             new.iter()

@@ -275,7 +275,16 @@ fn run_schema_statement(
         |connection: &mut Connection, sql: &str| logged::run_ddl(connection, sql).map(drop);
     members::with_corrected_functions(connection, &parsed, |connection| {
         view_tables::around(connection, (schema, &parsed), run_own, |connection| {
-            run_parsed(connection, gate, statement, &parsed)
+            let guards = schema.guards_after(&parsed);
+            if guards.is_empty() {
+                return run_parsed(connection, gate, statement, &parsed);
+            }
+            keys::undone_on_error(connection, |connection| {
+                run_parsed(connection, gate, statement, &parsed)?;
+                guards
+                    .iter()
+                    .try_for_each(|sql| connection.execute(sql, &[]).map(drop))
+            })
         })
     })
 }

@@ -176,8 +176,8 @@ SELECT hex('a' || x'ff');
 
 -- ## ArrowOperands
 CREATE TABLE j (a);
-CREATE INDEX first ON j (a ->> 0);
-INSERT INTO j VALUES ('[7,8]');
+CREATE UNIQUE INDEX second ON j (a ->> '[1]');
+INSERT INTO j VALUES ('[7,8]'), ('[6,8]') ON CONFLICT (a ->> '[1]') DO NOTHING;
 SELECT a ->> '[1]' FROM j;
 
 -- ## ArrowDocuments
@@ -188,6 +188,7 @@ SELECT json_group_array(jsonb('"\v"'));
 
 -- ## Arrows
 CREATE TABLE j (a);
+CREATE INDEX keeps_the_operator ON j (a) WHERE a = 0 AND +12 ->> 12;
 CREATE TRIGGER fill AFTER INSERT ON j BEGIN UPDATE j SET a = json_array(CASE WHEN rowid THEN 12 ->> 12 END, '$' || rowid, (rowid GLOB 1) -> (rowid GLOB 1), '$' || rowid); END;
 INSERT INTO j VALUES (1), (2);
 SELECT a FROM j;

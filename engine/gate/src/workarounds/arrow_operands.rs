@@ -6,14 +6,14 @@
 //! release has, and gets an expression that respells the operand.
 //!
 //! The operators also misread parts of documents: an unpaired surrogate ends a string, `\v` is a tab, and a hexadecimal
-//! number of 64 bits is negative. So a statement keeps them only where an index may have them.
+//! number of 64 bits is negative. So a statement keeps them only where an index has them.
 
 use tidegate_sql::builtins::{ARROW, LONG_ARROW};
 use turso_parser::ast::*;
 
 use super::forms::{bare, query_of, volatility};
-use super::indexed_expressions::may_be_indexed;
 use super::parsed::expr_of;
+use super::rare_forms::is_indexed;
 use super::scope::Scope;
 use crate::arrow_paths::add_root;
 use crate::calls::{call, is_in_brackets};
@@ -59,13 +59,6 @@ pub(crate) fn is_raw(expr: &Expr) -> bool {
     is_suspect(expr) && matches!(expr, Expr::Binary(_, _, operand) if !is_complete(operand))
 }
 
-/// Rewrites such an arrow in the form of a trigger that is not stored.
-pub(crate) fn fix_raw(expr: &mut Expr) {
-    if is_raw(expr) {
-        call_ours(expr);
-    }
-}
-
 pub(super) fn is_arrow(expr: &Expr) -> bool {
     matches!(
         expr,
@@ -75,14 +68,14 @@ pub(super) fn is_arrow(expr: &Expr) -> bool {
 
 /// Rewrites an arrow with a harmless operand.
 pub(super) fn fix_document(expr: &mut Expr, scope: &Scope<'_>) -> bool {
-    let is_free = is_arrow(expr) && !may_be_indexed(expr, scope);
+    let is_free = is_arrow(expr) && !is_indexed(expr, scope);
     if is_free {
         call_ours(expr);
     }
     is_free
 }
 
-fn call_ours(arrow: &mut Expr) {
+pub(super) fn call_ours(arrow: &mut Expr) {
     let Expr::Binary(document, operator, operand) = arrow else {
         return;
     };

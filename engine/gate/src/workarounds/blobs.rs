@@ -1,7 +1,7 @@
 //! Blobs as operands of `||`, and JSONB in the JSON aggregates.
 //!
 //! Beside a text, the engine replaces the bytes of a blob that are not UTF-8. Its aggregates print JSON5's `\v` as a tab.
-//! A statement calls our functions instead, unless a type says that there is no blob.
+//! A statement calls our functions instead; for `||`, unless a type says that there is no blob.
 //!
 //! Two blobs are still joined to a blob, where SQLite gives text. A trigger cannot call our function, and a statement
 //! must find what a trigger has stored.
@@ -23,7 +23,7 @@ const PASS_BLOBS: &str = "coalesce first_value if ifnull iif lag last_value lead
 
 pub(super) fn is_suspect(expr: &Expr) -> bool {
     let has_bytes = bytes_read_by(expr).is_some_and(is_join);
-    has_bytes || aggregates_blobs(expr, None)
+    has_bytes || aggregates_blobs(expr)
 }
 
 /// Rewrites an expression before its parts, so that a chain of `||` becomes one call.
@@ -43,9 +43,8 @@ pub(super) fn fix_join(expr: &mut Expr, scope: &Scope<'_>) -> bool {
 }
 
 /// Rewrites an expression after its parts. The engine collects JSONB in either case.
-pub(super) fn fix_aggregate(expr: &mut Expr, scope: &Scope<'_>) -> bool {
-    let (true, Expr::FunctionCall { name, .. }) = (aggregates_blobs(expr, Some(scope)), &mut *expr)
-    else {
+pub(super) fn fix_aggregate(expr: &mut Expr) -> bool {
+    let (true, Expr::FunctionCall { name, .. }) = (aggregates_blobs(expr), &mut *expr) else {
         return false;
     };
     *name = Name::exact(name.as_str().to_ascii_lowercase().replace("json", "jsonb"));
@@ -53,9 +52,10 @@ pub(super) fn fix_aggregate(expr: &mut Expr, scope: &Scope<'_>) -> bool {
     true
 }
 
-fn aggregates_blobs(expr: &Expr, scope: Option<&Scope<'_>>) -> bool {
+/// A column of any type may hold JSONB: one that is declared so counts as numeric.
+pub(super) fn aggregates_blobs(expr: &Expr) -> bool {
     matches!(expr, Expr::FunctionCall { name, args, .. }
-        if is_among("json_group_array json_group_object", name.as_str()) && args.last().is_some_and(|it| may_be_blob(it, scope)))
+        if is_among("json_group_array json_group_object", name.as_str()) && args.last().is_some_and(|it| may_be_blob(it, None)))
 }
 
 /// The operand of `hex()` or of a CAST to BLOB.

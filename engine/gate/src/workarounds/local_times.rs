@@ -10,9 +10,10 @@ use chrono::{DateTime, Local};
 use turso_parser::ast::*;
 
 use super::forms::{bare, is_volatile};
-use super::indexed_expressions::may_be_indexed;
 use super::parsed::expr_of;
+use super::rare_forms::is_indexed;
 use super::scope::Scope;
+use crate::builtins::IN_ZONE;
 use crate::calls::is_among;
 use crate::error::Result;
 use crate::names;
@@ -20,7 +21,7 @@ use crate::walk::{self, Reach};
 
 /// The modifier as the rewrite spells it, so that a stored trigger is not rewritten again.
 const SETTLED: &str = "'uTc'";
-/// Longer arguments are not copied, and keep the engine's result: nested calls would grow without bound.
+/// Longer arguments are not copied: nested calls would grow without bound.
 const COPIED_BYTES_MAX: usize = 4_000;
 
 static OFFSET_CHANGES: LazyLock<bool> = LazyLock::new(|| {
@@ -36,8 +37,59 @@ pub(super) fn is_suspect(expr: &Expr) -> bool {
     !modifiers(expr, |it| is_utc(it) || may_be_utc(it)).is_empty()
 }
 
+/// True when the arguments cannot be copied, or the modifier may apply twice, with `'localtime'` in between.
+fn is_hard(expr: &Expr) -> bool {
+    let places = modifiers(expr, |it| is_utc(it) || may_be_utc(it));
+    let (Some(first), Some(last)) = (places.first(), places.last()) else {
+        return false;
+    };
+    last.end - first.end > 1
+        || is_volatile(expr)
+        || places.len() * expr.to_string().len() > COPIED_BYTES_MAX
+}
+
+/// Rewrites such an expression in a statement.
+pub(super) fn fix_hard(expr: &mut Expr, scope: &Scope<'_>) -> bool {
+    let is_due = is_hard(expr) && !is_indexed(expr, scope);
+    if is_due {
+        call_ours(expr);
+    }
+    is_due
+}
+
+/// Our function runs a query for each call, so it is the last resort.
+pub(super) fn call_ours(expr: &mut Expr) {
+    if let Expr::FunctionCall { name, args, .. } = expr {
+        let function = Literal::String(names::literal(name.as_str()));
+        args.insert(0, Expr::Literal(function).into());
+        *name = Name::exact(IN_ZONE.to_owned());
+    }
+}
+
+/// The query for one call of a date function. The arguments that are not `'utc'` are its parameters. `None` if too many are.
+pub fn query_in_zone(function: &str, are_utc: &[bool]) -> Option<String> {
+    let mut count = 0;
+    let args = Vec::from_iter(are_utc.iter().map(|is_utc| {
+        count += usize::from(!is_utc);
+        if *is_utc {
+            "'utc'".to_owned()
+        } else {
+            format!("?{count}")
+        }
+    }));
+    let mut call = expr_of(&format!("{function}({})", args.join(", "))).ok()?;
+    fix_literals(&mut call).ok()?;
+    modifiers(&call, is_utc)
+        .is_empty()
+        .then(|| format!("SELECT {call}"))
+}
+
 /// Rewrites an expression in which the modifier is a literal.
 pub(super) fn fix(expr: &mut Expr) -> Result<bool> {
+    Ok(!is_hard(expr) && fix_literals(expr)?)
+}
+
+fn fix_literals(expr: &mut Expr) -> Result<bool> {
     let mut has_changed = false;
     while let Some(before) = modifiers(expr, is_utc).into_iter().next()
         && let Some(fixed) = shifted(expr, before)?
@@ -50,11 +102,7 @@ pub(super) fn fix(expr: &mut Expr) -> Result<bool> {
 /// Rewrites one in which it may be the value of a parameter, a column or the like. SQLite allows no such value in an index.
 pub(super) fn fix_computed(expr: &mut Expr, scope: &Scope<'_>) -> Result<bool> {
     let places = modifiers(expr, may_be_utc);
-    let has_parameter = || walk::any(&*expr, Reach::Own, |it| matches!(it, Expr::Variable(_)));
-    if places.is_empty()
-        || !has_parameter() && may_be_indexed(expr, scope)
-        || places.len() * expr.to_string().len() > COPIED_BYTES_MAX
-    {
+    if places.is_empty() || is_hard(expr) || is_indexed(expr, scope) {
         return Ok(false);
     }
     let (mut plain, mut tests) = (expr.clone(), Vec::new());
@@ -68,12 +116,12 @@ pub(super) fn fix_computed(expr: &mut Expr, scope: &Scope<'_>) -> Result<bool> {
     let mut cases = String::new();
     for (before, test) in places.into_iter().zip(tests) {
         if let Some(mut fixed) = shifted(&plain, before)? {
-            fix(&mut fixed)?;
+            fix_literals(&mut fixed)?;
             cases += &format!("WHEN {test} THEN {fixed} ");
         }
     }
     if !cases.is_empty() {
-        fix(&mut plain)?;
+        fix_literals(&mut plain)?;
         *expr = expr_of(&format!("CASE {cases}ELSE {plain} END"))?;
     }
     Ok(!cases.is_empty())
@@ -134,9 +182,7 @@ fn is_utc(modifier: &Expr) -> bool {
 }
 
 fn may_be_utc(modifier: &Expr) -> bool {
-    !matches!(modifier, Expr::Literal(_) | Expr::Unary(..))
-        && may_be_within_utc(modifier)
-        && !is_volatile(modifier)
+    !matches!(modifier, Expr::Literal(_) | Expr::Unary(..)) && may_be_within_utc(modifier)
 }
 
 /// False for the usual `n || ' days'`.

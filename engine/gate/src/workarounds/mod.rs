@@ -33,6 +33,7 @@ mod except_beside_in;
 mod forms;
 mod grouped_order;
 mod grouped_subqueries;
+pub(super) mod guards;
 mod hidden_aliases;
 pub(super) mod in_tables;
 mod indexed_expressions;
@@ -52,6 +53,7 @@ mod pairs;
 pub(super) mod parsed;
 mod percentiles;
 pub(super) mod planner;
+pub(super) mod rare_forms;
 mod rare_values;
 mod read_twice;
 mod renaming;
@@ -196,7 +198,7 @@ struct Pass<'f> {
     place: Place,
     changed: bool,
     has_many_aggregates: bool,
-    /// Our functions read JSON for arrows and aggregates. No view is written out for that alone.
+    /// Our functions read JSON for arrows and aggregates. No view has to be written out for that alone.
     mends_documents: bool,
     /// Rare operands of `||` and of functions are provided for. No reader of a view is refused for that alone.
     mends_values: bool,
@@ -227,7 +229,7 @@ impl<'f> Pass<'f> {
         let facts = self.scope.facts;
         self.place == Place::Statement
             && (self.has_many_aggregates && facts.has_aggregates(view)
-                || self.mends_times && facts.signs_of_view(view).is_some_and(|it| it.has_odd_time))
+                || self.mends_times && facts.signs_of_view(view).is_some_and(|it| it.has_rare_form))
     }
 
     fn statement(&mut self, statement: &mut Stmt) -> Result<()> {
@@ -326,6 +328,9 @@ impl<'f> Pass<'f> {
 
 impl Visitor for Pass<'_> {
     fn expr(&mut self, expr: &mut Expr) -> Result<()> {
+        if self.place == Place::Statement {
+            views::drop_schema(expr, &self.scope);
+        }
         self.changed |= in_tables::fix(expr)?;
         self.changed |=
             RowValues.apply(|| row_values::fix(expr, &mut self.scope, &mut self.copied))?;
@@ -351,7 +356,8 @@ impl Visitor for Pass<'_> {
         if self.mends_documents {
             self.changed |=
                 ArrowDocuments.apply(|| Ok(arrow_operands::fix_document(expr, scope)))?;
-            self.changed |= AggregatedBlobs.apply(|| Ok(blobs::fix_aggregate(expr, scope)))?;
+            self.changed |= AggregatedBlobs.apply(|| Ok(blobs::fix_aggregate(expr)))?;
+            self.changed |= Arguments.apply(|| Ok(local_times::fix_hard(expr, scope)))?;
             self.changed |= HugeIntegers.apply(|| Ok(rare_values::fix_cast(expr, scope)))?;
         }
         if self.mends_times {

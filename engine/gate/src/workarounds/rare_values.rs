@@ -1,13 +1,14 @@
 //! Operands that the engine gets wrong only for rare values: an integer of more than 308 digits that is cast to NUMERIC,
 //! and 24:00 after the 28th of a month as the start of `timediff`.
 //!
-//! An expression that an index may have stays as it is.
+//! An expression that an index has stays as it is.
 
 use turso_parser::ast::*;
 
+use super::arrow_operands::is_arrow;
 use super::forms::{bare, is_column, is_numeric_cast, volatility};
-use super::indexed_expressions::may_be_indexed;
 use super::parsed::expr_of;
+use super::rare_forms::is_indexed;
 use super::scope::Scope;
 use crate::builtins::OR_INFINITY;
 use crate::calls::call;
@@ -17,24 +18,35 @@ use crate::walk::{self, Reach};
 /// The GLOB pattern of such a time.
 const END_OF_LATE_DAY: &str = "'*-[23][019][ T]24:*'";
 
-/// Rewrites an expression after its parts. The outer CAST stays for its affinity.
-pub(super) fn fix_cast(expr: &mut Expr, scope: &Scope<'_>) -> bool {
+pub(super) fn may_cast_huge(expr: &Expr) -> bool {
     let (true, Expr::Cast { expr: operand, .. }) = (is_numeric_cast(expr), expr) else {
         return false;
     };
-    let may_be_huge = match bare(operand) {
+    match bare(operand) {
         Expr::Literal(Literal::String(text) | Literal::Blob(text)) => {
             text.len() > f64::MAX_10_EXP as usize
         }
         Expr::Literal(_) => false,
-        Expr::Binary(_, operator, _) => *operator == Operator::Concat,
+        it @ Expr::Binary(_, operator, _) => *operator == Operator::Concat || is_arrow(it),
         _ => true,
-    };
-    if !may_be_huge || may_be_indexed(operand, scope) {
-        return false;
     }
-    // Two casts of a column cost less than a call.
-    let is_plain = is_column(operand) && scope.is_column_here(operand);
+}
+
+/// Rewrites an expression after its parts.
+pub(super) fn fix_cast(expr: &mut Expr, scope: &Scope<'_>) -> bool {
+    let is_due = may_cast_huge(expr) && !is_indexed(expr, scope);
+    if is_due {
+        let is_plain = matches!(&*expr, Expr::Cast { expr: it, .. } if is_column(it) && scope.is_column_here(it));
+        mend_cast(expr, is_plain);
+    }
+    is_due
+}
+
+/// The outer CAST stays for its affinity. Two casts of a plain column cost less than a call.
+pub(super) fn mend_cast(cast: &mut Expr, is_plain: bool) {
+    let Expr::Cast { expr: operand, .. } = cast else {
+        return;
+    };
     let twice = is_plain.then(|| {
         expr_of(&format!(
             "coalesce(CAST({operand} AS NUMERIC), CAST({operand} AS REAL))"
@@ -43,7 +55,6 @@ pub(super) fn fix_cast(expr: &mut Expr, scope: &Scope<'_>) -> bool {
     **operand = twice
         .and_then(Result::ok)
         .unwrap_or_else(|| call(OR_INFINITY, [std::mem::take(&mut **operand)]));
-    true
 }
 
 /// True for a call of `timediff` that has not been rewritten.
@@ -65,9 +76,16 @@ pub(super) fn is_time_difference(expr: &Expr) -> bool {
 
 /// Rewrites an expression after its parts.
 pub(super) fn fix_time_difference(expr: &mut Expr, scope: &Scope<'_>) -> bool {
-    let is_due = is_time_difference(expr) && !may_be_indexed(expr, scope);
-    let (true, Expr::FunctionCall { args, .. }) = (is_due, expr) else {
-        return false;
+    let is_due = is_time_difference(expr) && !is_indexed(expr, scope);
+    if is_due {
+        mend_time_difference(expr);
+    }
+    is_due
+}
+
+pub(super) fn mend_time_difference(expr: &mut Expr) {
+    let Expr::FunctionCall { args, .. } = expr else {
+        return;
     };
     let start = std::mem::take(&mut *args[1]);
     let is_costly =
@@ -79,5 +97,4 @@ pub(super) fn fix_time_difference(expr: &mut Expr, scope: &Scope<'_>) -> bool {
     *args[1] = tested
         .and_then(Result::ok)
         .unwrap_or_else(|| call("julianday", [start]));
-    true
 }

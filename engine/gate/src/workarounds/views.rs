@@ -9,9 +9,10 @@ use turso_parser::ast::*;
 
 use super::forms::is_numeric_cast;
 use super::hidden_aliases::named_elsewhere;
+use super::rare_forms::is_rare_form;
 use super::scope::Scope;
+use super::select_of;
 use super::subqueries_beside_in::gives_any_subquery;
-use super::{local_times, rare_values, select_of};
 use crate::error::Result;
 use crate::names;
 use crate::refusals;
@@ -25,8 +26,7 @@ impl ViewSigns {
         walk::each_node(select, Reach::Subqueries, |node| match node {
             Node::Expr(expr) => {
                 signs.has_odd_type |= is_numeric_cast(expr);
-                signs.has_odd_time |=
-                    local_times::is_suspect(expr) || rare_values::is_time_difference(expr);
+                signs.has_rare_form |= is_rare_form(expr);
                 signs.has_subquery |= matches!(
                     expr,
                     Expr::Subquery(_) | Expr::Exists(_) | Expr::InSelect { .. }
@@ -58,6 +58,16 @@ pub(crate) fn write_out(
     replace_each(clause, |name| {
         select_behind(name, scope, outside, is_wanted(name.name.as_str()))
     })
+}
+
+/// `main.v.a` becomes `v.a`: the SELECT that takes the place of a view is in no schema.
+pub(super) fn drop_schema(expr: &mut Expr, scope: &Scope<'_>) {
+    if let Expr::DoublyQualified(schema, source, column) = expr
+        && names::same(schema.as_str(), "main")
+        && scope.facts.table(source.as_str()).is_none()
+    {
+        *expr = Expr::Qualified(source.clone(), column.clone());
+    }
 }
 
 /// Puts a SELECT in the place of each name for which `behind` gives one.

@@ -20,7 +20,6 @@ pub fn cause(trial: &Trial, ours: &Outcome, theirs: &Outcome) -> Option<&'static
             case.joins_blobs()
                 .then_some("as released: two blobs are joined to a blob")
         })
-        .or_else(|| case.wrong())
 }
 
 struct Case<'c> {
@@ -36,7 +35,10 @@ impl Case<'_> {
         let says = |words| self.ours.as_ref().is_err_and(|error| error.contains(words));
         let is_impure = says("non-deterministic") || says("invalid expression in CREATE INDEX");
         let is_rare_word = |text: &str| ["inf", "INF", "qnan", "SNaN"].iter().any(|word| text.contains(word));
+        let is_rare_json = |text: &str| ["\\v", "0x8000", "0xffff", "\\\n", "\\ud"].iter().any(|it| text.contains(it));
+        let is_rare = || self.has_arrow() && self.has_text(is_rare_json) || self.counts_a_day_twice();
         first([
+            (says("the schema cannot compute") && is_rare(), "refused: a rare value in an index, a generated column or a CHECK"),
             (says("refused: aggregate_window"), "refused: by the gate"),
             (is_impure && self.has_text(|text| text == "utc" || text == "localtime"), "refused: a time zone in the schema"),
             (says("printf() formats"), "refused: more than 1000 decimals"),
@@ -86,18 +88,6 @@ impl Case<'_> {
             (self.is("group_concat string_agg") && is_window && has(""), "SQLite's fault: an empty text in a window"),
             (self.trial.name.ends_with("group_object") && self.trial.args.contains(&Given::Null) && (is_window || !self.is_theirs_valid()),
                 "open: a NULL label, for which SQLite too loses members or gives malformed JSON"),
-        ])
-    }
-
-    /// The engine is wrong. A stored expression cannot call the functions that replace its operators.
-    #[rustfmt::skip]
-    fn wrong(&self) -> Option<&'static str> {
-        let script = self.trial.script();
-        let is_rare = |text: &str| ["\\v", "0x8000", "0xffff", "\\\n"].iter().any(|it| text.contains(it));
-        let is_stored = script.starts_with("BEGIN");
-        first([
-            (is_stored && self.has_arrow() && self.has_text(is_rare), "WRONG: rare JSON5 before an arrow in the schema"),
-            (is_stored && self.counts_a_day_twice(), "WRONG: timediff from 24:00 in a table or an index, as SQLite's is"),
         ])
     }
 

@@ -141,10 +141,22 @@ fn utc_is_right_around_a_change_of_the_clocks() {
         SELECT datetime((SELECT max(c0) FROM items b WHERE b.id = a.id), c2), time(c0, (SELECT max(c2) FROM items b WHERE b.id = a.id)) FROM items a
         SELECT datetime(max(c0), c2), time(datetime(datetime(min(c0), c2), c2), c2) FROM items GROUP BY c2 ORDER BY c2
         SELECT time(lag(c0) OVER (ORDER BY id), c2) FROM items ORDER BY id
+        SELECT time(iif(random() NOTNULL, c0, 0), 'utc'), time(c0, iif(random() NOTNULL, c2, 0)), time(c0, c2, 'localtime', c2) FROM items WHERE id IN (17, 29, 36)
+        CREATE TABLE seen (a, b)
+        CREATE VIEW computed AS SELECT c0, datetime(c0, c2) AS at FROM items WHERE id IN (17, 29, 36)
+        CREATE TRIGGER see AFTER INSERT ON args BEGIN INSERT INTO seen SELECT at, time(iif(random() NOTNULL, c0, 0), 'utc') FROM computed; END
+        INSERT INTO args (id) VALUES (7)
+        SELECT * FROM seen
         CREATE TABLE due (a DEFAULT (datetime('2024-03-31 04:00', 'utc')), b DEFAULT (time('2024-03-30 20:00', 'utc')))
         INSERT INTO due DEFAULT VALUES RETURNING *
         SELECT c1, unixepoch(c0 || 'Z', 'utc'), time(c0, 'localtime', 'utc'), time(c0, 'utc', 'localtime') FROM items",
     );
+    let checked = "CREATE TABLE checked (a, b, CHECK (datetime(a, 'utc') = b))";
+    pair.ours(checked, &[]).unwrap();
+    let error = pair
+        .ours("INSERT INTO checked SELECT c0, c1 FROM items", &[])
+        .err();
+    assert!(error.is_none_or(|it| it.contains("the schema cannot compute")));
     for modifier in ["utc", "localtime"] {
         let sql = "SELECT datetime(c0, ?, ?), ? FROM items";
         let params = ["+1 hour", modifier, "last"].map(|it| Given::Text(it.to_owned()));

@@ -1,6 +1,7 @@
 //! Valid statements that the engine alone rejects, asked through a session and of SQLite itself.
 
 mod fulltext;
+mod guards;
 mod key_order;
 mod like;
 mod parameters;

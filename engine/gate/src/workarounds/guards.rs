@@ -1,0 +1,240 @@
+//! Conditions that fail for a row of which a table's definition or an index would compute a wrong value.
+//!
+//! Every release must compute the same entries of an index, so its [rare forms](super::rare_forms) cannot be mended. A
+//! guard computes both forms, and is NULL when they agree.
+
+use turso_parser::ast::*;
+
+use super::arrow_operands::{is_arrow, is_outdated};
+use super::forms::{bare, is_column, is_volatile};
+use super::parsed::expr_of;
+use super::rare_forms::{Shape, has_rare_form, is_rare_form, mend};
+use super::rare_values::{is_time_difference, may_cast_huge};
+use crate::builtins::{FAIL, MAY_BE_MISREAD};
+use crate::generated::with_affinity;
+use crate::names::{literal, quote};
+use crate::schema_facts::{SchemaFacts, key};
+use crate::walk::{self, Reach};
+
+/// An expression with more gets one guard for all: those of nested forms repeat each other.
+const SEPARATE_FORMS_MAX: usize = 8;
+
+/// Of a table's definition, or of an index.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Guards {
+    /// The rare forms of its generated columns, terms and condition.
+    pub shapes: Vec<Shape>,
+    /// Their guards.
+    pub conditions: Vec<Expr>,
+    /// It has a rare form there, in a CHECK or in a default.
+    pub are_needed: bool,
+}
+
+impl Guards {
+    pub(crate) fn of(statement: &Stmt) -> Self {
+        let mut guards = Self::default();
+        if let Stmt::CreateIndex {
+            columns,
+            where_clause,
+            ..
+        } = statement
+        {
+            if let Some(rows) = where_clause {
+                guards.add(rows, None);
+            }
+            for column in columns {
+                guards.add(&column.expr, where_clause.as_deref());
+            }
+        }
+        for column in columns_of(statement) {
+            for named in &column.constraints {
+                match &named.constraint {
+                    ColumnConstraint::Generated { expr, .. } => {
+                        guards.add(declared(expr, column), None)
+                    }
+                    ColumnConstraint::Check { expr, .. } | ColumnConstraint::Default(expr) => {
+                        guards.are_needed |= has_rare_form(&**expr)
+                    }
+                    _ => {}
+                }
+            }
+        }
+        if let Stmt::CreateTable {
+            body: CreateTableBody::ColumnsAndConstraints { constraints, .. },
+            ..
+        } = statement
+        {
+            guards.are_needed |= constraints.iter().any(|it| {
+matches!(&it.constraint, TableConstraint::Check { expr, .. } if has_rare_form(&**expr))
+});
+        }
+        guards.are_needed |= !guards.shapes.is_empty();
+        guards
+    }
+
+    /// Statements leave each form alone in any row. So each gets its own guard for all rows, if that cannot fail.
+    fn add(&mut self, value: &Expr, rows: Option<&Expr>) {
+        let forms = forms_in(value);
+        self.shapes.extend(forms.iter().map(|it| Shape::of(it)));
+        if forms.len() > SEPARATE_FORMS_MAX || forms.iter().any(|it| may_fail(it)) {
+            let skipped = rows.map(|rows| format!("CASE WHEN {rows} THEN 0 ELSE 1 END"));
+            return self
+                .conditions
+                .extend(guard(value, Vec::from_iter(skipped)));
+        }
+        for form in forms {
+            let documents = forms_in(form).into_iter().rev().filter_map(document);
+            let malformed =
+                documents.map(|it| format!("json_error_position({}) IS NOT 0", unindexed(it)));
+            self.conditions.extend(guard(form, malformed.collect()));
+        }
+    }
+}
+
+impl SchemaFacts {
+    /// Those of a table and of its indexes.
+    pub(crate) fn guards_of<'a>(&'a self, table: &'a str) -> impl Iterator<Item = &'a Guards> {
+        let table = Some(table).filter(|_| self.has_guards);
+        let own = table.and_then(|it| self.table(it)).map(|it| &it.guards);
+        let indexes = table.into_iter().flat_map(|it| self.indexes_of(it));
+        own.into_iter().chain(indexes.map(|it| &it.guards))
+    }
+
+    /// The queries that must succeed after a CREATE INDEX or ADD COLUMN, which applies to the rows that exist.
+    pub fn guards_after(&self, statement: &Stmt) -> Vec<String> {
+        let table = match statement {
+            Stmt::CreateIndex {
+                idx_name, tbl_name, ..
+            } if !self.indexes.contains_key(&key(idx_name.name.as_str())) => tbl_name,
+            Stmt::AlterTable(alter) => &alter.name.name,
+            _ => return Vec::new(),
+        };
+        let constraints = columns_of(statement).iter().flat_map(|it| &it.constraints);
+        let checks = constraints.filter_map(|it| match &it.constraint {
+            ColumnConstraint::Check { expr, .. } => guard(expr, Vec::new()),
+            _ => None,
+        });
+        let table = quote(table.as_str());
+        let all = checks.chain(Guards::of(statement).conditions);
+        all.map(|it| format!("SELECT count({it}) FROM {table} NOT INDEXED"))
+            .collect()
+    }
+}
+
+/// The guard of an expression, for the rows that meet none of the conditions `skipped`.
+pub(crate) fn guard(value: &Expr, mut skipped: Vec<String>) -> Option<Expr> {
+    let forms = forms_in(value);
+    // An outdated arrow is wrong for every row, until the upgrade respells it.
+    if forms.is_empty() || is_volatile(value) || forms.iter().any(|it| is_outdated(it)) {
+        return None;
+    }
+    if let Some(columns) = forms.iter().map(|it| root(it)).collect::<Option<Vec<_>>>() {
+        let mut tests = Vec::from_iter(columns.iter().map(|it| format!("{MAY_BE_MISREAD}({it})")));
+        tests.dedup();
+        skipped.insert(0, format!("NOT ({})", tests.join(" OR ")));
+    }
+    let mut right = value.clone();
+    walk::each_mut(&mut right, Reach::Own, mend);
+    skipped.push(format!(
+        "+({}) COLLATE BINARY IS +({right})",
+        unindexed(value)
+    ));
+    let mut ways = Vec::from_iter(forms.into_iter().map(way_around));
+    ways.dedup();
+    let message = format!(
+        "the schema cannot compute {value} correctly for this row: {}",
+        ways.join("; ")
+    );
+    let skipped = skipped.join(" THEN NULL WHEN ");
+    expr_of(&format!(
+        "CASE WHEN {skipped} THEN NULL ELSE {FAIL}({}) END",
+        literal(&message)
+    ))
+    .ok()
+}
+
+fn way_around(form: &Expr) -> &'static str {
+    match form {
+        _ if is_arrow(form) => "use json_extract() in place of the arrow",
+        _ if may_cast_huge(form) => "cast to REAL",
+        _ if is_time_difference(form) => "pass a time of 24:00 to julianday()",
+        _ => "convert the time to UTC before it is stored",
+    }
+}
+
+/// The same value, which the engine cannot take from the index entry of the old row.
+fn unindexed(value: &Expr) -> Expr {
+    let mut value = value.clone();
+    walk::each_mut(&mut value, Reach::Own, |part| {
+        let operand = match (is_rare_form(part), part) {
+            (true, Expr::Binary(operand, ..) | Expr::Cast { expr: operand, .. }) => Some(operand),
+            (true, Expr::FunctionCall { args, .. }) => args.last_mut(),
+            _ => None,
+        };
+        if let Some(operand) = operand {
+            let inner = Expr::Parenthesized(vec![std::mem::take(operand)]);
+            **operand = Expr::unary(UnaryOperator::Positive, inner);
+        }
+    });
+    value
+}
+
+/// Each before its parts.
+fn forms_in(value: &Expr) -> Vec<&Expr> {
+    let mut forms = Vec::new();
+    walk::each(value, Reach::Own, |it| {
+        forms.extend(is_rare_form(it).then_some(it))
+    });
+    forms
+}
+
+/// For another reason than a malformed document.
+fn may_fail(form: &Expr) -> bool {
+    walk::any(form, Reach::Own, |part| match part {
+        Expr::Binary(_, _, path) if is_arrow(part) => walk::any(&**path, Reach::Own, is_column),
+        Expr::FunctionCall { .. } | Expr::Like { .. } | Expr::Case { .. } => !is_rare_form(part),
+        _ => false,
+    })
+}
+
+fn document(arrow: &Expr) -> Option<&Expr> {
+    match arrow {
+        Expr::Binary(document, ..) if is_arrow(arrow) => Some(bare(document)),
+        _ => None,
+    }
+}
+
+/// The column at the start of a chain of arrows.
+fn root(arrow: &Expr) -> Option<&Expr> {
+    document(arrow).and_then(|it| if is_column(it) { Some(it) } else { root(it) })
+}
+
+/// A generated value without the conversion to its column's type, which repeats it up to seven times.
+fn declared<'e>(stored: &'e Expr, column: &ColumnDefinition) -> &'e Expr {
+    if let Expr::Case {
+        else_expr: Some(last),
+        ..
+    } = bare(stored)
+        && let Expr::Parenthesized(parts) = &**last
+        && let [value] = &parts[..]
+        && let Some(converted) = with_affinity(value, column.col_type.as_ref())
+        && expr_of(&converted).is_ok_and(|it| it == *bare(stored))
+    {
+        return value;
+    }
+    stored
+}
+
+fn columns_of(statement: &Stmt) -> &[ColumnDefinition] {
+    match statement {
+        Stmt::CreateTable {
+            body: CreateTableBody::ColumnsAndConstraints { columns, .. },
+            ..
+        } => &columns[..],
+        Stmt::AlterTable(AlterTable {
+            body: AlterTableBody::AddColumn(column),
+            ..
+        }) => std::slice::from_ref(column),
+        _ => &[],
+    }
+}

@@ -1,0 +1,158 @@
+//! Tables and views in the form that a [`Mending`] gives them, and the functions which that form calls.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
+use tc::schema::{BTreeTable, CheckConstraint, Schema, Table, View};
+use tc::types::IOResultOr;
+use tidegate_sql::builtins::{FAIL, IN_ZONE, MAY_BE_MISREAD};
+use turso_core as tc;
+use turso_parser::ast::Expr;
+
+use super::listing::to_core_error;
+use super::replacement::{Args, at, text};
+use super::translate::{from_core, to_core, to_function_error};
+use super::{Nested, Reads};
+use crate::statement_gate::{Mending, query_in_zone};
+use crate::value::Value;
+
+const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
+
+/// The forms that the schema does not have at the moment.
+pub(super) struct Mended<'m> {
+    tables: Vec<(&'m String, Arc<Table>)>,
+    views: Vec<(&'m String, Arc<View>)>,
+}
+
+impl<'m> Mended<'m> {
+    pub(super) fn of(mending: &'m Mending, schema: &Schema) -> Self {
+        let tables = mending.tables.iter().filter_map(|(name, guards)| {
+            let table = guarded(&*schema.get_btree_table(ROOT, name)?, guards);
+            Some((name, Arc::new(Table::BTree(Arc::new(table)))))
+        });
+        let views = mending.views.iter().filter_map(|name| {
+            let mut view = schema.get_view(ROOT, name)?;
+            mending.mend_view(&mut Arc::make_mut(&mut view).select_stmt);
+            Some((name, view))
+        });
+        Self {
+            tables: tables.collect(),
+            views: views.collect(),
+        }
+    }
+
+    /// A second call undoes the first.
+    pub(super) fn swap(&mut self, schema: &mut Schema) {
+        for (name, table) in &mut self.tables {
+            if let Some(place) = schema.table_mut(ROOT, name) {
+                std::mem::swap(place, table);
+            }
+        }
+        for (name, view) in &mut self.views {
+            if let Some(place) = schema.view_mut(ROOT, name) {
+                std::mem::swap(place, view);
+            }
+        }
+    }
+}
+
+/// A row that a CHECK rejects reaches no later guard.
+fn guarded(stored: &BTreeTable, guards: &[Expr]) -> BTreeTable {
+    let mut table = stored.clone();
+    let as_check = |guard: &Expr| CheckConstraint::new(None, guard, Some("guard"), None);
+    let checks = stored.check_constraints.iter().flat_map(|check| {
+        let guard = Mending::guard_of(&check.expr).as_ref().map(as_check);
+        guard.into_iter().chain([check.clone()])
+    });
+    table.check_constraints = checks.chain(guards.iter().map(as_check)).collect();
+    for column in table.columns_mut().iter_mut() {
+        if let Some(value) = &mut column.default {
+            Mending::mend_default(value);
+        }
+    }
+    table
+}
+
+/// Opens a database with the functions. None counts as deterministic, so none is called ahead of its condition.
+pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
+    for (name, arity, call) in [
+        (FAIL, FunctionArity::Exact(1), Call(fail)),
+        (
+            MAY_BE_MISREAD,
+            FunctionArity::Exact(1),
+            Call(may_be_misread),
+        ),
+        (IN_ZONE, FunctionArity::Variadic, Call(in_zone)),
+    ] {
+        let function = tc::ExternalFunc::new_native_scalar(name.into(), arity, false, call)?;
+        options = options.extension_function(function);
+    }
+    Ok(options)
+}
+
+fn fail(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
+    Err(to_function_error(&text(at(args, 0))))
+}
+
+fn may_be_misread(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
+    let document = text(at(args, 0));
+    let has_sign = ["\\", "0x", "0X"].iter().any(|it| document.contains(it));
+    Ok(tc::Value::from_i64(has_sign.into()))
+}
+
+fn in_zone(connection: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
+    let Some((function, args)) = args.split_first() else {
+        return Ok(tc::Value::Null);
+    };
+    let is_utc = |arg: &tc::Register| text(arg.get_value()).eq_ignore_ascii_case("utc");
+    // The first is a time or a format.
+    let are_utc = Vec::from_iter(args.iter().enumerate().map(|(at, it)| at > 0 && is_utc(it)));
+    let sql = kept_query(&text(function.get_value()), &are_utc)
+        .ok_or_else(|| to_function_error("too many 'utc' modifiers in one call: nest the calls"))?;
+    let others = args.iter().zip(are_utc).filter(|(_, is_utc)| !is_utc);
+    let values = others.map(|(it, _)| from_core(it.get_value()).to_value().unwrap_or(Value::Null));
+    let mut result = Value::Null;
+    Nested::new(connection.clone())
+        .read(&sql, &Vec::from_iter(values), |row| {
+            row.value(0).map(|it| result = it)
+        })
+        .map_err(to_core_error)?;
+    to_core(result.as_ref())
+}
+
+/// Writing the query costs far more than running it.
+fn kept_query(function: &str, are_utc: &[bool]) -> Option<String> {
+    const KEPT_MAX: usize = 16;
+    type Form = (String, Vec<bool>);
+    thread_local! {
+        static KEPT: RefCell<BTreeMap<Form, Option<String>>> = RefCell::default();
+    }
+    KEPT.with_borrow_mut(|kept| {
+        if kept.len() >= KEPT_MAX {
+            kept.clear();
+        }
+        let query = kept.entry((function.to_owned(), are_utc.to_vec()));
+        query
+            .or_insert_with(|| query_in_zone(function, are_utc))
+            .clone()
+    })
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Call(fn(&Arc<tc::Connection>, Args<'_>) -> tc::Result<tc::Value>);
+
+impl ScalarFunction for Call {
+    type Call = Self;
+
+    fn create_call(&self) -> tc::Result<Self> {
+        Ok(*self)
+    }
+}
+
+impl ScalarCall for Call {
+    fn step(&mut self, connection: &Arc<tc::Connection>, args: Args<'_>) -> IOResultOr<tc::Value> {
+        Ok(tc::IOResult::Done(self.0(connection, args)?))
+    }
+}
