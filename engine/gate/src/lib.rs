@@ -38,6 +38,7 @@ pub mod arrow_paths;
 mod buffers;
 mod calls;
 mod chains;
+mod carried_calls;
 mod check;
 mod classify;
 mod conflict_clauses;

@@ -124,7 +124,11 @@ fn timediff(args: &[Value]) -> Option<String> {
 
 fn addtime(args: &[Value], sign: i64) -> Option<String> {
     let digits = Digits::of(args.get(2));
-    let start = digits.clock(&args[0])?;
+    // Only a replica of an earlier release sends a day without digits, and means its midnight.
+    let start = match args.len() == 2 && is_written_as_day(&args[0]) {
+        true => Clock::Day(date(&args[0])?),
+        false => digits.clock(&args[0])?,
+    };
     let added = read_date::duration(&args[1])
         .filter(|(span, _)| span.abs() < CALENDAR_US && !is_written_as_day(&args[1]));
     let (added, is_whole) = added.or_else(|| incorrect("time", &args[1]))?;

@@ -1,5 +1,8 @@
 //! Calls: most are a row of a table, some need to look at their arguments.
 
+use std::collections::HashSet;
+use std::sync::LazyLock;
+
 use Class::{Decimal, Integer, Json, Text};
 use sqlparser::ast::{
     DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentClause,
@@ -24,6 +27,10 @@ impl Translator<'_> {
         let name = bare(&function.name).to_ascii_lowercase();
         if function.name.0.len() > 1 {
             return Err(MysqlError::unsupported("functions of a database"));
+        }
+        if !is_listed(&name) {
+            let what = format!("the function {}()", name.to_uppercase());
+            return Err(MysqlError::unsupported(&what));
         }
         let is_plain = matches!(function.parameters, FunctionArguments::None)
             && function.within_group.is_empty()
@@ -104,7 +111,7 @@ impl Translator<'_> {
                 let reads = self.reads_of_groups();
                 let value = self.expression(value)?;
                 self.note_reads_within(reads, None);
-                value
+                self.call_of_values("coalesce", &[value])?
             }
             ("row", _) => return Err(not_as_wide(1)),
             ("values", _) => {
@@ -255,6 +262,18 @@ impl Translator<'_> {
         }
         Some(made)
     }
+}
+
+/// Only the functions of this list can be called. The manual shows it, and the oracle needs a form for each.
+fn is_listed(name: &str) -> bool {
+    static NAMES: LazyLock<HashSet<String>> = LazyLock::new(|| {
+        let words = include_str!("functions.txt").split_whitespace();
+        words
+            .filter_map(|word| word.strip_suffix([',', '.']))
+            .map(str::to_lowercase)
+            .collect()
+    });
+    NAMES.contains(name)
 }
 
 /// 1582

@@ -9,6 +9,7 @@
 
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::Content;
 
 use super::arithmetic::{QUOTIENT_DIGITS, sign_of};
 use super::convert::Purpose;
@@ -173,6 +174,28 @@ impl Translator<'_> {
             && matches!(op, Op::Plus | Op::Minus)
             && (a.has_own_scale || b.has_own_scale);
         made.with_magnitude(whole)
+    }
+
+    /// `a op b` for a DECIMAL and a bound number whose content the caller has not told. It is exact for an integer.
+    pub(super) fn beside_any_number(&self, a: &Typed, op: &Op, b: &Typed) -> Option<Typed> {
+        let is_untold = |side: &Typed| matches!(side.shape, Shape::Number(at) if matches!(self.statement.contents.get(at), None | Some(Content::Plain)));
+        let at = [a, b].into_iter().position(is_untold)?;
+        let (bound, other) = ([a, b][at], [a, b][1 - at]);
+        let is_exact = other.class == Class::Decimal || other.may_be_digits();
+        if !is_exact || !other.is_repeatable() || !self.computes_stored_value() {
+            return None;
+        }
+        let [exact, double] = [Class::Integer, Class::Double].map(|class| {
+            let mut sides = [a.clone(), b.clone()];
+            sides[at] = Typed::new(bound.sql.clone(), class);
+            self.computed(&sides[0], op, &sides[1]).ok()
+        });
+        let (exact, double) = (exact?, double?);
+        let sql = compose(
+            "CASE WHEN typeof({}) = 'integer' THEN {} ELSE {} END",
+            &[&bound.sql, &exact.sql, &double.sql],
+        );
+        Some(Typed { sql, ..double })
     }
 
     fn digits_of(&self, a: &Typed, op: &Op, b: &Typed) -> Sql {

@@ -64,6 +64,9 @@ impl Translator<'_> {
 
     /// Any operator of two values but a comparison.
     pub fn computed(&self, a: &Typed, op: &Op, b: &Typed) -> Result<Typed, MysqlError> {
+        if let Some(made) = self.beside_any_number(a, op, b) {
+            return Ok(made);
+        }
         let made = match op {
             Op::Plus | Op::Minus | Op::Multiply | Op::Divide | Op::MyIntegerDivide | Op::Modulo => {
                 self.arithmetic(a, op, b)

@@ -160,8 +160,10 @@ pub enum Content {
     Unanchored,
     /// An integer of at most 15 digits.
     Integer,
-    /// A longer one. Any other number is a double.
+    /// A longer one.
     LongInteger,
+    /// A floating-point number.
+    Double,
     /// Plain text with so many digits behind its point, in a statement with a date function.
     Fraction(u8),
     /// Plain text that as the format of STR_TO_DATE gives this type, in a statement with that function.

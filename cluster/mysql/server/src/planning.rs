@@ -298,6 +298,7 @@ impl Session {
             Value::Blob(_) if self.variables.rules().latin1 => Content::Latin1,
             Value::Integer(whole) if whole.unsigned_abs() < 10_u64.pow(15) => Content::Integer,
             Value::Integer(_) => Content::LongInteger,
+            Value::Real(_) => Content::Double,
             other => Content::of(other),
         };
         let key = Key {
