@@ -122,7 +122,15 @@ impl Typed {
 
     /// A document beside a number. An integer stays one, with all its digits.
     pub(super) fn json_compared(&self) -> Sql {
-        compose("(mysql_json_number({}, 2) + 0)", &[&self.sql])
+        compose("({} + 0)", &[&self.json_digits().sql])
+    }
+
+    /// That number as text.
+    pub(super) fn json_digits(&self) -> Self {
+        Self::new(
+            compose("mysql_json_number({}, 2)", &[&self.sql]),
+            Class::Text,
+        )
     }
 
     /// What a document is on its way to a number of this class; any other value as it is.

@@ -152,6 +152,8 @@ impl Translator<'_> {
         } else {
             (right, left)
         };
+        let digits = other.is_document().then(|| other.json_digits());
+        let other = digits.as_ref().unwrap_or(other);
         let is_number = other.class.is_number() || other.is_string();
         if !wide.may_be_digits() || !is_number || other.is_year() {
             return None;
