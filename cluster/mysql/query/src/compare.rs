@@ -64,7 +64,9 @@ impl Translator<'_> {
             );
         }
         let members = (is_equality || operator == "<>").then(|| self.equal_members(left, right));
-        if let Some((a, b)) = members.flatten().or_else(|| self.keys_between(left, right)) {
+        let orders_document = members.is_none() && left.is_document() != right.is_document();
+        let keys = || self.keys_between(left, right).filter(|_| !orders_document);
+        if let Some((a, b)) = members.flatten().or_else(keys) {
             self.spend(left.size() + right.size())?;
             let sql = compose("{} {} {}", &[&a, &operator, &b]);
             return Ok(Typed::new(sql, Class::Integer)
@@ -164,6 +166,8 @@ impl Translator<'_> {
 
     /// The same for `<` and its like.
     pub fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
+        let (a, b) = (left.json_ordered(right), right.json_ordered(left));
+        let (left, right) = (a.as_ref().unwrap_or(left), b.as_ref().unwrap_or(right));
         let harmonized = self.harmonized(left, right)?;
         if let Some(keys) = self
             .keys_between(left, right)
@@ -286,8 +290,8 @@ impl Translator<'_> {
             Typed::new(self.longest_moment(&value), Class::Moment)
                 .with_decimals(6)
                 .over([&value])
-        } else if value.is_document() && bounds.iter().any(|bound| bound.class.is_number()) {
-            Typed::new(value.json_compared(), Class::Double).over([&value])
+        } else if let Some(number) = bounds.iter().find_map(|bound| value.json_ordered(bound)) {
+            number
         } else if has(|bound| bound.class.is_number()) {
             Typed::new(value.number(), Class::Double).over([&value])
         } else {

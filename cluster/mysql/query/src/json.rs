@@ -120,15 +120,25 @@ impl Typed {
         compose("mysql_json_key({})", &[&self.marked()])
     }
 
-    /// A document beside a number. An integer stays one, with all its digits.
+    /// A document that may equal a number. An integer stays one, with all its digits.
     pub(super) fn json_compared(&self) -> Sql {
         compose("({} + 0)", &[&self.json_digits().sql])
     }
 
-    /// That number as text.
+    /// What a document is for `<` and its like, if the other side is a number.
+    pub(super) fn json_ordered(&self, other: &Self) -> Option<Self> {
+        let (template, class) = match other.may_be_digits() {
+            true => ("mysql_json_number({}, 2)", Class::Text),
+            false => ("(mysql_json_number({}, 2) + 0)", Class::Double),
+        };
+        (self.is_document() && other.class.is_number())
+            .then(|| Self::new(compose(template, &[&self.sql]), class).over([self]))
+    }
+
+    /// [`Self::json_compared`] as text.
     pub(super) fn json_digits(&self) -> Self {
         Self::new(
-            compose("mysql_json_number({}, 2)", &[&self.sql]),
+            compose("mysql_json_number({}, 3)", &[&self.sql]),
             Class::Text,
         )
     }

@@ -53,7 +53,7 @@ INSERT INTO o (b) SELECT MAX(v) FROM qv
 => error 1292
 INSERT INTO o (b) SELECT DISTINCT v FROM qv
 => error 1292
-INSERT INTO o (b) SELECT v FROM q LEFT JOIN (qv JOIN q r USING (id)) USING (id)
+INSERT INTO o (b) SELECT v FROM q LEFT JOIN (q r JOIN qv ON qv.id = r.id) ON r.id = q.id
 => error 1292
 INSERT INTO o (b) SELECT v FROM q RIGHT JOIN qv USING (id)
 => error 1292
@@ -120,5 +120,5 @@ SELECT a.id, b.id FROM j a JOIN j b ON b.u = JSON_EXTRACT(a.j, '$[0]') ORDER BY 
 => '3' | '2'
 DELETE FROM j WHERE JSON_EXTRACT(j, '$[0]') BETWEEN 100 AND 1000
 => 1 affected
-DELETE FROM j WHERE u = JSON_EXTRACT(j, '$[0]')
-=> 1 affected
+DELETE FROM j WHERE u < JSON_EXTRACT(j, '$[0]')
+=> 0 affected

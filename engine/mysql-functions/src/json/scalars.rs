@@ -125,13 +125,18 @@ fn overlaps(a: Json, b: Json) -> bool {
 fn as_number(args: &[Value]) -> Outcome {
     let json = document(&args[0]).unwrap_or(Json::Null);
     let (digits, is_valid) = json.digits(args.get(1) == Some(&Value::Integer(1)));
-    // A comparison, which passes 2, takes any document.
-    if !is_valid && args.get(1) != Some(&Value::Integer(2)) {
+    // A comparison takes any document. It passes 2, or 3 if it tests for equality.
+    if !is_valid && !matches!(args.get(1), Some(Value::Integer(2 | 3))) {
         warnings::warn(errors::INVALID_JSON_VALUE_FOR_CAST, || {
             "Invalid JSON value for CAST to a number".into()
         });
     }
     let digits = Value::Text(digits);
+    let is_converted = !matches!(json, Json::Number(_)) && number(&digits) != Some(0.0);
+    if is_converted && args.get(1) == Some(&Value::Integer(3)) {
+        // `"1"` and `true` equal no number, as in MySQL. This one is beyond every type.
+        return Ok("1e999".into());
+    }
     Ok(match args.len() {
         1 => Value::Real(
             number(&digits)
