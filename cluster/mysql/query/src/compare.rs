@@ -290,8 +290,8 @@ impl Translator<'_> {
             Typed::new(self.longest_moment(&value), Class::Moment)
                 .with_decimals(6)
                 .over([&value])
-        } else if let Some(number) = bounds.iter().find_map(|bound| value.json_ordered(bound)) {
-            number
+        } else if value.is_document() && bounds.iter().any(|bound| bound.class.is_number()) {
+            self.only_warning(Typed::new(value.number(), Class::Double).over([&value]))
         } else if has(|bound| bound.class.is_number()) {
             Typed::new(value.number(), Class::Double).over([&value])
         } else {

@@ -56,7 +56,15 @@ impl Translator<'_> {
     pub(super) fn forgiven(&self, expr: &Expr, typed: Typed) -> Typed {
         let is_operand =
             !typed.is_truth && !matches!(expr, Expr::Subquery(_) | Expr::MatchAgainst { .. });
-        if !(self.site.is_in_condition && self.defers() && is_operand && is_computed(&typed)) {
+        match is_operand {
+            true => self.only_warning(typed),
+            false => typed,
+        }
+    }
+
+    /// The same for a conversion that the statement does not spell out.
+    pub(super) fn only_warning(&self, typed: Typed) -> Typed {
+        if !(self.site.is_in_condition && self.defers() && is_computed(&typed)) {
             return typed;
         }
         let sql = match typed.sql.as_digits() {

@@ -161,7 +161,7 @@ impl Translator<'_> {
         if condition.is_string() || condition.class == Class::Json {
             // A text is true when the number that it begins with is.
             let number = Typed::new(self.checked_number(&condition), Class::Double);
-            return Ok(self.forgiven(bare, number.over([&condition])));
+            return Ok(self.only_warning(number.over([&condition])));
         }
         Ok(condition)
     }
