@@ -120,13 +120,13 @@ impl Translator<'_> {
             Collation::Binary if strings.are_bytes && (is_stored(left) || is_stored(right)) => {
                 Some((left.stored_bytes(), right.stored_bytes()))
             }
-            // An index holds trailing spaces as characters.
+            // An index holds trailing spaces as characters, and a column must compare alike without one.
             Collation::Binary
                 if strings.pads()
                     && !strings.may_be_blob
                     && ![left, right]
                         .iter()
-                        .any(|side| side.origin.is_some() && side.is_in_key) =>
+                        .any(|side| side.origin.is_some()) =>
             {
                 Some((
                     compose("{} COLLATE RTRIM", &[&left.operand()]).marked(Trait::Collate),
