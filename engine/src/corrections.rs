@@ -7,16 +7,17 @@
 //! | file | what |
 //! |---|---|
 //! | `duplicates` | unique indexes in which rows now collide |
-//! | `keys` | the same step for the keys and words of collations |
+//! | `keys`, `weights` | the same step for the keys and words of collations |
 //! | `primary` | when a primary takes the step |
 //! | `recheck` | a database that an earlier release has written after the step |
 //! | `tables` | definitions with an arrow that the engine misreads |
 
 mod duplicates;
-pub(crate) mod keys;
+mod keys;
 pub(crate) mod primary;
 pub(crate) mod recheck;
 mod tables;
+pub(crate) mod weights;
 
 use crate::adapter::Connection;
 use crate::checks::index_check::Index;

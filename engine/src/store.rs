@@ -295,7 +295,7 @@ impl Store {
     /// can still be read, and the next start tries again.
     fn with_right_indexes(mut self, previous: &str) -> Result<Self> {
         let mut connection = self.internal()?;
-        corrections::keys::adopt_weights(&mut connection)?;
+        corrections::weights::adopt_weights(&mut connection)?;
         let recheck = Recheck::of(&mut connection, previous);
         drop(connection);
         let finished = match recheck {

@@ -9,11 +9,11 @@ use turso_parser::ast::*;
 
 use super::facts_of::{inputs, key_terms, table_facts};
 use super::index_facts::{Indexed, key_parts, leading};
+use super::object_traits::Guards;
 use super::schema_facts::{Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, key};
 use super::search::SearchTable;
 use super::vectors;
 use super::workarounds::exact_like::depends_on_case;
-use super::workarounds::guards::Guards;
 
 impl Definition {
     /// `None` for any other statement.

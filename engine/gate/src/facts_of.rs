@@ -3,11 +3,11 @@
 use tidegate_sql::markers;
 use turso_parser::ast::*;
 
+use super::object_traits::TriggerBody;
 use super::schema_facts::{
     Action, Command, Event, ForeignKey, Generated, KeyOrder, NullConflict, TableFacts,
     TriggerFacts, key,
 };
-use super::trigger_body::TriggerBody;
 use super::types::ColumnType;
 use super::{check, instead_of, legacy_renames, without_rowid};
 use crate::names;

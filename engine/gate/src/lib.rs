@@ -65,6 +65,7 @@ mod mysql_columns;
 mod new_forms;
 mod not_null_keys;
 mod null_conflicts;
+mod object_traits;
 mod objects;
 mod outline;
 mod parameters;

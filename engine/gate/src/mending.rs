@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use turso_parser::ast::*;
 
+use super::object_traits::Shape;
 use super::schema_facts::{Event, SchemaFacts, key};
 use super::steps::Step;
 use super::walk::{self, Reach};
-use super::workarounds::rare_forms::{self, Shape};
+use super::workarounds::rare_forms;
 use super::workarounds::{arrow_operands, guards};
 
 /// See the module's head. All names are folded.

@@ -11,10 +11,9 @@ use std::sync::{Arc, OnceLock};
 
 use turso_parser::ast::*;
 
-use super::trigger_body::TriggerBody;
+use super::object_traits::{Guards, TriggerBody};
 use super::types::ColumnType;
 use super::view_facts::ViewFacts;
-use super::workarounds::guards::Guards;
 use crate::names;
 
 /// The schema as far as the gate needs it. Cheap to share in an `Arc`.

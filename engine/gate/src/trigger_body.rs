@@ -3,28 +3,10 @@
 use turso_parser::ast::*;
 
 use super::buffers::Buffers;
+use super::object_traits::TriggerBody;
 use super::walk::{self, Reach};
 use super::workarounds::{exact_like, rare_forms};
 use crate::names;
-
-/// See the module's head.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct TriggerBody {
-    /// Without the views that it reads.
-    pub buffers: Buffers,
-    /// It calls `total_changes()`.
-    pub asks_total: bool,
-    /// It has RAISE(FAIL) or OR FAIL.
-    pub says_fail: bool,
-    /// It can end with RAISE(IGNORE) after it has written.
-    pub skips_late: bool,
-    /// It can give an FTS5 table another command than `delete`.
-    pub gives_commands: bool,
-    /// It has a LIKE that `PRAGMA case_sensitive_like` would change.
-    pub depends_on_case: bool,
-    /// It has an expression that the engine gets wrong for rare values.
-    pub has_rare_form: bool,
-}
 
 impl TriggerBody {
     pub(super) fn of(trigger: &Stmt, commands: &[TriggerCmd]) -> Self {

@@ -21,7 +21,6 @@ use crate::collation::Collation;
 pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
     let mut options = options.extension_function(super::join::function()?);
     options = options.extension_function(super::like_patterns::function()?);
-    options = super::mended::add_to(options)?;
     let orders = [Collation::Binary, Collation::NoCase, Collation::RTrim];
     for (names, wanted) in [(OF_MAX, Ordering::Greater), (OF_MIN, Ordering::Less)] {
         for (name, text) in names.into_iter().zip(orders) {

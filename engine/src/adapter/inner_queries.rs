@@ -39,7 +39,7 @@ impl Database {
             )?;
             options = options.extension_function(function);
         }
-        Ok(options)
+        super::mended::add_to(options)
     }
 }
 

@@ -9,6 +9,7 @@ use tidegate_mysql_functions::errors::{self, Code};
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
+use super::scope::settled;
 use super::sets::{column_at, numbered};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Output, Shape, Typed};
@@ -90,14 +91,6 @@ pub(super) fn held(value: &Sql, defers: bool) -> Sql {
         "CASE WHEN mysql_hold() THEN mysql_release({}, {}) END",
         &[value, &u8::from(defers)],
     )
-}
-
-/// Reads a column of a subquery.
-pub(super) fn settled(column: Sql, is_deferred: bool) -> Sql {
-    match is_deferred {
-        true => compose("mysql_settle({})", &[&column]),
-        false => column,
-    }
 }
 
 /// The same rows, of which no column is deferred.

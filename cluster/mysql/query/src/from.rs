@@ -6,9 +6,8 @@ use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{MysqlError, unknown_table};
 use tidegate_sql::names;
 
-use super::scope::{Field, Scope, Source};
+use super::scope::{Field, Scope, Source, WithTable};
 use super::sql::{Joined, Sql, compose};
-use super::with::WithTable;
 use super::{Scoped, Translator, Within};
 
 impl Translator<'_> {

@@ -124,9 +124,7 @@ impl Translator<'_> {
             Collation::Binary
                 if strings.pads()
                     && !strings.may_be_blob
-                    && ![left, right]
-                        .iter()
-                        .any(|side| side.origin.is_some()) =>
+                    && ![left, right].iter().any(|side| side.origin.is_some()) =>
             {
                 Some((
                     compose("{} COLLATE RTRIM", &[&left.operand()]).marked(Trait::Collate),

@@ -7,8 +7,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::Within;
-use super::deferring::settled;
-use super::sql::{ColumnId, Sql};
+use super::sql::{ColumnId, Sql, compose};
 use super::typed::{Bond, Origin, Shape, Typed};
 use super::value_type::Type;
 
@@ -307,3 +306,22 @@ pub(super) type Equality = (ColumnId, Option<ColumnId>);
 
 /// The place of a column: that of its table among the sources, and its own there.
 pub(super) type Place = (usize, usize);
+
+/// Reads a column of a subquery.
+pub(super) fn settled(column: Sql, is_deferred: bool) -> Sql {
+    match is_deferred {
+        true => compose("mysql_settle({})", &[&column]),
+        false => column,
+    }
+}
+
+/// A WITH table that can be seen.
+#[derive(Clone)]
+pub(super) struct WithTable {
+    pub name: String,
+    pub fields: Vec<Field>,
+    /// What stands for it in FROM.
+    pub sql: Sql,
+    /// Its own query is being translated.
+    pub is_open: bool,
+}

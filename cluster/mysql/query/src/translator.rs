@@ -9,10 +9,9 @@ use tidegate_mysql_schema::types::{
 };
 use tidegate_sql::value::Value;
 
-use super::scope::{Scope, Variables};
+use super::scope::{Scope, Variables, WithTable};
 use super::site::{QuerySite, Site};
 use super::sql::Sql;
-use super::with::WithTable;
 use super::{Lookups, Variant, places};
 
 /// Translates the expressions and queries of one statement.

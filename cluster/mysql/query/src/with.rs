@@ -8,24 +8,13 @@ use tidegate_sql::names;
 
 use super::Translator;
 use super::distinct::{distinct_rows, has_weights};
-use super::scope::Field;
+use super::scope::WithTable;
 use super::select::field;
 use super::sets::without_parentheses;
 use super::site::QuerySite;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Output, Typed};
 use super::value_type::Type;
-
-/// One that can be seen.
-#[derive(Clone)]
-pub(super) struct WithTable {
-    pub name: String,
-    pub fields: Vec<Field>,
-    /// What stands for it in FROM.
-    pub sql: Sql,
-    /// Its own query is being translated.
-    pub is_open: bool,
-}
 
 impl Translator<'_> {
     pub(super) fn with_tables(&mut self, with: &With) -> Result<Sql, MysqlError> {

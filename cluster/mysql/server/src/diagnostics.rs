@@ -9,11 +9,17 @@ use tidegate_mysql_functions::warnings::{Level, Warnings, shortened};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::{Asked, SessionCommand};
 use tidegate_mysql_wire::value::{ANY_TEXT, WHOLE, column};
-use tidegate_mysql_wire::variables::system_name;
+use tidegate_mysql_wire::variables::{Variables, system_name};
 
-use super::session::Session;
 use super::user_variables::is_user_variable;
 use super::written::Info;
+
+/// The last query, whose page was empty.
+pub(super) struct EmptyPage {
+    pub offset: i64,
+    /// `None` if it is too long to keep, or must not run again.
+    pub query: Option<(String, Vec<Value>)>,
+}
 
 #[derive(Default)]
 pub(super) struct Diagnostics {
@@ -42,7 +48,7 @@ impl Diagnostics {
         };
     }
 
-    fn variable(&self, written: &str) -> Option<Value> {
+    pub fn variable(&self, written: &str) -> Option<Value> {
         match system_name(written).as_str() {
             "warning_count" => Some(Value::Integer(self.count.cast_signed())),
             "error_count" => Some(Value::Integer(self.has_failed.into())),
@@ -72,28 +78,19 @@ impl Diagnostics {
             rows: rows.collect(),
         }
     }
-}
-
-impl Session {
-    /// The value of `@@x`.
-    pub(super) fn system_variable(&self, written: &str) -> Result<Value, MysqlError> {
-        let count = self.diagnostics.variable(written);
-        count.map_or_else(|| self.variables.get(written), Ok)
-    }
 
     /// Ends a statement. Gives the number of warnings and the text for its reply.
-    pub(super) fn conclude(&mut self, error: Option<&MysqlError>) -> (u16, String) {
-        let own = &mut self.diagnostics;
-        let mut raised = std::mem::take(&mut own.raised);
-        if std::mem::take(&mut own.is_asking) && error.is_none() {
+    pub fn conclude(&mut self, variables: &Variables, error: Option<&MysqlError>) -> (u16, String) {
+        let mut raised = std::mem::take(&mut self.raised);
+        if std::mem::take(&mut self.is_asking) && error.is_none() {
             return (0, String::new());
         }
-        if raised.notes > 0 && !self.variables.is_on("sql_notes") {
+        if raised.notes > 0 && !variables.is_on("sql_notes") {
             raised.count = raised.count.saturating_sub(raised.notes);
             raised.kept.retain(|(level, ..)| *level != Level::Note);
         }
-        own.has_failed = error.is_some();
-        own.count = raised.count + u64::from(own.has_failed);
+        self.has_failed = error.is_some();
+        self.count = raised.count + u64::from(self.has_failed);
         let kept = raised
             .kept
             .into_iter()
@@ -102,13 +99,13 @@ impl Session {
                 Level::Warning => ("Warning", code.number(), message),
             });
         let failed = error.map(|error| ("Error", error.number, shortened(&error.message)));
-        own.listed = kept.chain(failed).collect();
-        if !own.listed.is_empty()
-            && let Some(Ok(most)) = self.variables.system("max_error_count").map(str::parse)
+        self.listed = kept.chain(failed).collect();
+        if !self.listed.is_empty()
+            && let Some(Ok(most)) = variables.system("max_error_count").map(str::parse)
         {
-            own.listed.truncate(most);
+            self.listed.truncate(most);
         }
-        let info = std::mem::take(&mut own.info).text(own.count);
-        (own.count.try_into().unwrap_or(u16::MAX), info)
+        let info = std::mem::take(&mut self.info).text(self.count);
+        (self.count.try_into().unwrap_or(u16::MAX), info)
     }
 }

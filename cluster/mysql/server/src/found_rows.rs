@@ -6,18 +6,12 @@ use tidegate_engine::Value;
 use tidegate_mysql_dialect::{MysqlError, Plan, Translation};
 use tidegate_mysql_wire::words::words;
 
+use super::diagnostics::EmptyPage;
 use super::error::ends_transaction;
 use super::session::Session;
 
 /// What a session keeps of a query for that.
 const BYTES_MAX: usize = 16 << 10;
-
-/// The last query, whose page was empty.
-pub(super) struct EmptyPage {
-    offset: i64,
-    /// `None` if it is too long to keep, or must not run again.
-    query: Option<(String, Vec<Value>)>,
-}
 
 impl Session {
     pub(super) fn set_found_rows(&mut self, rows: i64) {

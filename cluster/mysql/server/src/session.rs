@@ -18,8 +18,8 @@ use tidegate_mysql_functions::errors;
 
 use super::MysqlServer;
 use super::diagnostics::Diagnostics;
+use super::diagnostics::EmptyPage;
 use super::error::{self, ends_transaction};
-use super::found_rows::EmptyPage;
 use super::handshake::Credential;
 use super::planning::Verb;
 use super::prepared::Prepared;
@@ -513,6 +513,17 @@ impl Session {
             .get(..6)
             .is_some_and(|word| word.eq_ignore_ascii_case("DELETE"));
         error::refusal(error, &self.server.config.database, is_delete)
+    }
+
+    /// The value of `@@x`.
+    pub(super) fn system_variable(&self, written: &str) -> Result<Value, MysqlError> {
+        let count = self.diagnostics.variable(written);
+        count.map_or_else(|| self.variables.get(written), Ok)
+    }
+
+    /// Ends a statement. Gives the number of warnings and the text for its reply.
+    pub(super) fn conclude(&mut self, error: Option<&MysqlError>) -> (u16, String) {
+        self.diagnostics.conclude(&self.variables, error)
     }
 
     /// True when the client counts rows that were found instead of changed.

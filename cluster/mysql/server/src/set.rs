@@ -13,7 +13,7 @@ use tidegate_mysql_wire::words::{Kind, Word, words};
 use super::long_query_time;
 use super::prepared;
 use super::session::Session;
-use super::user_variables::{UserValue, is_user_variable};
+use super::user_variables::{UserValue, is_user_variable, number};
 
 /// Without a scope behind its `@@`, such a variable is set for the next transaction only.
 const READ_ONLY: [&str; 2] = ["transaction_read_only", "tx_read_only"];
@@ -256,28 +256,6 @@ fn bare_word(written: &str) -> Option<Option<Value>> {
             let number = name.parse::<i64>().map(Value::Integer);
             Some(Some(number.unwrap_or(Value::Text(name))))
         }
-        _ => None,
-    }
-}
-
-/// A number in plain digits. One beyond 64 bits stays text, which keeps them.
-pub(super) fn number(written: &str) -> Option<UserValue> {
-    const DIGITS_MAX: usize = 100;
-    let unsigned = written.strip_prefix('-').unwrap_or(written);
-    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-    match unsigned.split_once('.') {
-        _ if written.len() > DIGITS_MAX => None,
-        None if is_digits(unsigned) => {
-            let whole = written.parse().map(Value::Integer);
-            Some(UserValue {
-                digits: whole.is_err().then(|| written.to_owned()),
-                value: whole.unwrap_or_else(|_| Value::from(written)),
-            })
-        }
-        Some((whole, fraction)) if is_digits(whole) && is_digits(fraction) => Some(UserValue {
-            value: Value::Real(written.parse().ok()?),
-            digits: Some(written.to_owned()),
-        }),
         _ => None,
     }
 }

@@ -38,7 +38,7 @@ impl UserValue {
     /// An exact number of a type with this scale. A quotient keeps the digits that it does not print.
     pub fn exact(value: Value, scale: u32) -> Self {
         if let Value::Text(digits) = &value
-            && let Some(number) = super::set::number(digits)
+            && let Some(number) = number(digits)
         {
             return number;
         }
@@ -138,5 +138,27 @@ impl UserVariables {
         };
         statement.slots.iter().find_map(digits)?;
         statement.respelled(|slot, _| Some(format!("({})", digits(slot)?)))
+    }
+}
+
+/// A number in plain digits. One beyond 64 bits stays text, which keeps them.
+pub(super) fn number(written: &str) -> Option<UserValue> {
+    const DIGITS_MAX: usize = 100;
+    let unsigned = written.strip_prefix('-').unwrap_or(written);
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
+    match unsigned.split_once('.') {
+        _ if written.len() > DIGITS_MAX => None,
+        None if is_digits(unsigned) => {
+            let whole = written.parse().map(Value::Integer);
+            Some(UserValue {
+                digits: whole.is_err().then(|| written.to_owned()),
+                value: whole.unwrap_or_else(|_| Value::from(written)),
+            })
+        }
+        Some((whole, fraction)) if is_digits(whole) && is_digits(fraction) => Some(UserValue {
+            value: Value::Real(written.parse().ok()?),
+            digits: Some(written.to_owned()),
+        }),
+        _ => None,
     }
 }

@@ -8,27 +8,17 @@ use turso_parser::ast::*;
 use super::arrow_operands::{is_arrow, is_outdated};
 use super::forms::{bare, is_column, is_volatile};
 use super::parsed::expr_of;
-use super::rare_forms::{Shape, has_rare_form, is_rare_form, mend};
+use super::rare_forms::{has_rare_form, is_rare_form, mend};
 use super::rare_values::{is_time_difference, may_cast_huge};
 use crate::builtins::{FAIL, MAY_BE_MISREAD};
 use crate::generated::with_affinity;
 use crate::names::{literal, quote};
+use crate::object_traits::{Guards, Shape};
 use crate::schema_facts::{SchemaFacts, key};
 use crate::walk::{self, Reach};
 
 /// An expression with more gets one guard for all: those of nested forms repeat each other.
 const SEPARATE_FORMS_MAX: usize = 8;
-
-/// Of a table's definition, or of an index.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Guards {
-    /// The rare forms of its generated columns, terms and condition.
-    pub shapes: Vec<Shape>,
-    /// Their guards.
-    pub conditions: Vec<Expr>,
-    /// It has a rare form there, in a CHECK or in a default.
-    pub are_needed: bool,
-}
 
 impl Guards {
     pub(crate) fn of(statement: &Stmt) -> Self {

@@ -9,6 +9,7 @@ use super::forms::is_column;
 use super::scope::Scope;
 use super::{arrow_operands, blobs, local_times, rare_values};
 use crate::calls::is_among;
+use crate::object_traits::Shape;
 use crate::schema_facts::key;
 use crate::walk::{self, Reach, Tree};
 
@@ -37,14 +38,6 @@ pub(crate) fn mend(expr: &mut Expr) {
     } else {
         blobs::fix_aggregate(expr);
     }
-}
-
-/// What two expressions have in common if the engine takes them for the same. It ignores parentheses, and the order of
-/// some operands.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Shape {
-    parts: Vec<String>,
-    columns: Vec<String>,
 }
 
 impl Shape {
