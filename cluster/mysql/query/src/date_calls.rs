@@ -276,7 +276,7 @@ impl Translator<'_> {
             0 => Typed::new(sql, Integer),
             AS_NEEDED => Typed::new(compose("mysql_number({})", &[&sql]), Class::Double),
             _ if !self.has_newest_functions() => Typed::new(sql, Decimal).with_decimals(digits),
-            ..=UNIX_DOUBLE_DIGITS => Typed::of_digits(sql, digits),
+            1..=UNIX_DOUBLE_DIGITS => Typed::of_digits(sql, digits),
             _ => Typed::of_digits(sql.marked(Trait::Wide), digits),
         }
     }

@@ -165,7 +165,7 @@ impl Translator<'_> {
             (Form::Unsigned, Class::Integer) => (wide.operand(), other.operand()),
             (Form::Unsigned, _) if is_bound => (wide.operand(), other.operand()),
             (_, Class::Double)
-                if !is_sought(wide) && !(is_bound && wide.shape == Shape::Column) =>
+                if !(is_sought(wide) || is_bound && wide.shape == Shape::Column) =>
             {
                 (compose("({} * 1.0)", &[&wide.number()]), other.operand())
             }
