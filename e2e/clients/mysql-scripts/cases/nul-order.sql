@@ -109,7 +109,6 @@ UPDATE child SET k = (SELECT k FROM t WHERE id = 3) WHERE id = 2
 =! error 1235
 UPDATE parent SET k = 'a\0c' WHERE k = 'a\0b'
 => error 1451
-=! error 1235
 SELECT * FROM child ORDER BY id
 => '1' | x'410042'
 => '2' | 'c'
