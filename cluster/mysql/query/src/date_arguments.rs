@@ -70,6 +70,8 @@ impl Translator<'_> {
                 Content::Fraction(digits) | Content::WithOffset(digits) => digits,
                 _ => 0,
             },
+            // The caller has not told what it holds.
+            (Class::Text, _) if matches!(value.shape, Shape::Given(_)) => AS_NEEDED,
             (Class::Integer | Class::Date | Class::Null, _) => 0,
             (Class::Moment | Class::Time, _) if value.sql.has(Trait::Fraction) => AS_NEEDED,
             (Class::Moment | Class::Time | Class::Decimal | Class::Double, _) => {
