@@ -3,36 +3,39 @@
 import json
 import os
 import subprocess
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
 
 import pymysql
 from harness import servers
 
 DAEMON = os.environ["TIDEGATE_BIN"]
-LOGIN = {"host": "127.0.0.1", "user": "app", "database": "tidegate", "autocommit": True}
+LOGIN: dict[str, Any] = {"host": "127.0.0.1", "user": "app", "database": "tidegate", "autocommit": True}
 
 
-def tidegate(*words, stdin=None):
+def tidegate(*words: str, stdin: str | None = None) -> tuple[int, str]:
     done = subprocess.run([DAEMON, *words], input=stdin, capture_output=True, text=True, check=False, timeout=120)
     return done.returncode, done.stdout + done.stderr
 
 
-def succeeds(*words, stdin=None):
+def succeeds(*words: str, stdin: str | None = None) -> str:
     code, output = tidegate(*words, stdin=stdin)
     assert code == 0, (words, output)
     return output
 
 
 class Node(servers.Node):
-    def __init__(self, stack, data, program=DAEMON, primary=None):
+    def __init__(self, stack: ExitStack, data: Path, program: str = DAEMON, primary: "Node | None" = None) -> None:
         super().__init__(data.name, *([f"--primary={primary.peer_url}"] if primary else []), program=program, data=data)
         stack.enter_context(self).wait_ready()
 
-    def start_as(self, program):
+    def start_as(self, program: str) -> None:
         self.command[0] = program
         self.start()
         self.wait_ready()
 
-    def mysql(self, *statements):
+    def mysql(self, *statements: str) -> tuple[Any, ...] | list[Any]:
         """The rows of the last statement, or the number and the message of the first error."""
         with pymysql.connect(port=self.mysql_port, **LOGIN) as link:
             cursor = link.cursor()
@@ -43,9 +46,9 @@ class Node(servers.Node):
                 return error.args
             return list(cursor.fetchall())
 
-    def sqlite(self, statement):
+    def sqlite(self, statement: str) -> list[tuple[Any, ...]]:
         rows = json.loads(succeeds("sql", "--url", self.url, "--mode", "json", "-c", statement) or "[]")
         return [tuple(row.values()) for row in rows]
 
-    def converge(self):
+    def converge(self) -> None:
         succeeds("converge", "--url", self.url)
