@@ -54,7 +54,11 @@ impl Translator<'_> {
 
     /// `left op right`, with the type that MySQL gives the result.
     pub(super) fn arithmetic(&self, left: &Typed, op: &Op, right: &Typed) -> Typed {
-        let (a, b) = (self.numeric(left), self.numeric(right));
+        // As in MariaDB, an ENUM or a SET is an integer here.
+        let [a, b] = [left, right].map(|side| match side.family() {
+            Family::Members => Typed::new(side.number(), Class::Integer).over([side]),
+            _ => self.numeric(side),
+        });
         let is_exact = |side: &Typed| matches!(side.class, Class::Integer | Class::Decimal);
         match (a.class, op, b.class) {
             (Class::Integer, _, Class::Integer) if *op != Op::Divide => {
