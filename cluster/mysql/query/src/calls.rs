@@ -283,7 +283,7 @@ pub(super) fn wrong_count(name: &str) -> MysqlError {
 }
 
 fn truth(test: &Typed) -> Sql {
-    if test.is_string() || test.class == Json {
+    if test.is_string() || matches!(test.class, Json | Class::Time) {
         test.number()
     } else {
         test.sql.clone()
