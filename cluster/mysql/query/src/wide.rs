@@ -164,9 +164,7 @@ impl Translator<'_> {
         let (own, theirs) = match (wide.form, other.class) {
             (Form::Unsigned, Class::Integer) => (wide.operand(), other.operand()),
             (Form::Unsigned, _) if is_bound => (wide.operand(), other.operand()),
-            (_, Class::Double)
-                if !(is_sought(wide) || is_bound && wide.shape == Shape::Column) =>
-            {
+            (_, Class::Double) if !(is_sought(wide) || is_bound && wide.shape == Shape::Column) => {
                 (compose("({} * 1.0)", &[&wide.number()]), other.operand())
             }
             // The nearest double is on the same side of every number of 15 digits.
