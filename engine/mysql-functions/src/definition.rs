@@ -3,7 +3,7 @@
 use crate::errors;
 use crate::value::Value;
 
-/// A failed call: its [text](error_text) names MySQL's number and SQLSTATE.
+/// A failed call: its [text](crate::error_text) names MySQL's number and SQLSTATE.
 pub type Outcome = Result<Value, String>;
 
 /// A function, with the fewest and the most arguments that it takes.
