@@ -280,9 +280,13 @@ impl Follower {
         let Some(url) = self.config.source.borrow_and_update().clone() else {
             return false;
         };
+        // A refusal stands until that source answers otherwise. Alerts and the admission of reads depend on it.
+        let is_refused = matches!(self.draft.phase, Phase::Refused(_)) && self.url == url;
         self.url = url;
         self.draft.is_at_rest = false;
-        self.publish(Phase::Connecting, "");
+        if !is_refused {
+            self.publish(Phase::Connecting, "");
+        }
         true
     }
 

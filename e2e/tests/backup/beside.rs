@@ -106,14 +106,8 @@ async fn of_copies_restored_on_all_nodes_one_leads_and_the_others_follow_once_th
     }
     nodes[0].wait_ready(READY_LIMIT).await?;
     for node in &mut nodes[1..] {
-        // From one answer: while it tries again it says neither.
-        let (client, seen) = (node.client(), std::cell::OnceCell::new());
-        node.wait_for("to be config_conflict", LIMIT, async || {
-            let said = client.health_json("/status").await.unwrap_or_default();
-            said["state"] == "config_conflict" && seen.set(said["detail"].to_string()).is_ok()
-        })
-        .await?;
-        let detail = seen.into_inner().unwrap_or_default();
+        wait_state(node, "config_conflict").await?;
+        let detail = status(&node.client(), "detail").await;
         ensure!(detail.contains("an empty one"), "{detail}");
     }
     run(&nodes[0], "INSERT INTO t VALUES (4)").await?;

@@ -183,7 +183,8 @@ impl Following {
         let asked_lately = self
             .pass_asked
             .is_some_and(|asked| now.duration_since(asked) <= PASS_BEGINS_WITHIN);
-        if asked_lately || !self.has_caught_up() {
+        // The proof knows of a pass only once its beginning is compared.
+        if asked_lately || self.comparing > 0 || !self.has_caught_up() {
             return None;
         }
         let for_source = || {
@@ -238,5 +239,29 @@ fn answer(compared: Compared, pass: u64, number: u64) -> Answer {
         text: compared.text,
         differences: compared.differences,
         took: compared.took,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proof::check::PassBegin;
+
+    #[test]
+    fn no_second_pass_is_asked_for_while_the_first_begins() {
+        let (proof, settings, now) = (Proof::default(), Settings::default(), Instant::now());
+        let mut following = Following::new(Seq::ZERO, Seq::ZERO, 1);
+        assert!(following.pass_to_ask(&proof, &settings, now).is_some());
+        following.note_asked(now);
+        let begin = PassBegin {
+            pass: 1,
+            seq: Seq::ZERO,
+            schema_hash: 0,
+            finals_hash: 0,
+            tables: 0,
+            objects: Vec::new(),
+        };
+        following.compare(&Comparison::Begin(begin)).unwrap();
+        assert_eq!(following.pass_to_ask(&proof, &settings, now), None);
     }
 }

@@ -35,7 +35,13 @@ async fn a_node_of_another_cluster_is_refused_before_any_data() {
     let replica = Replica::start(&dir.path().join("n2"), &other.url());
     let wrong = Phase::Refused(Refusal::WrongCluster);
     let state = replica.until("refused", |s| s.phase == wrong).await;
-    assert_eq!((state.connects, state.taken.batches), (0, 0));
+    let later = replica
+        .until("two more dials", |s| {
+            s.phase != wrong || s.failures > state.failures + 1
+        })
+        .await;
+    assert_eq!(later.phase, wrong, "the refusal stands while it dials");
+    assert_eq!((later.connects, later.taken.batches), (0, 0));
     replica.stop().await;
     ours.stop().await;
     other.stop().await;
