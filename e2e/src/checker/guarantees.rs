@@ -57,7 +57,7 @@ pub enum Rule {
     OnePrimary,
     /// An acknowledged write is live, or recorded as lost; a failed one is not there (G19, G22).
     EveryWrite,
-    /// Transfers are whole, and a consumer of the feed has the live rows (G5, G39).
+    /// Transfers are whole, constraints hold, and a consumer of the feed has the live rows (G5, G39).
     CommittedState,
     /// A restore to a time that succeeded without a warning gives the same rows again (G26).
     SameRestore,

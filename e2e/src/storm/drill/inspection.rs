@@ -7,12 +7,13 @@ use anyhow::{Context, Result, bail, ensure};
 use rusqlite::Connection;
 use serde_json::Value;
 
-use super::Drill;
 use super::faults::Kind;
+use super::{Drill, load, receipts};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
 use crate::client::Outcome;
 use crate::node::tidegate;
 use crate::paths::text;
+use crate::wire::Wire;
 use crate::workload::bank::BALANCE;
 
 const WELL_MAX: Duration = Duration::from_secs(75);
@@ -57,6 +58,12 @@ impl Drill {
                 Rule::CommittedState,
                 format!("the feed's consumer has {has} rows of {live}"),
             );
+        }
+        for node in self.site.with_rows() {
+            for what in self.over_mysql(Some(&node), receipts::violations).await? {
+                self.checker
+                    .violated(Rule::CommittedState, format!("on {node}, {what}"));
+            }
         }
         if self.site.shape.has_archive {
             self.check_archive(&rows.all).await?;
@@ -150,6 +157,23 @@ impl Drill {
             }
         }
         outcome.rows().with_context(|| sql.to_owned())
+    }
+
+    /// Runs what may run twice on a MySQL connection to a node, or to the primary.
+    pub(super) async fn over_mysql<T>(
+        &mut self,
+        node: Option<&str>,
+        work: impl AsyncFn(&mut Wire) -> Result<T>,
+    ) -> Result<T> {
+        let deadline = Instant::now() + WELL_MAX;
+        loop {
+            let primary = self.wait_until_well().await?;
+            let attempt = async { work(&mut load::connect(node.unwrap_or(&primary)).await?).await };
+            match tokio::time::timeout(WELL_MAX, attempt).await? {
+                Err(_) if Instant::now() < deadline => tokio::time::sleep(PERIOD).await,
+                result => return result,
+            }
+        }
     }
 
     /// The rows and the history on which all nodes agree.

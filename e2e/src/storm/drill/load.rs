@@ -7,6 +7,7 @@ use anyhow::Result;
 use tokio::sync::{OwnedRwLockWriteGuard, RwLock};
 
 use super::consumer::Consumer;
+use super::receipts;
 use super::site::{MYSQL_PORT, Targets};
 use crate::checker::guarantees::{Position, Write};
 use crate::client::{Client, Outcome, as_integer};
@@ -164,12 +165,13 @@ async fn begin(host: &str, transfer: &Transfer, mut rng: Rng) -> Result<Wire> {
         }
         wire.run(&sql).await?;
     }
+    wire.run(&receipts::of_transfer(transfer.id)).await?;
     // So that others meet its locks, and have it replayed.
     tokio::time::sleep(PERIOD * rng.below(3) as u32).await;
     Ok(wire)
 }
 
-async fn connect(host: &str) -> Result<Wire> {
+pub(super) async fn connect(host: &str) -> Result<Wire> {
     let mut wire = Wire::connect(host, MYSQL_PORT).await?;
     wire.log_in().await?;
     Ok(wire)

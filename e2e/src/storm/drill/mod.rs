@@ -8,7 +8,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `site` | machines, processes and the store |
-//! | `load`, `consumer` | the clients |
+//! | `load`, `receipts`, `consumer` | the clients |
 //! | `faults` | what strikes, and how it ends |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
 //! | `inspection` | what is read for the checker |
@@ -19,6 +19,7 @@ mod faults;
 mod inspection;
 mod load;
 mod procedures;
+mod receipts;
 mod site;
 
 use std::path::Path;
@@ -117,7 +118,10 @@ impl Drill {
     }
 
     async fn run(&mut self, seeds: &mut Rng) -> Result<()> {
-        self.wait_until_well().await?;
+        for sql in receipts::SETUP {
+            self.over_mysql(None, async |wire| wire.run(sql).await)
+                .await?;
+        }
         for sql in load::setup() {
             self.execute(&sql).await?;
         }
