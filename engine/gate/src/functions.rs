@@ -169,7 +169,7 @@ const MYSQL: &str = "\
     mysql_json_valid mysql_json_value mysql_key mysql_key_nullif mysql_keyed mysql_last_day \
     mysql_like mysql_list_position mysql_locate mysql_log mysql_log10 mysql_log2 mysql_lower \
     mysql_make_set mysql_makedate mysql_maketime mysql_mark mysql_match mysql_match_any mysql_match_counts \
-    mysql_match_query mysql_match_rank mysql_match_words mysql_md5 mysql_member mysql_microsecond \
+    mysql_match_query mysql_match_rank mysql_match_words mysql_md5 mysql_member mysql_member_bound mysql_microsecond \
     mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted mysql_number \
     mysql_octets mysql_ord mysql_other_client mysql_pad mysql_period_add mysql_period_diff \
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \

@@ -1,5 +1,7 @@
 //! ENUM and SET. A column stores the names of members as its definition spells them.
 
+use std::cmp::Ordering;
+
 use super::collation::Collation;
 use super::convert::{integer, text};
 use super::fit::{Fit, Misfit, misfit};
@@ -37,7 +39,40 @@ pub(super) const FUNCTIONS: &[Function] = &[
             _ => spelled(given).to_owned(),
         }))
     }),
+    // mysql_member_bound(sign, text, key, mark, members)
+    function("mysql_member_bound", (5, 5), |a| {
+        unless_null(a, |a| Ok(bound(a)))
+    }),
 ];
+
+/// A bound for the index of an ENUM: the text if NOCASE admits each member by it that the key admits, and otherwise one
+/// that admits all.
+fn bound(args: &[Value]) -> Value {
+    let [sign, mark, members] = [0, 3, 4].map(|at| args[at].as_text().unwrap_or_default());
+    let admits = |order| {
+        sign.contains(match order {
+            Ordering::Less => '<',
+            Ordering::Equal => '=',
+            Ordering::Greater => '>',
+        })
+    };
+    if let (Value::Text(text), Value::Blob(key), Some(collation)) =
+        (&args[1], &args[2], Collation::of_mark(mark))
+    {
+        let folded = text.to_ascii_lowercase();
+        let is_kept = |member: &str| {
+            admits(member.to_ascii_lowercase().cmp(&folded))
+                || !admits(collation.key(member).cmp(key))
+        };
+        if !text.contains('\0') && members.split(SEPARATOR).chain([""]).all(is_kept) {
+            return args[1].clone();
+        }
+    }
+    match admits(Ordering::Less) {
+        true => Value::Blob(Vec::new()),
+        false => Value::from(""),
+    }
+}
 
 /// Behind the members in a rule, this says how they match: by the collation with this mark, or else exactly.
 pub fn collation_entry(mark: &str) -> String {

@@ -42,7 +42,8 @@ fn after_text(start: &str) -> Value {
     let mut end = start.to_owned();
     while let Some(last) = end.pop() {
         if let Some(next) = char::from_u32(u32::from(last) + 1) {
-            end.push(next);
+            // RTRIM would not see a space there.
+            end.push(if next == ' ' { '!' } else { next });
             return Value::Text(end);
         }
     }

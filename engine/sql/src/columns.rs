@@ -22,6 +22,8 @@ pub struct DeclaredColumn {
     pub default: Option<String>,
     /// Texts compare by bytes.
     pub is_binary: bool,
+    /// Their trailing spaces do not count.
+    pub trims: bool,
 }
 
 /// The columns of a CREATE TABLE, and its shape. Nothing for other statements.
@@ -40,6 +42,7 @@ pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredCol
             name: column.col_name.as_str().to_owned(),
             declared: declared.unwrap_or_default().replace('"', ""),
             is_binary: true,
+            trims: trims(column),
             ..DeclaredColumn::default()
         };
         for constraint in &column.constraints {
@@ -55,6 +58,16 @@ pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredCol
         found
     });
     Ok(Some((shape, columns.collect())))
+}
+
+/// True for a column with `COLLATE RTRIM`.
+pub fn trims(column: &turso_parser::ast::ColumnDefinition) -> bool {
+    column.constraints.iter().any(|it| match &it.constraint {
+        ColumnConstraint::Collate {
+            collation_name: name,
+        } => name.as_str().eq_ignore_ascii_case("RTRIM"),
+        _ => false,
+    })
 }
 
 /// An index as CREATE INDEX declares it.

@@ -15,6 +15,9 @@ pub const TEXT_PREFIX: &str = "form2_text_";
 /// The mark of a DECIMAL with more than 15 digits.
 pub const DECIMAL: &str = "form2_decimal";
 
+/// What [`part_sql`] takes as the mark of a column with `COLLATE RTRIM`.
+pub const TRIMMED: &str = "rtrim";
+
 /// What a refusal calls them while a replica may run version 0.1.0.
 pub const FEATURE: &str = "MySQL's stored forms of version 2";
 
@@ -62,6 +65,8 @@ pub fn part_sql(column: &str, length: u64, mark: Option<&str>) -> String {
     }
     match mark.filter(|mark| has_key(mark)) {
         Some(mark) => format!("{KEY_FUNCTION}({sql}, {})", names::literal(mark)),
+        // An expression does not have the collation of its column.
+        None if length > 0 && mark == Some(TRIMMED) => format!("rtrim({sql})"),
         None => sql,
     }
 }
@@ -72,7 +77,7 @@ pub fn part_of(expr: &Expr) -> Option<(String, u64)> {
         return Some((column_name(expr)?, 0));
     };
     match (name.as_str(), args.as_slice()) {
-        (KEY_FUNCTION, [inner, _]) | ("iif", [_, _, inner]) => part_of(inner),
+        (KEY_FUNCTION, [inner, _]) | ("iif", [_, _, inner]) | ("rtrim", [inner]) => part_of(inner),
         ("substr", [column, _, length]) => {
             Some((column_name(column)?, constant(length)?.parse().ok()?))
         }
@@ -82,7 +87,11 @@ pub fn part_of(expr: &Expr) -> Option<(String, u64)> {
 
 /// The engine's message of a violated hidden index, as that of an index of the columns: `… failed: t.a, t.b`.
 pub fn violation_of_columns(message: &str) -> Option<String> {
-    let calls = [&format!("{KEY_FUNCTION} ("), "iif (length ("];
+    let calls = [
+        &format!("{KEY_FUNCTION} ("),
+        "rtrim (iif (length (",
+        "iif (length (",
+    ];
     let (head, rest) = message.split_once("failed: ")?;
     let first = calls.iter().filter_map(|call| rest.find(call)).min()?;
     let (table, list) = match rest.split_once(".(") {

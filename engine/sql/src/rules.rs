@@ -114,9 +114,7 @@ impl Rules {
             C::Generated { .. } => Some("a generated column"),
             C::Default(value) if matches!(**value, Expr::Literal(Literal::Null)) => None,
             C::Default(value) => constant(value).is_none().then_some("a computed DEFAULT"),
-            C::Collate { collation_name } => {
-                names::same(collation_name.as_str(), "RTRIM").then_some("COLLATE RTRIM")
-            }
+            C::Collate { .. } => None,
             C::ForeignKey {
                 clause,
                 defer_clause,

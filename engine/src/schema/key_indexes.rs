@@ -6,7 +6,7 @@
 //!
 //! A unique key on a prefix is such a companion too, of the index that marks it (ADR 310).
 
-use tidegate_sql::{forms, markers};
+use tidegate_sql::{columns, forms, markers};
 use turso_parser::ast::{CreateTableBody, Expr, SortOrder, SortedColumn, Stmt};
 
 use super::{parse_one, texts};
@@ -82,13 +82,14 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
     let marks = marks(connection, table)?;
 
     let mark_of = |part: &Part| marks.iter().find(|(column, _)| *column == part.column);
+    let has_key = |part: &Part| mark_of(part).is_some_and(|(_, mark)| forms::has_key(mark));
     let all = indexes(connection, table)?.into_iter();
     let (existing, declared): (Vec<_>, Vec<_>) = all.partition(|it| it.0.starts_with(&prefix()));
     let (mut outdated, mut wanted) = (Vec::new(), Vec::<(String, Content)>::new());
     for index @ (_, content) in &declared {
         if content.has_prefix() && !declared.iter().any(|(_, it)| it.is_marked_by(content)) {
             outdated.push(index);
-        } else if (content.has_prefix() || content.parts.iter().any(|part| mark_of(part).is_some()))
+        } else if (content.has_prefix() || content.parts.iter().any(has_key))
             && wanted.iter().all(|(_, known)| known != content)
         {
             wanted.push(index.clone());
@@ -134,10 +135,11 @@ fn last_number(connection: &mut Connection) -> Result<i64> {
         .unwrap_or(0))
 }
 
-/// The columns that have a key, in lower case, with their marks.
+/// The columns that have a key or ignore trailing spaces, in lower case, with their marks.
 fn marks(connection: &mut Connection, table: &str) -> Result<Vec<(String, String)>> {
     let text = texts::stored(connection, "table", table)?;
-    let text = text.filter(|text| text.contains(forms::PREFIX));
+    let text =
+        text.filter(|text| text.contains(forms::PREFIX) || fold(text).contains(forms::TRIMMED));
     let Some(Stmt::CreateTable {
         body: CreateTableBody::ColumnsAndConstraints { columns, .. },
         ..
@@ -146,7 +148,8 @@ fn marks(connection: &mut Connection, table: &str) -> Result<Vec<(String, String
         return Ok(Vec::new());
     };
     let marks = columns.iter().filter_map(|column| {
-        let mark = forms::mark_of(column).filter(|mark| forms::has_key(mark))?;
+        let mark = forms::mark_of(column).filter(|mark| forms::has_key(mark));
+        let mark = mark.or_else(|| columns::trims(column).then_some(forms::TRIMMED))?;
         Some((fold(column.col_name.as_str()), mark.to_owned()))
     });
     Ok(marks.collect())

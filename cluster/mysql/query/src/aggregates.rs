@@ -78,7 +78,7 @@ impl Translator<'_> {
         };
         let mut arg = self.expression(arg)?;
         // These compare the members of an ENUM as text.
-        if matches!(name, "min" | "max") {
+        if matches!(name, "min" | "max") && !self.stores_members_in_order(&arg) {
             arg.collation = arg.collation_as_text();
         }
         // Quotients that look alike are alike.
@@ -253,9 +253,15 @@ impl Translator<'_> {
                 row.extend(args.iter().map(as_json_key));
                 directions.push_str(&"+".repeat(args.len()));
             }
-            if let (Collation::Unicode(weights), true) = (strings.of_result(), is_distinct(list)) {
+            let key = match strings.of_result() {
+                Collation::Unicode(weights) => Some(concatenated(&args).key(&weights.to_string())),
+                _ => strings
+                    .derivation
+                    .trims
+                    .then(|| concatenated(&args).counted_bytes()),
+            };
+            if let Some(key) = key.filter(|_| is_distinct(list)) {
                 // Its key follows, for telling equal ones.
-                let key = concatenated(&args).key(&weights.to_string());
                 row.push(compose("hex({})", &[&key]));
                 directions.replace_range(..1, "k");
             }
@@ -292,7 +298,9 @@ fn as_json_key(typed: &Typed) -> Sql {
         _ if typed.is_document() => compose("mysql_hex({})", &[&typed.json_key()]),
         _ if let Some(mark) = typed.mark() => compose("mysql_hex({})", &[&typed.key(&mark)]),
         _ if typed.may_be_digits() => compose("mysql_hex({})", &[&typed.key(DECIMAL)]),
-        _ if Strings::of([typed]).counts_case => compose("mysql_hex({})", &[&typed.blob()]),
+        _ if Strings::of([typed]).counts_case => {
+            compose("mysql_hex({})", &[&typed.counted_bytes()])
+        }
         Class::Text => compose("lower({})", &[&typed.sql]),
         _ => typed.identity(),
     }

@@ -68,7 +68,10 @@ impl Translator<'_> {
         let keys = || self.keys_between(left, right).filter(|_| !orders_document);
         if let Some((a, b)) = members.flatten().or_else(keys) {
             self.spend(left.size() + right.size())?;
-            let sql = compose("{} {} {}", &[&a, &operator, &b]);
+            let mut sql = compose("{} {} {}", &[&a, &operator, &b]);
+            if let Some(range) = self.range_of_names(left, operator, right) {
+                sql = compose("({} AND {})", &[&range, &sql]);
+            }
             return Ok(Typed::new(sql, Class::Integer)
                 .bound(Bond::Operator)
                 .over([left, right]));
@@ -94,6 +97,8 @@ impl Translator<'_> {
             self.sought_time(right, operator, std::slice::from_ref(left)),
             self.range_of_member(left, right)
                 .filter(|_| operator == "="),
+            self.range_of_trimmed(left, operator, right),
+            self.range_of_trimmed(right, operator, left),
             self.time_check(right, operator, left),
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
@@ -321,7 +326,9 @@ impl Translator<'_> {
         let (left, from) = self.ordered(&expr, &low)?;
         let (again, to) = self.ordered(&expr, &high)?;
         let not = if negated { "NOT " } else { "" };
-        let has_ranges = (expr.class == Class::Bytes || self.unconverted(&expr).is_some())
+        let has_ranges = (expr.class == Class::Bytes
+            || expr.members.is_some()
+            || self.unconverted(&expr).is_some())
             && self.is_indexed(&expr)
             || may_lack_fraction(&expr)
             || is_zoned(&expr)
@@ -457,7 +464,7 @@ impl Translator<'_> {
         if left.is_binary()
             && left.is_string()
             && field.ty.class == Class::Text
-            && !field.ty.is_binary()
+            && (!field.ty.is_binary() || field.ty.trims() != left.trims())
             && left.sql.as_stored().is_none()
         {
             // A COLLATE in the subquery would override that of a column.
@@ -660,11 +667,18 @@ fn are_ordered_as_blobs(left: &Typed, right: &Typed) -> bool {
 /// side. A column with COLLATE behind it is not sought in its index.
 pub(super) fn collated(left: &Typed, right: &Typed) -> (Sql, Sql) {
     let strings = Strings::of([left, right]);
-    let has_it = |side: &Typed| side.has_collation() && side.is_binary() == strings.counts_case;
+    let has_it = |side: &Typed| {
+        side.has_collation()
+            && side.is_binary() == strings.counts_case
+            && side.trims() == strings.derivation.trims
+    };
     let (mut a, mut b) = (left.operand(), right.operand());
     // A derived column has the collation of what it was made of.
-    let is_known =
-        has_it(left) || (left.is_derived() && has_it(right) && left.collation == right.collation);
+    let is_known = has_it(left)
+        || (left.is_derived()
+            && has_it(right)
+            && left.collation == right.collation
+            && left.trims() == right.trims());
     if !is_known {
         a += strings.collation();
     } else if b.has(Trait::Collate) {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tidegate_mysql_functions::collation::Collation as Weights;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table, counts_case};
+use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table, counts_case, pads};
 
 use super::Translator;
 use super::sql::{Sql, compose};
@@ -34,11 +34,14 @@ pub struct Derivation {
     pub name: Option<Arc<str>>,
     /// From a table of version 1, which compares as it always has.
     pub is_earlier: bool,
+    /// Where case counts, the engine compares it by RTRIM.
+    pub trims: bool,
 }
 
 impl Derivation {
     /// For a name in lower case.
     pub fn new(rank: Rank, name: &str) -> Self {
+        let trims = counts_case(name) && pads(name);
         let name = match name.split_once('_') {
             Some(("utf8", rest)) => format!("utf8mb3_{rest}").into(),
             Some(("uca1400", _)) => format!("utf8mb4_{name}").into(),
@@ -48,6 +51,7 @@ impl Derivation {
             rank,
             name: Some(name),
             is_earlier: false,
+            trims,
         }
     }
 
@@ -93,7 +97,11 @@ impl Derivation {
             && (column.stored_binary.is_some()
                 || table.current_form(column) != Form::Plain
                 || !table.has_current_forms());
-        Self { is_earlier, ..own }
+        Self {
+            is_earlier,
+            trims: table.trims(column),
+            ..own
+        }
     }
 
     /// Its character set, unless that is the connection's.
@@ -103,11 +111,6 @@ impl Derivation {
 
     /// True if it is known to ignore trailing spaces.
     pub fn pads(&self) -> bool {
-        let pads = |name: &str| {
-            !name
-                .split('_')
-                .any(|word| matches!(word, "0900" | "nopad" | "binary"))
-        };
         !self.is_earlier && self.name.as_deref().is_some_and(pads)
     }
 }
@@ -124,6 +127,16 @@ impl Collation {
 }
 
 impl Type {
+    /// True for text that counts case, but not trailing spaces.
+    pub fn trims(&self) -> bool {
+        self.class == Class::Text && self.is_binary() && self.derivation.trims
+    }
+
+    /// What to write behind a string for the engine to compare it so.
+    pub(super) fn clause(&self) -> Sql {
+        self.collation.clause(self.trims())
+    }
+
     pub(super) fn rank(&self) -> Rank {
         match self.class {
             Class::Null => Rank::Null,

@@ -119,7 +119,7 @@ impl Translator<'_> {
             compose("mysql_replace({}, char({}), char({}))", &[text, &old, &new])
         };
         let escaped = replace(&replace(&text.sql, "1", "1, 2"), "0", "1, 1");
-        let found = of(escaped + Collation::Nocase.clause());
+        let found = of(escaped + Collation::Nocase.clause(false));
         replace(&replace(&found, "1, 1", "0"), "1, 2", "1")
     }
 }

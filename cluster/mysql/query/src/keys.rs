@@ -1,12 +1,13 @@
 //! Values that are compared, sorted and grouped by a key: text with a collation, wide decimals, and bytes (ADR 205).
 
-use sqlparser::ast::{BinaryOperator as Op, Expr};
+use sqlparser::ast::Expr;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::Form;
+use tidegate_mysql_schema::definition::{Form, pads};
 use tidegate_mysql_schema::types::flags;
 use tidegate_sql::forms::{DECIMAL, KEY_FUNCTION};
 use tidegate_sql::names;
 
+use super::lookups::conjuncts;
 use super::scope::row_id;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::Strings;
@@ -111,25 +112,36 @@ impl Translator<'_> {
         }
         let is_stored = |side: &Typed| side.sql.as_stored().is_some();
         let strings = Strings::of([left, right]);
+        let trimmed = || {
+            (
+                left.operand() + Collation::Binary.clause(true),
+                right.operand(),
+            )
+        };
         match self.collation_between(&[left, right]) {
             Collation::Unicode(weights) => {
                 let mark = weights.to_string();
                 Some((left.key(&mark), right.key(&mark)))
             }
-            Collation::Binary if !strings.counts_case => Some((left.blob(), right.blob())),
+            Collation::Binary if !strings.counts_case => {
+                match pads(self.collation_name(&strings.derivation))
+                    && !strings.are_bytes
+                    && !strings.may_be_blob
+                {
+                    true => Some(trimmed()),
+                    false => Some((left.blob(), right.blob())),
+                }
+            }
             Collation::Binary if strings.are_bytes && (is_stored(left) || is_stored(right)) => {
                 Some((left.stored_bytes(), right.stored_bytes()))
             }
-            // An index holds trailing spaces as characters, and a column must compare alike without one.
+            // A column compares as it was declared to the engine.
             Collation::Binary
                 if strings.pads()
                     && !strings.may_be_blob
                     && ![left, right].iter().any(|side| side.origin.is_some()) =>
             {
-                Some((
-                    compose("{} COLLATE RTRIM", &[&left.operand()]).marked(Trait::Collate),
-                    right.operand(),
-                ))
+                Some(trimmed())
             }
             Collation::Binary | Collation::Nocase => None,
         }
@@ -137,21 +149,14 @@ impl Translator<'_> {
 
     /// Remembers the left sides of those IN which a condition requires: there, false and NULL mean the same.
     pub(super) fn note_required(&mut self, condition: &Expr) {
-        let mut open = vec![condition];
-        while let Some(next) = open.pop() {
-            match next {
-                Expr::Nested(inner) => open.push(inner),
-                Expr::BinaryOp {
-                    left,
-                    op: Op::And,
-                    right,
-                } => open.extend([&**left, &**right]),
-                Expr::In {
-                    expr,
-                    negated: false,
-                    ..
-                } => self.scope().required.push(address(expr)),
-                _ => {}
+        for one in conjuncts(condition) {
+            if let Expr::In {
+                expr,
+                negated: false,
+                ..
+            } = one
+            {
+                self.scope().required.push(address(expr));
             }
         }
     }

@@ -1,6 +1,8 @@
 //! Conditions that a comparison implies for a column as it is stored. They change no result, and let its index serve.
 
 use sqlparser::ast::{Expr, FunctionArguments, Select, SelectItem};
+use tidegate_mysql_functions::collation::Collation as Weights;
+use tidegate_mysql_functions::members::SEPARATOR;
 use tidegate_mysql_functions::prefixes::Order;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
@@ -9,8 +11,9 @@ use tidegate_sql::{Value, names};
 
 use super::Translator;
 use super::calls::arguments;
-use super::scope::row_id;
-use super::sql::{Sql, Trait, compose};
+use super::scope::id_of;
+use super::sql::{Joined, Sql, Trait, compose};
+use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
 
@@ -39,11 +42,36 @@ impl Translator<'_> {
             (Class::Text, Form::Plain, Collation::Nocase) if !column.is_binary() => {
                 (column.sql.clone(), Order::Nocase)
             }
+            (Class::Text, Form::Plain, Collation::Unicode(weights)) if weights.has_prefixes() => {
+                let members = self.sought_members(column, weights)?;
+                let [start, end] = self.bounds_of_pattern(pattern, head, escape, Order::Nocase)?;
+                let [low, high] =
+                    self.bounds_of_pattern(pattern, head, escape, Order::Keys(weights))?;
+                let both = [
+                    member_bound(column, ">=", [start, low], &members),
+                    member_bound(column, "<", [end, high], &members),
+                ];
+                return Some(both.joined(" AND "));
+            }
             (Class::Bytes, Form::Bytes, Collation::Binary) => {
                 (column.sql.bare().clone(), Order::Bytes)
             }
             _ => return None,
         };
+        let [start, end] = self.bounds_of_pattern(pattern, head, escape, order)?;
+        Some(compose(
+            "{stored} >= {} AND {stored} < {}",
+            &[&stored, &start, &end],
+        ))
+    }
+
+    fn bounds_of_pattern(
+        &mut self,
+        pattern: &Typed,
+        head: &Typed,
+        escape: Escape,
+        order: Order,
+    ) -> Option<[Sql; 2]> {
         let bound = self.statement.parameters.get(head.sql.as_parameter()?)?;
         let bounds = match (&head.shape, bound, escape) {
             (Shape::Given(at), ..)
@@ -64,17 +92,90 @@ impl Translator<'_> {
             }
             _ => return None,
         };
-        let [start, end] = bounds.map(|bound| match (self.bind(bound), head.sql == pattern.sql) {
-            (bound, true) => bound,
-            (bound, false) => compose(
-                "(CASE WHEN {} NOTNULL THEN {} END)",
-                &[&pattern.sql, &bound],
-            ),
-        });
-        Some(compose(
-            "{stored} >= {} AND {stored} < {}",
-            &[&stored, &start, &end],
+        Some(
+            bounds.map(|bound| match (self.bind(bound), head.sql == pattern.sql) {
+                (bound, true) => bound,
+                (bound, false) => compose(
+                    "(CASE WHEN {} NOTNULL THEN {} END)",
+                    &[&pattern.sql, &bound],
+                ),
+            }),
+        )
+    }
+
+    /// For a column with RTRIM that equals a string whose trailing spaces count.
+    pub(super) fn range_of_trimmed(
+        &self,
+        column: &Typed,
+        operator: &str,
+        value: &Typed,
+    ) -> Option<Sql> {
+        self.indexed_column(column).filter(|_| {
+            column.trims() && operator == "=" && value.is_string() && value.is_repeatable()
+        })?;
+        let strings = Strings::of([column, value]);
+        (strings.counts_case && !strings.derivation.trims).then(|| {
+            compose(
+                "{} = {}{}",
+                &[&column.sql, &value.operand(), &column.clause()],
+            )
+        })
+    }
+
+    /// For an ENUM below or above a string.
+    pub(super) fn range_of_names(
+        &mut self,
+        left: &Typed,
+        operator: &str,
+        right: &Typed,
+    ) -> Option<Sql> {
+        const SIGNS: [&str; 4] = ["<", "<=", ">=", ">"];
+        let at = SIGNS.iter().position(|sign| *sign == operator)?;
+        let (column, sign, value) = match left.members.is_some() {
+            true => (left, operator, right),
+            false => (right, SIGNS[3 - at], left),
+        };
+        let Collation::Unicode(weights) = self.collation_between(&[column, value]) else {
+            return None;
+        };
+        if !value.is_string() || !value.is_constant() || value.sql.has(Trait::Collate) {
+            return None;
+        }
+        let members = self.sought_members(column, weights)?;
+        Some(member_bound(
+            column,
+            sign,
+            [value.text(), value.key(&weights.to_string())],
+            &members,
         ))
+    }
+
+    /// The last arguments of `mysql_member_bound`, for an ENUM with an index that ignores case.
+    fn sought_members(&mut self, column: &Typed, weights: Weights) -> Option<Sql> {
+        let is_sought = self.has_newest_functions() && !column.is_binary();
+        let declared = self
+            .indexed_column(column)
+            .filter(|it| is_sought && it.kind.word == "enum")?;
+        let members = declared.kind.members.join(SEPARATOR);
+        Some(compose(
+            "'{}', {}",
+            &[&weights.to_string(), &self.bind_text(&members)],
+        ))
+    }
+
+    /// True for an ENUM whose index has the members in the order of their collation.
+    pub(super) fn stores_members_in_order(&self, column: &Typed) -> bool {
+        let declared = self
+            .indexed_column(column)
+            .filter(|it| it.kind.word == "enum");
+        let (Some(declared), Collation::Unicode(weights)) = (declared, column.collation_as_text())
+        else {
+            return false;
+        };
+        let mut members = Vec::from_iter(&declared.kind.members);
+        members.sort_by_cached_key(|member| member.to_ascii_lowercase());
+        members.iter().all(|it| !it.contains(char::is_control))
+            && members.iter().map(|member| weights.key(member)).is_sorted()
     }
 
     /// For an ENUM that equals a number. One that is no member's gives the range of all texts.
@@ -200,8 +301,7 @@ impl Translator<'_> {
         {
             return None;
         }
-        let id =
-            compose("{}.{}", &[&names::quote(&origin.alias), &row_id(table)]).marked(Trait::Column);
+        let id = id_of(table, &origin.alias).marked(Trait::Column);
         let all = Sql::from_iter(conditions.iter().map(|it| it.within(Bond::And) + " AND "));
         let sql = compose(
             "{id} = (SELECT {id} FROM {} WHERE {}{key} NOTNULL ORDER BY {key}{} LIMIT 1)",
@@ -223,4 +323,11 @@ impl Translator<'_> {
             .find(&origin.column)?;
         (!column.is_of_other_client && self.has_all_functions()).then_some(column)
     }
+}
+
+fn member_bound(column: &Typed, sign: &str, [text, key]: [Sql; 2], members: &Sql) -> Sql {
+    compose(
+        "{} {sign} mysql_member_bound('{sign}', {}, {}, {})",
+        &[&column.sql, &sign, &text, &key, members],
+    )
 }

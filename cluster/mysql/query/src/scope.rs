@@ -301,6 +301,11 @@ pub fn row_id(table: &Table) -> &'static str {
         .unwrap_or("rowid")
 }
 
+/// The row id of the table that goes by `alias`.
+pub fn id_of(table: &Table, alias: &str) -> Sql {
+    compose("{}.{}", &[&names::quote(alias), &row_id(table)])
+}
+
 /// A column, and the one that it equals; `None` for any other value.
 pub(super) type Equality = (ColumnId, Option<ColumnId>);
 

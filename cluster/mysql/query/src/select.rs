@@ -18,7 +18,7 @@ use super::found_rows::{counts_all, drop_limit};
 use super::groups::Clauses;
 use super::moments::may_lack_fraction;
 use super::order::Sorted;
-use super::scope::{Field, Scope, row_id};
+use super::scope::{Field, Scope, id_of};
 use super::sets::{column_at, named_again};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Origin, Output, Typed, not_as_wide};
@@ -321,8 +321,7 @@ impl Translator<'_> {
         let Some(table) = definitions.table(&source.table) else {
             return Ok(None);
         };
-        let id =
-            compose("{}.{}", &[&names::quote(&source.alias), &row_id(table)]).marked(Trait::Column);
+        let id = id_of(table, &source.alias).marked(Trait::Column);
         let (rows, count) = (
             compose("SELECT {id} FROM {from}", &[&id, &from]),
             self.rows_reached(limit)?,

@@ -115,10 +115,11 @@ impl Translator<'_> {
         });
         let columns: Vec<Typed> = columns.collect();
         let has_fraction = |typed: &Typed| typed.class == Class::Moment && typed.kind.decimals > 0;
-        // Of texts that differ in case, the engine's UNION keeps the last, and MySQL's the first.
-        let ignores_case = |typed: &Typed| typed.class == Class::Text && !typed.is_binary();
+        // Of texts that differ in case or trailing spaces, the engine's UNION keeps the last, and MySQL's the first.
+        let has_spellings =
+            |typed: &Typed| typed.class == Class::Text && (!typed.is_binary() || typed.trims());
         let is_exact =
-            |typed: &Typed| !typed.needs_folding() && !ignores_case(typed) && !has_fraction(typed);
+            |typed: &Typed| !typed.needs_folding() && !has_spellings(typed) && !has_fraction(typed);
         let has_weights = columns.iter().any(distinct::has_weights);
         if word == "UNION ALL"
             || self.query.is_recursive
@@ -170,11 +171,13 @@ impl Translator<'_> {
             .enumerate()
             .map(|(at, ((_, own), (_, both)))| {
                 let column = Typed::of(column_at(at), own.computed());
-                let counts_case = both.is_binary() && own.class == Class::Text && !own.is_binary();
+                let counts_case = both.is_binary()
+                    && (own.class == Class::Text && !own.is_binary()
+                        || own.trims() != both.trims());
                 let value = match both.class {
                     Class::Moment | Class::Time => self.convert(&column, both, Purpose::Merge),
                     Class::Text | Class::Bytes if own.class.is_number() => {
-                        self.convert(&column, both, Purpose::Merge) + both.collation.clause()
+                        self.convert(&column, both, Purpose::Merge) + both.clause()
                     }
                     Class::Double
                         if own.may_be_digits()
@@ -193,7 +196,7 @@ impl Translator<'_> {
                     {
                         Typed::wide(column_at(at), both.scale()).exact().sql
                     }
-                    _ if is_left && counts_case => column.sql.clone() + both.collation.clause(),
+                    _ if is_left && counts_case => column.sql.clone() + both.clause(),
                     _ => return None,
                 };
                 (value != column.sql).then_some(value)

@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 
 use tidegate_mysql_functions::convert::from_bytes;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::pads;
 use tidegate_mysql_schema::keys::KeyKind;
 use tidegate_mysql_schema::types::Content;
 use tidegate_sql::names;
@@ -84,12 +85,21 @@ impl Strings {
         });
         let are_bytes = deciding.is_some_and(|part| part.class == Class::Bytes);
         let collation = deciding.map_or(Collation::Nocase, |part| part.collation_as_text());
+        // A column that was made without RTRIM keeps its index too.
+        let counts_spaces = |part: &Typed| {
+            part.has_collation()
+                && part.is_binary()
+                && !part.trims()
+                && part.derivation.name.as_deref().is_none_or(pads)
+        };
         Self {
             are_bytes,
             counts_case: are_bytes || collation == Collation::Binary,
             collation,
             derivation: Derivation {
                 rank: deciding.map_or(rank, |part| part.rank()),
+                trims: deciding.is_some_and(|part| part.trims())
+                    && !parts.iter().any(|part| counts_spaces(part)),
                 ..deciding
                     .map(|part| part.derivation.clone())
                     .unwrap_or_default()
@@ -130,12 +140,12 @@ impl Strings {
 
     /// True if trailing spaces do not count.
     pub fn pads(&self) -> bool {
-        !self.are_bytes && self.derivation.pads()
+        self.derivation.trims || !self.are_bytes && self.derivation.pads()
     }
 
     /// What to write behind one of them for the engine to compare as MySQL does.
     pub fn collation(&self) -> Sql {
-        Collation::counting_case(self.counts_case).clause()
+        Collation::counting_case(self.counts_case).clause(self.derivation.trims)
     }
 }
 
@@ -169,6 +179,14 @@ impl Typed {
         match self.sql.as_stored().filter(|_| self.is_string()) {
             Some(stored) => compose("CAST({} AS BLOB)", &[stored]),
             None => compose("CAST({} AS BLOB)", &[&self.text()]),
+        }
+    }
+
+    /// Those of its bytes that count, for a string whose case does.
+    pub(super) fn counted_bytes(&self) -> Sql {
+        match self.trims() {
+            true => compose("CAST(rtrim({}) AS BLOB)", &[&self.text()]),
+            false => self.blob(),
         }
     }
 

@@ -85,9 +85,10 @@ impl Collation {
     }
 
     /// What to write behind a value for the engine to compare it so.
-    pub fn clause(self) -> Sql {
+    pub fn clause(self, trims: bool) -> Sql {
         let clause = match self {
             Self::Nocase | Self::Unicode(_) => " COLLATE NOCASE",
+            Self::Binary if trims => " COLLATE RTRIM",
             Self::Binary => " COLLATE BINARY",
         };
         Sql::fixed(clause).marked(Trait::Collate)

@@ -606,6 +606,7 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
             checks_json: false,
             checks: Vec::new(),
             stored_binary: None,
+            counts_spaces: column.is_binary && !column.trims,
             unconverted: None,
             form: Form::of_declared(&column.declared),
             generated: None,

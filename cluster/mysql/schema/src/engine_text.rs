@@ -18,6 +18,8 @@ pub fn column_sql(table: &Table, column: &ColumnDefinition) -> String {
     let mut sql = format!("{name} {}", column.declared());
     if column.kind.class() == Class::Text && !table.is_binary(column) {
         sql.push_str(" COLLATE NOCASE");
+    } else if table.trims(column) {
+        sql.push_str(" COLLATE RTRIM");
     }
     if !column.nullable {
         sql.push_str(" NOT NULL");

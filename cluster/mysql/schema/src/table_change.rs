@@ -96,7 +96,12 @@ impl Change {
             return;
         }
         let counts = |table: &Table| {
-            Vec::from_iter(table.columns.iter().map(|column| table.is_binary(column)))
+            Vec::from_iter(
+                table
+                    .columns
+                    .iter()
+                    .map(|column| (table.is_binary(column), table.trims(column))),
+            )
         };
         let before = counts(&self.new);
         self.new.convert_to(&options.convert);
@@ -116,7 +121,10 @@ impl Change {
     /// `FORCE`: all columns get the current stored forms, and all constraints become exact.
     pub fn upgrade(&mut self, definitions: &Definitions) {
         self.rebuild |= self.new.checks().any(|check| check.is_loose);
+        let trimmed = |table: &Table| table.columns.iter().filter(|it| table.trims(it)).count();
+        let trimmed_before = trimmed(&self.new);
         self.new.tighten();
+        self.rebuild |= trimmed(&self.new) != trimmed_before;
         let forms = |table: &Table| Vec::from_iter(table.columns.iter().map(|column| column.form));
         let before = forms(&self.new);
         upgrade::set_forms(&mut self.new, definitions);
@@ -145,6 +153,7 @@ impl Change {
         self.from.push(None);
         let at = self.new.columns.len() - 1;
         self.new.columns[at].form = self.form_for(&self.new.columns[at]);
+        self.new.columns[at].counts_spaces = !self.has_current_forms;
         self.new.columns[at].settle_default_in(&self.zone)?;
         let added = &self.new.columns[at];
         // In place, the rows that exist get the engine's default, which has to be a literal.
@@ -306,6 +315,10 @@ impl Change {
         column.form = match self.new.current_form(&old) == self.new.current_form(&column) {
             true => old.form,
             false => self.form_for(&column),
+        };
+        column.counts_spaces = match self.new.should_trim(&old) {
+            true => old.counts_spaces,
+            false => !self.has_current_forms,
         };
         column.settle_default_in(&self.zone)?;
         let is_primary = self.new.keys.iter().any(|key| {

@@ -110,37 +110,42 @@ pub fn collision_checks(old: &Table, new: &Table) -> Vec<Step> {
 /// For each unique key with a prefix or another form in `new`, a query of `old` for the groups of rows that collide there.
 fn collisions<'t>(old: &'t Table, new: &'t Table) -> impl Iterator<Item = (&'t Key, String)> {
     let unique = |key: &&Key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique);
-    new.keys.iter().filter(unique).filter_map(move |key| {
-        let (mut groups, mut values, mut present) = (Vec::new(), Vec::new(), Vec::new());
-        let lengths = new.unique_prefixes(key);
-let mut changes = lengths.is_some();
-for (at, (name, _)) in key.parts.iter().enumerate() {
-            let (before, after) = (old.find(name)?, new.find(name)?);
-            let column = format!("\"t\".{}", names::quote(name));
-            changes |= before.form != after.form;
-            let part = forms::part_sql(name, lengths.as_ref().map_or(0, |all| all[at]), None);
-groups.push(match after.form {
-    Form::Collated(collation) => format!("mysql_key({part}, '{collation}')"),
-    Form::Bytes => format!("CAST({part} AS BLOB)"),
-    _ if !new.is_binary(after) => format!("{part} COLLATE NOCASE"),
-    _ => part,
-});
-values.push(match after.form {
-                Form::Bytes => format!("quote(CAST({column} AS BLOB))"),
-                _ => format!("quote({column})"),
-            });
-            present.push(format!("{column} IS NOT NULL"));
-        }
-        let rows = format!(
-            "SELECT substr(group_concat({}, ', '), 1, {GROUP_CHARS_MAX}) AS \"rows\" FROM {} AS \"t\" WHERE {} \
-             GROUP BY {} HAVING count(*) > 1 LIMIT {LISTED_MAX}",
-            values.join(" || '-' || "),
-            names::quote(&old.name),
-            present.join(" AND "),
-            groups.join(", ")
-        );
-        changes.then_some((key, rows))
-    })
+    let keys = new.keys.iter().filter(unique);
+    keys.filter_map(move |key| Some((key, colliding_rows(old, new, key)?)))
+}
+
+fn colliding_rows(old: &Table, new: &Table, key: &Key) -> Option<String> {
+    let (mut groups, mut values, mut present) = (Vec::new(), Vec::new(), Vec::new());
+    let lengths = new.unique_prefixes(key);
+    let mut changes = lengths.is_some();
+    for (at, (name, _)) in key.parts.iter().enumerate() {
+        let (before, after) = (old.find(name)?, new.find(name)?);
+        let column = format!("\"t\".{}", names::quote(name));
+        let trims = new.trims(after) || new.should_trim(after) && !after.is_of_other_client;
+        changes |= before.form != after.form || trims != old.trims(before);
+        let part = forms::part_sql(name, lengths.as_ref().map_or(0, |all| all[at]), None);
+        groups.push(match after.form {
+            Form::Collated(collation) => format!("mysql_key({part}, '{collation}')"),
+            Form::Bytes => format!("CAST({part} AS BLOB)"),
+            _ if !new.is_binary(after) => format!("{part} COLLATE NOCASE"),
+            _ if trims => format!("rtrim({part})"),
+            _ => part,
+        });
+        values.push(match after.form {
+            Form::Bytes => format!("quote(CAST({column} AS BLOB))"),
+            _ => format!("quote({column})"),
+        });
+        present.push(format!("{column} IS NOT NULL"));
+    }
+    let rows = format!(
+        "SELECT substr(group_concat({}, ', '), 1, {GROUP_CHARS_MAX}) AS \"rows\" FROM {} AS \"t\" WHERE {} \
+         GROUP BY {} HAVING count(*) > 1 LIMIT {LISTED_MAX}",
+        values.join(" || '-' || "),
+        names::quote(&old.name),
+        present.join(" AND "),
+        groups.join(", ")
+    );
+    changes.then_some(rows)
 }
 
 /// For CHECK TABLE: the messages about the rows of `old` that collide in `new`, each as the rest of a SELECT.
@@ -155,6 +160,7 @@ pub(crate) fn duplicates(old: &Table, new: &Table) -> Vec<String> {
 /// The messages of `CHECK TABLE … FOR UPGRADE`, with their kinds.
 pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static str, String)> {
     let mut new = old.clone();
+    new.tighten();
     new.set_forms(true);
     let kept = kept_by_foreign_keys(&new, definitions);
     set_forms(&mut new, definitions);
@@ -167,7 +173,8 @@ pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static 
         all.push(("note", names::literal(&text)));
     }
     let mut both = old.columns.iter().zip(&new.columns);
-    if both.all(|(old, new)| old.form == new.form) && !old.has_loose_rules() {
+    if both.all(|(a, b)| a.form == b.form && old.trims(a) == new.trims(b)) && !old.has_loose_rules()
+    {
         all.push(("status", "'OK'".into()));
     } else {
         let table = quote_name(&old.name);

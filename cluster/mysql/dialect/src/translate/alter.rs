@@ -68,6 +68,7 @@ impl Writer<'_> {
         }
         new.settle()?;
         self.loosen_for_primary(&mut new);
+        super::create::warn_of_charsets(&new, Some(&old));
         check_names(&new)?;
         self.check_generated(&new, Some(&old))?;
         self.check_keys_stay(&new)?;

@@ -6,7 +6,7 @@ use sqlparser::ast::{
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::aggregates::is_descending;
 use tidegate_mysql_query::order::Sorted;
-use tidegate_mysql_query::scope::{Scope, row_id};
+use tidegate_mysql_query::scope::{Scope, id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Bond, Typed};
 use tidegate_mysql_query::variables::uses;
@@ -18,7 +18,6 @@ use tidegate_mysql_schema::role::Role;
 use tidegate_mysql_schema::types::{Answers, MysqlError, Plan, Step};
 use tidegate_sql::names;
 
-use super::counting::id_of;
 use super::upsert::{Assignments, Set};
 use super::{Scoped, Within, Writer};
 
@@ -100,9 +99,7 @@ impl Writer<'_> {
         let key = self
             .key_for_order(table, &sets)
             .filter(|_| !order.is_empty());
-        if key.is_none() {
-            self.guard_sets(table, alias, &mut sets);
-        }
+        self.guard_sets(table, alias, &mut sets);
         let sets = self.assignments(table, alias, &sets)?;
         if let Some(key) = key {
             return Ok(self.update_in_order((table, alias), key, sets, condition, &order));

@@ -1,9 +1,6 @@
 //! Calls that count the rows of a write for its reply, and number them for its warnings.
 
-use tidegate_mysql_query::scope::row_id;
 use tidegate_mysql_query::sql::{Sql, Trait, compose};
-use tidegate_mysql_schema::definition::Table;
-use tidegate_sql::names;
 
 use super::Writer;
 
@@ -33,11 +30,6 @@ impl Writer<'_> {
             *first = compose("CASE WHEN mysql_row() THEN {} END", &[first]);
         }
     }
-}
-
-/// The id of the row of the table that goes by `alias`.
-pub(super) fn id_of(table: &Table, alias: &str) -> Sql {
-    compose("{}.{}", &[&names::quote(alias), &row_id(table)])
 }
 
 /// A value that warns or fails only for a row that takes it. Outside a CASE the engine computes constant calls in advance.

@@ -1,7 +1,7 @@
 //! CREATE TABLE and DROP TABLE, and the text of tables and indexes for the engine.
 
 use sqlparser::ast::{CreateTable, CreateTableLikeKind, Ident, ObjectName};
-use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::{errors, warnings};
 use tidegate_mysql_schema::definition::{Table, session_zone};
 use tidegate_mysql_schema::definitions::{TABLE, stored_text};
 use tidegate_mysql_schema::engine_text::{
@@ -140,6 +140,7 @@ impl Writer<'_> {
         self.check_generated(&table, None)?;
         table.take_superseded_keys();
         self.loosen_for_primary(&mut table);
+        warn_of_charsets(&table, None);
         self.context.definitions.name_indexes(&mut table);
         if create.temporary {
             // They are called after the name that the session will choose.
@@ -438,4 +439,18 @@ pub(super) fn table_sql(table: &Table, name: &str) -> Result<String, MysqlError>
         names::quote(name),
         parts.join(", ")
     ))
+}
+
+/// Says once that the character set of new columns does not limit their values.
+pub(super) fn warn_of_charsets(new: &Table, old: Option<&Table>) {
+    let first = new.visible().find_map(|column| {
+        let before = old.and_then(|old| old.narrow_charset(old.find(&column.name)?));
+        new.narrow_charset(column)
+            .filter(|name| Some(*name) != before)
+    });
+    if let Some(name) = first {
+        warnings::warn_only(errors::UNKNOWN_ERROR, || {
+            format!("Columns in {name} are stored as utf8mb4, and accept any character")
+        });
+    }
 }

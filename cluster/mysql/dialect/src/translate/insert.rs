@@ -71,6 +71,7 @@ impl Writer<'_> {
         let chosen = self.chosen_id_step(&Sql::EMPTY)?;
         let rows = match insert.ignore && insert.on.is_none() && self.context.foreign_key_checks {
             true => self.without_orphans(table, rows)?,
+            false if insert.replace_into => self.guard_replaced(table, rows)?,
             false => rows,
         };
         let check = match insert.ignore || insert.replace_into || insert.on.is_some() {

@@ -1,16 +1,16 @@
 //! What an INSERT asks about its rows before it adds them: whether a key would mistake them for other rows, and
 //! whether they have their parents.
 
-use tidegate_mysql_query::sql::{Sql, Trait, compose};
+use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::Typed;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Table};
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_mysql_schema::types::{Answers, Content, MysqlError, Step};
-use tidegate_sql::names;
+use tidegate_sql::{forms, names};
 
 use super::Writer;
-use super::references::equal_in;
+use super::references::{equal_in, forbid_unseen};
 
 /// The names of the new rows and of another table in these queries.
 const NEW: &str = "\"mysql_new\"";
@@ -162,6 +162,53 @@ impl Writer<'_> {
         let source = compose(
             "{} SELECT * FROM {} WHERE {}",
             &[&rows.as_table(), &NEW, &tests],
+        );
+        Ok(Rows { source, ..rows })
+    }
+
+    /// For REPLACE: the same rows, which fail if the deletion of a duplicate would miss a child.
+    pub(super) fn guard_replaced(&mut self, table: &Table, rows: Rows) -> Result<Rows, MysqlError> {
+        let Some(misses) = self.misses_child(table, OTHER.trim_matches('"')) else {
+            return Ok(rows);
+        };
+        let mut tests = vec![Sql::number(0)];
+        for key in table
+            .keys
+            .iter()
+            .filter(|key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique))
+        {
+            let (lengths, mut equal) = (table.held_prefixes(key), Vec::new());
+            for (at, column) in parts_of(table, key).enumerate() {
+                let length = lengths.as_ref().map_or(0, |all| all[at]);
+                let trimmed = table.trims(column).then_some(forms::TRIMMED);
+                let new = match (self.value_in(&rows, column)?, length) {
+                    (new, 0) => new,
+                    (new, _) => format!(
+                        "{}(substr({new}, 1, {length}))",
+                        trimmed.unwrap_or_default()
+                    ),
+                };
+                let own = forms::part_sql(&column.name, length, trimmed);
+                equal.push(equal_in(column, &own.into(), &new.into()));
+            }
+            self.spend(misses.len())?;
+            tests.push(compose(
+                "EXISTS (SELECT 1 FROM {} AS {} WHERE {} AND {})",
+                &[
+                    &names::quote(&table.name),
+                    &OTHER,
+                    &equal.joined(" AND "),
+                    &misses,
+                ],
+            ));
+        }
+        let source = compose(
+            "{} SELECT * FROM {} WHERE {}",
+            &[
+                &rows.as_table(),
+                &NEW,
+                &forbid_unseen(&tests.joined(" OR ")),
+            ],
         );
         Ok(Rows { source, ..rows })
     }

@@ -171,6 +171,7 @@ impl Writer<'_> {
                 column.kind.clone(),
                 column.auto_increment,
                 table.is_binary(column),
+                table.trims(column),
             ))
         };
         let changes = |name: &String| compared(old, name) != compared(new, name);

@@ -1,23 +1,34 @@
 //! Foreign keys on text with a collation.
 //!
 //! The engine joins a child to its parent by NOCASE. It does not see a child that only the collation takes for equal, which
-//! `foreign_key_checks = 0` admits, nor that a parent changes the case of its key. Such a write is refused.
+//! `foreign_key_checks = 0` admits, nor that a parent changes the case or the trailing spaces of its key.
+//! Such a write is refused.
+
+use std::collections::HashSet;
 
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_query::scope::row_id;
+use tidegate_mysql_functions::expect::UNEXPECTED;
+use tidegate_mysql_query::scope::{id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
 use tidegate_mysql_schema::keys::ForeignKey;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::{forms, names};
 
-use super::Writer;
 use super::upsert::Set;
+use super::{Variant, Writer};
 
 /// The alias of the table on the other side.
 const OTHER: &str = "mysql_linked";
 
-/// Such a foreign key.
+/// Cascades are followed row by row through so many tables in a line, and so many in all.
+const DEPTH_MAX: usize = 4;
+const CASCADES_MAX: usize = 100;
+
+/// What happens to a row: these columns change, or else it is deleted.
+type Fate<'t> = Option<&'t [String]>;
+
+/// A foreign key.
 pub(super) struct Link<'t> {
     child: &'t Table,
     key: &'t ForeignKey,
@@ -38,19 +49,39 @@ pub(super) fn equal_in(column: &ColumnDefinition, indexed: &Sql, value: &Sql) ->
 }
 
 impl<'t> Link<'t> {
-    /// `None` for a key on other types.
-    pub fn collated(child: &'t Table, key: &'t ForeignKey, parent: &'t Table) -> Option<Self> {
+    fn new(child: &'t Table, key: &'t ForeignKey, parent: &'t Table) -> Option<Self> {
         let pairs = key.columns.iter().zip(&key.parent_columns);
         let pairs = pairs.map(|(own, other)| Some([child.find(own)?, parent.find(other)?]));
-        let pairs: Vec<_> = pairs.collect::<Option<_>>()?;
-        let is_collated = (pairs.iter())
-            .any(|[own, other]| matches!(own.form, Form::Collated(_)) && own.form == other.form);
-        is_collated.then_some(Self {
+        let pairs = pairs.collect::<Option<_>>()?;
+        Some(Self {
             child,
             key,
             parent,
             pairs,
         })
+    }
+
+    /// `None` for a key all of whose children the engine sees.
+    pub fn collated(child: &'t Table, key: &'t ForeignKey, parent: &'t Table) -> Option<Self> {
+        Self::new(child, key, parent).filter(Self::is_collated)
+    }
+
+    fn is_collated(&self) -> bool {
+        (self.pairs.iter())
+            .any(|[own, other]| matches!(own.form, Form::Collated(_)) && own.form == other.form)
+    }
+
+    fn action(&self, fate: Fate<'_>) -> Option<&'static str> {
+        fate.map_or(self.key.on_delete, |_| self.key.on_update)
+    }
+
+    /// What happens to the children of such a parent, if anything.
+    fn passed_on(&self, fate: Fate<'_>) -> Option<Fate<'t>> {
+        match self.action(fate)? {
+            "CASCADE" if fate.is_none() => Some(None),
+            "CASCADE" | "SET NULL" => Some(Some(&self.key.columns)),
+            _ => None,
+        }
     }
 
     /// True for a child that has its parent only by the collation.
@@ -68,10 +99,10 @@ impl<'t> Link<'t> {
             unseen.push(compose("{} <> {}", &[&other, &own]));
         }
         equal.extend((!any).then(|| compose("({})", &[&unseen.joined(" OR ")])));
-        let table = Sql::table(&[self.child, self.parent][side].name, OTHER);
-        compose(
-            "EXISTS (SELECT 1 FROM {} WHERE {})",
-            &[&table, &equal.joined(" AND ")],
+        any_row(
+            [self.child, self.parent][side],
+            OTHER,
+            &equal.joined(" AND "),
         )
     }
 
@@ -97,19 +128,143 @@ impl<'t> Link<'t> {
 }
 
 const UNSEEN: &str = "on a row that is spelled otherwise than its parent (CHECK TABLE names it)";
-const ONLY_CASE: &str = "when only the case of the key changes (change it to another value first)";
+const ONLY_CASE: &str = "when only the case or the trailing spaces of the key change (change it to another value first)";
 
-impl<'a> Writer<'a> {
-    fn links_to<'t>(&self, parent: &'t Table) -> Vec<Link<'t>>
-    where
-        'a: 't,
-    {
+/// Gives 1, or fails if a write would reach a parent with an unseen child.
+pub(super) fn forbid_unseen(condition: &Sql) -> Sql {
+    let error = MysqlError::unsupported(&format!("the action of a foreign key {UNSEEN}"));
+    compose(
+        "mysql_forbid({}, {})",
+        &[condition, &names::literal(&error.text())],
+    )
+}
+
+/// Has the statement planned again as [`Variant::Exact`] when it comes to this row.
+fn stop_at(table: &Table, alias: &str) -> Sql {
+    let error = names::literal(&errors::NOT_SUPPORTED_YET.text(UNEXPECTED));
+    compose(
+        "mysql_forbid({} NOTNULL, {})",
+        &[&id_of(table, alias), &error],
+    )
+}
+
+fn any_row(table: &Table, alias: &str, condition: &Sql) -> Sql {
+    compose(
+        "EXISTS (SELECT 1 FROM {} WHERE {})",
+        &[&Sql::table(&table.name, alias), condition],
+    )
+}
+
+impl Writer<'_> {
+    /// The foreign keys that mind this fate of a parent.
+    fn links_to<'t>(&'t self, parent: &'t Table, fate: Fate<'_>) -> Vec<Link<'t>> {
         if !self.context.foreign_key_checks || !self.has_newest_functions() {
             return Vec::new();
         }
+        let changes =
+            |name: &String| fate.is_none_or(|all| all.iter().any(|it| names::same(it, name)));
         let all = self.context.definitions.references_to(&parent.name);
-        all.filter_map(|(child, key)| Link::collated(child, key, parent))
+        all.filter(|(_, key)| key.parent_columns.iter().any(changes))
+            .filter_map(|(child, key)| Link::new(child, key, parent))
             .collect()
+    }
+
+    /// Those with a collation among them, and among the keys that their cascades reach.
+    fn links_below<'t>(&'t self, parent: &'t Table, fate: Fate<'t>) -> Vec<Link<'t>> {
+        let (mut open, mut found) = (vec![(parent, fate)], Vec::new());
+        let mut seen = HashSet::new();
+        while let Some((table, fate)) = open.pop() {
+            if seen.insert((&table.name, fate)) {
+                for link in self.links_to(table, fate) {
+                    open.extend(link.passed_on(fate).map(|next| (link.child, next)));
+                    found.extend(Some(link).filter(Link::is_collated));
+                }
+            }
+        }
+        found
+    }
+
+    /// True for a row that has an unseen child, or whose cascades reach one that has. `None` if there can be none.
+    fn reaches_unseen(
+        &self,
+        (table, alias): (&Table, &str),
+        fate: Fate<'_>,
+        depth: usize,
+        followed: &mut usize,
+    ) -> Option<Sql> {
+        let below = self.links_below(table, fate);
+        below.first()?;
+        *followed += 1;
+        let mut tests = Vec::new();
+        if depth <= DEPTH_MAX && *followed <= CASCADES_MAX {
+            for link in self.links_to(table, fate) {
+                tests.extend(link.is_collated().then(|| link.exists(0, alias, false)));
+                tests.extend(self.cascades_to_unseen((&link, alias), fate, depth, followed));
+            }
+        } else if self.statement.variant == Variant::Exact {
+            // Any unseen child counts. The engine reads these tables whether or not a row comes so far.
+            let alias = "mysql_child";
+            tests.extend(
+                below
+                    .iter()
+                    .map(|it| any_row(it.child, alias, &it.exists(1, alias, false))),
+            );
+        } else {
+            tests.push(stop_at(table, alias));
+        }
+        Some(compose("({})", &[&tests.joined(" OR ")]))
+    }
+
+    /// The same for any child that the engine changes with this parent.
+    fn cascades_to_unseen(
+        &self,
+        (link, parent): (&Link<'_>, &str),
+        fate: Fate<'_>,
+        depth: usize,
+        followed: &mut usize,
+    ) -> Option<Sql> {
+        let alias = format!("{OTHER}_{depth}");
+        let test = self.reaches_unseen(
+            (link.child, &alias),
+            link.passed_on(fate)?,
+            depth + 1,
+            followed,
+        )?;
+        let equal = link.pairs.iter().map(|[own, other]| {
+            compose(
+                "{} = {} AND ",
+                &[
+                    &Sql::column(&alias, &own.name),
+                    &Sql::column(parent, &other.name),
+                ],
+            )
+        });
+        Some(any_row(link.child, &alias, &(Sql::from_iter(equal) + test)))
+    }
+
+    /// True for a row whose deletion would miss a child.
+    pub(super) fn misses_child(&self, table: &Table, alias: &str) -> Option<Sql> {
+        self.reaches_unseen((table, alias), None, 0, &mut 0)
+    }
+
+    /// Tests that give 1, or fail at a parent whose fate would miss a child.
+    fn guards(&self, links: &[Link<'_>], alias: &str, fate: Fate<'_>) -> Vec<Sql> {
+        let (mut tests, mut followed) = (Vec::new(), 0);
+        for link in links {
+            if link.is_collated() {
+                let unseen = link.exists(0, alias, false);
+                // A child in the same table may be deleted too, so MySQL need not fail.
+                tests.push(
+                    match fate.is_none() && link.child.name == link.parent.name {
+                        true => forbid_unseen(&unseen),
+                        false => link.forbid(&unseen, link.action(fate), UNSEEN),
+                    },
+                );
+            }
+            let further = self.cascades_to_unseen((link, alias), fate, 0, &mut followed);
+            tests.extend(further.as_ref().map(forbid_unseen));
+        }
+        tests
     }
 
     /// The condition of a DELETE, which fails at a row with an unseen child.
@@ -119,17 +274,16 @@ impl<'a> Writer<'a> {
         alias: &str,
         condition: Option<Sql>,
     ) -> Option<Sql> {
-        let mut links = self.links_to(table);
-        // A child in the same table may be deleted too.
-        links.retain(|link| link.child.name != table.name);
-        if links.is_empty() {
+        let mut links = self.links_to(table, None);
+        links.retain(|link| condition.is_some() || link.child.name != table.name);
+        let tests = self.guards(&links, alias, None);
+        if tests.is_empty() {
             return condition;
         }
-        let condition = condition.unwrap_or_else(|| Sql::number(1));
-        let tests = links
-            .iter()
-            .map(|link| link.forbid(&link.exists(0, alias, false), link.key.on_delete, UNSEEN));
-        let tests = Vec::from_iter(tests).joined(" AND ");
+        let (condition, tests) = (
+            condition.unwrap_or_else(|| Sql::number(1)),
+            tests.joined(" AND "),
+        );
         // The engine tests terms with a subquery after the others, but among themselves in any order.
         Some(match condition.has(Trait::Query) {
             true => compose(
@@ -147,27 +301,37 @@ impl<'a> Writer<'a> {
 
     /// Makes the new value of a referenced column fail where the engine would miss a child.
     pub(super) fn guard_sets(&self, table: &Table, alias: &str, sets: &mut [Set]) {
-        let links = self.links_to(table);
         for Set { column, value } in sets {
-            let Some(new) = value.as_mut().filter(|it| !it.has(Trait::Random)) else {
-                continue;
-            };
-            let (old, mut tests) = (Sql::column(alias, &column.name), Vec::new());
+            let Some(new) = value else { continue };
+            let (old, fate) = (
+                Sql::column(alias, &column.name),
+                Some(std::slice::from_ref(&column.name)),
+            );
+            let (links, is_random) = (self.links_to(table, fate), new.has(Trait::Random));
+            let mut tests = self.guards(&links, alias, fate);
             for link in links
                 .iter()
-                .filter(|it| it.pairs.iter().any(|[_, it]| it.name == column.name))
+                .filter(|it| !is_random && (it.is_collated() || table.trims(column)))
             {
                 let keeps_key =
                     compose("{} = {} AND {}", &[&old, new, &link.exists(0, alias, true)]);
                 tests.push(link.forbid(&keeps_key, link.key.on_update, ONLY_CASE));
-                tests.push(link.forbid(&link.exists(0, alias, false), link.key.on_update, UNSEEN));
             }
-            if !tests.is_empty() {
-                *new = compose(
+            if tests.is_empty() {
+                continue;
+            }
+            // A subquery costs an upsert a statement for each row, and most assign the key that the row has.
+            let tests = match self.upsert.is_updating && self.statement.variant != Variant::Exact {
+                true => stop_at(table, alias),
+                false => tests.joined(" AND "),
+            };
+            *new = match is_random {
+                true => compose("CASE WHEN {} THEN {} END", &[&tests, new]),
+                false => compose(
                     "CASE WHEN {old} COLLATE BINARY IS {new} THEN {old} WHEN {} THEN {new} END",
-                    &[&old, new, &tests.joined(" AND ")],
-                );
-            }
+                    &[&old, new, &tests],
+                ),
+            };
         }
     }
 }

@@ -11,7 +11,7 @@ use sqlparser::ast::Assignment;
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::chosen_id::is_choice;
 use tidegate_mysql_query::scope::NewRow;
-use tidegate_mysql_query::scope::{Field, Scope, Source, row_id};
+use tidegate_mysql_query::scope::{Field, Scope, Source, id_of, row_id};
 use tidegate_mysql_query::sql::{Joined, Sql, Trait, compose};
 use tidegate_mysql_query::typed::{Output, Shape};
 use tidegate_mysql_schema::column_type::Class;
@@ -21,7 +21,7 @@ use tidegate_mysql_schema::mark::called;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::counting::{for_each_row, id_of};
+use super::counting::for_each_row;
 use super::generated::Given;
 use super::insert::{is_default, target};
 use super::stored::{Manner, warn_without_default};
@@ -78,12 +78,18 @@ impl Writer<'_> {
             )),
             _ => error,
         });
-        let Assignments { list, changed, .. } = self.assignments(table, name, &sets?)?;
-        if list.has(Trait::Query) {
+        let mut sets = sets?;
+        if sets
+            .iter()
+            .flat_map(|set| &set.value)
+            .any(|it| it.has(Trait::Query))
+        {
             return Err(MysqlError::unsupported(
                 "a subquery in ON DUPLICATE KEY UPDATE (select the value in INSERT … SELECT)",
             ));
         }
+        self.guard_sets(table, name, &mut sets);
+        let Assignments { list, changed, .. } = self.assignments(table, name, &sets)?;
         let note = match (changed, self.context.found_rows) {
             // 3 is a row that stays as it is, and is returned for its value only.
             (Some(changed), false) if self.upsert.id_column.is_some() => {

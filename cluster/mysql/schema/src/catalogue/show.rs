@@ -296,7 +296,7 @@ fn create(words: &mut Reader, context: &Context<'_>) -> Result<Shown, MysqlError
     if context.modes.ansi_quotes {
         text = with_ansi_quotes(&text);
     }
-    if table.has_loose_rules() {
+    if table.has_loose_rules() || table.constrains_spaces() {
         let attribute = crate::definition::LOOSE_ATTRIBUTE;
         text += &format!(" /*!80021 SECONDARY_ENGINE_ATTRIBUTE='{attribute}' */");
     }

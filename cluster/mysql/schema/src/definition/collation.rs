@@ -60,7 +60,49 @@ pub fn counts_case(collation: &str) -> bool {
             .any(|end| collation.ends_with(end))
 }
 
+/// True for a collation, named in lower case, that ignores trailing spaces.
+pub fn pads(collation: &str) -> bool {
+    !collation
+        .split('_')
+        .any(|word| matches!(word, "0900" | "nopad" | "binary"))
+}
+
 impl Table {
+    /// True for text whose collation counts case and ignores trailing spaces.
+    pub fn should_trim(&self, column: &ColumnDefinition) -> bool {
+        let name = self.collation_of(column);
+        column.kind.class() == Class::Text
+            && column.stored_binary.is_none()
+            && counts_case(name)
+            && pads(name)
+            && !column.kind.members.iter().any(|it| it.ends_with(' '))
+    }
+
+    /// True if the engine's column does so.
+    pub fn trims(&self, column: &ColumnDefinition) -> bool {
+        !column.counts_spaces && self.should_trim(column)
+    }
+
+    /// The character set of a column, if it lacks characters which the column takes all the same.
+    pub fn narrow_charset<'t>(&'t self, column: &'t ColumnDefinition) -> Option<&'t str> {
+        let implied = column
+            .collation
+            .as_deref()
+            .and_then(|name| name.split('_').next());
+        let implied = implied.filter(|name| !name.starts_with("uca"));
+        let name = column
+            .charset
+            .as_deref()
+            .or(implied)
+            .unwrap_or(&self.charset);
+        let is_whole = matches!(
+            name,
+            "utf8mb4" | "utf16" | "utf16le" | "utf32" | "gb18030" | "binary"
+        );
+        (column.kind.class() == Class::Text && column.kind.members.is_empty() && !is_whole)
+            .then_some(name)
+    }
+
     /// A text column's own collation, or that of its own character set, or the table's.
     pub fn collation_of<'t>(&'t self, column: &'t ColumnDefinition) -> &'t str {
         let implied = column.charset.as_deref().map(default_collation);
@@ -104,6 +146,8 @@ impl Table {
                 self.columns[at].stored_binary = Some(is_binary);
             }
             self.columns[at].form = known.form;
+            self.columns[at].counts_spaces =
+                known.counts_spaces && self.should_trim(&self.columns[at]);
             self.columns[at].unconverted.clone_from(&known.unconverted);
         }
     }

@@ -35,6 +35,8 @@ pub struct ColumnDefinition {
     /// Whether the engine's column counts case, where that is not what the collation's name says. Earlier
     /// releases knew fewer names, and the indexes that they made decide how their columns compare.
     pub stored_binary: Option<bool>,
+    /// The engine's column lacks the `COLLATE RTRIM` that a `_bin` collation may ask for (ADR 332).
+    pub counts_spaces: bool,
     /// A date or a datetime whose default in the engine's schema is not in the form of the column.
     pub unconverted: Option<Unconverted>,
     /// How its values are stored.
@@ -97,6 +99,7 @@ impl ColumnDefinition {
             checks_json: false,
             checks: Vec::new(),
             stored_binary: None,
+            counts_spaces: false,
             unconverted: None,
             form: Form::Plain,
             generated: None,

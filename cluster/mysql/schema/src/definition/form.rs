@@ -104,6 +104,7 @@ impl Table {
         for at in 0..self.columns.len() {
             let form = are_current.then(|| self.current_form(&self.columns[at]));
             self.columns[at].form = form.unwrap_or_default();
+            self.columns[at].counts_spaces |= !are_current;
         }
     }
 }

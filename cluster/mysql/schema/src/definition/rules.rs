@@ -52,7 +52,10 @@ impl Table {
     /// What a key with these prefixes compares, as its index has it.
     pub fn compared_parts(&self, key: &Key, lengths: Option<&[u64]>) -> String {
         let parts = key.parts.iter().enumerate().map(|(at, (name, _))| {
-            let mark = self.find(name).and_then(|column| column.form.mark());
+            let mark = self.find(name).and_then(|column| match self.trims(column) {
+                true => Some(forms::TRIMMED.to_owned()),
+                false => column.form.mark(),
+            });
             forms::part_sql(name, lengths.map_or(0, |all| all[at]), mark.as_deref())
         });
         Vec::from_iter(parts).join(", ")
@@ -88,11 +91,33 @@ impl Table {
             .iter()
             .any(|key| self.held_prefixes(key).is_some())
             || self.checks().any(|it| !it.is_loose && self.needs_exact(it))
+            || self.columns.iter().any(|column| self.trims(column))
     }
 
     /// True when a constraint admits rows that MySQL rejects.
     pub fn has_loose_rules(&self) -> bool {
         self.keys.iter().any(|key| key.is_loose) || self.checks().any(|check| check.is_loose)
+    }
+
+    /// True when a constraint tells values apart by their trailing spaces, which that of a new table would not.
+    pub fn constrains_spaces(&self) -> bool {
+        let unique = self
+            .keys
+            .iter()
+            .filter(|key| matches!(key.kind, KeyKind::Primary | KeyKind::Unique));
+        let linked = self.foreign_keys.iter().flat_map(|key| &key.columns);
+        let keyed = unique
+            .flat_map(|key| &key.parts)
+            .map(|part| &part.0)
+            .chain(linked);
+        let mut loose = self
+            .columns
+            .iter()
+            .filter(|it| it.counts_spaces && self.should_trim(it));
+        loose.any(|it| {
+            keyed.clone().any(|name| same(name, &it.name))
+                || self.checks().any(|check| check.uses(&it.name))
+        })
     }
 
     /// Makes its constraints those of earlier releases.
@@ -106,6 +131,12 @@ impl Table {
     }
 
     fn set_loose(&mut self, is_loose: bool) {
+        for at in 0..self.columns.len() {
+            let column = &self.columns[at];
+            if !column.is_of_other_client {
+                self.columns[at].counts_spaces = is_loose && self.should_trim(column);
+            }
+        }
         self.keys.iter_mut().for_each(|key| key.is_loose = is_loose);
         let checks = self.columns.iter_mut().flat_map(|it| &mut it.checks);
         checks.for_each(|check| check.is_loose = is_loose);
