@@ -4,13 +4,11 @@
 //! serves values that the MySQL server binds and `mysql_fit(value, '…')` around expressions.
 
 use super::convert::{bytes, print_double, text};
-use super::dates::{Moment, is_in_time_range, nearest_span, print_span};
 use super::fit_numbers::OPERAND;
 pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
 use super::json::Json;
 use super::members::{SEPARATOR, collation_entry, parted};
-use super::read_date::Clock;
-use super::{Function, error_text, function, read_date};
+use super::{Function, error_text, function};
 use crate::value::Value;
 use crate::{errors, report, warnings};
 
@@ -323,55 +321,6 @@ impl Fit {
             given.resize(most, 0);
         }
         Ok(super::convert::from_bytes(given))
-    }
-
-    /// Halves of the last digit go away from zero.
-    fn time(&self, value: &Value, digits: u32) -> Result<Value, Misfit> {
-        let (clock, is_whole) = read_date::clock(value).unwrap_or((Clock::Span(0), false));
-        if matches!(clock, Clock::Day(read) if is_whole && !read.moment.is_zero_date()) {
-            self.note_truncated();
-        }
-        let span = clock.stored_span();
-        let rounded = nearest_span(span, digits as usize);
-        let fitted = Value::Text(print_span(rounded, digits as usize));
-        match is_whole && is_in_time_range(span) {
-            false if !self.strict && is_whole => self.out_of_range(fitted),
-            true => Ok(fitted),
-            false => self.misfit_value("time", value, || fitted),
-        }
-    }
-
-    fn moment(&self, value: &Value) -> Result<Value, Misfit> {
-        let (kind, digits) = match self.room {
-            ColumnLimit::Moment(digits) => ("datetime", Some(digits as usize)),
-            _ => ("date", None),
-        };
-        let print = |moment: Moment| match digits {
-            Some(digits) => moment.rounded(digits).whole(digits),
-            None => moment.date(),
-        };
-        let read = read_date::moment(value);
-        let fits = |read: &read_date::Read| {
-            let moment = read.moment;
-            let has_zero = moment.month == 0 || moment.day == 0;
-            match moment.is_zero_date() {
-                _ if self.strict && !read.is_whole => false,
-                true => !(self.strict && self.no_zero_date),
-                false => !(has_zero && self.no_zero_in_date),
-            }
-        };
-        match read {
-            Some(read) if fits(&read) && !read.is_whole => {
-                self.truncated(print(read.moment).into())
-            }
-            Some(read) if fits(&read) => {
-                if digits.is_none() && read.moment.time_micros() != 0 {
-                    self.note_truncated();
-                }
-                Ok(Value::Text(print(read.moment)))
-            }
-            _ => self.misfit_value(kind, value, || Value::Text(print(Moment::default()))),
-        }
     }
 
     /// As text, for `mysql_fit`.

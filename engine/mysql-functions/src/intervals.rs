@@ -2,7 +2,9 @@
 
 use super::convert::{integer, number, text};
 use super::dates::{DAY_US, Moment, SECOND_US, days_in_month, is_in_time_range};
-use super::time_arguments::{Digits, date, day, or_null, overflow, print_seconds, seconds, time};
+use super::time_arguments::{
+    Digits, date, day, interval_seconds, or_null, overflow, print_seconds, seconds, time,
+};
 use super::times::unit_parts;
 use super::zones::Zone;
 use super::{Function, Outcome, function};
@@ -73,6 +75,9 @@ fn moved(from: Moment, by: Interval) -> Option<Moment> {
 }
 
 fn add_to_time(args: &[Value]) -> Option<String> {
+    if args[1] != Value::Null && args[2].as_text() == Some("YEAR_MONTH") {
+        return overflow("time");
+    }
     let sum = time(&args[0])?.saturating_add(match interval(&args[1], &args[2])? {
         Interval::Days(days) if args[2].as_text() == Some("DAY") => days.saturating_mul(DAY_US),
         Interval::Months(_) | Interval::Days(_) => return overflow("time"),
@@ -93,7 +98,7 @@ fn interval(amount: &Value, unit: &Value) -> Option<Interval> {
         "YEAR_MONTH" => Interval::Months(compound(&text(amount)?, &[12, 1])?),
         "WEEK" => Interval::Days(times(7)?),
         "DAY" => Interval::Days(times(1)?),
-        "SECOND" => Interval::Micros(seconds(amount)?),
+        "SECOND" => Interval::Micros(interval_seconds(amount)?),
         unit => Interval::Micros(match unit_parts(unit)? {
             [each] => times(*each)?,
             sizes => compound(&text(amount)?, sizes)?,

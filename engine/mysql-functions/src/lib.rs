@@ -29,6 +29,7 @@ pub mod exact;
 pub mod expect;
 pub mod fit;
 mod fit_numbers;
+mod fit_times;
 mod fixed;
 mod format;
 pub mod intervals;
@@ -55,6 +56,7 @@ mod soundex;
 mod statistics;
 mod texts;
 pub mod time_arguments;
+mod time_operands;
 mod times;
 pub mod upserts;
 mod uuids;
@@ -76,6 +78,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
     [
         parts::FUNCTIONS,
         times::FUNCTIONS,
+        time_operands::FUNCTIONS,
         format::FUNCTIONS,
         intervals::FUNCTIONS,
         texts::FUNCTIONS,

@@ -7,8 +7,8 @@ use super::time_arguments::{
     Digits, allows, compared_moment, date, date_if, day, incorrect, or_null,
 };
 use super::{Function, Outcome, function, read_date, unless_null, wide};
-use crate::errors;
 use crate::value::Value;
+use crate::{errors, warnings};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_date(value, modes)
@@ -227,9 +227,14 @@ fn as_number(args: &[Value]) -> Outcome {
 
 /// `CAST(value AS YEAR)`. As a string, zero is the year 2000.
 fn as_year(value: &Value) -> Option<i64> {
-    let written = value.as_text().map(str::trim_start);
-    if written.is_some_and(|text| !text.starts_with(|c: char| c.is_ascii_digit())) {
-        return incorrect("YEAR", value);
+    let written = text(value).filter(|_| matches!(value, Value::Text(_) | Value::Blob(_)));
+    if let Some(text) = &written
+        && !text.trim_start().starts_with(|c: char| c.is_ascii_digit())
+    {
+        warnings::warn_only(errors::WRONG_VALUE, || {
+            format!("Incorrect YEAR value: '{text:.128}'")
+        });
+        return None;
     }
     match integer(value)? {
         0 if written.is_none() => Some(0),

@@ -36,9 +36,18 @@ pub const COMPARED_STRICTLY: i64 = 8;
 
 /// As one side of a comparison, where every month has 31 days: `<= '2024-02-31'` is the end of February.
 pub fn compared(value: &Value) -> Option<Moment> {
-    let found = parts_of(value)?.moment;
-    let first = Moment { day: 1, ..found };
-    (found.day <= 31 && first.is_storable()).then_some(found)
+    as_compared(value).map(|read| read.moment)
+}
+
+pub(super) fn as_compared(value: &Value) -> Option<Read> {
+    parts_of(value).filter(|read| {
+        read.moment.day <= 31
+            && Moment {
+                day: 1,
+                ..read.moment
+            }
+            .is_storable()
+    })
 }
 
 /// The parts as they are written, whether or not there is such a day.
@@ -60,6 +69,15 @@ fn parts_of(value: &Value) -> Option<Read> {
 fn number_parts(value: &Value) -> Option<(i64, i64)> {
     let printed = match value {
         Value::Integer(whole) => return Some((*whole, 0)),
+        Value::Real(number) if number.abs() >= i64::MAX as f64 => {
+            return Some((number.signum() as i64 * i64::MAX, 0));
+        }
+        // No DECIMAL, so its binary value counts.
+        Value::Real(number) if number.abs() >= 1e15 => format!("{number:.6}"),
+        // Beyond the range only the last digits matter: they have to be minutes and seconds.
+        Value::Blob(_) if let Some(large) = wide::unsigned_of_blob(value) => {
+            return Some((10_i64.pow(18) + (large % 10_000) as i64, 0));
+        }
         Value::Real(number) => number.to_string(),
         Value::Blob(_) if wide::of_blob(value).is_some() => convert::text(value)?.into_owned(),
         _ => return None,
@@ -68,6 +86,11 @@ fn number_parts(value: &Value) -> Option<(i64, i64)> {
     let sign = parts.sign();
     let whole = parts.number().map_or(i64::MAX, |(whole, _)| whole);
     Some((sign * whole, sign * parts.fraction()))
+}
+
+/// True for a number that is read as a day without a time, and has a fraction.
+pub(super) fn loses_fraction(value: &Value, read: Read) -> bool {
+    !read.has_time && number_parts(value).is_some_and(|(_, micros)| micros != 0)
 }
 
 impl Read {
@@ -106,7 +129,7 @@ fn parts_of_text(text: &str) -> Option<Read> {
         found.second = parts.after(is_between).unwrap_or(0);
         micros = parts.fraction();
     }
-    if width <= 2 && found != Moment::default() {
+    if width == 2 && found != Moment::default() {
         found.year = with_century(year);
     }
     let offset = parts.offset();
@@ -129,21 +152,15 @@ fn parts_of_text(text: &str) -> Option<Read> {
 /// Digits without separators, and what follows them.
 fn compact_with(digits: &str, rest: &str) -> Option<Read> {
     let mut parts = Parts { rest };
-    let mut read = match rest
-        .strip_prefix('T')
-        .and_then(|rest| rest.split_at_checked(6))
-    {
-        Some((time, rest)) if time.bytes().all(|b| b.is_ascii_digit()) => {
-            parts.rest = rest;
-            compact(&format!("{digits}{time}"))?
-        }
-        _ => compact(digits)?,
+    let mut read = match parts.after(|c| c == 'T' && matches!(digits.len(), 6 | 8)) {
+        Some(_) => compact(&[digits, rest.get(1..rest.len() - parts.rest.len())?].concat())?,
+        None => compact(digits)?,
     };
-    if read.has_time {
+    if digits.len() + rest.len() - parts.rest.len() >= 12 {
         read = read.with_fraction(parts.fraction());
     }
-    read.is_whole = parts.rest.is_empty();
-    Some(read)
+    read.is_whole &= parts.rest.is_empty();
+    (!parts.rest.contains(|c: char| c.is_ascii_digit())).then_some(read)
 }
 
 /// A number is a day, or a day and a time, by how large it is. Without a century the year is one from 1970 on.
@@ -175,11 +192,11 @@ fn from_number(number: i64) -> Option<Read> {
     })
 }
 
-/// `YYYYMMDD`, `YYYYMMDDhhmmss`, and with any other count of digits `YYMMDDhhmmss` as far as they go.
+/// `YYYYMMDD`, `YYYYMMDDhhmmss`, and with any other count of digits below 14 `YYMMDDhhmmss` as far as they go.
 fn compact(digits: &str) -> Option<Read> {
     let next = match digits.len() {
-        8 | 14 => 4,
-        5..=12 => 2,
+        8 | 14.. => 4,
+        5..=13 => 2,
         _ => return None,
     };
     let at = |from: usize, to: usize| digits.get(from..to.min(digits.len()))?.parse::<i64>().ok();
@@ -198,7 +215,7 @@ fn compact(digits: &str) -> Option<Read> {
     Some(Read {
         moment: found,
         has_time,
-        is_whole: true,
+        is_whole: digits.len() <= next + 10,
     })
 }
 
@@ -272,8 +289,14 @@ pub(super) fn clock(value: &Value) -> Option<(Clock, bool)> {
 fn has_day_and_time(text: &str) -> bool {
     let mut parts = Parts { rest: text };
     parts.sign();
+    let behind = parts.rest.trim_start_matches(|c: char| c.is_ascii_digit());
+    if parts.rest.len() - behind.len() >= 12 {
+        // With further digits behind other letters, it is a count of hours.
+        let mut end = Parts { rest: behind };
+        end.fraction();
+        return !end.rest.contains(|c: char| c.is_ascii_digit());
+    }
     match parts.number() {
-        Some((_, 12..)) => !parts.rest.starts_with(':'),
         Some((_, 5..)) => parts.rest.starts_with('T'),
         Some(_) => {
             (0..2).all(|_| parts.after(is_between).is_some())
@@ -295,7 +318,9 @@ pub(super) fn duration(value: &Value) -> Option<(i64, bool)> {
     let text = convert::text(value)?;
     let mut parts = Parts { rest: text.trim() };
     let sign = parts.sign();
-    let (first, _) = parts.number()?;
+    let (first, _) = parts
+        .number()
+        .filter(|(first, _)| first / 10_000 <= u32::MAX.into())?;
     // One last digit is not an hour.
     let may_have_hour = parts.rest.trim_start().len() > 1;
     let hour = parts.after(|c| c == ' ' && may_have_hour);

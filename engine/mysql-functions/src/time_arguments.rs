@@ -46,6 +46,7 @@ pub(super) fn day(value: &Value) -> Option<Read> {
 pub(super) fn date_if(value: &Value, is_allowed: impl FnOnce(Moment) -> bool) -> Option<Read> {
     let read = read_date::moment(value).filter(|read| is_allowed(read.moment));
     let read = read.or_else(|| incorrect("datetime", value))?;
+    note_lost_fraction(value, read);
     if !read.is_whole {
         warn_truncated(
             if read.has_time { "datetime" } else { "date" },
@@ -53,6 +54,17 @@ pub(super) fn date_if(value: &Value, is_allowed: impl FnOnce(Moment) -> bool) ->
         );
     }
     Some(read)
+}
+
+fn note_lost_fraction(value: &Value, read: Read) {
+    if read_date::loses_fraction(value, read) {
+        warnings::note(errors::TRUNCATED_WRONG_VALUE, || {
+            format!(
+                "Truncated incorrect date value: '{}'",
+                text(value).unwrap_or_default()
+            )
+        });
+    }
 }
 
 /// False for a date with zeros that these modes forbid.
@@ -67,13 +79,24 @@ pub(super) fn allows(modes: Option<&Value>, date: Moment) -> bool {
 
 /// A number of seconds in microseconds.
 pub(super) fn seconds(value: &Value) -> Option<i64> {
+    micros_of(value, true)
+}
+
+/// The same for an interval, whose further digits are dropped.
+pub(super) fn interval_seconds(value: &Value) -> Option<i64> {
+    micros_of(value, false)
+}
+
+fn micros_of(value: &Value, rounds: bool) -> Option<i64> {
     if let Some(blank) = value.as_text().filter(|text| text.trim_ascii().is_empty()) {
         warn_truncated("DECIMAL", blank);
     }
-    if let Value::Integer(whole) = numeric(value) {
+    if let Value::Integer(whole) = numeric(value)
+        && whole.unsigned_abs() < 10_u64.pow(18)
+    {
         return Some(whole.saturating_mul(SECOND_US));
     }
-    let number = wide::exact(value)?.rounded(6);
+    let number = wide::exact(value)?.shortened(6, rounds);
     if number.is_wider_than(18) {
         warn_truncated("DECIMAL", &text(value)?);
     }
@@ -151,13 +174,12 @@ pub(super) fn time(value: &Value) -> Option<i64> {
 
 /// One side of a comparison of dates. What is none counts as the zero date. The translator decides where that fails.
 pub fn compared_moment(value: &Value) -> Moment {
-    match read_date::moment(value) {
-        Some(read) if read.is_whole => read.moment,
-        _ => {
-            warn_compared("datetime", value);
-            read_date::compared(value).unwrap_or_default()
-        }
+    let read = read_date::as_compared(value);
+    match read {
+        Some(read) if read.is_whole => note_lost_fraction(value, read),
+        _ => warn_compared("datetime", value),
     }
+    read.map(|read| read.moment).unwrap_or_default()
 }
 
 /// The same for a TIME.

@@ -1,7 +1,7 @@
 //! Functions of a TIME, most of which also take a day with its time. An optional last argument is the result's
 //! [`Digits`].
 
-use super::convert::{integer, text, warn_truncated};
+use super::convert::{integer, number, text, warn_truncated};
 use super::dates::{DAY_US, Moment, SECOND_US, is_in_time_range};
 use super::read_date::{self, Clock};
 use super::time_arguments::{
@@ -40,9 +40,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_addtime", (2, 3), |a| or_null(|| addtime(a, 1))),
     function("mysql_subtime", (2, 3), |a| or_null(|| addtime(a, -1))),
     function("mysql_maketime", (3, 4), |a| or_null(|| maketime(a))),
-    function("mysql_sec_to_time", (1, 2), |a| {
-        or_null(|| Some(Digits::of(a.get(1)).time(seconds(&a[0])?)))
-    }),
+    function("mysql_sec_to_time", (1, 2), |a| or_null(|| sec_to_time(a))),
     function("mysql_time_to_sec", (1, 2), |a| {
         or_null(|| {
             let micros = Digits::of(a.get(1)).clock(&a[0])?.span();
@@ -54,6 +52,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
 ];
 
+/// The least that MySQL tells from zero.
+const NANOSECOND: f64 = 1e-9;
 const MINUTE_US: i64 = 60 * SECOND_US;
 const HOUR_US: i64 = 60 * MINUTE_US;
 
@@ -148,8 +148,20 @@ fn addtime(args: &[Value], sign: i64) -> Option<String> {
 
 fn maketime(args: &[Value]) -> Option<String> {
     let (hours, minute, micros) = (integer(&args[0]), integer(&args[1]), seconds(&args[2]));
-    let micros = micros.filter(|micros| (0..MINUTE_US).contains(micros))?;
+    let micros = micros
+        .filter(|_| number(&args[2]).is_some_and(|given| given > -NANOSECOND && given < 60.0))?;
     let span =
         read_date::span_of(hours?.saturating_abs(), minute.filter(|it| *it >= 0)?, 0)? + micros;
     Some(Digits::of(args.get(3)).time(if hours? < 0 { -span } else { span }))
+}
+
+/// What is rounded to zero keeps its sign.
+fn sec_to_time(args: &[Value]) -> Option<String> {
+    let micros = seconds(&args[0])?;
+    let sign = if micros == 0 && number(&args[0])? <= -NANOSECOND {
+        "-"
+    } else {
+        ""
+    };
+    Some(format!("{sign}{}", Digits::of(args.get(1)).time(micros)))
 }

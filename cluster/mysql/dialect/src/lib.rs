@@ -87,9 +87,11 @@ pub fn translation(
         variant,
         lookups: Some(lookups),
     };
-    Translation::of(|outline| {
+    let mut made = Translation::of(|outline| {
         try_plan(input, context, outline).map(|plan| lookups.measures.before(plan))
-    })
+    });
+    made.questions = lookups.time_contents.all();
+    made
 }
 
 fn try_plan(

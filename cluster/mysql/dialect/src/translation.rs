@@ -10,6 +10,7 @@ use tidegate_mysql_functions::warnings::{self, Warnings};
 use tidegate_mysql_query::found_rows::{counts_all, offset_of};
 use tidegate_mysql_schema::ddl::Ddl;
 use tidegate_mysql_schema::parsing;
+use tidegate_mysql_schema::time_contents::Asked;
 
 use crate::{Modes, MysqlError, Parameter, Plan};
 
@@ -22,6 +23,8 @@ pub struct Translation {
     pub warnings: Warnings,
     /// What the statement is.
     pub outline: Outline,
+    /// The parameters whose contents can call for another plan.
+    pub questions: Vec<(usize, Asked)>,
 }
 
 /// What a statement is, as far as its warnings and counts depend on it.
@@ -70,6 +73,7 @@ impl Translation {
             plan: plan.unwrap_or_else(Plan::Refuse),
             warnings,
             outline,
+            questions: Vec::new(),
         }
     }
 }

@@ -39,7 +39,10 @@ impl Translator<'_> {
                 return self.cut(text, to);
             }
             T::Binary(_) => return self.cut(self.binary_of(inner), to),
-            T::JSON => Type::of(Class::Json),
+            T::JSON => Type {
+                cast_from: Some(inner.class),
+                ..Type::of(Class::Json)
+            },
             T::Date => Type::of(Class::Date),
             sized => return self.cast_to_size(&inner, &ColumnType::read(sized)?),
         };

@@ -52,11 +52,7 @@ impl Translator<'_> {
                 .over([left, right]));
         }
         if let Some((a, b)) = self.both_in_utc(left, right) {
-            let checks = [
-                self.time_check(left, operator, right),
-                self.time_check(right, operator, left),
-            ];
-            let mut all = Vec::from_iter(checks.into_iter().flatten());
+            let mut all = Vec::from_iter(self.time_check(left, operator, right));
             all.push(self.compare(&a, operator, &b)?.sql);
             return Ok(
                 Typed::new(compose("({})", &[&all.joined(" AND ")]), Class::Integer)
@@ -99,7 +95,6 @@ impl Translator<'_> {
                 .filter(|_| operator == "="),
             self.range_of_trimmed(left, operator, right),
             self.range_of_trimmed(right, operator, left),
-            self.time_check(right, operator, left),
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
             below,
@@ -291,10 +286,14 @@ impl Translator<'_> {
                 && bounds.iter().any(is_it)
                 && bounds.iter().any(|bound| bound.is_string())
         };
-        let value = if has(|bound| bound.is_day()) {
-            Typed::new(self.longest_moment(&value), Class::Moment)
-                .with_decimals(6)
-                .over([&value])
+        let times = bounds.iter().filter(|bound| bound.class.is_time());
+        let deciding = times.max_by_key(|bound| bound.is_day()).filter(|time| {
+            let differs =
+                |it: &Typed| !(it.class == Class::Null || it.class == time.class || it.is_day());
+            differs(&value) && !value.is_year() && bounds.iter().any(differs)
+        });
+        let value = if let Some(time) = deciding {
+            self.as_time_like(&value, time)
         } else if value.is_document() && bounds.iter().any(|bound| bound.class.is_number()) {
             self.only_warning(Typed::new(value.number(), Class::Double).over([&value]))
         } else if has(|bound| bound.class.is_number()) {
@@ -335,7 +334,8 @@ impl Translator<'_> {
             || [&low, &high]
                 .iter()
                 .any(|bound| super::wide::needs_whole_bound(&expr, bound))
-            || (self.site.time_checks != TimeChecks::None && expr.class.is_time());
+            || (self.site.time_checks != TimeChecks::None && expr.class.is_time())
+            || (self.expects_times() && (low.class.is_time() || high.class.is_time()));
         let sql = if left == again && !is_nested && !has_ranges {
             compose(
                 "{left} {not}BETWEEN {from} AND {to}",
@@ -407,15 +407,7 @@ impl Translator<'_> {
             {
                 None
             }
-            // A strict write checks the dates of a list unless they are all constants.
-            false
-                if self.site.time_checks == TimeChecks::All
-                    && expr.is_day()
-                    && all.len() <= EXACT_TEXTS_MAX
-                    && !all.iter().all(Typed::is_constant) =>
-            {
-                None
-            }
+            false if self.checks_each_time(&expr, &all) => None,
             false => self.against_all(&expr, &all)?,
         };
         let times = Some(&all).filter(|all| !negated && all.len() <= SOUGHT_MOMENTS_MAX);
@@ -446,6 +438,19 @@ impl Translator<'_> {
             .bound(Bond::Operator)
             .over([&expr])
             .over(&all))
+    }
+
+    /// A strict write checks the dates and times of a list, unless they are constants for one type of comparison.
+    fn checks_each_time(&self, operand: &Typed, all: &[Typed]) -> bool {
+        let is_other = |it: &Typed| {
+            it.class.is_time() && (!operand.class.is_time() || it.is_day() != operand.is_day())
+        };
+        let is_checked = operand.is_day() || self.expects_times();
+        self.site.time_checks == TimeChecks::All
+            && is_checked
+            && all.len() <= EXACT_TEXTS_MAX
+            && (all.iter().any(is_other)
+                || operand.class.is_time() && !all.iter().all(Typed::is_constant))
     }
 
     pub(super) fn in_subquery(

@@ -83,8 +83,12 @@ impl Translator<'_> {
                         && value.class.is_time()
                         && self.time_digits(value) > 0 =>
                 {
-                    let whole = self.cast_value(value, Type::of(value.class));
-                    self.convert(&Typed::new(whole.number(), Class::Integer), to, purpose)
+                    // MySQL stores only the first part of some computed times, so these are cut as in MariaDB.
+                    let whole = match (purpose, &value.shape) {
+                        (Purpose::Store, Shape::Made) => value.whole_number(),
+                        _ => self.cast_value(value, Type::of(value.class)).number(),
+                    };
+                    self.convert(&Typed::new(whole, Class::Integer), to, purpose)
                 }
                 Purpose::Compare(other) => self.compared_number(value, other),
                 Purpose::Store => stored_number(value, to),
@@ -237,21 +241,15 @@ impl Translator<'_> {
                 let day = compose("(substr(10000 + {}, 2) || '-00-00')", &[&value.operand()]);
                 Typed::new(day, Class::Date)
             }
-            F::Json => Typed::new(value.unquoted(), Class::Text),
+            F::Json => Typed::new(self.document_as_time(value, true, purpose), Class::Text),
             F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes(),
-            F::Double
-                if matches!(purpose, Purpose::Cast | Purpose::Store)
-                    && self.has_newest_functions() =>
-            {
-                Typed::new(
-                    compose("mysql_as_number({}, 1)", &[&value.sql]),
-                    Class::Decimal,
-                )
+            F::Double if matches!(purpose, Purpose::Cast | Purpose::Store) => {
+                Typed::new(self.time_operand(value), Class::Decimal)
             }
             F::Decimal if value.may_be_digits() => value.clone(),
             // A double cannot hold a datetime with its fraction.
             F::Decimal if value.is_long_constant() => {
-                Typed::new(value.with_all_digits(), Class::Text)
+                Typed::new(self.time_operand(value), Class::Text)
             }
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.clone(),
             F::Text | F::Bytes | F::Hex | F::Members | F::Date | F::Moment => value.clone(),
@@ -279,7 +277,8 @@ impl Translator<'_> {
     fn convert_to_time(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         use Family as F;
         let readable = match value.family() {
-            F::Date | F::Json => self.time_argument(value),
+            F::Date => self.time_argument(value),
+            F::Json => self.document_as_time(value, false, purpose),
             F::Text
                 if value.is_parsed_time
                     || (value.holds_time && !matches!(purpose, Purpose::Store)) =>
@@ -287,8 +286,8 @@ impl Translator<'_> {
                 self.time_argument(value)
             }
             F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes().sql,
-            F::Decimal if value.is_long_constant() => value.with_all_digits(),
-            F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.operand(),
+            F::Decimal | F::Double => self.time_operand(value),
+            F::Integer | F::Year | F::Bit | F::Float => value.operand(),
             F::Text | F::Bytes | F::Hex | F::Members | F::Time | F::Moment => value.operand(),
             F::Null => return value.operand(),
         };
@@ -361,6 +360,11 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         (F::Year, Purpose::Store) if takes_number => value.sql.clone(),
         (F::Float, Purpose::Store) if takes_number && value.kind.decimals >= 31 => {
             value.sql.clone()
+        }
+        (F::Double, Purpose::Store)
+            if let Some(printed) = value.sql.as_printed().filter(|_| !has_members) =>
+        {
+            compose("mysql_seconds({}, 1)", &[printed])
         }
         // A short column rounds it.
         (F::Float, Purpose::Store) if !is_json && value.origin.is_none() => value.sql.clone(),
@@ -456,6 +460,7 @@ impl Typed {
             }
             F::Decimal => shortened("round", self, &Sql::number(digits))
                 .unwrap_or_else(|| compose("mysql_fixed({}, {})", &[value, digits])),
+            F::Double if let Some(printed) = value.as_printed() => printed.clone(),
             F::Float | F::Double if *digits < 31 => {
                 compose("mysql_fixed({}, {}.0)", &[value, digits])
             }
@@ -488,9 +493,8 @@ impl Typed {
             F::Text | F::Bytes => self.number(),
             F::Float | F::Double => compose("mysql_round({}, 0, 1)", &[&self.sql]),
             F::Integer | F::Year | F::Bit | F::Decimal => self.number(),
-            F::Hex | F::Members | F::Json | F::Date | F::Time | F::Moment | F::Null => {
-                self.number()
-            }
+            F::Time | F::Moment => compose("CAST({} AS INTEGER)", &[&self.time_digits()]),
+            F::Hex | F::Members | F::Json | F::Date | F::Null => self.number(),
         }
     }
 

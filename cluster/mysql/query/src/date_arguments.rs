@@ -3,9 +3,11 @@
 use tidegate_mysql_functions::read_date::fraction_digits;
 use tidegate_mysql_functions::time_arguments::{NO_ZERO_DATE, NO_ZERO_IN_DATE};
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::time_contents::Asked;
 use tidegate_mysql_schema::types::{Content, Parameter};
 
 use super::Translator;
+use super::convert::Purpose;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::Family;
@@ -21,8 +23,8 @@ impl Translator<'_> {
                 let today = self.bind(Parameter::Today);
                 compose("mysql_addtime(mysql_moment({}), {})", &[&today, &value.sql])
             }
-            Class::Json => value.unquoted(),
-            _ => self.in_session_zone(value).operand(),
+            Class::Json => self.document_as_time(value, true, Purpose::Cast),
+            _ => self.time_operand(value),
         }
     }
 
@@ -30,17 +32,69 @@ impl Translator<'_> {
     pub(super) fn time_argument(&self, value: &Typed) -> Sql {
         match value.class {
             Class::Date => compose("({} || ' 00:00:00')", &[&value.operand()]),
-            Class::Json => value.unquoted(),
+            Class::Json => self.document_as_time(value, false, Purpose::Cast),
             _ if value.holds_time && self.has_newest_functions() => {
                 compose("mysql_with_time({})", &[&value.sql])
             }
+            _ => self.time_operand(value),
+        }
+    }
+
+    /// A string or a number that is read as either.
+    pub(super) fn time_operand(&self, value: &Typed) -> Sql {
+        match value.family() {
+            Family::Bit => value.clone().with_bits_as_bytes().sql,
+            Family::Double if self.has_newest_functions() => {
+                compose("mysql_as_number({}, 1)", &[&value.sql])
+            }
+            // A double cannot hold a datetime with its fraction.
+            Family::Decimal if value.is_long_constant() => match self.has_newest_functions() {
+                true => compose("mysql_wide({})", &[&value.with_all_digits()]),
+                false => value.with_all_digits(),
+            },
             _ => self.in_session_zone(value).operand(),
+        }
+    }
+
+    /// JSON as a date, or else as a TIME.
+    pub(super) fn document_as_time(
+        &self,
+        value: &Typed,
+        is_day: bool,
+        purpose: Purpose<'_>,
+    ) -> Sql {
+        let read =
+            |document: &Sql| compose("mysql_json_time({}, {})", &[document, &u8::from(is_day)]);
+        let may_be_one = match value.cast_from {
+            Some(Class::Time) => !is_day,
+            Some(Class::Date | Class::Moment) => is_day,
+            from => !from.is_some_and(Class::is_number),
+        };
+        match purpose {
+            Purpose::Compare(_) if value.cast_from.is_some_and(Class::is_time) => value.unquoted(),
+            // Only beside a TIME column does MySQL look into a string. MariaDB never does.
+            Purpose::Compare(other)
+                if !is_day && other.origin.is_some() && value.is_repeatable() =>
+            {
+                compose(
+                    "iif(instr({value}, ':'), {}, {value})",
+                    &[&value.sql, &value.unquoted()],
+                )
+            }
+            Purpose::Compare(_) => value.operand(),
+            _ if !self.has_newest_functions() => value.unquoted(),
+            _ if !may_be_one => read(&compose("'[' || {} || ']'", &[&value.operand()])),
+            Purpose::Store if value.shape == Shape::Column => compose(
+                "coalesce({}, 0 * length({}))",
+                &[&read(&value.sql), &value.sql],
+            ),
+            Purpose::Store | Purpose::Cast | Purpose::Merge => read(&value.sql),
         }
     }
 
     /// True for a parameter that names its own offset from UTC, in a session of another zone.
     pub fn has_offset(&self, value: &Typed) -> bool {
-        matches!(self.content_of(value), Some(Content::WithOffset(_)))
+        matches!(value.shape, Shape::Given(at) if matches!(self.statement.contents.get(at), Some(Content::WithOffset(_))))
     }
 
     /// A string that is read as a time. One that ends with an offset would be read as UTC.
@@ -66,10 +120,12 @@ impl Translator<'_> {
     pub(super) fn time_digits(&self, value: &Typed) -> u8 {
         match (value.class, self.written_text(value)) {
             (_, Some(text)) => fraction_digits(text),
-            (Class::Text, _) if let Some(content) = self.content_of(value) => match content {
-                Content::Fraction(digits) | Content::WithOffset(digits) => digits,
-                _ => 0,
-            },
+            (Class::Text, _) if let Some(content) = self.content_of(value, Asked::Fraction) => {
+                match content {
+                    Content::Fraction(digits) | Content::WithOffset(digits) => digits,
+                    _ => 0,
+                }
+            }
             // The caller has not told what it holds.
             (Class::Text, _) if matches!(value.shape, Shape::Given(_)) => AS_NEEDED,
             (Class::Integer | Class::Date | Class::Null, _) => 0,
@@ -78,10 +134,56 @@ impl Translator<'_> {
                 value.kind.decimals.min(6)
             }
             _ if value.holds_time => value.kind.decimals.min(AS_NEEDED),
+            (Class::Json, _) => 6,
             // MySQL computes a constant to see its digits.
             _ if value.shape == Shape::Made && value.is_constant() => AS_NEEDED,
             _ => 6,
         }
+    }
+
+    /// The most digits of these values, and no fewer than `least`, if a computed constant among them decides.
+    pub(super) fn computed_digits(&self, values: &[&Typed], least: u8) -> Option<Sql> {
+        let (open, known): (Vec<&Typed>, Vec<&Typed>) = values
+            .iter()
+            .partition(|value| self.time_digits(value) == AS_NEEDED);
+        if open.is_empty()
+            || !open.iter().all(|value| value.is_repeatable())
+            || !self.has_newest_functions()
+        {
+            return None;
+        }
+        let least = known
+            .iter()
+            .map(|value| self.time_digits(value))
+            .fold(least, u8::max);
+        let each = Vec::from_iter(
+            open.iter()
+                .map(|value| compose("mysql_time_digits({})", &[&value.sql])),
+        );
+        Some(compose("max({}, {})", &[&least, &each.joined(", ")]).marked(Trait::Fraction))
+    }
+
+    /// [`Self::timed`] with the most digits of these values.
+    pub(super) fn timed_like(
+        &self,
+        function: &str,
+        args: &[Sql],
+        class: Class,
+        (values, least): (&[&Typed], u8),
+    ) -> Typed {
+        let digits = values
+            .iter()
+            .map(|value| self.time_digits(value))
+            .fold(least, u8::max);
+        let computed = self
+            .computed_digits(values, least)
+            .filter(|_| class != Class::Text);
+        self.timed(
+            function,
+            &[args, computed.as_slice()].concat(),
+            class,
+            digits,
+        )
     }
 
     /// Those of a number of seconds.
@@ -94,10 +196,13 @@ impl Translator<'_> {
     }
 
     /// What the plan knows of a parameter.
-    pub(super) fn content_of(&self, value: &Typed) -> Option<Content> {
+    pub(super) fn content_of(&self, value: &Typed, asked: Asked) -> Option<Content> {
         let Shape::Given(at) = value.shape else {
             return None;
         };
+        if let Some(lookups) = self.statement.lookups {
+            lookups.time_contents.ask(at, asked);
+        }
         self.statement.contents.get(at).copied()
     }
 
@@ -150,7 +255,7 @@ impl Translator<'_> {
 /// Where a number of seconds is wanted, with all its digits.
 pub(super) fn seconds(value: &Typed) -> Sql {
     match value.family() {
-        Family::Decimal | Family::Text if !value.holds_time => value.operand(),
+        Family::Decimal | Family::Text | Family::Bytes if !value.holds_time => value.operand(),
         _ => value.number(),
     }
 }

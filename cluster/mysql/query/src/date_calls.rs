@@ -5,10 +5,12 @@ use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::read_date::{COMPARED, COMPARED_STRICTLY};
 use tidegate_mysql_functions::zones::Zone;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::time_contents::Asked;
 use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
 use super::Translator;
 use super::calls::wrong_count;
+use super::convert::{Purpose, compared_as};
 use super::date_arguments::{AS_NEEDED, seconds};
 use super::moments::TimeChecks;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -61,6 +63,11 @@ impl Translator<'_> {
         args: &[Typed],
     ) -> Result<Option<Typed>, MysqlError> {
         if matches!(name, "greatest" | "least") && args.len() > 1 {
+            if let Some(time) = args.iter().find(|arg| arg.class.is_time())
+                && let Some(year) = args.iter().find(|arg| arg.is_year())
+            {
+                compared_as(time, year)?;
+            }
             return Ok(self.extreme_time(if name == "least" { "min" } else { "max" }, args));
         }
         if !PLAIN
@@ -77,12 +84,9 @@ impl Translator<'_> {
                 self.plain_date_call("week", &[day.clone(), Typed::new("3", Integer)])?
             }
             ("date", [value]) => self.cast_value(value, Type::of(Date)),
-            ("time", [value]) => self.timed(
-                name,
-                &[self.time_argument(value)],
-                Time,
-                self.time_digits(value),
-            ),
+            ("time", [value]) => {
+                self.timed_like(name, &[self.time_argument(value)], Time, (&[value], 0))
+            }
             ("timestamp", [value]) => self.timestamp(value),
             ("addtime" | "subtime" | "timestamp", [start, time]) => {
                 self.add_time(name, start, time)
@@ -98,7 +102,7 @@ impl Translator<'_> {
             ("time_to_sec", [time]) => self.in_seconds(name, &[self.time_argument(time)], time),
             ("convert_tz", [moment, from, to]) => {
                 let parts = [self.date_argument(moment), from.text(), to.text()];
-                self.timed(name, &parts, Moment, self.time_digits(moment))
+                self.timed_like(name, &parts, Moment, (&[moment], 0))
             }
             ("str_to_date", [text, format]) => {
                 self.str_to_date(text, format, self.parsed_by(format))
@@ -146,44 +150,61 @@ impl Translator<'_> {
             .map(|arg| arg.class)
             .filter(|class| class.is_time());
         let class = classes.reduce(|a, b| if a == b { a } else { Moment })?;
-        let digits = args.iter().map(|arg| self.time_digits(arg)).max()?;
-        let how = if self.site.time_checks == TimeChecks::All {
-            COMPARED_STRICTLY
-        } else {
-            COMPARED
-        };
-        let all = Vec::from_iter(args.iter().map(|arg| {
-            match class {
-                Time if arg.class == Time => arg.number(),
-                Time => self
-                    .timed("time", &[self.time_argument(arg)], Time, 6)
-                    .number(),
-                _ => compose("mysql_moment({}, {})", &[&self.date_argument(arg), &how]),
-            }
-        }));
+        let counted = Vec::from_iter(
+            args.iter()
+                .filter(|arg| class != Time || arg.members.is_none()),
+        );
+        let digits = counted.iter().map(|arg| self.time_digits(arg)).max()?;
+        let all = Vec::from_iter(args.iter().map(|arg| self.among_times(arg, class)));
         let found = compose("{}({})", &[&function, &all.joined(", ")]);
         let are_typed = args.iter().all(|arg| arg.class.is_time());
         let modes = self.optional(if are_typed { 0 } else { self.zero_modes() });
+        let computed = self.computed_digits(&counted, 0);
         Some(match class {
             Date => Typed::new(compose("mysql_date({}{})", &[&found, &modes]), Date),
             Time if digits == 0 => self.cast_value(&Typed::new(found, Decimal), Type::of(Time)),
-            Time => self.timed("time", &[found], Time, digits),
-            _ if digits == AS_NEEDED => self.timed("moment", &[found], Moment, digits),
+            Time => self.timed_like("time", &[found], Time, (&counted, 0)),
+            _ if digits == AS_NEEDED && computed.is_none() => {
+                self.timed("moment", &[found], Moment, digits)
+            }
             _ => {
                 // A string that is no date counts as one with six digits.
-                let shown = match args.iter().find(|arg| self.content_of(arg).is_some()) {
-                    Some(given) => {
-                        compose("iif(mysql_date({}) IS NULL, 6, {})", &[&given.sql, &digits])
-                    }
-                    None => Sql::number(digits),
-                };
+                let strings = args
+                    .iter()
+                    .filter(|arg| arg.is_string() && arg.is_constant());
+                let unread = Vec::from_iter(
+                    strings.map(|it| compose("WHEN mysql_date({}) IS NULL THEN 6", &[&it.sql])),
+                );
+                let mut shown = computed.unwrap_or_else(|| Sql::number(digits));
+                if !unread.is_empty() {
+                    shown = compose("CASE {} ELSE {} END", &[&unread.joined(" "), &shown]);
+                }
                 Typed::new(
                     compose("mysql_moment({}, {}{})", &[&found, &shown, &modes]),
                     Moment,
                 )
-                .with_decimals(digits)
+                .with_decimals(digits % AS_NEEDED)
             }
         })
+    }
+
+    /// One of their arguments, in a form that sorts.
+    fn among_times(&mut self, arg: &Typed, class: Class) -> Sql {
+        let value = match (arg.class, class) {
+            (Time, Time) => return arg.number(),
+            (Class::Json, _) => self.document_as_time(arg, true, Purpose::Compare(arg)),
+            (_, Time) => self.time_argument(arg),
+            _ => self.date_argument(arg),
+        };
+        let (value, how) = match self.site.time_checks {
+            _ if class == Time => return self.timed("time", &[value], Time, 6).number(),
+            _ if self.expects_times() && !arg.class.is_time() => {
+                (compose("mysql_expect_time({}, 1)", &[&value]), COMPARED)
+            }
+            TimeChecks::All => (value, COMPARED_STRICTLY),
+            TimeChecks::None | TimeChecks::Ranges => (value, COMPARED),
+        };
+        compose("mysql_moment({}, {})", &[&value, &how])
     }
 
     fn timestamp(&mut self, value: &Typed) -> Typed {
@@ -191,7 +212,7 @@ impl Translator<'_> {
             _ if value.class == Moment => self.one_of(&[value], |_| value.operand()),
             AS_NEEDED => {
                 let date = self.date_argument(value);
-                self.timed("moment", &[date], Moment, AS_NEEDED)
+                self.timed_like("moment", &[date], Moment, (&[value], 0))
             }
             digits => {
                 let mut to = Type::of(Moment);
@@ -204,8 +225,13 @@ impl Translator<'_> {
     /// `CAST(value AS YEAR)`
     pub(super) fn as_year(&mut self, value: &Typed) -> Typed {
         let sql = match value.class {
-            Date | Moment | Time => compose("mysql_year({})", &[&self.date_argument(value)]),
-            Text if value.members.is_none() => compose("mysql_as_year({})", &[&value.sql]),
+            Date | Moment | Time => compose(
+                "mysql_as_year(mysql_year({}))",
+                &[&self.date_argument(value)],
+            ),
+            Text | Class::Bytes if value.members.is_none() && !value.is_hex => {
+                compose("mysql_as_year({})", &[&value.sql])
+            }
             _ => compose("mysql_as_year({})", &[&value.count()]),
         };
         Typed::new(sql, Integer).over([value])
@@ -213,7 +239,7 @@ impl Translator<'_> {
 
     fn add_time(&mut self, name: &str, start: &Typed, time: &Typed) -> Typed {
         let digits = self.time_digits(start).max(self.time_digits(time));
-        let is_number = start.class.is_number();
+        let (given, is_number) = ([start, time], matches!(start.class, Integer | Decimal));
         let (start, class) = match start.class {
             _ if name == "timestamp" => (
                 compose("mysql_moment({})", &[&self.date_argument(start)]),
@@ -233,7 +259,7 @@ impl Translator<'_> {
             _ => ("addtime", time),
         };
         if class != Text || !self.has_newest_functions() {
-            return self.timed(function, &[start, time], class, digits);
+            return self.timed_like(function, &[start, time], class, (&given, 0));
         }
         // A string is computed with six digits, and drops them if they are zeros.
         let is_fixed = is_number && digits != AS_NEEDED;
@@ -257,23 +283,26 @@ impl Translator<'_> {
                 false => self.time_argument(side),
             }
         });
-        self.timed(
-            "timediff",
-            &sides,
-            Time,
-            self.time_digits(a).max(self.time_digits(b)),
-        )
+        self.timed_like("timediff", &sides, Time, (&[a, b], 0))
     }
 
     /// A call that gives the seconds of `time`, with its digits.
     fn in_seconds(&self, function: &str, args: &[Sql], time: &Typed) -> Typed {
-        let digits = self.time_digits(time);
+        let digits = if time.members.is_some() {
+            AS_NEEDED
+        } else {
+            self.time_digits(time)
+        };
         let sql = compose(
             "mysql_{}({}{})",
             &[&function, &args.joined(", "), &self.optional(digits)],
         );
         match digits {
             0 => Typed::new(sql, Integer),
+            AS_NEEDED if let Some(digits) = self.computed_digits(&[time], 0) => {
+                let printed = compose("mysql_fixed(mysql_wide({}), {})", &[&sql, &digits]);
+                Typed::new(Sql::of_printed(printed), Class::Double)
+            }
             AS_NEEDED => Typed::new(compose("mysql_number({})", &[&sql]), Class::Double),
             _ if !self.has_newest_functions() => Typed::new(sql, Decimal).with_decimals(digits),
             1..=UNIX_DOUBLE_DIGITS => Typed::of_digits(sql, digits),
@@ -291,6 +320,13 @@ impl Translator<'_> {
     fn unix_timestamp(&mut self, moment: &Typed) -> Typed {
         let args = match self.in_utc(&moment.sql).filter(|_| moment.is_day()) {
             Some(utc) => [utc, Sql::number(0)],
+            None if moment.is_string() && self.zero_modes() > 0 && self.has_newest_functions() => [
+                compose(
+                    "mysql_moment({}, 6, {})",
+                    &[&self.date_argument(moment), &self.zero_modes()],
+                ),
+                self.zone_argument(),
+            ],
             None => [self.date_argument(moment), self.zone_argument()],
         };
         self.in_seconds("unix", &args, moment)
@@ -308,7 +344,7 @@ impl Translator<'_> {
 
     /// The type that a format gives STR_TO_DATE, if the plan knows the format.
     fn parsed_by(&self, format: &Typed) -> Option<Parsed> {
-        match self.content_of(format) {
+        match self.content_of(format, Asked::Format) {
             Some(Content::Format(parsed)) => Some(parsed),
             _ => self.written_text(format).map(Parsed::by),
         }

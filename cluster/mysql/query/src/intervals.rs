@@ -105,11 +105,14 @@ impl Translator<'_> {
     fn added(&mut self, day: &Typed, amount: &Typed, unit: &str, back: bool) -> Typed {
         let by = match (back, SIMPLE.contains(&unit)) {
             (false, _) if unit == "SECOND" => seconds(amount),
+            (true, _) if unit == "SECOND" && amount.is_string() && self.has_newest_functions() => {
+                compose("mysql_seconds({}, -1)", &[&seconds(amount)])
+            }
             (true, _) if unit == "SECOND" => compose("-{}", &[&amount.number()]),
             (false, true) => amount.count(),
             (true, true) => compose("-{}", &[&amount.count()]),
-            (false, false) => amount.text(),
-            (true, false) => compose("'-' || {}", &[&amount.text()]),
+            (false, false) => amount.clone().with_bits_as_bytes().text(),
+            (true, false) => compose("'-' || {}", &[&amount.clone().with_bits_as_bytes().text()]),
         };
         let (function, start, class) = match day.class {
             Class::Date if is_of_days(unit) => ("add", day.operand(), Class::Date),
@@ -120,16 +123,16 @@ impl Translator<'_> {
             }
             _ => ("add", day.operand(), Class::Text),
         };
-        let digits = self.time_digits(day).max(match unit {
+        let least = match unit {
             "SECOND" => self.second_digits(amount),
             _ if unit.ends_with("MICROSECOND") => 6,
             _ => 0,
-        });
-        self.timed(
+        };
+        self.timed_like(
             function,
             &[start, by, compose("'{}'", &[&unit])],
             class,
-            digits,
+            (&[day], least),
         )
         .over([day, amount])
     }

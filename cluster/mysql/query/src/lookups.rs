@@ -11,6 +11,7 @@ use sqlparser::ast::{
 };
 use tidegate_mysql_schema::catalogue::schema::is_by_table;
 use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::time_contents::Questions;
 use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
@@ -31,6 +32,8 @@ pub struct Lookups {
     has_read_names: OnceLock<()>,
     /// The steps that its plan needs for the sizes of tables.
     pub measures: Measures,
+    /// The parameters on whose contents its plan depends.
+    pub time_contents: Questions,
 }
 
 impl Lookups {

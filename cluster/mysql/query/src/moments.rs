@@ -14,6 +14,7 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
+use super::convert::Purpose;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Origin, Shape, Typed};
 
@@ -207,19 +208,89 @@ impl Translator<'_> {
             .then(|| (read(left), read(right)))
     }
 
-    /// In a strict write, a condition that is true, or fails if `other` cannot be read as a value like `time`.
+    /// True where every warning of a comparison is an error: in the values of a strict write.
+    pub(super) fn expects_times(&self) -> bool {
+        self.site.time_checks == TimeChecks::All
+            && !self.site.is_in_condition
+            && self.has_newest_functions()
+    }
+
+    /// In a strict write, a condition that is true, or fails if one side cannot be read as a time like the other.
     pub(super) fn time_check(
         &mut self,
-        time: &Typed,
+        left: &Typed,
         operator: &str,
-        other: &Typed,
+        right: &Typed,
     ) -> Option<Sql> {
+        let (time, other) = match (left.class.is_time(), right.class.is_time()) {
+            (true, false) => (left, right),
+            (false, true) => (right, left),
+            _ => return None,
+        };
+        if other.class == Class::Null || !time.is_repeatable() || !other.is_repeatable() {
+            return None;
+        }
+        let other = match other.class {
+            Class::Json => Typed::new(
+                self.document_as_time(other, time.is_day(), Purpose::Compare(time)),
+                Class::Text,
+            ),
+            Class::Text if other.holds_time && !time.is_day() => {
+                Typed::new(self.time_argument(other), Class::Text)
+            }
+            _ => other.clone(),
+        };
+        if !self.expects_times() {
+            return self.check_in_condition(time, operator, &other);
+        }
+        // Behind a NULL the right side is not read.
+        let is_day = u8::from(time.is_day());
+        let for_null = if left.class.is_time() && operator != "IS" {
+            Sql::null()
+        } else {
+            Sql::number(is_day)
+        };
+        Some(compose(
+            "mysql_expect_time({}, CASE WHEN {} IS NULL THEN {} ELSE {} END) IS NOT ''",
+            &[&other.sql, &time.operand(), &for_null, &is_day],
+        ))
+    }
+
+    /// The operand of a BETWEEN as the type of a bound.
+    pub(super) fn as_time_like(&mut self, value: &Typed, bound: &Typed) -> Typed {
+        let mut read = value.clone();
+        if value.class == Class::Time {
+            read = Typed::new(self.date_argument(value), Class::Moment);
+        } else if self.expects_times() {
+            read = Typed::new(
+                compose(
+                    "mysql_expect_time({}, {})",
+                    &[&value.sql, &u8::from(bound.is_day())],
+                ),
+                Class::Text,
+            );
+        }
+        let made = match bound.is_day() {
+            true => Typed::new(self.longest_moment(&read), Class::Moment),
+            false => Typed::new(
+                compose(
+                    "mysql_time({}{})",
+                    &[&read.sql, &self.optional(COMPARED as u8)],
+                ),
+                Class::Time,
+            ),
+        };
+        made.with_decimals(6).over([value])
+    }
+
+    /// Here an empty string passes.
+    fn check_in_condition(&mut self, time: &Typed, operator: &str, other: &Typed) -> Option<Sql> {
         let is_checked = match self.site.time_checks {
             TimeChecks::None => false,
             TimeChecks::Ranges => other.is_string() && matches!(operator, "<" | "<=" | ">" | ">="),
             TimeChecks::All => other.is_string() || (time.is_day() && other.class.is_number()),
         };
-        if !is_checked || !time.class.is_time() || !time.is_repeatable() || !other.is_repeatable() {
+        if !is_checked {
             return None;
         }
         // It names the row, or the engine would compute it once, before any row reaches it.
@@ -273,7 +344,7 @@ impl Translator<'_> {
             // A double cannot hold a datetime with its fraction.
             (Class::Decimal, _) if value.is_long_constant() => compose(
                 "mysql_moment({}, {COMPARED})",
-                &[&value.with_all_digits(), &COMPARED],
+                &[&self.time_operand(value), &COMPARED],
             ),
             _ => compose("mysql_moment({}, {COMPARED})", &[&value.sql, &COMPARED]),
         }

@@ -74,6 +74,8 @@ enum Meaning {
     Column(Box<ColumnId>),
     /// With its name in the engine.
     Table(Box<str>),
+    /// A double, whose second part gives what it prints.
+    Printed,
     /// A DECIMAL, whose second part gives its digits.
     Digits,
     /// A value that is read through a function, whose second part is the value as it is stored.
@@ -171,6 +173,20 @@ impl Sql {
         };
         let parts = vec![Self::fixed(call), digits, Self::fixed(")")];
         Self::node(Meaning::Digits, String::new(), parts, 0)
+    }
+
+    /// A double that prints as this text.
+    pub fn of_printed(text: Self) -> Self {
+        let parts = vec![Self::fixed("mysql_number("), text, Self::fixed(")")];
+        Self::node(Meaning::Printed, String::new(), parts, 0)
+    }
+
+    /// What [`Self::of_printed`] was given.
+    pub fn as_printed(&self) -> Option<&Self> {
+        let node = self
+            .root()
+            .filter(|node| node.meaning == Meaning::Printed)?;
+        node.parts.get(1)
     }
 
     /// A stored value between the two halves of the call that reads it.

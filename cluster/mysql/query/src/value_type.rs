@@ -36,6 +36,8 @@ pub struct Type {
     pub is_truth: bool,
     /// The primary can order JSON and read it as a number.
     pub has_json_functions: bool,
+    /// For a document that CAST has made, the class of its argument: the text does not tell a date from a string.
+    pub cast_from: Option<Class>,
     /// STR_TO_DATE by a computed constant: a text that compares as the date or the time that it is.
     pub is_parsed_time: bool,
     /// A text that a date function made. As a number it has the digits of all its parts.
@@ -111,6 +113,7 @@ impl Type {
             is_in_key: false,
             is_truth: false,
             has_json_functions: false,
+            cast_from: None,
             is_parsed_time: false,
             holds_time: false,
         }

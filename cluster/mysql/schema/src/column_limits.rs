@@ -1,8 +1,10 @@
 //! Derives from a column's definition the rule that checks and converts its values.
 
+use tidegate_mysql_functions::exact::Exact;
 use tidegate_mysql_functions::fit::{
     ALL_BITS, ALL_DIGITS, Bounds, ColumnLimit, Fit, Misfit, TRIMMED, YEAR,
 };
+use tidegate_mysql_functions::wide;
 use tidegate_sql::Value;
 
 use super::column_type::{Class, ColumnType};
@@ -82,6 +84,9 @@ pub fn fit_constant(
         (Class::Decimal, limit) if *limit == YEAR => fit.apply(value),
         (Class::Decimal, ColumnLimit::Integer(..) | ColumnLimit::Decimal(..)) => {
             fit.apply(Value::from(digits))
+        }
+        (Class::Decimal, ColumnLimit::Moment(_) | ColumnLimit::Time(_)) => {
+            fit.apply(wide::stored(&Exact::read(digits)))
         }
         (Class::Decimal, _) => fit.apply(value),
         _ => fit.apply_to_double(value),

@@ -1,9 +1,10 @@
 //! What the type of a date function takes from a parameter: `TIME('1:2:3.45')` is a TIME(2).
 //!
-//! Each [`Content`] has a plan of its own. So that other statements keep a single one, only those that name such a
-//! function tell these apart.
+//! Each [`Content`] has a plan of its own. So that other statements keep a single one, a statement is first planned for
+//! plain values. That plan names the parameters that its date functions have asked about.
 
-use std::sync::OnceLock;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 
 use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::read_date::fraction_digits;
@@ -15,66 +16,62 @@ use super::types::Content;
 /// Longer values are neither times nor formats.
 const VALUE_BYTES_MAX: usize = 256;
 
-const READ_FRACTIONS: [&str; 11] = [
-    "addtime",
-    "convert_tz",
-    "from_unixtime",
-    "greatest",
-    "least",
-    "subtime",
-    "time",
-    "time_to_sec",
-    "timediff",
-    "timestamp",
-    "unix_timestamp",
-];
-
-/// Describes the parameters of one statement.
-pub struct TimeContents<'s> {
-    shape: &'s str,
-    is_in_utc: bool,
-    reads_fractions: OnceLock<bool>,
-    reads_formats: OnceLock<bool>,
+/// What a function wants to know of a parameter.
+#[derive(Debug, Clone, Copy)]
+pub enum Asked {
+    /// Its digits behind the second.
+    Fraction,
+    /// The type that it gives STR_TO_DATE.
+    Format,
 }
 
-impl<'s> TimeContents<'s> {
-    /// For the statement with this shape.
-    pub fn new(shape: &'s str, is_in_utc: bool) -> Self {
-        Self {
-            shape,
-            is_in_utc,
-            reads_fractions: OnceLock::new(),
-            reads_formats: OnceLock::new(),
-        }
+/// What one translation has asked, by the place of the parameter.
+#[derive(Debug, Default)]
+pub struct Questions(Mutex<BTreeMap<usize, Asked>>);
+
+impl Questions {
+    /// Notes one.
+    pub fn ask(&self, at: usize, asked: Asked) {
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(at, asked);
     }
 
-    /// `None` if no date function can depend on it.
-    pub fn of(&self, value: &Value) -> Option<Content> {
-        let digits = match value {
-            Value::Text(text) if text.len() > VALUE_BYTES_MAX || text.contains('\0') => 0,
-            Value::Text(text) if text.contains('%') => {
-                let is_read = self
-                    .reads_formats
-                    .get_or_init(|| self.names(&["str_to_date"]));
-                return is_read.then(|| Content::Format(Parsed::by(text)));
+    /// All of them.
+    pub fn all(&self) -> Vec<(usize, Asked)> {
+        Vec::from_iter(
+            self.0
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clone(),
+        )
+    }
+}
+
+/// The answers that call for another plan than that for plain values.
+pub fn answers(questions: &[(usize, Asked)], given: &[Value]) -> Vec<(usize, Content)> {
+    let answer = |&(at, asked): &(usize, Asked)| {
+        let text = short_text(given.get(at)?)?;
+        let content = match asked {
+            Asked::Format => Content::Format(Parsed::by(text)),
+            Asked::Fraction => {
+                Content::Fraction(Some(fraction_digits(text)).filter(|digits| *digits > 0)?)
             }
-            Value::Text(text) if !self.is_in_utc && instant_of(text).is_some() => {
-                return Some(Content::WithOffset(fraction_digits(text)));
-            }
-            Value::Text(text) => fraction_digits(text),
-            _ => 0,
         };
-        (digits > 0
-            && *self
-                .reads_fractions
-                .get_or_init(|| self.names(&READ_FRACTIONS)))
-        .then_some(Content::Fraction(digits))
-    }
+        Some((at, content))
+    };
+    questions.iter().filter_map(answer).collect()
+}
 
-    fn names(&self, functions: &[&str]) -> bool {
-        let mut words = self
-            .shape
-            .split(|c: char| !c.is_ascii_alphabetic() && c != '_');
-        words.any(|word| functions.iter().any(|name| name.eq_ignore_ascii_case(word)))
-    }
+/// For a time that ends with an offset, in a session outside UTC.
+pub fn with_offset(value: &Value) -> Option<Content> {
+    let text = short_text(value)?;
+    instant_of(text).map(|_| Content::WithOffset(fraction_digits(text)))
+}
+
+fn short_text(value: &Value) -> Option<&str> {
+    value
+        .as_text()
+        .filter(|text| text.len() <= VALUE_BYTES_MAX && !text.contains('\0'))
 }

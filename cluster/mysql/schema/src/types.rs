@@ -164,9 +164,9 @@ pub enum Content {
     LongInteger,
     /// A floating-point number.
     Double,
-    /// Plain text with so many digits behind its point, in a statement with a date function.
+    /// Plain text with so many digits behind its point, which a date function reads.
     Fraction(u8),
-    /// Plain text that as the format of STR_TO_DATE gives this type, in a statement with that function.
+    /// Plain text that as the format of STR_TO_DATE gives this type.
     Format(Parsed),
     /// A time that ends with an offset, with its digits behind the second, in a session outside UTC.
     WithOffset(u8),

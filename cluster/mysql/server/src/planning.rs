@@ -14,7 +14,7 @@ use tidegate_mysql_dialect::{
     Variant, translation,
 };
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_schema::time_contents::TimeContents;
+use tidegate_mysql_schema::time_contents;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::words;
@@ -285,11 +285,28 @@ impl Session {
         shape: &str,
         given: &[Value],
     ) -> Arc<Translation> {
+        let plain = self
+            .plan_of(self.key_of(shape, given), definitions, given)
+            .await;
+        let answers = time_contents::answers(&plain.questions, given);
+        if answers.is_empty() {
+            return plain;
+        }
+        let mut key = self.key_of(shape, given);
+        for (at, content) in answers {
+            if !matches!(key.contents[at], Content::WithOffset(_)) {
+                key.contents[at] = content;
+            }
+        }
+        self.plan_of(key, definitions, given).await
+    }
+
+    fn key_of(&self, shape: &str, given: &[Value]) -> Key {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
         let has_like = std::sync::LazyLock::new(|| shape.to_ascii_lowercase().contains("like"));
-        let times = TimeContents::new(shape, self.variables.zone_name().is_none());
+        let has_zone = self.variables.zone_name().is_some();
         let content = |value: &Value| match value {
-            _ if let Some(content) = times.of(value) => content,
+            _ if has_zone && let Some(content) = time_contents::with_offset(value) => content,
             Value::Text(text)
                 if text.starts_with(['%', '_']) && *has_like && !text.contains('\0') =>
             {
@@ -301,7 +318,7 @@ impl Session {
             Value::Real(_) => Content::Double,
             other => Content::of(other),
         };
-        let key = Key {
+        Key {
             shape: shape.to_owned(),
             modes: Modes {
                 only_full_group_by: self.enforces_grouping,
@@ -318,7 +335,16 @@ impl Session {
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(content).collect(),
             temporary: self.temporary_names(),
-        };
+        }
+    }
+
+    async fn plan_of(
+        &mut self,
+        key: Key,
+        definitions: &Arc<Definitions>,
+        given: &[Value],
+    ) -> Arc<Translation> {
+        let shape = key.shape.as_str();
         if let Some(found) = self.server.plans.find(&key, definitions) {
             return found;
         }
