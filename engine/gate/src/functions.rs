@@ -156,7 +156,7 @@ const MYSQL: &str = "\
     mysql_decimal_times mysql_decimal_word mysql_decimal_words mysql_diff mysql_differs \
     mysql_divisor mysql_elt mysql_embeds_ipv4 mysql_exact mysql_exact_rules mysql_expect \
     mysql_expect_ascii mysql_expect_number mysql_expect_row mysql_expect_signed \
-    mysql_expect_unsigned mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
+    mysql_expect_time mysql_expect_unsigned mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
     mysql_finite mysql_fit mysql_fixed mysql_forbid mysql_format mysql_from_base64 \
     mysql_from_charset mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc \
     mysql_get_format mysql_hex mysql_hold mysql_hour mysql_in_charset mysql_in_zone mysql_index \
@@ -165,18 +165,18 @@ const MYSQL: &str = "\
     mysql_json_contains mysql_json_contains_path mysql_json_depth mysql_json_extract mysql_json_key \
     mysql_json_keys mysql_json_length mysql_json_member mysql_json_merge mysql_json_merge_patch \
     mysql_json_number mysql_json_object mysql_json_overlaps mysql_json_pretty mysql_json_quote \
-    mysql_json_remove mysql_json_search mysql_json_set mysql_json_type mysql_json_unquote \
+    mysql_json_remove mysql_json_search mysql_json_set mysql_json_time mysql_json_type mysql_json_unquote \
     mysql_json_valid mysql_json_value mysql_key mysql_key_nullif mysql_keyed mysql_last_day \
     mysql_like mysql_list_position mysql_locate mysql_log mysql_log10 mysql_log2 mysql_lower \
     mysql_make_set mysql_makedate mysql_maketime mysql_mark mysql_match mysql_match_any mysql_match_counts \
     mysql_match_query mysql_match_rank mysql_match_words mysql_md5 mysql_member mysql_member_bound mysql_microsecond \
     mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted mysql_number \
-    mysql_octets mysql_ord mysql_other_client mysql_pad mysql_period_add mysql_period_diff \
+    mysql_octets mysql_ord mysql_other_client mysql_other_writer mysql_pad mysql_period_add mysql_period_diff \
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
     mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_release mysql_repeat \
     mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second \
-    mysql_settle mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
-    mysql_substring_index mysql_subtime mysql_sum mysql_text mysql_time mysql_time_format \
+    mysql_seconds mysql_settle mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
+    mysql_substring_index mysql_subtime mysql_sum mysql_text mysql_time mysql_time_digits mysql_time_format \
     mysql_time_to_sec mysql_timediff mysql_to_base64 mysql_to_charset mysql_to_days mysql_to_latin1 \
     mysql_to_seconds mysql_to_utc mysql_trim mysql_truncate mysql_try mysql_uncompress \
     mysql_uncompressed_length mysql_unhex mysql_unix mysql_unkeyed mysql_unsigned mysql_upper \

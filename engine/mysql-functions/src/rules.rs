@@ -16,6 +16,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_other_client", (0, 0), |_| {
         Ok(Value::Integer((!warnings::is_collecting()).into()))
     }),
+    // mysql_other_writer(): the same, but only within `writing_anew`.
+    function("mysql_other_writer", (0, 0), |_| {
+        Ok(Value::Integer(
+            (WRITES_ANEW.get() && !warnings::is_collecting()).into(),
+        ))
+    }),
     // mysql_forbid(condition, error): 1, or that error if the condition is true.
     function("mysql_forbid", (2, 2), |a| match a[0] {
         Value::Null | Value::Integer(0) => Ok(Value::Integer(1)),
@@ -41,6 +47,20 @@ pub(super) const FUNCTIONS: &[Function] = &[
 
 thread_local! {
     static HAS_FAILED: Cell<bool> = const { Cell::new(false) };
+    static WRITES_ANEW: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs a statement. `is_anew` says that its client has computed the rows that it writes. Rows that are only loaded or
+/// verified may have been computed in a session of any time zone.
+pub fn writing_anew<T>(is_anew: bool, run: impl FnOnce() -> T) -> T {
+    struct Outer(bool);
+    impl Drop for Outer {
+        fn drop(&mut self) {
+            WRITES_ANEW.set(self.0);
+        }
+    }
+    let _outer = Outer(WRITES_ANEW.replace(is_anew));
+    run()
 }
 
 /// A function that a constraint can call. `mysql_try` is none, so that calls do not nest.

@@ -11,6 +11,7 @@ use crate::activity::{KILLED, TIME_LIMIT};
 use crate::adapter::{Bindings, Connection, Row};
 use crate::error::{Error, Result};
 use crate::functions::report::Report;
+use crate::functions::rules::writing_anew;
 use crate::memory::Reservation;
 use crate::mysql_report;
 use crate::result::{Params, ResultSet};
@@ -97,10 +98,15 @@ pub(super) fn run_as(
     connection.set_query_timeout(limits.time_max);
     let deadline = started.checked_add(limits.time_max);
     let deadline = deadline.filter(|_| !limits.time_max.is_zero());
+    // Dumps and transfers load their rows without foreign keys.
+    let is_anew =
+        matches!(statement.inspected.kind, Kind::Write(_)) && connection.has_foreign_keys();
     let outcome = supervise(|| {
         stop_at(deadline, statement.cancel.clone());
         let (result, report) = Report::of(statement.inspected.is_strict, || {
-            collect(connection, statement, keyed, limits.result_bytes_max)
+            writing_anew(is_anew, || {
+                collect(connection, statement, keyed, limits.result_bytes_max)
+            })
         });
         result.map(|mut result| {
             mysql_report::attach(&mut result, &report);

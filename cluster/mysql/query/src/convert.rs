@@ -182,6 +182,14 @@ impl Translator<'_> {
     /// A constant beside a YEAR is the year that would be stored for it, if there is one.
     fn beside_year(&mut self, constant: &Typed, year: &Type) -> Sql {
         let (number, rule) = (constant.number(), self.bind_text(&Fit::of_year().print()));
+        // What follows the digits of a year raises no warning.
+        let number = match constant.family() {
+            Family::Text if !constant.holds_time => compose(
+                "iif(CAST({text} AS REAL) BETWEEN 1 AND 99 OR CAST({text} AS REAL) BETWEEN 1901 AND 2155, CAST({text} AS REAL), {})",
+                &[&constant.sql, &number],
+            ),
+            _ => number,
+        };
         let given = if constant.is_hex {
             &number
         } else {

@@ -71,17 +71,7 @@ impl Translator<'_> {
             from => !from.is_some_and(Class::is_number),
         };
         match purpose {
-            Purpose::Compare(_) if value.cast_from.is_some_and(Class::is_time) => value.unquoted(),
-            // Only beside a TIME column does MySQL look into a string. MariaDB never does.
-            Purpose::Compare(other)
-                if !is_day && other.origin.is_some() && value.is_repeatable() =>
-            {
-                compose(
-                    "iif(instr({value}, ':'), {}, {value})",
-                    &[&value.sql, &value.unquoted()],
-                )
-            }
-            Purpose::Compare(_) => value.operand(),
+            Purpose::Compare(other) => value.document_beside(other),
             _ if !self.has_newest_functions() => value.unquoted(),
             _ if !may_be_one => read(&compose("'[' || {} || ']'", &[&value.operand()])),
             Purpose::Store if value.shape == Shape::Column => compose(
@@ -257,5 +247,19 @@ pub(super) fn seconds(value: &Typed) -> Sql {
     match value.family() {
         Family::Decimal | Family::Text | Family::Bytes if !value.holds_time => value.operand(),
         _ => value.number(),
+    }
+}
+
+impl Typed {
+    /// JSON that is compared with a date or a time. MySQL looks into a string only beside a TIME column, MariaDB never.
+    pub(super) fn document_beside(&self, time: &Self) -> Sql {
+        match time.class == Class::Time && time.origin.is_some() && self.is_repeatable() {
+            _ if self.cast_from.is_some_and(Class::is_time) => self.unquoted(),
+            true => compose(
+                "iif(instr({value}, ':'), {}, {value})",
+                &[&self.sql, &self.unquoted()],
+            ),
+            false => self.operand(),
+        }
     }
 }

@@ -10,7 +10,7 @@ use tidegate_mysql_schema::types::{Content, MysqlError, Parameter};
 
 use super::Translator;
 use super::calls::wrong_count;
-use super::convert::{Purpose, compared_as};
+use super::convert::compared_as;
 use super::date_arguments::{AS_NEEDED, seconds};
 use super::moments::TimeChecks;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -192,7 +192,7 @@ impl Translator<'_> {
     fn among_times(&mut self, arg: &Typed, class: Class) -> Sql {
         let value = match (arg.class, class) {
             (Time, Time) => return arg.number(),
-            (Class::Json, _) => self.document_as_time(arg, true, Purpose::Compare(arg)),
+            (Class::Json, _) => arg.document_beside(arg),
             (_, Time) => self.time_argument(arg),
             _ => self.date_argument(arg),
         };

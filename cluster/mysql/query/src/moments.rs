@@ -14,7 +14,6 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
-use super::convert::Purpose;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Origin, Shape, Typed};
 
@@ -231,10 +230,7 @@ impl Translator<'_> {
             return None;
         }
         let other = match other.class {
-            Class::Json => Typed::new(
-                self.document_as_time(other, time.is_day(), Purpose::Compare(time)),
-                Class::Text,
-            ),
+            Class::Json => Typed::new(other.document_beside(time), Class::Text),
             Class::Text if other.holds_time && !time.is_day() => {
                 Typed::new(self.time_argument(other), Class::Text)
             }

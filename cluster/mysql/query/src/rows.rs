@@ -71,7 +71,17 @@ impl Translator<'_> {
                 let equal = self.all_equal(left, "=", right)?;
                 (compose("(NOT ({}))", &[&equal]), Bond::Whole)
             }
-            _ => (self.rows_ordered(left, operator, right)?, Bond::And),
+            _ => {
+                // In a row, 24 beside a YEAR is not 2024.
+                let plain = |it: &Typed| Typed {
+                    origin: it.origin.clone().filter(|_| {
+                        !it.is_year() || left.iter().chain(right).any(|part| part.class.is_time())
+                    }),
+                    ..it.clone()
+                };
+                let [left, right] = [left, right].map(|row| Vec::from_iter(row.iter().map(plain)));
+                (self.rows_ordered(&left, operator, &right)?, Bond::And)
+            }
         };
         Ok(Typed::new(sql, Class::Integer)
             .bound(bond)

@@ -26,7 +26,7 @@ pub fn broken_rows(table: &Table, context: &Context<'_>) -> Vec<String> {
         }
     }
     for (column, _) in table.generated() {
-        if let Some(differs) = differs_from_generated(table, column, TRY) {
+        if let Some((differs, true)) = differs_from_generated(table, column, TRY) {
             let head = format!("Generated column '{}' has a wrong value", column.name);
             rules.push((head, format!("mysql_broken({differs})")));
         }

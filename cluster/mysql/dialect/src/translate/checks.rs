@@ -44,7 +44,11 @@ const NO_SESSION: Moment<'static> = Moment {
 pub(super) fn rules_sql(table: &Table) -> Result<Vec<String>, MysqlError> {
     let mut rules = Vec::new();
     for (number, (column, generated)) in (1..).zip(table.generated()) {
-        let test = differs_from_generated(table, column, CALL).map(|differs| {
+        let test = differs_from_generated(table, column, CALL).map(|(differs, is_fixed)| {
+            let differs = match is_fixed {
+                true => differs,
+                false => format!("CASE WHEN {CALL}'mysql_other_writer') THEN {differs} END"),
+            };
             let error = names::literal(&format!("wrong value for the generated column {}", column.name));
             format!("CASE WHEN {CALL}'mysql_other_client') THEN {CALL}'mysql_forbid', {differs}, {error}) ELSE 1 END")
         });
@@ -117,12 +121,13 @@ pub(super) fn condition_sql(
     })
 }
 
-/// True for a row whose generated column has another value than its expression. `None` if that depends on the session.
+/// True for a row whose generated column has another value than its expression has in UTC and the default collation.
+/// The flag says that every other session computes the same.
 pub(super) fn differs_from_generated(
     table: &Table,
     column: &ColumnDefinition,
     call: &str,
-) -> Option<String> {
+) -> Option<(String, bool)> {
     let generated = column.generated.as_ref()?;
     // So the test stays right when an input is widened without a copy.
     let mut widest = table.clone();
@@ -147,7 +152,9 @@ pub(super) fn differs_from_generated(
         ("collation_connection", "utf8mb4_bin"),
     ];
     let other = under(&other.map(|(name, value)| (name.into(), value.into())));
-    under(&[]).filter(|sql| Some(sql) == other.as_ref())
+    let sql = under(&[])?;
+    let is_fixed = Some(&sql) == other.as_ref();
+    Some((sql, is_fixed))
 }
 
 /// An expression of one row, as text without parameters.
