@@ -30,11 +30,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
             (address > 1 && Some(address >> 32) == integer(&a[1]).map(i128::from)).into(),
         ))
     }),
-    function("mysql_inet6_ntoa", (1, 1), |a| {
+    // A second argument says that the client may have sent the value as text, which is no address.
+    function("mysql_inet6_ntoa", (1, 2), |a| {
         let octets = bytes(&a[0]).unwrap_or_default();
         let short = <[u8; 4]>::try_from(&*octets).map(|it| Ipv4Addr::from(it).to_string());
         let address =
             short.or_else(|_| <[u8; 16]>::try_from(&*octets).map(|it| printed(it.into())));
+        if a.len() == 2 && address.is_ok() && !octets.iter().any(u8::is_ascii_control) {
+            return Err(crate::errors::NOT_SUPPORTED_YET
+                .text("INET6_NTOA cannot tell this string from text; use CAST(… AS BINARY)"));
+        }
         Ok(address.map_or(Value::Null, Value::Text))
     }),
 ];

@@ -1,14 +1,11 @@
 //! CONVERT … USING. Text stays UTF-8, and loses the characters that the character set lacks.
 
-use encoding_rs::Encoding;
-
+use super::code_pages::CodePage;
 use super::convert::{bytes, from_bytes, integer, text, warn_truncated};
 use super::{Function, Outcome, errors, function, unless_null, warnings};
 use crate::value::Value;
 
-/// The character sets of one byte whose characters are known.
-const SINGLE_BYTE: &str = "latin1 latin2 cp866 cp1250 cp1251 cp1256 cp1257 greek hebrew";
-/// Those that have all characters.
+/// The character sets that have all characters.
 const COMPLETE: [&str; 5] = ["utf8mb4", "utf16", "utf16le", "utf32", "gb18030"];
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -16,8 +13,15 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_in_charset", (2, 2), |a| with_charset(a, narrowed)),
     // mysql_to_charset(text, charset): its bytes.
     function("mysql_to_charset", (2, 2), |a| with_charset(a, encoded)),
-    // mysql_from_charset(bytes, charset, 'mark' | 'cut' | 'null'): the last says what becomes of an invalid string.
+    // mysql_from_charset(bytes, charset, 'mark' | 'cut' | 'null' | 'refuse'): the last says what becomes of an invalid string.
     function("mysql_from_charset", (3, 3), |a| unless_null(a, decoded)),
+    // mysql_only_ascii(text, error)
+    function("mysql_only_ascii", (2, 2), |a| {
+        match bytes(&a[0]).is_none_or(|all| all.is_ascii()) {
+            true => Ok(a[0].clone()),
+            false => Err(a[1].as_text().unwrap_or_default().to_owned()),
+        }
+    }),
     // mysql_cast_length(string, length): CHAR(length) of a text, and the cut of BINARY(length) of a blob.
     function("mysql_cast_length", (2, 2), |a| {
         let most = integer(&a[1])
@@ -41,19 +45,16 @@ fn with_charset(args: &[Value], run: fn(&str, &str) -> Outcome) -> Outcome {
         .map_or(Ok(Value::Null), |(given, charset)| run(&given, charset))
 }
 
-fn single_byte(charset: &str) -> Result<&'static Encoding, String> {
-    let known = match charset {
-        "koi8r" => Some(encoding_rs::KOI8_R),
-        _ => SINGLE_BYTE
-            .split(' ')
-            .find(|name| *name == charset)
-            .and_then(|name| Encoding::for_label(name.as_bytes())),
-    };
-    known.ok_or_else(|| {
-        errors::NOT_SUPPORTED_YET.text(&format!(
-            "This version of MySQL doesn't yet support 'this string in {charset:.20} (use utf8mb4)'"
-        ))
-    })
+fn unknown(charset: &str) -> String {
+    errors::NOT_SUPPORTED_YET.text(&format!(
+        "This version of MySQL doesn't yet support 'this string in {charset:.20} (use utf8mb4)'"
+    ))
+}
+
+fn page_for(given: &str, charset: &str) -> Result<&'static CodePage, String> {
+    CodePage::named(charset)
+        .filter(|page| given.chars().all(|c| page.knows(c)))
+        .ok_or_else(|| unknown(charset))
 }
 
 fn narrowed(given: &str, charset: &str) -> Outcome {
@@ -70,8 +71,8 @@ fn narrowed(given: &str, charset: &str) -> Outcome {
         "utf8mb3" | "ucs2" => keeping(&|c| c.len_utf8() < 4),
         "ascii" => keeping(&|c| c.is_ascii()),
         _ => {
-            let encoding = single_byte(charset)?;
-            keeping(&|c| !encoding.encode(c.encode_utf8(&mut [0; 4])).2)
+            let page = page_for(given, charset)?;
+            keeping(&|c| page.has(c))
         }
     })
 }
@@ -87,10 +88,7 @@ fn encoded(given: &str, charset: &str) -> Outcome {
         _ if given.is_ascii() => given.into(),
         _ => {
             let known = narrowed(given, charset)?;
-            single_byte(charset)?
-                .encode(known.as_text().unwrap_or_default())
-                .0
-                .into()
+            page_for(given, charset)?.encode(known.as_text().unwrap_or_default())
         }
     }))
 }
@@ -104,12 +102,8 @@ fn decoded(args: &[Value]) -> Outcome {
         "ascii" => 1,
         _ if given.is_ascii() && !charset.starts_with("utf") && charset != "ucs2" => 1,
         _ => {
-            return Ok(Value::Text(
-                single_byte(charset)?
-                    .decode_without_bom_handling(&given)
-                    .0
-                    .replace('\u{FFFD}', "?"),
-            ));
+            let text = CodePage::named(charset).and_then(|page| page.decode(&given));
+            return text.map(Value::Text).ok_or_else(|| unknown(charset));
         }
     };
     // Each invalid byte becomes one question mark, so places stay the same.
@@ -130,6 +124,9 @@ fn decoded(args: &[Value]) -> Outcome {
     else {
         return Ok(Value::Text(marked));
     };
+    if args[2].as_text() == Some("refuse") {
+        return Err(unknown(charset));
+    }
     warnings::warn(errors::INVALID_CHARACTER_STRING, || {
         format!(
             "Invalid {charset} character string: '{}'",

@@ -14,7 +14,13 @@ use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_decimal(a, scale of a, operator, b, scale of b)
-    function("mysql_decimal", (5, 5), |args| unless_null(args, compute)),
+    function("mysql_decimal", (5, 5), |args| {
+        // The left one warns also beside NULL.
+        if let (Value::Real(_), Value::Null) = (&args[0], &args[3]) {
+            Decimal::of(&args[0], 0)?;
+        }
+        unless_null(args, compute)
+    }),
     // mysql_decimal_sum(numbers with commas between them)
     function("mysql_decimal_sum", (1, 1), |args| unless_null(args, sum)),
     function("mysql_decimal_number", (1, 1), |args| {
@@ -322,7 +328,7 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
         .bare_if_zero(signs_differ),
         "/" | "%" if b.units.sign() == Sign::NoSign => return Ok(Value::Null),
         "/" | "%" if a.units.sign() == Sign::NoSign => Decimal::default(),
-        "/" => a.divided(&b),
+        "/" => a.divided(&b).bare_if_zero(true),
         "%" if a.is_negative() => a.aligned(b, |a, b| a % b).bare_if_zero(true),
         "%" => a.aligned(b, |a, b| a % b),
         how @ ("floor" | "ceil") => {
@@ -334,6 +340,10 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
             };
             let units = a.cut(0).units + step;
             Decimal { units, scale: 0 }
+        }
+        "at most" => {
+            let places = a.scale.min(scale_of(&right[0]));
+            a.shortened(places.into(), true)
         }
         how @ ("round" | "truncate") => {
             let places = super::convert::integer(&right[0]).unwrap_or(0);

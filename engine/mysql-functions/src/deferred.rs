@@ -13,7 +13,7 @@ use crate::warnings::{warn, with_current};
 use crate::{Outcome, error_text};
 
 /// How a parcel begins. It is random, so that no stored value looks like one.
-static SEAL: LazyLock<[[u8; 8]; 2]> =
+pub(crate) static SEAL: LazyLock<[[u8; 8]; 2]> =
     LazyLock::new(|| [0, 1].map(|half| RandomState::new().hash_one(half).to_le_bytes()));
 
 /// The collector as `mysql_hold` has found it.

@@ -1,7 +1,7 @@
 //! `JSON_EXTRACT`, `JSON_CONTAINS`, `JSON_SET` and their like.
 
 use super::binary::utf8;
-use super::convert::{integer, print_double, text};
+use super::convert::{bytes, integer, print_double, text};
 use super::json::path::{self, Cell, Leg};
 use super::json::search::search;
 use super::json::{DEPTH_MAX, Json, quote};
@@ -11,10 +11,22 @@ use crate::value::Value;
 
 /// A value that is JSON already, when a call makes JSON of others: `mysql_json_array(1, '[2]', 0, 'x')`.
 const IS_JSON: i64 = 1;
+/// The marks of a datetime or a time, and the least of bytes, which are MySQL's numbers for their types.
+const IS_TIME: i64 = 12;
+const IS_BYTES: i64 = 15;
+/// Stops [`with_document`].
+const IS_NULL: &str = "An argument is NULL";
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    function("mysql_json", (1, 1), |a| {
-        unless_null(a, |a| Ok(Value::Text(document(&a[0])?.to_string())))
+    // A second argument asks for MySQL's doubles.
+    function("mysql_json", (1, 2), |a| {
+        unless_null(a, |a| {
+            let mut json = document(&a[0])?;
+            if a.len() == 2 {
+                json.read_doubles();
+            }
+            Ok(Value::Text(json.to_string()))
+        })
     }),
     function("mysql_json_valid", (1, 1), |a| {
         unless_null(a, |a| Ok(flag(document(&a[0]).is_ok())))
@@ -152,12 +164,29 @@ fn invalid_text() -> String {
 }
 
 pub(crate) fn document(value: &Value) -> Result<Json, String> {
-    Json::parse(&utf8(value)?).ok_or_else(invalid_text)
+    Json::parse(&given(value)?).ok_or_else(invalid_text)
 }
 
-/// Runs on the first argument, unless any is NULL.
+/// Runs on the first argument. As in MySQL, a NULL ends the call only once those before it have proved valid.
 pub(crate) fn with_document(args: &[Value], run: impl FnOnce(Json) -> Outcome) -> Outcome {
-    unless_null(args, |args| run(document(&args[0])?))
+    let outcome = document(&args[0]).and_then(|mut json| {
+        if let Json::Number(_) = json {
+            json.read_doubles();
+        }
+        run(json)
+    });
+    match outcome {
+        Err(error) if error == IS_NULL => Ok(Value::Null),
+        other => other,
+    }
+}
+
+/// The text of an argument, or [`IS_NULL`].
+fn given(value: &Value) -> Result<std::borrow::Cow<'_, str>, String> {
+    match value {
+        Value::Null => Err(IS_NULL.into()),
+        _ => utf8(value),
+    }
 }
 
 /// A result, unless it could not be read again.
@@ -171,7 +200,7 @@ pub(crate) fn printed(json: &Json) -> Outcome {
 }
 
 pub(crate) fn path(value: &Value) -> Result<Vec<Leg>, String> {
-    path::read(&utf8(value)?)
+    path::read(&given(value)?)
         .ok_or_else(|| errors::INVALID_JSON_PATH.text("Invalid JSON path expression."))
 }
 
@@ -185,11 +214,7 @@ fn single_path(value: &Value) -> Result<Vec<Leg>, String> {
 }
 
 pub(crate) fn wants_all(value: &Value) -> Result<bool, String> {
-    match text(value)
-        .unwrap_or_default()
-        .to_ascii_lowercase()
-        .as_str()
-    {
+    match given(value)?.to_ascii_lowercase().as_str() {
         word @ ("one" | "all") => Ok(word == "all"),
         _ => {
             Err(errors::JSON_BAD_ONE_OR_ALL_ARG
@@ -201,7 +226,7 @@ pub(crate) fn wants_all(value: &Value) -> Result<bool, String> {
 fn one(args: &[Value], of: impl FnOnce(&Json) -> Value) -> Outcome {
     with_document(args, |json| {
         let legs = args.get(1).map_or(Ok(Vec::new()), single_path)?;
-        Ok(json.along(&legs, true).pop().map_or(Value::Null, of))
+        Ok(json.along(&legs, false).pop().map_or(Value::Null, of))
     })
 }
 
@@ -249,6 +274,25 @@ pub(crate) fn made(value: &Value, is_json: &Value) -> Result<Json, String> {
     })
 }
 
+/// A value as MariaDB puts it into a document. It reads `last` differently and garbles bytes beyond ASCII, so these
+/// get MySQL's form.
+fn placed(value: &Value, mark: &Value, from_end: bool) -> Result<Json, String> {
+    Ok(match (value, mark.as_integer()) {
+        (Value::Real(real), Some(0)) if from_end => Json::double(*real),
+        (Value::Text(time), Some(IS_TIME)) if from_end => {
+            let (whole, fraction) = time.split_once('.').unwrap_or((time, ""));
+            Json::Text(format!("{whole}.{fraction:0<6}"))
+        }
+        (_, Some(kind @ IS_BYTES..))
+            if bytes(value).is_some_and(|all| from_end || !all.is_ascii()) =>
+        {
+            let encoded = crate::named("mysql_to_base64")?.call(std::slice::from_ref(value))?;
+            Json::Text(format!("base64:type{kind}:{}", utf8(&encoded)?))
+        }
+        _ => made(value, mark)?,
+    })
+}
+
 /// `changes` are a path, a value and its mark, any number of times.
 fn changed(
     original: &Value,
@@ -257,10 +301,11 @@ fn changed(
 ) -> Outcome {
     with_document(std::slice::from_ref(original), |mut json| {
         for [legs, value, mark] in changes.as_chunks().0 {
-            if *legs == Value::Null {
-                return Ok(Value::Null);
-            }
-            apply(&mut json, &single_path(legs)?, made(value, mark)?)?;
+            let legs = single_path(legs)?;
+            let from_end = legs
+                .iter()
+                .any(|leg| matches!(leg, Leg::Cell(Cell::FromEnd(_))));
+            apply(&mut json, &legs, placed(value, mark, from_end)?)?;
         }
         printed(&json)
     })

@@ -14,6 +14,7 @@ mod addresses;
 mod binary;
 mod charsets;
 mod ciphers;
+mod code_pages;
 pub mod collation;
 mod compression;
 pub mod convert;

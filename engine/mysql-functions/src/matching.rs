@@ -43,7 +43,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
         on_strings(a, |a| {
             let [wanted, list] = [0, 1].map(|at| text(&a[at]).unwrap_or_default());
             let found = list.split(',').position(equal_to(marked(&a[2]), &wanted));
-            Ok(counted_from_one(found.filter(|_| !list.is_empty())))
+            // MySQL does not search a list that has fewer bytes.
+            Ok(counted_from_one(
+                found.filter(|_| list.len() >= wanted.len().max(1)),
+            ))
         })
     }),
 ];

@@ -14,7 +14,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
         let number = numeric(&a[0]);
         Ok(if a.len() == 1 { number } else { a[0].clone() })
     }),
-    function("mysql_signed", (1, 1), |a| {
+    // With a second argument a number beyond 64 bits warns.
+    function("mysql_signed", (1, 2), |a| {
+        if a.len() == 2 && a[0] != Value::Null && i64::try_from(wide::whole(&a[0])).is_err() {
+            warn_truncated("INTEGER", &text(&a[0]).unwrap_or_default());
+        }
         unless_null(
             a,
             |a| Ok(integer(&a[0]).map_or(Value::Null, Value::Integer)),

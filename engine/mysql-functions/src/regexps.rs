@@ -26,11 +26,17 @@ pub(super) const FUNCTIONS: &[Function] = &[
     // …, flags
     function("mysql_regexp_like", (4, 4), |a| search(a, 3, is_match)),
     // …, position, occurrence, flags
-    function("mysql_regexp_substr", (3, 6), |a| search(a, 5, substring)),
+    function("mysql_regexp_substr", (3, 6), |a| {
+        check_start(a.get(3))?;
+        search(a, 5, substring)
+    }),
     // …, position, occurrence, 1 for the end, flags
     function("mysql_regexp_instr", (3, 7), |a| search(a, 6, position)),
     // …, replacement, position, occurrence, flags
-    function("mysql_regexp_replace", (4, 7), |a| search(a, 6, replace)),
+    function("mysql_regexp_replace", (4, 7), |a| {
+        check_start(a.get(4))?;
+        search(a, 6, replace)
+    }),
 ];
 
 thread_local! {
@@ -46,9 +52,16 @@ struct Search<'a> {
 
 fn search(args: &[Value], flags_at: usize, run: fn(&Search<'_>) -> Outcome) -> Outcome {
     let is_binary = has_blob(args);
-    // A bad pattern is an error whatever the text is.
+    // A bad pattern or flag is an error whatever the text is.
     if let (Value::Null, Value::Text(pattern)) = (&args[0], &args[1]) {
         compiled(pattern, Options::default())?;
+        if args
+            .get(flags_at)
+            .and_then(text)
+            .is_some_and(|flags| flags.contains(|flag| !"cimnu".contains(flag)))
+        {
+            return Err(wrong_arguments());
+        }
     }
     on_strings(args, |args| {
         let [given, pattern] = [0, 1].map(|at| text(&args[at]).unwrap_or_default());
@@ -111,6 +124,13 @@ fn compiled(pattern: &str, options: Options) -> Result<Rc<Regex>, String> {
         all.truncate(REMEMBERED_MAX);
         Ok(regex)
     })
+}
+
+fn check_start(position: Option<&Value>) -> Result<(), String> {
+    match position {
+        Some(Value::Integer(..1)) => Err(out_of_bounds()),
+        _ => Ok(()),
+    }
 }
 
 fn wrong_arguments() -> String {

@@ -8,8 +8,10 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 
 use super::{Function, MANY, Outcome, function};
-use crate::errors;
+use crate::convert::{bytes, from_bytes};
+use crate::deferred::SEAL;
 use crate::value::Value;
+use crate::{decimals, errors, wide};
 
 /// Of one thread. A query that fails leaves its variables behind, until later ones push them out.
 const RUNS_MAX: usize = 4;
@@ -27,21 +29,38 @@ pub(super) const FUNCTIONS: &[Function] = &[
         });
         Ok(Value::Integer(0))
     }),
-    function("mysql_variable", (3, 3), |args| {
-        with_variable(args, |values, at| Ok(values[at].clone()))
+    // The digits of a DECIMAL, marked so that they are not taken for a string.
+    function("mysql_variable_digits", (1, 1), |args| {
+        Ok(bytes(&args[0]).map_or(Value::Null, |digits| {
+            Value::Blob([SEAL.as_flattened(), &digits].concat())
+        }))
+    }),
+    // A fourth argument asks for the digits of a DECIMAL instead of its number.
+    function("mysql_variable", (3, 4), |args| {
+        with_variable(args, |values, at| {
+            Ok(match digits(&values[at]) {
+                Some(digits) if args.len() == 3 => wide::rounded(&digits, decimals::DIGITS_MAX),
+                digits => digits.unwrap_or_else(|| values[at].clone()),
+            })
+        })
     }),
     function("mysql_assign", (4, 4), |args| {
         with_variable(args, |values, at| {
             values[at] = Value::Null;
             check_size(values.iter().chain(&args[3..]))?;
             values[at] = args[3].clone();
-            Ok(args[3].clone())
+            Ok(digits(&args[3]).unwrap_or_else(|| args[3].clone()))
         })
     }),
 ];
 
 thread_local! {
     static RUNS: RefCell<VecDeque<(Value, Vec<Value>)>> = const { RefCell::new(VecDeque::new()) };
+}
+
+fn digits(held: &Value) -> Option<Value> {
+    let Value::Blob(held) = held else { return None };
+    Some(from_bytes(held.strip_prefix(SEAL.as_flattened())?.to_vec()))
 }
 
 fn check_size<'v>(values: impl Iterator<Item = &'v Value>) -> Outcome {

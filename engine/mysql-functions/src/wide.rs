@@ -167,10 +167,11 @@ pub(super) fn bits(value: &Value, number: i128) -> u64 {
 fn compute(args: &[Value]) -> Outcome {
     // The left one warns also beside NULL.
     let read = |value: &Value| (*value != Value::Null).then(|| whole(value));
-    let Some((a, b)) = read(&args[0]).and_then(|a| Some((a, read(&args[2])?))) else {
+    let left = read(&args[0]).map(|a| (a, bits(&args[0], a)));
+    let Some(((a, x), b)) = left.and_then(|left| Some((left, read(&args[2])?))) else {
         return Ok(Value::Null);
     };
-    let (x, y) = (bits(&args[0], a), || bits(&args[2], b));
+    let y = || bits(&args[2], b);
     let places = || match args[2] {
         Value::Real(_) => u32::try_from(b).unwrap_or(u32::MAX),
         _ => u32::try_from(y()).unwrap_or(u32::MAX),

@@ -17,8 +17,11 @@ use super::Translator;
 use super::aggregates::is_aggregate;
 use super::call_table::CALLS;
 use super::derivation::{Derivation, Rank};
+use super::mixed_collations::{compared_arguments, has_collate};
 use super::sql::{Joined, Sql, Trait, compose};
-use super::strings::{bits_as_bytes, char_length, concatenated, replaced, string_arguments};
+use super::strings::{
+    bits_as_bytes, char_length, concatenated, replaced, string_arguments, unites_strings,
+};
 use super::typed::{Shape, Typed, not_as_wide};
 use super::value_type::Collation;
 
@@ -133,6 +136,13 @@ impl Translator<'_> {
         if let Some(made) = self.date_call(name, args)? {
             return Ok(made.over(args));
         }
+        self.check_collations(compared_arguments(name, args))?;
+        if let Some(made) = self.call_of_documents(name, args)? {
+            return Ok(made.over(args));
+        }
+        let texts = (has_collate(args) && unites_strings(name))
+            .then(|| Vec::from_iter(args.iter().map(|it| self.beside_collate(it.clone(), true))));
+        let args = texts.as_deref().unwrap_or(args);
         let converted = bits_as_bytes(name, args);
         let args = converted.as_deref().unwrap_or(args);
         let Some((strings, args)) = string_arguments(name, args) else {
@@ -145,7 +155,7 @@ impl Translator<'_> {
         })
     }
 
-    fn plain_call(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
+    pub(super) fn plain_call(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
         if let Some(made) = self.string_call(name, args)? {
             return Ok(made.over(args));
         }

@@ -10,7 +10,7 @@ use tidegate_mysql_schema::types::{Content, MysqlError, flags};
 
 use super::Translator;
 use super::convert::Purpose;
-use super::sql::{Sql, compose};
+use super::sql::{Sql, Trait, compose};
 use super::typed::Typed;
 use super::value_type::Type;
 
@@ -18,6 +18,18 @@ impl Translator<'_> {
     pub(super) fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
         use DataType as T;
         let mut inner = self.expression(expr)?;
+        // A column gets the DECIMAL of a JSON_VALUE without further zeros.
+        if self.keeps_scales()
+            && super::json::returns(expr, to)
+            && let Ok(to) = ColumnType::read(to)
+            && to.class() == Class::Decimal
+        {
+            let digits = compose(
+                "mysql_decimal({}, 0, 'at most', {}, 0)",
+                &[&inner.sql, &to.decimals()],
+            );
+            return Ok(Typed::of_digits(digits.marked(Trait::Wide), to.decimals()).over([&inner]));
+        }
         if is_number(to) {
             inner = self.checked_digits(inner);
         }

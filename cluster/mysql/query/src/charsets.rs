@@ -12,11 +12,12 @@ use tidegate_mysql_schema::introducer::Introducer;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
-use super::Translator;
 use super::derivation::{Derivation, Rank};
-use super::sql::compose;
+use super::mixed_collations::has_collate;
+use super::sql::{Sql, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Family, Type};
+use super::{Translator, Within};
 
 impl Translator<'_> {
     fn sends_bytes(&self) -> bool {
@@ -103,6 +104,8 @@ impl Translator<'_> {
         let mut text = self.cast_value(&value, Type::in_charset(derivation));
         if self.has_newest_functions() && value.class == Class::Bytes {
             let invalid = match (is_char, self.context.modes.strict) {
+                // MySQL keeps the bytes, and marks them only on their way to the client.
+                _ if name == "ascii" && (self.site.is_write || self.site.depth > 1) => "refuse",
                 (false, _) => "mark",
                 (true, true) => "null",
                 (true, false) => "cut",
@@ -118,11 +121,33 @@ impl Translator<'_> {
         {
             text.sql = compose("mysql_in_charset({}, '{}')", &[&text.sql, &name]);
         }
+        let is_national = ["chinese", "japanese"]
+            .iter()
+            .any(|it| self.collation_name(&text.derivation).contains(it));
+        if is_national && charset.is_some() && self.site.clause == Within::OrderBy {
+            text.sql = self.only_ascii(
+                &text,
+                &MysqlError::unsupported(&format!(
+                    "sorting by the collation of {name} (store a sort key)"
+                )),
+            );
+        }
         Ok(if value.is_string() {
             self.weighed(text)
         } else {
             text
         })
+    }
+
+    /// The same text, or this error for a character beyond ASCII.
+    fn only_ascii(&self, text: &Typed, error: &MysqlError) -> Sql {
+        match self.has_newest_functions() {
+            true => compose(
+                "mysql_only_ascii({}, {})",
+                &[&text.sql, &names::literal(&error.text())],
+            ),
+            false => text.sql.clone(),
+        }
     }
 
     /// `BINARY x`
@@ -152,8 +177,23 @@ impl Translator<'_> {
     /// A value that is compared with `other`. Constant bytes yield to the character set of a column.
     pub(super) fn read_beside(&self, other: &Typed, value: Typed) -> Result<Typed, MysqlError> {
         match matches!(value.shape, Shape::Given(_)) {
+            true if value.class == Class::Text
+                && other.origin.is_none()
+                && other.rank() == Rank::Implicit
+                && other.derivation.charset() == Some("ascii") =>
+            {
+                let error = MysqlError::of(
+                    errors::CANT_AGGREGATE_2COLLATIONS,
+                    "Illegal mix of collations: ascii cannot hold this string",
+                );
+                Ok(Typed {
+                    sql: self.only_ascii(&value, &error),
+                    ..value
+                }
+                .shaped(Shape::Constant))
+            }
             true => self.decoded_for(other.charset(), value),
-            false => Ok(value),
+            false => Ok(self.beside_collate(value, has_collate(std::slice::from_ref(other)))),
         }
     }
 }

@@ -10,6 +10,7 @@ use tidegate_mysql_schema::types::{Content, MysqlError};
 use super::budget::too_complex;
 use super::convert::{Purpose, compared_as};
 use super::decoding::is_zoned;
+use super::mixed_collations::has_collate;
 use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
 use super::sets::{column_at, numbered, with_further_columns};
 use super::sql::{Joined, Sql, Trait, compose};
@@ -166,7 +167,13 @@ impl Translator<'_> {
 
     /// The same for `<` and its like.
     pub fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
-        let (a, b) = (left.json_ordered(right), right.json_ordered(left));
+        if let Some(keys) = super::json::keys_of_constant(left, right) {
+            return Ok(keys);
+        }
+        let (a, b) = (
+            self.json_ordered(left, right),
+            self.json_ordered(right, left),
+        );
         let (left, right) = (a.as_ref().unwrap_or(left), b.as_ref().unwrap_or(right));
         let harmonized = self.harmonized(left, right)?;
         if let Some(keys) = self
@@ -244,6 +251,9 @@ impl Translator<'_> {
         operand: &Typed,
         values: &[Typed],
     ) -> Result<(Sql, Vec<Sql>), MysqlError> {
+        self.check_collations(std::iter::once(operand).chain(values))?;
+        let operand = &operand.clone().without_year();
+        let values = &Vec::from_iter(values.iter().cloned().map(Typed::without_year));
         if !operand.is_repeatable()
             && let Some((operand, values)) = self.against_all(operand, values)?
         {
@@ -279,7 +289,10 @@ impl Translator<'_> {
 
     /// BETWEEN compares all three as one type: a string among them is a date if another is, or else a number.
     fn of_one_type(&mut self, [value, low, high]: [Typed; 3]) -> [Typed; 3] {
-        let bounds = [low, high];
+        let mut all = [value, low.without_year(), high.without_year()];
+        self.read_documents_among(&mut all, true);
+        let is_text = has_collate(&all);
+        let [value, bounds @ ..] = all.map(|it| self.beside_collate(it, is_text));
         let value = with_collation_of(value, &bounds);
         let has = |is_it: fn(&Typed) -> bool| {
             value.is_string()
@@ -294,8 +307,6 @@ impl Translator<'_> {
         });
         let value = if let Some(time) = deciding {
             self.as_time_like(&value, time)
-        } else if value.is_document() && bounds.iter().any(|bound| bound.class.is_number()) {
-            self.only_warning(Typed::new(value.number(), Class::Double).over([&value]))
         } else if has(|bound| bound.class.is_number()) {
             Typed::new(value.number(), Class::Double).over([&value])
         } else {
@@ -317,6 +328,7 @@ impl Translator<'_> {
             self.expression(low)?,
             self.expression(high)?,
         ];
+        self.check_collations(&all)?;
         let [expr, low, high] = self.of_one_type(all);
         let is_nested = expr.sql.has(Trait::Between);
         if is_nested && expr.sql.len() > NESTED_BETWEEN_BYTES_MAX {
@@ -376,7 +388,17 @@ impl Translator<'_> {
         };
         let all = self.expressions(list)?.into_iter();
         let all = all.map(|value| self.read_beside(&expr, value));
-        let all = all.collect::<Result<Vec<_>, _>>()?;
+        let mut all = all.collect::<Result<Vec<_>, _>>()?;
+        self.check_collations(std::iter::once(&expr).chain(&all))?;
+        if all.len() > 1 {
+            all = all.into_iter().map(Typed::without_year).collect();
+            all.push(expr.clone());
+            self.read_documents_among(&mut all, false);
+            all.pop();
+        }
+        let is_text = has_collate(&all);
+        let all = Vec::from_iter(all.into_iter().map(|it| self.beside_collate(it, is_text)));
+        let expr = self.beside_collate(expr, is_text);
         let expr = self.weighed(with_collation_of(expr, &all));
         let is_sought = !negated
             && !is_zoned(&expr)

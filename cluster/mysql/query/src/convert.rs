@@ -63,7 +63,11 @@ impl Translator<'_> {
                 _ => self.convert(&value.json_as(to.class), to, purpose),
             },
             F::Json if matches!(purpose, Purpose::Cast) => {
-                compose("mysql_json({})", &[&value.json_text()])
+                let is_parsed = value.class == Class::Text && self.has_newest_functions();
+                compose(
+                    "mysql_json({}{})",
+                    &[&value.json_text(), &if is_parsed { ", 1" } else { "" }],
+                )
             }
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => match purpose {
                 _ if value.holds_time => {
@@ -489,6 +493,19 @@ impl Typed {
     pub fn count(&self) -> Sql {
         match self.class {
             Class::Integer | Class::Null if !self.may_be_digits() => self.operand(),
+            Class::Decimal | Class::Double
+                if self.has_json_functions
+                    && (self.may_be_digits()
+                        || self.class == Class::Double && self.origin.is_some()) =>
+            {
+                compose(
+                    "mysql_signed({}, 1)",
+                    &[&match self.class {
+                        Class::Decimal => wide::whole(self),
+                        _ => self.whole_number(),
+                    }],
+                )
+            }
             _ => compose("mysql_signed({})", &[&self.whole_number()]),
         }
     }

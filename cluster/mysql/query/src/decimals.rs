@@ -86,15 +86,19 @@ impl Typed {
 }
 
 impl Translator<'_> {
+    fn keeps_values(&self) -> bool {
+        self.site.is_write || self.statement.is_for_variables || self.statement.variables.is_some()
+    }
+
     /// True where a value may end up in a column: in a write, or by way of `SET @x = …`, which reads no table.
     pub(super) fn computes_stored_value(&self) -> bool {
-        (self.site.is_write && self.site.clause != Within::Where)
+        (self.keeps_values() && self.site.clause != Within::Where)
             || self.scopes.iter().all(|scope| scope.sources.is_empty())
     }
 
     /// True where each DECIMAL keeps its own scale through a choice or a subquery, for the column that stores it.
     pub(super) fn keeps_scales(&self) -> bool {
-        self.site.is_write
+        self.keeps_values()
             && self.computes_stored_value()
             && self.statement.variant != Variant::EarlierPrimary
     }
@@ -172,7 +176,9 @@ impl Translator<'_> {
         };
         made.has_own_scale = scale == 30
             && matches!(op, Op::Plus | Op::Minus)
-            && (a.has_own_scale || b.has_own_scale);
+            && [a, b]
+                .iter()
+                .any(|side| side.has_own_scale && !side.sql.has(Trait::Variable));
         made.with_magnitude(whole)
     }
 

@@ -50,7 +50,6 @@ impl Translator<'_> {
             self.statement.asked,
             Variant::Deferring | Variant::ExactDeferring
         ) && !self.site.is_in_schema
-            && self.statement.variables.is_none()
     }
 
     /// An operand in a condition, which then only warns. Comparisons stay as they are, for their indexes.

@@ -36,6 +36,8 @@ pub struct Derivation {
     pub is_earlier: bool,
     /// Where case counts, the engine compares it by RTRIM.
     pub trims: bool,
+    /// It was made of strings with these collations, of which neither yields.
+    pub conflict: Option<[Arc<str>; 2]>,
 }
 
 impl Derivation {
@@ -52,6 +54,7 @@ impl Derivation {
             name: Some(name),
             is_earlier: false,
             trims,
+            conflict: None,
         }
     }
 
@@ -102,6 +105,44 @@ impl Derivation {
             trims: table.trims(column),
             ..own
         }
+    }
+
+    /// Two collations of which neither yields, unless COLLATE decides. MySQL takes the strings from left to right.
+    pub(super) fn conflict_of<'t>(
+        parts: impl IntoIterator<Item = &'t Type>,
+    ) -> Option<[Arc<str>; 2]> {
+        let mut strings = Vec::from_iter(
+            parts
+                .into_iter()
+                .filter(|part| part.is_string() || part.class == Class::Json),
+        );
+        let rank = strings
+            .iter()
+            .map(|part| part.rank())
+            .min()
+            .filter(|rank| *rank <= Rank::Implicit)?;
+        strings.retain(|part| part.rank() == rank);
+        if strings
+            .iter()
+            .any(|part| part.class == Class::Bytes || part.derivation.is_earlier)
+        {
+            return None;
+        }
+        let inherited = strings
+            .iter()
+            .find_map(|part| part.derivation.conflict.clone());
+        let yielding = strings.iter().take_while(|part| {
+            rank == Rank::Collate || !(part.is_binary() || part.class == Class::Json)
+        });
+        let mut named = yielding
+            .map(|part| &part.derivation)
+            .filter(|it| it.name.is_some());
+        inherited.or_else(|| {
+            let first = named.next()?;
+            let other =
+                named.find(|it| it.name != first.name && it.charset() == first.charset())?;
+            Some([first.name.clone()?, other.name.clone()?])
+        })
     }
 
     /// Its character set, unless that is the connection's.
@@ -191,7 +232,11 @@ impl Translator<'_> {
 
     /// CHARSET, COLLATION and COERCIBILITY.
     pub(super) fn described(&mut self, function: &str, value: &Typed) -> Typed {
+        let is_mixed = value.derivation.conflict.is_some();
         let name = match value.class {
+            Class::Text if is_mixed => {
+                format!("{}_bin", value.derivation.charset().unwrap_or("utf8mb4"))
+            }
             Class::Text if value.rank() != Rank::Null => {
                 self.collation_name(&value.derivation).to_lowercase()
             }
@@ -199,6 +244,7 @@ impl Translator<'_> {
             _ => "binary".into(),
         };
         let mut made = match function {
+            "coercibility" if is_mixed => Typed::new(Sql::number(1), Class::Integer),
             "coercibility" => Typed::new(Sql::number(value.rank() as u8), Class::Integer),
             "charset" => Typed::new(
                 self.bind_text(name.split('_').next().unwrap_or(&name)),

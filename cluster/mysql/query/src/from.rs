@@ -6,7 +6,7 @@ use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{MysqlError, unknown_table};
 use tidegate_sql::names;
 
-use super::scope::{Field, Scope, Source, WithTable};
+use super::scope::{Scope, Source, WithTable};
 use super::sql::{Joined, Sql, compose};
 use super::{Scoped, Translator, Within};
 
@@ -39,9 +39,14 @@ impl Translator<'_> {
                 alias: Some(alias),
                 sample: None,
             } => {
-                let (sql, outputs) = self.outside(|this| this.table_query(subquery))?;
-                let mut fields = Vec::from_iter(outputs.into_iter().map(super::select::field));
-                rename(&mut fields, alias);
+                let (sql, outputs) = self.narrowed(&alias.name.value, |this| {
+                    let (sql, mut outputs) = this.outside(|this| this.table_query(subquery))?;
+                    for ((name, _), column) in outputs.iter_mut().zip(&alias.columns) {
+                        name.clone_from(&column.name.value);
+                    }
+                    Ok((sql, outputs))
+                })?;
+                let fields = Vec::from_iter(outputs.into_iter().map(super::select::field));
                 let sql = if alias.columns.is_empty() {
                     sql
                 } else {
@@ -130,7 +135,7 @@ impl Translator<'_> {
             _ => definitions.lasting(&own),
         };
         if let Some(view) = definitions.view(&own).filter(|_| table.is_none()) {
-            let (sql, outputs) = self.expand(view)?;
+            let (sql, outputs) = self.narrowed(alias, |this| this.expand(view))?;
             self.see(Source {
                 alias: alias.into(),
                 table: String::new(),
@@ -190,12 +195,5 @@ impl Translator<'_> {
         let condition = self.in_clause(clause, |this| this.condition(filter));
         self.scope().required.clear();
         condition.map(Some)
-    }
-}
-
-/// `AS t (a, b)`
-fn rename(fields: &mut [Field], alias: &TableAlias) {
-    for (field, name) in fields.iter_mut().zip(&alias.columns) {
-        field.name.clone_from(&name.name.value);
     }
 }

@@ -4,8 +4,8 @@
 //! FROM, and the clauses are bound a second time: each column and aggregate that they name is selected there.
 
 use sqlparser::ast::{
-    Expr, FunctionArgumentList, FunctionArguments, GroupByExpr, GroupByWithModifier, OrderBy,
-    Select,
+    Distinct, Expr, FunctionArgumentList, FunctionArguments, GroupByExpr, GroupByWithModifier,
+    OrderBy, Select,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
@@ -56,6 +56,9 @@ impl Translator<'_> {
         self.note_reads_within(reads, None);
         self.see_aliases(&outputs);
         let mut terms = self.group_by(terms, &outputs)?;
+        if !self.scope().needs_groups && (select.having.is_none() || !terms.is_empty()) {
+            conditions.extend(self.pushed_conditions(&outputs, &terms));
+        }
         let keys = terms
             .iter()
             .map(|(typed, _)| self.group_key(typed, conditions));
@@ -90,7 +93,7 @@ impl Translator<'_> {
             is_row_by_row: !is_grouped
                 && !needs_groups
                 && select.having.is_none()
-                && select.distinct.is_none()
+                && select.distinct != Some(Distinct::Distinct)
                 && !outputs
                     .iter()
                     .any(|(_, typed)| typed.sql.has(Trait::Window)),

@@ -1,8 +1,8 @@
 //! How values become JSON, and how JSON is compared and read as a number.
 
 use sqlparser::ast::{
-    BinaryOperator as Op, DataType, Expr, FunctionArgumentClause, FunctionArgumentList, MemberOf,
-    SelectItem, SetExpr, UnaryOperator, Value,
+    BinaryOperator as Op, DataType, Expr, FunctionArgumentClause, FunctionArgumentList,
+    FunctionArguments, MemberOf, SelectItem, SetExpr, UnaryOperator, Value,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_limits::fit_for;
@@ -47,9 +47,9 @@ impl Typed {
         }
     }
 
-    /// MySQL's string for bytes, which has the number of their type.
-    fn opaque(&self) -> Sql {
-        let number: u8 = match (self.kind.wire, self.kind.length) {
+    /// The number by which MySQL names the type of bytes in a document.
+    fn type_number(&self) -> u8 {
+        match (self.kind.wire, self.kind.length) {
             _ if self.origin.is_none() => 15,
             (wire::BLOB, ..=0xFF) => 249,
             (wire::BLOB, 0x100..=0xFFFF) => 252,
@@ -57,7 +57,12 @@ impl Typed {
             (wire::BLOB, _) => 251,
             (own @ (wire::BIT | wire::STRING), _) => own,
             _ => 15,
-        };
+        }
+    }
+
+    /// MySQL's string for bytes.
+    fn opaque(&self) -> Sql {
+        let number = self.type_number();
         let bytes = self.clone().with_bits_as_bytes();
         compose(
             "('base64:type{}:' || mysql_to_base64({}))",
@@ -76,7 +81,15 @@ impl Typed {
 
     /// The two arguments by which a function takes it into a document.
     fn marked(&self) -> Sql {
-        let (value, mark) = self.with_mark();
+        let (value, mut mark) = self.with_mark();
+        // A string's mark is the number of its type, for where MySQL's way to print it is needed.
+        match self.class {
+            Class::Moment | Class::Time => mark = wire::DATETIME,
+            Class::Bytes if self.is_hex || !matches!(self.shape, Shape::Given(_)) => {
+                mark = self.type_number()
+            }
+            _ => {}
+        }
         compose("{}, {}", &[&value, &mark])
     }
 
@@ -86,6 +99,10 @@ impl Typed {
             (value, PLAIN) if self.class == Class::Double => {
                 compose("json(mysql_text({}))", &[&value])
             }
+            (value, PLAIN) if self.class == Class::Bytes => compose(
+                "json(mysql_json_extract(mysql_json_array({}, 0), '$[0]'))",
+                &[&value],
+            ),
             (value, PLAIN) => value,
             _ => compose("json({})", &[&self.json_text()]),
         }
@@ -103,7 +120,7 @@ impl Typed {
             {
                 return compose("mysql_json_quote({})", &[&self.opaque()]);
             }
-            Family::Date | Family::Bit => "mysql_json_quote({})",
+            Family::Date | Family::Bit | Family::Members => "mysql_json_quote({})",
             Family::Moment => "mysql_json_quote(mysql_moment({}, 6))",
             Family::Time => "mysql_json_quote(mysql_time_format({}, '%H:%i:%s.%f'))",
             _ => return value,
@@ -123,16 +140,6 @@ impl Typed {
     /// A document that may equal a number. An integer stays one, with all its digits.
     pub(super) fn json_compared(&self) -> Sql {
         compose("({} + 0)", &[&self.json_digits().sql])
-    }
-
-    /// What a document is for `<` and its like, if the other side is a number.
-    pub(super) fn json_ordered(&self, other: &Self) -> Option<Self> {
-        let (template, class) = match other.may_be_digits() {
-            true => ("mysql_json_number({}, 2)", Class::Text),
-            false => ("(mysql_json_number({}, 2) + 0)", Class::Double),
-        };
-        (self.is_document() && other.class.is_number())
-            .then(|| Self::new(compose(template, &[&self.sql]), class).over([self]))
     }
 
     /// [`Self::json_compared`] as text.
@@ -164,7 +171,40 @@ pub(super) fn keys_between(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
     (is_pair(left, right) || is_pair(right, left)).then(|| (left.json_key(), right.json_key()))
 }
 
+/// The same for the order of a string and a document without a column, which has no collation to lend.
+pub(super) fn keys_of_constant(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
+    let is_pair =
+        |a: &Typed, b: &Typed| a.is_document() && a.is_constant() && b.class == Class::Text;
+    (is_pair(left, right) || is_pair(right, left)).then(|| (left.json_key(), right.json_key()))
+}
+
 impl Translator<'_> {
+    /// What a document is for `<` and its like, if the other side is a number.
+    pub(super) fn json_ordered(&self, value: &Typed, other: &Typed) -> Option<Typed> {
+        let (template, class) = match other.may_be_digits() {
+            true => ("mysql_json_number({}, 2)", Class::Text),
+            false => ("(mysql_json_number({}, 2) + 0)", Class::Double),
+        };
+        (value.is_document() && other.class.is_number()).then(|| {
+            self.only_warning(Typed::new(compose(template, &[&value.sql]), class).over([value]))
+        })
+    }
+
+    /// BETWEEN and IN do not compare JSON as such. Beside a number it is one, and as a bound it is otherwise its text.
+    pub(super) fn read_documents_among(&self, all: &mut [Typed], is_range: bool) {
+        let compared = if is_range { 0 } else { all.len() - 1 };
+        let has_number = all[compared..].iter().any(|it| it.class.is_number());
+        let is_text = all[compared..].iter().any(|it| it.is_string())
+            && !all.iter().any(|it| it.class.is_time());
+        for value in all.iter_mut().filter(|it| it.is_document()) {
+            if has_number {
+                *value = self.only_warning(value.json_as(Class::Double));
+            } else if is_text {
+                *value = value.with_json_as_text().into_owned().over([&*value]);
+            }
+        }
+    }
+
     /// Adds to an expression's type what only JSON asks for.
     pub(super) fn note_for_json(&self, expr: &Expr, ty: &mut Type) {
         ty.is_truth = is_predicate(expr);
@@ -199,16 +239,10 @@ impl Translator<'_> {
         let sql = match (name, args) {
             ("json_array", _) => compose("mysql_json_array({})", &[&each(Typed::marked)]),
             ("json_object", _) => compose("mysql_json_object({})", &[&pairs(args)?]),
-            (_, [first, ..]) if first.family() == Family::Bit && name.starts_with("json_") => {
-                if name == "json_valid" {
-                    return self
-                        .call_of_values(name, &[first.clone().with_bits_as_bytes()])
-                        .map(Some);
-                }
-                return Err(MysqlError::of(
-                    errors::INVALID_TYPE_FOR_JSON,
-                    format!("A BIT is no document for {name}."),
-                ));
+            ("json_valid", [only]) if only.family() == Family::Bit => {
+                return self
+                    .call_of_values(name, &[only.clone().with_bits_as_bytes()])
+                    .map(Some);
             }
             ("json_insert", _) => changed("mysql_json_set({}, 1, {})")?,
             ("json_replace", _) => changed("mysql_json_set({}, 2, {})")?,
@@ -239,7 +273,11 @@ impl Translator<'_> {
 
     pub(super) fn member_of(&mut self, test: &MemberOf) -> Result<Typed, MysqlError> {
         let (value, array) = (self.expression(&test.value)?, self.expression(&test.array)?);
-        if array.class.is_number() {
+        if array.class.is_number()
+            || array.class.is_time()
+            || array.members.is_some()
+            || array.class == Class::Bytes && array.origin.is_some()
+        {
             return Err(MysqlError::of(
                 errors::INVALID_TYPE_FOR_JSON,
                 "MEMBER OF needs JSON or a string that holds it.",
@@ -254,10 +292,11 @@ impl Translator<'_> {
 
     /// JSON_VALUE as the grammar has respelled it. The CAST around it gives it its type.
     pub(super) fn json_value(&mut self, list: &FunctionArgumentList) -> Result<Typed, MysqlError> {
-        let args = self.expressions(arguments(list)?)?;
+        let mut args = self.expressions(arguments(list)?)?;
         if args.len() != 6 {
             return Err(wrong_count("json_value"));
         }
+        args[0] = self.container("json_value", &args[0])?;
         let column = match &list.clauses[..] {
             [FunctionArgumentClause::JsonReturningClause(it)] => Some(column_of(&it.data_type)?),
             _ => None,
@@ -329,4 +368,10 @@ fn is_predicate(expr: &Expr) -> bool {
         E::Exists { .. } | E::AnyOp { .. } | E::AllOp { .. } | E::MemberOf(_) => true,
         _ => false,
     }
+}
+
+/// True for `JSON_VALUE(… RETURNING to)`.
+pub(super) fn returns(expr: &Expr, to: &DataType) -> bool {
+    matches!(expr, Expr::Function(call) if matches!(&call.args, FunctionArguments::List(list)
+        if matches!(&list.clauses[..], [FunctionArgumentClause::JsonReturningClause(it)] if it.data_type == *to)))
 }

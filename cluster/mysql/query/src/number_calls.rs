@@ -95,6 +95,11 @@ impl Translator<'_> {
             let double = Typed::new(compose("({} * 1.0)", &[&value.number()]), Class::Double);
             return self.rounded(name, &double, places).with_decimals(FREE);
         }
+        if value.members.is_some() {
+            return self
+                .rounded(name, &self.numeric(value), places)
+                .with_decimals(FREE);
+        }
         let (value, known) = (self.numeric(value), Self::known_places(places));
         let scale = match known {
             Some(places) if places <= 30 || value.class != Class::Decimal => {

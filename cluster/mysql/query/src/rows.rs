@@ -60,6 +60,7 @@ impl Translator<'_> {
         }
         let (sql, bond) = match (left, right, operator) {
             ([a], [b], _) => {
+                self.check_collations([a, b])?;
                 let both = (
                     self.read_beside(b, a.clone().rounded_beside(b))?,
                     self.read_beside(a, b.clone().rounded_beside(a))?,
@@ -158,6 +159,7 @@ impl Translator<'_> {
         let strictly = operator.trim_end_matches('=');
         let mut rest: Option<Sql> = None;
         for (a, b) in left.iter().zip(right).rev() {
+            let [a, b] = &[a, b].map(|side| side.clone().without_year());
             let sql = match rest {
                 None => self.compare(a, operator, b)?.sql,
                 Some(rest) => {

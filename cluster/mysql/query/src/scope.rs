@@ -91,8 +91,20 @@ pub struct Scope {
     pub required: Vec<usize>,
     /// The columns of the recursive WITH table that it reads and adds to.
     pub recursion: Vec<Field>,
+    /// Its WHERE, and how many of its first sources may apply it themselves: no outer join adds rows for those.
+    pub pushable: Option<(std::sync::Arc<sqlparser::ast::Expr>, usize)>,
+    /// That of the SELECT which reads this one.
+    pub pushed: Option<std::sync::Arc<Pushed>>,
     /// In ON DUPLICATE KEY UPDATE.
     pub new_row: Option<NewRow>,
+}
+
+/// A WHERE, and a subquery in FROM as it sees it.
+#[derive(Debug)]
+pub struct Pushed {
+    pub(super) condition: std::sync::Arc<sqlparser::ast::Expr>,
+    pub(super) alias: String,
+    pub(super) fields: Vec<Field>,
 }
 
 /// The columns that a SELECT reads behind WHERE, outside of aggregates.

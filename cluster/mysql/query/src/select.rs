@@ -166,6 +166,10 @@ impl Translator<'_> {
         if !is_plain {
             return Err(MysqlError::unsupported("this form of SELECT"));
         }
+        if self.statement.pushed.is_some() && (query.limit_clause.is_some() || query.with.is_some())
+        {
+            return self.pushing(None, |this| this.query_for(query, reader));
+        }
         // The server reads the locking clauses.
         let seen = self.with.len();
         let with = query
@@ -209,10 +213,12 @@ impl Translator<'_> {
             this.scopes.push(Scope {
                 windows: select.named_window.clone(),
                 looked_up: this.looked_up(select),
+                pushable: this.pushable(select),
+                pushed: this.statement.pushed.clone(),
                 sizes,
                 ..Scope::default()
             });
-            let done = this.select_in_scope(select, tail, reader);
+            let done = this.pushing(None, |this| this.select_in_scope(select, tail, reader));
             this.scopes.pop();
             done
         };
@@ -276,10 +282,15 @@ impl Translator<'_> {
             ..reader
         };
         let may_go_unused = reader.is_from || (limit.is_some() && !order.is_empty());
-        if self.defers() && may_go_unused && select.distinct.is_none() && !self.site.is_in_condition
+        if self.defers()
+            && may_go_unused
+            && select.distinct != Some(Distinct::Distinct)
+            && !self.site.is_in_condition
         {
             for (_, typed) in &mut outputs {
-                typed.is_deferred = is_row_by_row && is_computed(typed);
+                typed.is_deferred = is_row_by_row
+                    && is_computed(typed)
+                    && !(self.statement.variables.is_some() && typed.sql.has(Trait::Random));
             }
         }
         let (mut sql, is_wrapped) = self.select_list(select, &outputs, reader, needs_keys)?;
@@ -359,8 +370,14 @@ impl Translator<'_> {
         let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
             let sql = match typed.class {
                 Class::Decimal if reader.takes_digits => match typed.digits() {
-                    Some(digits) if reader.is_query || typed.has_own_scale => digits.clone(),
-                    // It is rounded as it is sent: a variable gets all digits of a quotient.
+                    Some(digits)
+                        if reader.is_query
+                            || typed.has_own_scale
+                            || self.statement.is_for_variables =>
+                    {
+                        digits.clone()
+                    }
+                    // It is rounded as it is sent.
                     _ => typed.sql.clone(),
                 },
                 _ if self.query.is_recursive_set
@@ -478,7 +495,7 @@ pub fn where_clause(conditions: &[Typed]) -> Sql {
 }
 
 fn is_plain_select(query: &Query) -> bool {
-    matches!(&*query.body, SetExpr::Select(select) if select.distinct.is_none())
+    matches!(&*query.body, SetExpr::Select(select) if select.distinct != Some(Distinct::Distinct))
 }
 
 fn check_plain(select: &Select) -> Result<(), MysqlError> {

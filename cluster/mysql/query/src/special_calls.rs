@@ -4,10 +4,12 @@ use sqlparser::ast::{CeilFloorKind, DateTimeField, Expr, TrimWhereField};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::bare;
+use tidegate_mysql_schema::grammar::DECIMAL_VARIABLE;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
 
 use super::Translator;
 use super::derivation::{Derivation, Rank};
+use super::mixed_collations::has_collate;
 use super::sql::{Sql, compose};
 use super::strings::Strings;
 use super::typed::{Shape, Typed};
@@ -70,6 +72,9 @@ impl Translator<'_> {
                 let text = typed.value.value.clone().into_string();
                 let text = text.ok_or_else(|| MysqlError::unsupported("this constant"))?;
                 self.time_constant(&text, ColumnType::read(&typed.data_type)?.class())
+            }
+            Expr::Prefixed { prefix, value } if prefix.value == DECIMAL_VARIABLE => {
+                self.decimal_variable(value)
             }
             Expr::Prefixed { prefix, value } => {
                 let inner = self.expression(value)?;
@@ -196,6 +201,8 @@ impl Translator<'_> {
         };
         let what = what.map(|what| self.expression(what)).transpose()?;
         let what = what.map(Typed::with_bits_as_bytes);
+        let text = self.beside_collate(text, has_collate(what.as_slice()));
+        let what = what.map(|it| self.beside_collate(it, has_collate(std::slice::from_ref(&text))));
         let strings = Strings::of(std::iter::once(&text).chain(&what));
         let cut = what
             .as_ref()

@@ -37,6 +37,8 @@ pub enum Trait {
     Fraction,
     /// It computes with a number that may have more digits than a double.
     Wide,
+    /// It reads a DECIMAL user variable.
+    Variable,
 }
 
 /// A column of something in FROM.

@@ -102,6 +102,9 @@ impl Translator<'_> {
             {
                 text(compose("mysql_elt(0, {})", &[&value.sql]))
             }
+            ("inet6_ntoa", [value]) if value.class == Class::Text && is_new => {
+                text(compose("mysql_inet6_ntoa({}, 1)", &[&value.sql]))
+            }
             _ => return Ok(self.regexp_call(name, args)),
         }))
     }
@@ -256,7 +259,7 @@ fn formatted(value: &Typed, places: &Typed, locale: Option<&Typed>) -> Sql {
         Class::Decimal => value.with_all_digits(),
         Class::Integer => value.argument(),
         _ if places.is_repeatable() => compose(
-            "mysql_round({}, max({}, 0), 1)",
+            "mysql_round({}, min(max({}, 0), 30), 1)",
             &[&value.number(), &places.count()],
         ),
         _ => value.number(),

@@ -38,6 +38,15 @@ fn has_say(name: &str, at: usize) -> bool {
     }
 }
 
+/// True for a call that converts several strings to one character set.
+pub(super) fn unites_strings(name: &str) -> bool {
+    (1..4).any(|at| has_say(name, at))
+        || matches!(
+            name,
+            "concat" | "replace" | "field" | "greatest" | "least" | "ifnull" | "coalesce"
+        )
+}
+
 /// Other calls whose arguments are strings.
 const OF_BYTES: &str = "concat replace length octet_length bit_length char_length character_length ord ascii md5 sha \
     sha1 sha2 crc32 to_base64 lengthb unhex from_base64 inet_aton";
@@ -100,6 +109,7 @@ impl Strings {
                 rank: deciding.map_or(rank, |part| part.rank()),
                 trims: deciding.is_some_and(|part| part.trims())
                     && !parts.iter().any(|part| counts_spaces(part)),
+                conflict: Derivation::conflict_of(parts.iter().map(|part| &part.ty)),
                 ..deciding
                     .map(|part| part.derivation.clone())
                     .unwrap_or_default()
@@ -151,7 +161,7 @@ impl Strings {
 
 impl Typed {
     /// Beside strings, a JSON document is text in `utf8mb4_bin`.
-    fn with_json_as_text(&self) -> Cow<'_, Self> {
+    pub(super) fn with_json_as_text(&self) -> Cow<'_, Self> {
         if self.class != Class::Json || !(self.is_binary() || self.is_document()) {
             return Cow::Borrowed(self);
         }

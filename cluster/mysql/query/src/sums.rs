@@ -76,6 +76,7 @@ impl Translator<'_> {
             Class::Integer => arg.argument(),
             Class::Time | Class::Moment => compose("CAST({} AS INTEGER)", &[&arg.time_digits()]),
             Class::Decimal => compose("mysql_wide_cast({}, 2)", &[&wide::whole(arg)]),
+            Class::Double if arg.origin.is_some() => arg.count(),
             _ => compose("mysql_wide_cast({}, 0)", &[&wide::whole(arg)]),
         };
         Typed::unsigned(compose(

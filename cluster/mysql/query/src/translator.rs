@@ -4,12 +4,13 @@ use std::cell::Cell;
 
 use sqlparser::ast::ObjectName;
 use tidegate_mysql_schema::definition::{Table, bare};
+use tidegate_mysql_schema::grammar::INTO_VARIABLES;
 use tidegate_mysql_schema::types::{
     Answers, Content, Context, MysqlError, Parameter, Place, Step, unknown_database, unknown_table,
 };
 use tidegate_sql::value::Value;
 
-use super::scope::{Scope, Variables, WithTable};
+use super::scope::{Pushed, Scope, Variables, WithTable};
 use super::site::{QuerySite, Site};
 use super::sql::Sql;
 use super::{Lookups, Variant, places};
@@ -44,12 +45,16 @@ pub struct StatementState<'a> {
     pub parameters: Vec<Parameter>,
     /// The variables that it assigns with `:=`.
     pub variables: Option<Variables>,
+    /// Its row goes to user variables, which keep all digits.
+    pub(super) is_for_variables: bool,
     /// The text of x in `LAST_INSERT_ID(x)`.
     pub chosen_id: Option<Sql>,
     /// The address of the one such call that may be translated.
     pub(super) id_call: Option<usize>,
     /// The addresses of the calls of lock functions, in the order of their steps.
     pub(super) lock_calls: Vec<usize>,
+    /// For the next SELECT. Only [`Translator::pushing`] changes it.
+    pub(super) pushed: Option<std::sync::Arc<Pushed>>,
     /// Done so far: see [`super::budget`].
     pub(super) work: Cell<usize>,
 }
@@ -93,8 +98,13 @@ impl<'a> Translator<'a> {
                 lookups: input.lookups,
                 parameters: Vec::new(),
                 variables: None,
+                is_for_variables: context
+                    .variables
+                    .last()
+                    .is_some_and(|(name, _)| name == INTO_VARIABLES),
                 chosen_id: None,
                 id_call: None,
+                pushed: None,
                 lock_calls: Vec::new(),
                 work: Cell::new(0),
             },

@@ -4,7 +4,7 @@ use std::ops::{Deref, DerefMut};
 
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::{Content, MysqlError};
+use tidegate_mysql_schema::types::{Content, MysqlError, wire};
 use tidegate_sql::value::Value;
 
 use super::sql::{Sql, Trait, compose};
@@ -156,6 +156,14 @@ impl Typed {
     /// True for a column of the type YEAR.
     pub fn is_year(&self) -> bool {
         self.family() == Family::Year && self.origin.is_some()
+    }
+
+    /// A YEAR as an integer, beside which 99 is not 1999.
+    pub(super) fn without_year(mut self) -> Self {
+        if self.is_year() {
+            self.kind.wire = wire::SHORT;
+        }
+        self
     }
 
     /// True for a column of a subquery in FROM, or of a WITH table.

@@ -7,12 +7,23 @@ use super::keys;
 use super::sql::{Joined, Sql, compose};
 use super::strings::Strings;
 use super::typed::Typed;
-use super::value_type::{Collation, Type};
+use super::value_type::{Collation, Family, Type};
 
 impl Translator<'_> {
     /// GREATEST and LEAST: NULL when one is.
     pub(super) fn extreme(&self, name: &str, args: &[Typed]) -> Typed {
         let function = if name == "greatest" { "max" } else { "min" };
+        let is_bit = |arg: &Typed| arg.family() == Family::Bit;
+        if args.iter().any(is_bit)
+            && args
+                .iter()
+                .any(|arg| arg.is_string() || arg.class == Class::Json)
+        {
+            return self.extreme(
+                name,
+                &Vec::from_iter(args.iter().cloned().map(Typed::with_bits_as_bytes)),
+            );
+        }
         let list =
             |each: &dyn Fn(&Typed) -> Sql| args.iter().map(each).collect::<Vec<_>>().joined(", ");
         let of =
@@ -51,6 +62,7 @@ impl Translator<'_> {
                     &[&way, &list(&Typed::text)],
                 ));
             }
+            Class::Double => compose("({} * 1.0)", &[&of(&Typed::number)]),
             _ if class.is_number() => self
                 .extreme_exactly(name, args, class)
                 .unwrap_or_else(|| of(&Typed::number)),

@@ -34,7 +34,7 @@ pub struct Type {
     pub is_in_key: bool,
     /// The result of a test, which is `true` or `false` in JSON.
     pub is_truth: bool,
-    /// The primary can order JSON and read it as a number.
+    /// The primary has the newest functions, such as those that order JSON and read it as a number.
     pub has_json_functions: bool,
     /// For a document that CAST has made, the class of its argument: the text does not tell a date from a string.
     pub cast_from: Option<Class>,
@@ -302,7 +302,10 @@ impl Type {
         Self {
             kind,
             collation: deciding.collation,
-            derivation: deciding.derivation.clone(),
+            derivation: Derivation {
+                conflict: Derivation::conflict_of([self, other]),
+                ..deciding.derivation.clone()
+            },
             magnitude: self.magnitude.zip(other.magnitude).map(|(a, b)| a.max(b)),
             form: match (class, self.may_be_digits() || other.may_be_digits()) {
                 (C::Integer, true) => Form::Unsigned,

@@ -60,7 +60,7 @@ impl Translator<'_> {
         for (number, value) in initial {
             let value = self.expression(&value)?;
             if known[number]
-                .replace((value.sql.clone(), type_of(&value)))
+                .replace((self.held_by_variable(&value), type_of(&value)))
                 .is_some()
             {
                 return Err(refusal("twice in subqueries without FROM"));
@@ -99,22 +99,56 @@ impl Translator<'_> {
             Shape::Constant => value.with_bits_as_bytes(),
             _ => value,
         });
+        let (first, new) = (
+            self.held_by_variable(&before),
+            value.as_ref().map(|it| self.held_by_variable(it)),
+        );
+        let is_new = self.has_newest_functions();
         let all = self.statement.variables.as_mut().ok_or_else(misplaced)?;
-        let own = all.known[number].get_or_insert_with(|| (before.sql.clone(), type_of(&before)));
-        let Some(value) = value else {
+        let own = all.known[number].get_or_insert_with(|| (first, type_of(&before)));
+        let Some((value, new)) = value.zip(new) else {
             all.reads.push(number);
+            if is_new && own.1.class == Class::Decimal {
+                return Ok(of_variable(
+                    compose("mysql_variable({}, {}, 1)", &[&all.head, &number]),
+                    own.1.scale(),
+                ));
+            }
             let sql = compose("mysql_variable({}, {})", &[&all.head, &number]);
             return Ok(Typed::of(sql, own.1.clone()));
         };
         own.1 = type_of(&value);
-        let sql = compose(
-            "mysql_assign({}, {}, {})",
-            &[&all.head, &number, &value.sql],
-        );
+        let sql = compose("mysql_assign({}, {}, {})", &[&all.head, &number, &new]);
         if all.reads[reads..].contains(&number) {
             all.carrying.push(sql.clone());
         }
-        Ok(Typed::of(sql, value.computed()).over([&value]))
+        Ok(match is_new && value.class == Class::Decimal {
+            true => of_variable(sql, value.scale()),
+            false => Typed::of(sql, value.computed()),
+        }
+        .over([&value]))
+    }
+
+    /// A DECIMAL goes into a variable with its own digits.
+    fn held_by_variable(&self, value: &Typed) -> Sql {
+        match value.class == Class::Decimal && self.has_newest_functions() {
+            true => compose("mysql_variable_digits({})", &[&value.as_digits()]),
+            false => value.sql.clone(),
+        }
+    }
+
+    /// The session's DECIMAL variable with these digits. Its type has the largest scale, which a condition does without.
+    pub(super) fn decimal_variable(&mut self, digits: &Expr) -> Result<Typed, MysqlError> {
+        let value = self.expression(digits)?;
+        Ok(
+            match value.class == Class::Decimal
+                && !self.site.is_in_condition
+                && self.has_all_functions()
+            {
+                true => of_variable(value.as_digits(), 30).with_magnitude(value.whole_digits()),
+                false => value,
+            },
+        )
     }
 
     /// The query between the SELECTs that pass its variables in and out.
@@ -169,14 +203,27 @@ impl Translator<'_> {
         let scales = Vec::from_iter(scales);
         let initial = all.known.into_iter().map(|known| Some(known?.0));
         let initial: Vec<Sql> = Option::from_iter(initial).ok_or_else(|| refusal("here"))?;
-        let last =
-            (0..initial.len()).map(|at| compose("mysql_variable({}, {})", &[&all.head, &at]));
+        let last = scales.iter().enumerate().map(|(at, scale)| {
+            let digits = if !scale.is_null() && self.has_newest_functions() {
+                ", 1"
+            } else {
+                ""
+            };
+            compose("mysql_variable({}, {}{})", &[&all.head, &at, &digits])
+        });
         let start = compose(
             "mysql_variables({}, {})",
             &[&all.head, &initial.joined(", ")],
         );
-        Ok((start, last.chain(scales).collect()))
+        Ok((start, last.chain(scales.iter().cloned()).collect()))
     }
+}
+
+/// A DECIMAL that prints these digits, whatever the scale of its type.
+fn of_variable(digits: Sql, scale: u8) -> Typed {
+    let mut made = Typed::of_digits(digits.marked(Trait::Wide).marked(Trait::Variable), scale);
+    made.has_own_scale = true;
+    made
 }
 
 /// A select list of so many NULLs.

@@ -34,6 +34,11 @@ pub const GRAMMAR_WITH_PIPES: &Grammar = &Grammar {
 /// With a number, what the scanner writes before the `?` of a variable that its statement assigns.
 pub const VARIABLE: &str = "_assigned_variable_";
 
+/// What the session writes before the digits of a DECIMAL variable, which are in parentheses.
+pub const DECIMAL_VARIABLE: &str = "_decimal_variable_";
+/// Among the variables of a translation if the query's row goes to user variables.
+pub const INTO_VARIABLES: &str = "_into_variables_";
+
 const PARSERS_OWN: MySqlDialect = MySqlDialect {};
 
 /// Behind what stands in front of its operand: `!`, BINARY, `||` as CONCAT.
@@ -118,6 +123,9 @@ impl Dialect for Grammar {
                         .is_some_and(|name| Introducer::of(name.as_bytes()).is_some()) =>
             {
                 return bytes(parser);
+            }
+            Token::Word(word) if word.value == DECIMAL_VARIABLE => {
+                return Some(with_digits(parser));
             }
             Token::Word(word) if word.value.starts_with(VARIABLE) => {
                 let variable = bytes(parser).unwrap_or_else(|| with_digits(parser));

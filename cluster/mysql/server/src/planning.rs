@@ -14,6 +14,7 @@ use tidegate_mysql_dialect::{
     Variant, translation,
 };
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::grammar::INTO_VARIABLES;
 use tidegate_mysql_schema::time_contents;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
@@ -331,6 +332,7 @@ impl Session {
             concat_bytes_max: self.variables.usual().concat_bytes_max,
             sends_bytes: self.variables.usual().sends_bytes,
             subtracts_signed: self.variables.usual().subtracts_signed,
+            is_for_variables: self.is_for_variables,
             variant: self.variant,
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(content).collect(),
@@ -390,6 +392,10 @@ fn make(
     definitions: &Arc<Definitions>,
     lookups: &Lookups,
 ) -> Arc<Translation> {
+    let marked = key
+        .is_for_variables
+        .then(|| [variables, &[(INTO_VARIABLES.to_owned(), String::new())]].concat());
+    let variables = marked.as_deref().unwrap_or(variables);
     let mut made = translation(
         &key.shape,
         &Context {

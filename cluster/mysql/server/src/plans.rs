@@ -55,6 +55,8 @@ pub struct Key {
     pub sends_bytes: bool,
     /// `sql_mode` has NO_UNSIGNED_SUBTRACTION.
     pub subtracts_signed: bool,
+    /// Its row goes to user variables.
+    pub is_for_variables: bool,
     /// Which of its plans.
     pub variant: Variant,
     /// Which parameters are numbers.
@@ -320,6 +322,7 @@ mod tests {
             concat_bytes_max: None,
             sends_bytes: false,
             subtracts_signed: false,
+            is_for_variables: false,
             variant: Variant::Usual,
             numbers: Vec::new(),
             contents: Vec::new(),

@@ -102,6 +102,8 @@ pub struct Session {
     pub(super) nobody_could: bool,
     /// Which plan of the running statement is tried.
     pub(super) variant: Variant,
+    /// Its row goes to user variables.
+    pub(super) is_for_variables: bool,
     /// The client has named ONLY_FULL_GROUP_BY in a SET. As a part of the default it is not enforced: applications
     /// that were written for MariaDB or for earlier releases do not expect it.
     pub(super) enforces_grouping: bool,
@@ -154,6 +156,7 @@ impl Session {
             empty_page: None,
             nobody_could: false,
             variant: Variant::Usual,
+            is_for_variables: false,
             enforces_grouping: false,
         }
     }
@@ -244,6 +247,8 @@ impl Session {
         if self.empty_page.is_some() && self.lost.is_none() {
             Box::pin(self.count_skipped_rows(&statement.shape)).await?;
         }
+        // The last statement may have been killed.
+        self.is_for_variables = false;
         let answer = match SessionCommand::read(statement)? {
             Some(order) => {
                 self.diagnostics.note_command(&order);
@@ -268,7 +273,9 @@ impl Session {
                         let limited =
                             limit.and_then(|limit| with_select_limit(&statement.shape, limit));
                         let shape = limited.as_ref().unwrap_or(&statement.shape);
+                        self.is_for_variables = !statement.into.is_empty();
                         let mut answer = self.planned(shape, &values).await;
+                        self.is_for_variables = false;
                         if let (Some(limit), Ok(Answer::Rows { rows, .. })) = (limit, &mut answer) {
                             limit_listing(shape, limit, rows);
                         }

@@ -229,7 +229,10 @@ impl Session {
             _ => {
                 let statement = self.user_variables.inlined(&statement).unwrap_or(statement);
                 let values = self.values(&statement, own)?;
-                self.planned(&statement.shape, &values).await?
+                self.is_for_variables = true;
+                let answer = self.planned(&statement.shape, &values).await;
+                self.is_for_variables = false;
+                answer?
             }
         };
         Ok(first_value(answer))

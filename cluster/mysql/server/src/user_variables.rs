@@ -8,6 +8,7 @@ use tidegate_mysql_functions::{errors, wide};
 use super::error::out_of_memory;
 use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_schema::grammar::DECIMAL_VARIABLE;
 use tidegate_mysql_wire::literals::{Slot, Statement, variable_key};
 
 /// Most variables of one session, and most bytes of one value.
@@ -137,7 +138,7 @@ impl UserVariables {
             _ => None,
         };
         statement.slots.iter().find_map(digits)?;
-        statement.respelled(|slot, _| Some(format!("({})", digits(slot)?)))
+        statement.respelled(|slot, _| Some(format!("({DECIMAL_VARIABLE}({}))", digits(slot)?)))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::Json;
-use crate::convert::{integer, leading_number, number, text};
+use crate::convert::{integer, leading_number, number, print_double, text};
 use crate::exact::{DOUBLE_DIGITS, Exact};
 use crate::json_functions::{document, flag, made, path, with_document};
 use crate::value::Value;
@@ -18,6 +18,13 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     }),
     // mysql_json_number(document[, is_whole]): a number, or with `is_whole` the text of its digits.
     function("mysql_json_number", (1, 2), |a| unless_null(a, as_number)),
+    function("mysql_json_container", (1, 1), |a| {
+        match text(&a[0]).is_none_or(|it| it.trim_start().starts_with(['[', '{'])) {
+            true => Ok(a[0].clone()),
+            false => Err(errors::INVALID_TYPE_FOR_JSON
+                .text("A binary string or an ENUM must hold a JSON array or object here.")),
+        }
+    }),
     // mysql_json_member(value, mark, array)
     function("mysql_json_member", (3, 3), |a| {
         unless_null(a, |a| {
@@ -32,6 +39,31 @@ pub(crate) const FUNCTIONS: &[Function] = &[
 ];
 
 impl Json {
+    /// Makes a double of each number with a fraction or an exponent, as MySQL's parser does.
+    pub(crate) fn read_doubles(&mut self) {
+        match self {
+            Self::Number(digits) if digits.contains(['.', 'e', 'E']) => {
+                if let Some(double) = digits.parse().ok().filter(|it: &f64| it.is_finite()) {
+                    *self = Self::double(double);
+                }
+            }
+            Self::Array(all) => all.iter_mut().for_each(Self::read_doubles),
+            Self::Object(pairs) => pairs.iter_mut().for_each(|(_, it)| it.read_doubles()),
+            _ => {}
+        }
+    }
+
+    /// A whole one ends in `.0`.
+    pub(crate) fn double(number: f64) -> Self {
+        let digits = print_double(number);
+        let end = if digits.contains(['.', 'e']) {
+            ""
+        } else {
+            ".0"
+        };
+        Self::Number(digits + end)
+    }
+
     fn key(&self) -> Vec<u8> {
         let mut key = Vec::new();
         self.write_key(&mut key);
@@ -125,8 +157,14 @@ fn overlaps(a: Json, b: Json) -> bool {
 fn as_number(args: &[Value]) -> Outcome {
     let json = document(&args[0]).unwrap_or(Json::Null);
     let (digits, is_valid) = json.digits(args.get(1) == Some(&Value::Integer(1)));
-    // A comparison takes any document. It passes 2, or 3 if it tests for equality.
-    if !is_valid && !matches!(args.get(1), Some(Value::Integer(2 | 3))) {
+    // A comparison passes 2, or 3 if it tests for equality. It warns of a string where the answer is not MySQL's.
+    let is_word = matches!(json, Json::Text(_));
+    let warns = match args.get(1) {
+        Some(Value::Integer(2)) => is_word,
+        Some(Value::Integer(3)) => false,
+        _ => true,
+    };
+    if !is_valid && warns {
         warnings::warn(errors::INVALID_JSON_VALUE_FOR_CAST, || {
             "Invalid JSON value for CAST to a number".into()
         });
@@ -155,6 +193,9 @@ fn value(args: &[Value]) -> Outcome {
         true => Err(error),
         false => Ok(args[at + 1].clone()),
     };
+    if args[0] == Value::Null && args[1] != Value::Null {
+        path(&args[1])?;
+    }
     unless_null(&args[..2], |_| {
         let legs = path(&args[1])?;
         let json = match document(&args[0]) {

@@ -1,0 +1,81 @@
+//! Values other than JSON and text where a function takes a document.
+//!
+//! MySQL refuses them all, and MariaDB reads their text. They are accepted where MariaDB's answer follows from MySQL's
+//! rules, which it does not for a path into a scalar.
+
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::MysqlError;
+
+use super::Translator;
+use super::sql::{Joined, compose};
+use super::typed::{Shape, Typed};
+use super::value_type::Family;
+
+fn is_foreign(value: &Typed) -> bool {
+    // Drivers also bind text as bytes.
+    !matches!(value.family(), Family::Json | Family::Text | Family::Null)
+        && !matches!(value.shape, Shape::Given(_))
+}
+
+fn wrong_type(name: &str) -> MysqlError {
+    MysqlError::of(
+        errors::INVALID_TYPE_FOR_JSON,
+        format!("A document of {name} must be JSON or a string that holds it."),
+    )
+}
+
+impl Translator<'_> {
+    /// `None` for any other call.
+    pub(super) fn call_of_documents(
+        &mut self,
+        name: &str,
+        args: &[Typed],
+    ) -> Result<Option<Typed>, MysqlError> {
+        // How many of the first arguments are documents, and how many of those cannot be scalars.
+        let (documents, containers) = match (name.strip_prefix("json_"), args.len()) {
+            (None | Some("array" | "object" | "valid" | "quote"), _) | (_, 0) => return Ok(None),
+            (_, 1) => (1, 0),
+            (Some("contains" | "overlaps"), count) => (2, usize::from(count > 2)),
+            (Some("merge_patch"), count) => (count, count),
+            (Some("merge" | "merge_preserve"), count) => (count, 1),
+            _ => (1, 1),
+        };
+        if !args[..documents].iter().any(is_foreign) {
+            return Ok(None);
+        }
+        if args[..documents]
+            .iter()
+            .any(|arg| arg.family() == Family::Bit)
+        {
+            return Err(wrong_type(name));
+        }
+        let mut args = args.to_vec();
+        for arg in &mut args[..containers] {
+            *arg = self.container(name, arg)?;
+        }
+        let mut made = self.plain_call(name, &args)?;
+        if name == "json_contains" && args.len() == 3 && is_foreign(&args[1]) {
+            // MariaDB gives 0 for a missing path.
+            let given = Vec::from_iter(args.iter().map(|arg| arg.operand() + " IS NOT NULL"));
+            made.sql = compose(
+                "coalesce({}, CASE WHEN {} THEN 0 END)",
+                &[&made.sql, &given.joined(" AND ")],
+            );
+        }
+        Ok(Some(made))
+    }
+
+    /// A document that has to be an array or an object, unless it is JSON or text.
+    pub(super) fn container(&self, name: &str, value: &Typed) -> Result<Typed, MysqlError> {
+        match (is_foreign(value), value.is_string()) {
+            (true, false) => Err(wrong_type(name)),
+            (true, true) if self.has_newest_functions() => Ok(Typed::new(
+                compose("mysql_json_container({})", &[&value.sql]),
+                Class::Text,
+            )
+            .over([value])),
+            _ => Ok(value.clone()),
+        }
+    }
+}
