@@ -290,9 +290,6 @@ async fn what_temporary_tables_cannot_do_is_refused() -> Result<()> {
     let mut server = Server::start(&[]).await?;
     let mut client = server.login().await?;
     let one_more = "CREATE TEMPORARY TABLE t (a INT)";
-    client.run("BEGIN").await?;
-    ensure!(error(&client.ask(one_more).await?)? == 1235);
-    client.run("ROLLBACK").await?;
     let child = "CREATE TEMPORARY TABLE t (a INT, FOREIGN KEY (a) REFERENCES p (id))";
     ensure!(error(&client.ask(child).await?)? == 1215);
     for n in 0..64 {

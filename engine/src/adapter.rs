@@ -46,6 +46,7 @@ mod remembered;
 mod replacement;
 mod resolution;
 mod result_types;
+mod schema_steps;
 mod sized;
 mod spared;
 mod spilled;
@@ -80,6 +81,8 @@ pub use reads::{Reads, table_exists};
 use remembered::Remembered;
 pub(crate) use spared::{at_disk, sparing};
 pub(crate) use statements::Counted;
+#[cfg(test)]
+pub(crate) use statements::ROWS_READ;
 use statements::{
     StatementCache, bind_all, describe_parameters, drop_journal, first_word, step_to_end,
 };
@@ -99,6 +102,7 @@ pub struct Connection {
     inner: Opaque<Arc<tc::Connection>>,
     cache: Opaque<StatementCache>,
     remembered: Option<Remembered>,
+    schema_steps: Option<remembered::SchemaSteps>,
     types: result_types::KnownTypes,
     broken: bool,
     only_planned: bool,
@@ -206,6 +210,7 @@ impl Database {
             inner: Opaque::new(inner),
             cache: Opaque::new(StatementCache::default()),
             remembered: None,
+            schema_steps: None,
             types: result_types::KnownTypes::default(),
             broken: false,
             only_planned: false,

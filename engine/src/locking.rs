@@ -31,6 +31,10 @@ pub const LOCK_TIMEOUT: &str = "TIDEGATE_LOCK_TIMEOUT";
 /// The code of a locking read that would have had to wait. Its transaction stays open.
 pub const LOCK_NOWAIT: &str = "TIDEGATE_LOCK_NOWAIT";
 
+/// Begins a transaction that cannot commit once a schema statement has failed. So those need no savepoint, for which the
+/// engine would copy its schema. To an earlier primary it is a plain BEGIN IMMEDIATE.
+pub const BEGIN_WHOLE: &str = "BEGIN IMMEDIATE TRANSACTION tidegate_whole";
+
 const COMMAND_PREFIX: &str = "PRAGMA tidegate_lock_";
 const GET: &str = "PRAGMA tidegate_lock_get";
 const RELEASE: &str = "PRAGMA tidegate_lock_release";

@@ -1,5 +1,7 @@
 //! The schema of a database: its tables and triggers, and their names and texts as they were declared.
 
+use std::collections::{BTreeSet, HashMap};
+
 use tidegate_gate::{SchemaSource, StoredSchema};
 
 use crate::adapter::{Connection, Reads};
@@ -12,6 +14,7 @@ pub(crate) mod default_markers;
 pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;
+mod rows;
 pub mod spelling;
 mod state;
 mod table_info;
@@ -41,6 +44,28 @@ pub fn table_shape(source: &mut impl Reads, name: &str) -> Result<Option<TableSh
     let mut shape = TableShape::parse(&sql)?;
     shape.name = name;
     Ok(Some(shape))
+}
+
+/// The part of the stored schema that belongs to the tables of these folded names, in the transaction that changed them.
+pub(crate) fn stored_tables(
+    connection: &mut Connection,
+    tables: &BTreeSet<String>,
+) -> Result<StoredSchema> {
+    let version = connection.schema_version()?;
+    let (mut texts, mut declared_tables) = (Vec::new(), HashMap::new());
+    for table in tables {
+        if connection.knows_table(table) {
+            let objects = texts::objects_of(connection, table)?;
+            texts.extend(objects.into_iter().map(|it| (it.name, it.sql)));
+            let declared = declared::table_name(connection, table)?;
+            declared_tables.extend(declared.map(|name| (table.clone(), name)));
+        }
+    }
+    Ok(StoredSchema {
+        version,
+        texts,
+        declared_tables,
+    })
 }
 
 impl SchemaSource for Connection {

@@ -437,6 +437,22 @@ impl Session {
         })
     }
 
+    /// Runs a query of ours on a reader, past the gate.
+    pub(crate) async fn read_own(
+        &mut self,
+        sql: &str,
+        values: [crate::value::Value; 2],
+    ) -> Result<ResultSet> {
+        let known = Known::new(statement_gate::Inspected {
+            kind: Kind::Read,
+            sql: sql.to_owned(),
+            uses_session_values: false,
+            touches_session_triggers: false,
+        });
+        let statement = self.statement(Arc::new(known), Params::positional(values), true)?;
+        self.read(statement).await
+    }
+
     async fn read(&mut self, statement: Statement) -> Result<ResultSet> {
         if let Some(result) = self.engine.here().read(&statement) {
             self.result_memory = statement.cancel.take_memory();

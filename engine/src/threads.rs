@@ -11,6 +11,8 @@ mod dependents;
 mod drop_column;
 mod evictions;
 pub(crate) mod facts;
+#[cfg(test)]
+mod facts_tests;
 mod generated;
 mod group;
 pub(crate) mod handing;

@@ -88,6 +88,7 @@ impl SchemaFacts {
             } => {
                 self.has_guards |= facts.guards.are_needed;
                 self.has_irregular_keys |= facts.has_irregular_key();
+                self.may_have.add(facts);
                 self.tables.insert(name.clone(), facts.clone());
                 self.indexed.insert(name.clone(), indexed.clone());
                 if let Some(search) = search.as_deref() {
@@ -97,10 +98,11 @@ impl SchemaFacts {
             Object::Index { facts, order } => {
                 self.has_guards |= facts.guards.are_needed;
                 self.has_vector_indexes |= facts.vector.is_some();
-                self.indexes.insert(name.clone(), facts.clone());
+                self.add_index(name.clone(), facts.clone());
                 if let Some(order) = order {
-                    let table = self.indexed.entry(key(&facts.table)).or_default();
-                    Arc::make_mut(table).add_index(order.clone());
+                    self.indexed.change(key(&facts.table), |table| {
+                        Arc::make_mut(table).add_index(order.clone())
+                    });
                 }
             }
         }

@@ -194,6 +194,9 @@ pub(super) fn check_size(statement: &Stmt, after: &SchemaFacts) -> Result<()> {
 
 /// The tables that have a foreign key on a generated column, each with its refusal.
 pub(super) fn unsupported_keys(facts: &SchemaFacts) -> Vec<(String, Error)> {
+    if !facts.may_have.generated_columns {
+        return Vec::new();
+    }
     let generated = |table: &TableFacts, columns: &[String]| {
         let found = columns.iter().find(|column| table.is_generated(column))?;
         Some(refusals::GENERATED_COLUMN.refuse(&format!("{}.{found}", table.name)))

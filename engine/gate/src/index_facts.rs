@@ -142,7 +142,7 @@ impl SchemaFacts {
 
     /// The indexes that a table has of the keys of MySQL's columns.
     pub(super) fn key_indexes(&self, table: &str) -> Vec<(&String, &Vec<Part>)> {
-        let own = (self.indexes.iter()).filter(|(_, index)| names::same(&index.table, table));
+        let own = self.named_indexes_of(table);
         own.filter_map(|(name, index)| Some((name, index.key_parts.as_ref()?)))
             .collect()
     }

@@ -73,6 +73,7 @@ mod parsing;
 mod place;
 mod pragmas;
 mod reach;
+mod readings;
 mod reference;
 mod refusals;
 mod rewrite;

@@ -1,124 +1,18 @@
-//! How [`SchemaFacts`] are built from stored texts, and how a schema statement changes them.
+//! How a schema statement changes [`SchemaFacts`].
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use turso_parser::ast::*;
 
 use super::facts_of::{add_column, trigger_facts};
-use super::parsing::parse;
-use super::place::Place;
-use super::schema_facts::{Definition, Form, Object, Objection, SchemaFacts, Stored, key};
-use super::schema_source::SchemaSource;
+use super::schema_facts::{Definition, Form, IndexFacts, SchemaFacts, TableFacts, key};
 use super::view_facts::{VIEW_DEPTH_MAX, ViewDefinition, ViewFacts, ViewSigns, ViewSize};
 use super::weights::weight_of;
-use super::{classify, ddl, generated, vectors, workarounds};
-use crate::error::{Error, Result};
+use super::workarounds;
 use crate::names;
 
 impl SchemaFacts {
-    /// Reads the schema through a connection. What would not replicate, or cannot be read,
-    /// becomes an objection; reading does not fail over it.
-    pub fn read(connection: &mut impl SchemaSource) -> Result<Self> {
-        Self::default().read_again(connection)
-    }
-
-    /// The same, but parses only the tables and indexes whose texts these facts were not read from.
-    pub fn read_again(&self, connection: &mut impl SchemaSource) -> Result<Self> {
-        let mut schema = connection.stored_schema()?;
-        let mut facts = self.followed_by(schema.texts);
-        facts.version = schema.version;
-        for (stored, table) in &mut facts.tables {
-            let declared = schema.declared_tables.remove(stored);
-            let name = declared.as_ref().unwrap_or(stored);
-            if table.name != *name {
-                Arc::make_mut(table).name.clone_from(name);
-            }
-        }
-        Ok(facts)
-    }
-
-    /// From the texts of the schema table, in its order.
-    pub fn from_texts(texts: impl IntoIterator<Item = (String, String)>) -> Self {
-        Self::default().followed_by(texts.into_iter().collect())
-    }
-
-    /// The folded names of the tables whose text or indexes differ in an `earlier` reading. `None` if other objects do.
-    pub fn tables_changed_since(&self, earlier: &Self) -> Option<BTreeSet<String>> {
-        let mut changed = BTreeSet::new();
-        for (one, other) in [(self, earlier), (earlier, self)] {
-            let shared: HashSet<_> = other.stored.iter().map(Arc::as_ptr).collect();
-            for object in one
-                .stored
-                .iter()
-                .filter(|it| !shared.contains(&Arc::as_ptr(it)))
-            {
-                let definition = object.definition.as_ref()?;
-                changed.insert(match &definition.object {
-                    Object::Table { .. } => definition.name.clone(),
-                    Object::Index { facts, .. } => key(&facts.table),
-                });
-            }
-        }
-        let is_respelled = |name: &str, table: &str| {
-            earlier
-                .tables
-                .get(name)
-                .is_some_and(|old| old.name != table)
-        };
-        let respelled = self
-            .tables
-            .iter()
-            .filter(|(name, table)| is_respelled(name, &table.name));
-        changed.extend(respelled.map(|(name, _)| name.clone()));
-        Some(changed)
-    }
-
-    /// The facts of a later schema. After a CREATE, which only appends a text, they are these and that object.
-    fn followed_by(&self, texts: Vec<(String, String)>) -> Self {
-        // Views and objections are settled for the schema as a whole.
-        let is_continued = self.views.is_empty()
-            && self.objections.is_empty()
-            && self.stored.len() <= texts.len()
-            && self
-                .stored
-                .iter()
-                .zip(&texts)
-                .all(|(old, (_, sql))| old.sql == *sql);
-        let (mut facts, known): (Self, HashMap<_, _>) = match is_continued {
-            true => (self.clone(), HashMap::new()),
-            false => (
-                Self::default(),
-                self.stored.iter().map(|it| (it.sql.as_str(), it)).collect(),
-            ),
-        };
-        facts.parents_of_mixed_keys.take();
-        let mut stored = facts.stored.to_vec();
-        for (name, sql) in texts.into_iter().skip(stored.len()) {
-            let known = known.get(sql.as_str()).copied();
-            let mut definition = None;
-            match known.and_then(|it| it.definition.as_ref()) {
-                Some(definition) => facts.define(definition),
-                None => match facts.add_stored(&name, &sql) {
-                    Ok(added) => definition = added,
-                    Err(error) => facts.object(&name, &error),
-                },
-            }
-            stored.push(
-                known
-                    .cloned()
-                    .unwrap_or_else(|| Arc::new(Stored { sql, definition })),
-            );
-        }
-        facts.stored = Arc::new(stored);
-        for (table, error) in generated::unsupported_keys(&facts) {
-            facts.object(&table, &error);
-        }
-        facts.note_forms_of_schema();
-        facts.settle_views();
-        facts
-    }
-
     /// The schema as it would be after this statement. Names that do not exist are passed
     /// over: whether the statement succeeds is the engine's to say.
     pub(super) fn apply(&mut self, statement: &Stmt) {
@@ -160,47 +54,41 @@ impl SchemaFacts {
         }
     }
 
-    /// Returns the definition of the object, if that can stand in for its text from now on.
-    fn add_stored(&mut self, name: &str, sql: &str) -> Result<Option<Arc<Definition>>> {
-        let mut statement = parse(sql)?;
-        let depends_on_table = vectors::declare(&mut statement, self)?;
-        let definition = Definition::of(&statement).map(Arc::new);
-        match &definition {
-            Some(definition) => self.define(definition),
-            None => self.apply(&statement),
-        }
-        let is_ours = names::is_auxiliary(name) || crate::search::has_internal_names(&statement);
-        if !is_ours && ddl::check(&mut statement, self, Place::Stored)?.is_none() {
-            // A virtual table, a materialised view: never let through, so not in a file.
-            return Err(classify::refuse(&statement));
-        }
-        Ok(definition.filter(|_| !depends_on_table))
-    }
-
-    fn object(&mut self, name: &str, error: &Error) {
-        let reason = match error {
-            Error::Refused { reason, .. } => reason,
-            _ => "unreadable",
-        };
-        let message = error.to_string();
-        // The object stands before it already.
-        let message = message
-            .strip_prefix(&format!("{name}: "))
-            .unwrap_or(&message);
-        self.objections.push(Objection {
-            object: name.to_owned(),
-            reason,
-            message: message.to_owned(),
-        });
-    }
-
-    fn drop_table(&mut self, name: &str) {
+    pub(super) fn drop_table(&mut self, name: &str) {
         self.tables.remove(&key(name));
         self.indexed.remove(&key(name));
         self.triggers
             .retain(|_, trigger| !names::same(&trigger.table, name));
-        self.indexes
-            .retain(|_, index| !names::same(&index.table, name));
+        self.take_indexes(name);
+    }
+
+    fn take_indexes(&mut self, table: &str) -> Vec<(String, Arc<IndexFacts>)> {
+        let own = Vec::from_iter(
+            self.named_indexes_of(table)
+                .map(|(name, it)| (name.clone(), it.clone())),
+        );
+        for (name, _) in &own {
+            self.indexes.remove(name);
+        }
+        self.index_names.remove(&key(table));
+        own
+    }
+
+    fn change_indexes(&mut self, table: &str, change: impl Fn(&mut IndexFacts)) {
+        for (name, mut index) in self.take_indexes(table) {
+            change(Arc::make_mut(&mut index));
+            self.add_index(name, index);
+        }
+    }
+
+    /// Changes a table and those that refer to it.
+    fn change_with_children(&mut self, table: &str, change: impl Fn(&mut TableFacts)) {
+        for (name, known) in self.tables.clone().iter() {
+            if names::same(name, table) || known.refers_to(table) {
+                self.tables
+                    .change(name.clone(), |known| change(Arc::make_mut(known)));
+            }
+        }
     }
 
     fn alter(&mut self, name: &str, body: &AlterTableBody) {
@@ -212,7 +100,10 @@ impl SchemaFacts {
             return;
         };
         match body {
-            AlterTableBody::AddColumn(column) => add_column(table, column),
+            AlterTableBody::AddColumn(column) => {
+                add_column(table, column);
+                self.may_have.add(table);
+            }
             AlterTableBody::DropColumn(column) => {
                 let mut columns = table.columns.iter();
                 if let Some(at) = columns.position(|known| names::same(known, column.as_str())) {
@@ -251,23 +142,14 @@ impl SchemaFacts {
                 inputs.push(key(new));
             }
         };
-        for index in self.indexes.values_mut() {
-            if names::same(&index.table, table) {
-                let index = Arc::make_mut(index);
-                rename_input(&mut index.unique_inputs);
-                if let Some((column, _)) =
-                    index.default.as_mut().filter(|it| names::same(&it.0, old))
-                {
-                    *column = new.to_owned();
-                }
+        self.change_indexes(table, |index| {
+            rename_input(&mut index.unique_inputs);
+            if let Some((column, _)) = index.default.as_mut().filter(|it| names::same(&it.0, old)) {
+                *column = new.to_owned();
             }
-        }
-        for known in self.tables.values_mut() {
+        });
+        self.change_with_children(table, |known| {
             let own = names::same(&known.name, table);
-            if !own && !known.refers_to(table) {
-                continue;
-            }
-            let known = Arc::make_mut(known);
             if own {
                 rename(&mut known.primary_key);
                 rename_input(&mut known.unique_inputs);
@@ -289,7 +171,7 @@ impl SchemaFacts {
                     rename(&mut key.parent_columns);
                 }
             }
-        }
+        });
     }
 
     /// References follow a renamed table: the engine rewrites views, bodies and keys.
@@ -303,9 +185,12 @@ impl SchemaFacts {
             Arc::make_mut(&mut table).name = new.to_owned();
             self.tables.insert(key(new), table);
         }
-        let children = self.tables.values_mut().filter(|t| t.refers_to(old));
-        let keys = children.flat_map(|t| &mut Arc::make_mut(t).foreign_keys);
-        keys.for_each(|key| rename(&mut key.parent));
+        self.change_with_children(old, |child| {
+            child
+                .foreign_keys
+                .iter_mut()
+                .for_each(|key| rename(&mut key.parent));
+        });
         for trigger in self.triggers.values_mut() {
             rename(&mut trigger.table);
             if trigger.reads.remove(&key(old)) {
@@ -314,11 +199,7 @@ impl SchemaFacts {
             let commands = trigger.commands.iter_mut();
             commands.for_each(|command| rename(&mut command.table));
         }
-        for index in self.indexes.values_mut() {
-            if names::same(&index.table, old) {
-                Arc::make_mut(index).table = new.to_owned();
-            }
-        }
+        self.change_indexes(old, |index| index.table = new.to_owned());
         for view in self.views.values_mut() {
             if let Some(reads) = view.weight.reads.remove(&key(old)) {
                 view.weight.reads.insert(key(new), reads);

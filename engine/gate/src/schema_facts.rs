@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
+use tidegate_sql::shared_map::SharedMap;
 use turso_parser::ast::*;
 
 use super::object_traits::{Guards, TriggerBody};
@@ -20,10 +21,12 @@ use crate::names;
 #[derive(Debug, Clone, Default)]
 pub struct SchemaFacts {
     pub(super) version: i64,
-    pub(super) tables: BTreeMap<String, Arc<TableFacts>>,
+    pub(super) tables: SharedMap<String, Arc<TableFacts>>,
     pub(super) views: BTreeMap<String, ViewFacts>,
     pub(super) triggers: BTreeMap<String, TriggerFacts>,
-    pub(super) indexes: BTreeMap<String, Arc<IndexFacts>>,
+    pub(super) indexes: SharedMap<String, Arc<IndexFacts>>,
+    /// The keys of `indexes` by the folded name of the table. Some may have been dropped.
+    pub(super) index_names: SharedMap<String, Arc<BTreeSet<String>>>,
     pub(super) objections: Vec<Objection>,
     /// The FTS5 tables.
     pub(super) searches: BTreeMap<String, crate::search::SearchTable>,
@@ -40,14 +43,35 @@ pub struct SchemaFacts {
     /// See [`SchemaFacts::parents_of_mixed_keys`].
     pub(super) parents_of_mixed_keys: OnceLock<Vec<String>>,
     /// By the folded name of the table. An altered one is missing until the schema is read again.
-    pub(super) indexed: BTreeMap<String, Arc<super::index_facts::Indexed>>,
-    /// The objects that these facts were read from, in the order of the schema table.
-    pub(super) stored: Arc<Vec<Arc<Stored>>>,
+    pub(super) indexed: SharedMap<String, Arc<super::index_facts::Indexed>>,
+    /// The objects that these facts were read from, by the folded name of their table.
+    pub(super) stored: SharedMap<String, Arc<Vec<Placed>>>,
+    pub(super) last_place: u64,
+    /// The [`Form::feature`] of those that have one, by their places.
+    pub(super) features: SharedMap<u64, &'static str>,
+    pub(super) may_have: Rarities,
     /// Some table or index may need [`Guards`].
     pub(super) has_guards: bool,
     /// Some index may be a vector index.
     pub(super) has_vector_indexes: bool,
 }
+
+/// What few schemas have, so that the others are not searched for it.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Rarities {
+    pub deferred_keys: bool,
+    pub generated_columns: bool,
+}
+
+impl Rarities {
+    pub(super) fn add(&mut self, table: &TableFacts) {
+        self.deferred_keys |= table.foreign_keys.iter().any(|key| key.deferred);
+        self.generated_columns |= !table.generated.is_empty();
+    }
+}
+
+/// An object with its place in the order of reading.
+pub(super) type Placed = (u64, Arc<Stored>);
 
 /// An object of the schema table.
 #[derive(Debug)]
@@ -306,15 +330,10 @@ impl SchemaFacts {
         self.tables.values().any(|table| table.autoincrement)
     }
 
-    /// False for a schema of tables and indexes alone.
-    pub fn has_views_or_triggers(&self) -> bool {
-        self.stored.iter().any(|object| object.definition.is_none())
-    }
-
     /// True when a foreign key is checked at COMMIT.
     pub fn has_deferred_keys(&self) -> bool {
         let mut keys = self.tables.values().flat_map(|t| &t.foreign_keys);
-        keys.any(|key| key.deferred)
+        self.may_have.deferred_keys && keys.any(|key| key.deferred)
     }
 
     /// True when a foreign key may be of a form that the engine cannot enforce.
@@ -324,13 +343,31 @@ impl SchemaFacts {
 
     /// True for a table with an index on an expression.
     pub(super) fn has_expression_index(&self, table: &str) -> bool {
-        let mut indexes = self.indexes.values();
-        indexes.any(|index| index.has_expression && names::same(&index.table, table))
+        self.indexes_of(table).any(|index| index.has_expression)
     }
 
     pub(super) fn indexes_of(&self, table: &str) -> impl Iterator<Item = &IndexFacts> {
-        let indexes = self.indexes.values().map(Arc::as_ref);
-        indexes.filter(move |index| names::same(&index.table, table))
+        self.named_indexes_of(table).map(|(_, index)| &**index)
+    }
+
+    pub(super) fn named_indexes_of(
+        &self,
+        table: &str,
+    ) -> impl Iterator<Item = (&String, &Arc<IndexFacts>)> {
+        let own = self
+            .index_names
+            .get(&key(table))
+            .into_iter()
+            .flat_map(|it| it.iter());
+        own.filter_map(|name| Some((name, self.indexes.get(name)?)))
+            .filter(move |(_, index)| names::same(&index.table, table))
+    }
+
+    pub(super) fn add_index(&mut self, name: String, index: Arc<IndexFacts>) {
+        self.index_names.change(key(&index.table), |own| {
+            Arc::make_mut(own).insert(name.clone());
+        });
+        self.indexes.insert(name, index);
     }
 
     pub(super) fn triggers(&self) -> impl Iterator<Item = &TriggerFacts> {

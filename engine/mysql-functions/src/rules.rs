@@ -14,7 +14,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_exact_rules", (0, 0), |_| Ok(Value::Integer(1))),
     // mysql_other_client(): true unless the listener has translated this statement.
     function("mysql_other_client", (0, 0), |_| {
-        Ok(Value::Integer((!warnings::is_collecting()).into()))
+        Ok(Value::Integer(
+            (!warnings::is_collecting() && !IS_TRANSLATED.get()).into(),
+        ))
     }),
     // mysql_other_writer(): the same, but only within `writing_anew`.
     function("mysql_other_writer", (0, 0), |_| {
@@ -48,6 +50,13 @@ pub(super) const FUNCTIONS: &[Function] = &[
 thread_local! {
     static HAS_FAILED: Cell<bool> = const { Cell::new(false) };
     static WRITES_ANEW: Cell<bool> = const { Cell::new(false) };
+    static IS_TRANSLATED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Says whether this thread's statement comes from a MySQL client. The listener of an earlier release asks for no
+/// warnings, by which that would show.
+pub fn set_translated(is_translated: bool) {
+    IS_TRANSLATED.set(is_translated);
 }
 
 /// Runs a statement. `is_anew` says that its client has computed the rows that it writes. Rows that are only loaded or

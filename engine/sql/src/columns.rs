@@ -105,6 +105,27 @@ pub fn declared_index(sql: &str) -> Option<DeclaredIndex> {
     })
 }
 
+/// Of an index of all rows: whether it is UNIQUE, and for each term its column, or the text of its expression.
+pub fn index_terms(sql: &str) -> Option<(bool, Vec<String>)> {
+    let Stmt::CreateIndex {
+        unique,
+        columns,
+        where_clause: None,
+        ..
+    } = parse_one(sql).ok()?
+    else {
+        return None;
+    };
+    let terms = columns.iter().map(|term| {
+        let bare = match &*term.expr {
+            Expr::Collate(inner, _) => inner,
+            other => other,
+        };
+        column_name(bare).unwrap_or_else(|| bare.to_string())
+    });
+    Some((unique, terms.collect()))
+}
+
 pub(super) fn column_name(expr: &Expr) -> Option<String> {
     match expr {
         Expr::Id(name) | Expr::Name(name) => Some(name.as_str().to_owned()),

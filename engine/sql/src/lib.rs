@@ -9,6 +9,8 @@
 //! | [`shape`], [`columns`], [`rules`], [`defaults`], [`forms`], [`markers`] | a table as its CREATE TABLE describes it |
 //! | [`affinity`], [`volatility`] | what the names of types and of functions imply |
 //! | [`ddl`], [`stored_text`] | what a schema statement does to names and to stored texts |
+//! | [`written`] | the table and the values that a write names |
+//! | [`shared_map`] | a map for what is known of each version of a schema |
 
 pub mod affinity;
 pub mod builtins;
@@ -22,9 +24,11 @@ pub mod markers;
 pub mod names;
 pub mod rules;
 pub mod shape;
+pub mod shared_map;
 pub mod stored_text;
 pub mod value;
 pub mod volatility;
+pub mod written;
 
 pub use error::{Error, Result};
 pub use value::{Value, ValueRef};

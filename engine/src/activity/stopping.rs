@@ -202,7 +202,8 @@ impl Activity {
     pub(crate) fn new_cancel(&self) -> Arc<Cancel> {
         let mut state = self.lock();
         let deadline = state.stop.limit.map(|(_, end)| end);
-        let cancel = Arc::new(Cancel::of(self.clone(), deadline));
+        let is_translated = state.client.protocol == crate::activity::Protocol::Mysql;
+        let cancel = Arc::new(Cancel::of(self.clone(), deadline, is_translated));
         (state.phase, state.cancel) = (Phase::Running, Arc::downgrade(&cancel));
         if state.stop.message().is_some() {
             cancel.cancel(Reason::Killed);

@@ -63,6 +63,19 @@ impl Inside {
         Some(move |name: &str| name.trim_end().eq_ignore_ascii_case(&wanted))
     }
 
+    /// If that name is a table's and no other object's: the name, and the number of its rows in the schema table.
+    pub(crate) fn wanted_table(&self) -> Option<(String, usize)> {
+        let (name, is_wanted) = (self.wanted.clone()?, self.wanted()?);
+        let schema = self.connection.current_schema();
+        let count = super::schema_steps::row_count(&schema, &name)?;
+        // Names can differ in trailing spaces alone.
+        let tables = schema.all_tables().map(|table| table.get_name());
+        let indexes = schema.all_indexes().map(|index| index.name.as_str());
+        let is_alone = tables.chain(indexes).filter(|it| is_wanted(it)).count() == 1
+            && schema.views(tc::NamespaceId::ROOT).next().is_none();
+        is_alone.then_some((name, count))
+    }
+
     /// For many queries of the same text.
     pub(crate) fn nested(&self) -> Nested {
         Nested::new(self.connection.clone())

@@ -4,6 +4,7 @@
 //! committed may be given again after a rollback: what a writing transaction reads is not kept.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Connection;
@@ -13,6 +14,14 @@ use crate::error::{Error, Result};
 pub(super) struct Remembered {
     version: i64,
     found: Arc<dyn Any + Send + Sync>,
+}
+
+/// The tables that differ between two versions of the schema in one transaction.
+pub(crate) struct SchemaSteps {
+    pub(crate) from: i64,
+    pub(crate) to: i64,
+    /// Their folded names.
+    pub(crate) tables: BTreeSet<String>,
 }
 
 impl Connection {

@@ -149,6 +149,8 @@ pub(super) fn step_to_end(
         match statement.step()? {
             tc::StepResult::Done => return Ok(Ok(statement.n_change())),
             tc::StepResult::Row => {
+                #[cfg(test)]
+                ROWS_READ.set(ROWS_READ.get() + 1);
                 let inner = statement.row().expect("a row is present after Row");
                 match each(&Row { inner }) {
                     Ok(ControlFlow::Continue(())) => {}
@@ -162,6 +164,12 @@ pub(super) fn step_to_end(
             tc::StepResult::Interrupt => return Err(tc::LimboError::Interrupt),
         }
     }
+}
+
+#[cfg(test)]
+thread_local! {
+    /// The rows that statements have given on this thread.
+    pub(crate) static ROWS_READ: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
 /// Has a statement run without a statement journal.

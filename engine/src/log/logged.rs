@@ -170,10 +170,12 @@ pub fn run_ddl(connection: &mut Connection, sql: &str) -> Result<bool> {
     let before = connection.schema_version()?;
     let change = Change::before(connection, sql, &statement)?;
     connection.execute(sql, &[])?;
-    if connection.schema_version()? == before {
+    let after = connection.schema_version()?;
+    if after == before {
         return Ok(false);
     }
-    change.note(connection)?;
+    let tables = change.note(connection)?;
+    connection.note_schema_step([before, after], tables);
     if effect == DdlEffect::Trigger {
         tick(connection)?;
     } else {

@@ -14,6 +14,7 @@ use crate::adapter::Connection;
 use crate::ddl::fold;
 use crate::error::Result;
 use crate::names;
+use crate::value::Value;
 
 /// An index, by what it holds.
 #[derive(Clone, PartialEq, Eq)]
@@ -43,23 +44,6 @@ impl Content {
     }
 }
 
-/// The table whose indexes a statement may change. Ask before it runs.
-pub(crate) fn table_of(connection: &mut Connection, statement: &Stmt) -> Result<Option<String>> {
-    let name = match statement {
-        Stmt::CreateTable { tbl_name, .. } => &tbl_name.name,
-        Stmt::CreateIndex { tbl_name, .. } => tbl_name,
-        Stmt::AlterTable(alter) => &alter.name.name,
-        Stmt::DropIndex { idx_name, .. } => {
-            let sql = "SELECT tbl_name FROM sqlite_schema WHERE type = 'index' AND name = ? COLLATE NOCASE";
-            let rows = connection.query_all(sql, &[idx_name.name.as_str().into()])?;
-            let table = rows.first().and_then(|row| row[0].as_text());
-            return Ok(table.map(str::to_owned));
-        }
-        _ => return Ok(None),
-    };
-    Ok(Some(name.as_str().to_owned()))
-}
-
 /// Makes the companions of all tables, in a file that has no log yet.
 pub(crate) fn make_all(connection: &mut Connection) -> Result<()> {
     for object in texts::objects(connection, None)? {
@@ -79,11 +63,11 @@ pub(crate) fn make_all(connection: &mut Connection) -> Result<()> {
 
 /// The statements that give a table the companions of its indexes, and no others.
 pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<String>> {
-    let marks = marks(connection, table)?;
-
+    let rows = connection.schema_rows(table)?;
+    let marks = marks(&rows)?;
     let mark_of = |part: &Part| marks.iter().find(|(column, _)| *column == part.column);
     let has_key = |part: &Part| mark_of(part).is_some_and(|(_, mark)| forms::has_key(mark));
-    let all = indexes(connection, table)?.into_iter();
+    let all = indexes(connection, &rows)?.into_iter();
     let (existing, declared): (Vec<_>, Vec<_>) = all.partition(|it| it.0.starts_with(&prefix()));
     let (mut outdated, mut wanted) = (Vec::new(), Vec::<(String, Content)>::new());
     for index @ (_, content) in &declared {
@@ -105,7 +89,7 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
         return Ok(statements);
     }
     let missing = wanted.iter().filter(|(_, one)| !is_in(&existing, one));
-    for (number, (name, content)) in (last_number(connection)? + 1..).zip(missing) {
+    for (number, (name, content)) in (last_number(connection) + 1..).zip(missing) {
         let parts = content.parts.iter().map(|part| {
             let mark = mark_of(part).map(|(_, mark)| mark.as_str());
             let value = forms::part_sql(&part.column, part.length, mark);
@@ -127,23 +111,29 @@ fn prefix() -> String {
     format!("{}key", names::AUXILIARY)
 }
 
-fn last_number(connection: &mut Connection) -> Result<i64> {
-    let sql = "SELECT coalesce(max(CAST(substr(name, length(?1) + 1) AS INTEGER)), 0) FROM sqlite_schema \
-               WHERE substr(name, 1, length(?1)) = ?1";
-    Ok(connection
-        .query_integer(sql, &[prefix().into()])?
-        .unwrap_or(0))
+fn last_number(connection: &Connection) -> u64 {
+    let (prefix, mut last) = (prefix(), 0);
+    connection.for_each_index(|name, _| {
+        let rest = name.strip_prefix(&prefix);
+        let digits = rest.and_then(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
+        last = digits
+            .and_then(|it| it.parse::<u32>().ok())
+            .unwrap_or(0)
+            .max(last);
+    });
+    last.into()
 }
 
 /// The columns that have a key or ignore trailing spaces, in lower case, with their marks.
-fn marks(connection: &mut Connection, table: &str) -> Result<Vec<(String, String)>> {
-    let text = texts::stored(connection, "table", table)?;
+fn marks(rows: &[Vec<Value>]) -> Result<Vec<(String, String)>> {
+    let table = rows.iter().find(|row| row[0].as_text() == Some("table"));
+    let text = table.and_then(|row| row[4].as_text());
     let text =
         text.filter(|text| text.contains(forms::PREFIX) || fold(text).contains(forms::TRIMMED));
     let Some(Stmt::CreateTable {
         body: CreateTableBody::ColumnsAndConstraints { columns, .. },
         ..
-    }) = text.as_deref().map(parse_one).transpose()?
+    }) = text.map(parse_one).transpose()?
     else {
         return Ok(Vec::new());
     };
@@ -157,13 +147,11 @@ fn marks(connection: &mut Connection, table: &str) -> Result<Vec<(String, String
 
 /// Companions and the indexes that can have one. An index with a condition, another expression or a collation of its
 /// own means something else than a key of MySQL.
-fn indexes(connection: &mut Connection, table: &str) -> Result<Vec<(String, Content)>> {
-    let sql =
-        "SELECT name, sql FROM sqlite_schema WHERE type = 'index' AND tbl_name = ? COLLATE NOCASE";
+fn indexes(connection: &mut Connection, rows: &[Vec<Value>]) -> Result<Vec<(String, Content)>> {
     let mut found = Vec::new();
-    for row in connection.query_all(sql, &[table.into()])? {
-        let name = row[0].as_text().unwrap_or_default();
-        match row[1].as_text().map(parse_one).transpose()? {
+    for row in rows.iter().filter(|row| row[0].as_text() == Some("index")) {
+        let name = row[1].as_text().unwrap_or_default();
+        match row[4].as_text().map(parse_one).transpose()? {
             Some(statement) => {
                 found.extend(content(name, &statement).map(|it| (name.to_owned(), it)))
             }

@@ -167,18 +167,18 @@ const FOREIGN_KEY_LIST: Listing = Listing {
 };
 
 fn schema(inside: &mut Inside) -> Rows {
-    let (names, is_counting, wanted) = (inside.names()?, is_counting(inside), inside.wanted());
-    let mut stored = Vec::new();
-    let sql =
-        "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema WHERE type <> 'trigger'";
-    inside.read(sql, &[], |row| {
-        let (name, table) = (row.text(1)?, row.text(2)?);
-        let is_wanted = wanted.as_ref().is_none_or(|is| is(name) || is(table));
-        if is_wanted && is_visible(table, is_counting) && !names::is_auxiliary(name) {
-            stored.push(row.to_values()?);
+    let (names, wanted) = (inside.names()?, inside.wanted());
+    let (stored, triggers) = match inside
+        .wanted_table()
+        .filter(|(it, _)| is_visible(it, false))
+    {
+        Some((table, count)) => {
+            let mut stored = super::rows::find(inside, &table, Some(count))?;
+            stored.retain(|row| !names::is_auxiliary(text_at(row, 1)));
+            (stored, triggers::set_beside(inside, Vec::new())?)
         }
-        Ok(())
-    })?;
+        None => (visible_objects(inside)?, triggers::trigger_set(inside)?),
+    };
     let objects = stored.iter().map(|row| (text_at(row, 0), text_at(row, 1)));
     let texts = match wanted {
         Some(_) => Texts::of(inside, objects)?,
@@ -208,10 +208,26 @@ fn schema(inside: &mut Inside) -> Rows {
     });
     let mut rows = shown.collect();
     remove_keys_without_rowid(inside, &stored, &mut rows)?;
-    let triggers = triggers::trigger_set(inside)?;
     let visible = triggers.iter().filter(|t| !names::is_auxiliary(&t.name));
     rows.extend(visible.map(trigger_row));
     Ok(rows)
+}
+
+/// The wanted rows of the schema table, without triggers.
+fn visible_objects(inside: &mut Inside) -> Rows {
+    let (is_counting, wanted) = (is_counting(inside), inside.wanted());
+    let mut stored = Vec::new();
+    let sql =
+        "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema WHERE type <> 'trigger'";
+    inside.read(sql, &[], |row| {
+        let (name, table) = (row.text(1)?, row.text(2)?);
+        let is_wanted = wanted.as_ref().is_none_or(|is| is(name) || is(table));
+        if is_wanted && is_visible(table, is_counting) && !names::is_auxiliary(name) {
+            stored.push(row.to_values()?);
+        }
+        Ok(())
+    })?;
+    Ok(stored)
 }
 
 fn text_at(row: &[Value], column: usize) -> &str {

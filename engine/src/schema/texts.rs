@@ -117,6 +117,7 @@ pub(crate) struct Change<'s> {
     sql: Cow<'s, str>,
     /// The objects that it can change or drop along with its table.
     before: Vec<Object>,
+    table: Option<String>,
 }
 
 impl<'s> Change<'s> {
@@ -128,19 +129,21 @@ impl<'s> Change<'s> {
     ) -> Result<Self> {
         let before = match statement {
             Stmt::AlterTable(alter) => reached(connection, alter)?,
-            Stmt::DropTable { tbl_name, .. } => objects(connection, Some(tbl_name.name.as_str()))?,
+            Stmt::DropTable { tbl_name, .. } => objects_of(connection, tbl_name.name.as_str())?,
             _ => Vec::new(),
         };
         Ok(Self {
             statement,
             sql: carried::declared(sql),
             before,
+            table: table_of(connection, statement),
         })
     }
 
     /// Records the texts and names that the statement declared, once it has changed the schema. Runs in its
-    /// transaction.
-    pub(crate) fn note(self, connection: &mut Connection) -> Result<()> {
+    /// transaction. Gives the folded names of the changed tables, unless it is about a view or a trigger.
+    pub(crate) fn note(self, connection: &mut Connection) -> Result<Option<Vec<String>>> {
+        let mut changed = Vec::from_iter(self.table.as_deref().map(fold));
         let mut made = |kind: &str, name: &str| match stored(connection, kind, name)? {
             Some(stored) => declare(connection, kind, name, &stored, &self.sql),
             None => Ok(()),
@@ -162,13 +165,19 @@ impl<'s> Change<'s> {
             }
             Stmt::DropTable { .. } => (self.before.iter())
                 .try_for_each(|object| forget(connection, &object.kind, &object.name)),
-            Stmt::AlterTable(alter) => self.note_altered(connection, alter),
+            Stmt::AlterTable(alter) => self.note_altered(connection, alter, &mut changed),
             _ => Ok(()),
         }?;
-        declared::note(connection, self.statement)
+        declared::note(connection, self.statement)?;
+        Ok(self.table.and(Some(changed)))
     }
 
-    fn note_altered(&self, connection: &mut Connection, statement: &AlterTable) -> Result<()> {
+    fn note_altered(
+        &self,
+        connection: &mut Connection,
+        statement: &AlterTable,
+        changed: &mut Vec<String>,
+    ) -> Result<()> {
         let table = fold(statement.name.name.as_str());
         let new_table = match &statement.body {
             AlterTableBody::RenameTo(new) => {
@@ -177,6 +186,7 @@ impl<'s> Change<'s> {
             }
             _ => table.clone(),
         };
+        changed.push(new_table.clone());
         let after = reached(connection, statement)?;
         let after = after.iter().map(|o| ((&o.kind, &o.name), &o.sql));
         let after: HashMap<_, _> = after.collect();
@@ -193,6 +203,7 @@ impl<'s> Change<'s> {
             let Some(stored) = stored.filter(|sql| ***sql != old.sql || has_strings) else {
                 continue;
             };
+            changed.push(old.table.clone());
             let declared = shown(connection, kind, &old.name, &old.sql)?;
             let text = match kind.as_str() {
                 "table" => alteration.table(&declared, stored),
@@ -215,7 +226,7 @@ pub(crate) fn run(connection: &mut Connection, sql: &str) -> Result<()> {
     let statement = parse_one(sql)?;
     let change = Change::before(connection, sql, &statement)?;
     connection.execute(sql, &[])?;
-    change.note(connection)
+    change.note(connection).map(drop)
 }
 
 /// Takes the texts of a file that SQLite made for declared ones. Runs in the caller's transaction.
@@ -247,7 +258,7 @@ pub(crate) struct Object {
 fn reached(connection: &mut Connection, alter: &AlterTable) -> Result<Vec<Object>> {
     match alter.body {
         AlterTableBody::AddColumn(_) | AlterTableBody::DropColumn(_) => {
-            objects(connection, Some(alter.name.name.as_str()))
+            objects_of(connection, alter.name.name.as_str())
         }
         _ => objects(connection, None),
     }
@@ -271,6 +282,43 @@ pub(crate) fn objects(source: &mut impl Reads, table: Option<&str>) -> Result<Ve
         Ok(())
     })?;
     Ok(objects)
+}
+
+/// Those of one table, without a scan where the connection holds the write lock.
+pub(crate) fn objects_of(connection: &mut Connection, table: &str) -> Result<Vec<Object>> {
+    let rows = connection.schema_rows(table)?;
+    let objects = rows
+        .iter()
+        .filter(|_| names::is_user(table))
+        .filter_map(|row| {
+            Some(Object {
+                kind: row[0].as_text()?.to_owned(),
+                name: fold(row[1].as_text()?),
+                table: fold(table),
+                sql: row[4].as_text()?.to_owned(),
+            })
+        });
+    Ok(objects.collect())
+}
+
+/// The table whose text or indexes a statement changes. Ask before it runs.
+pub(crate) fn table_of(connection: &Connection, statement: &Stmt) -> Option<String> {
+    let name = match statement {
+        Stmt::CreateTable { tbl_name, .. } | Stmt::DropTable { tbl_name, .. } => &tbl_name.name,
+        Stmt::CreateIndex { tbl_name, .. } => tbl_name,
+        Stmt::AlterTable(alter) => &alter.name.name,
+        Stmt::DropIndex { idx_name, .. } => {
+            let mut found = None;
+            connection.for_each_index(|index, table| {
+                if names::same(index, idx_name.name.as_str()) {
+                    found = Some(table.to_owned());
+                }
+            });
+            return found;
+        }
+        _ => return None,
+    };
+    Some(name.as_str().to_owned())
 }
 
 /// The engine's text of an object. It looks from the end, where a new one is.

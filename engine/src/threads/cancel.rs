@@ -46,6 +46,8 @@ pub(crate) struct Cancel {
     activity: Option<Activity>,
     /// The end of the time limit that its client set.
     deadline: Option<Instant>,
+    /// A MySQL listener has translated it, here or on a replica.
+    pub(crate) is_translated: bool,
 }
 
 #[derive(Default)]
@@ -76,11 +78,12 @@ pub(crate) struct CancelOnDrop {
 
 impl Cancel {
     /// For a statement of a session that operators can see.
-    pub(crate) fn of(activity: Activity, deadline: Option<Instant>) -> Self {
+    pub(crate) fn of(activity: Activity, deadline: Option<Instant>, is_translated: bool) -> Self {
         Self {
             state: Mutex::default(),
             activity: Some(activity),
             deadline,
+            is_translated,
         }
     }
 

@@ -5,13 +5,15 @@
 //! of the statements inspected under them, so that a statement sent again is not parsed
 //! again. When the schema changes, both are replaced together.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
+use tidegate_sql::shared_map::SharedMap;
 
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
+use crate::schema::stored_tables;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
@@ -29,8 +31,8 @@ pub(crate) struct Facts {
     facts: Opaque<SchemaFacts>,
     remembered: Mutex<Remembered>,
     pub(super) catalog: Catalog,
-    /// Of tables and columns, in lower case.
-    names: OnceLock<FxHashSet<String>>,
+    /// Of tables and columns, in lower case, with how many have each.
+    names: SharedMap<String, i64>,
 }
 
 #[derive(Default)]
@@ -47,33 +49,65 @@ pub(crate) struct CurrentFacts {
 impl Facts {
     /// Reads the schema as the connection sees it, inside a transaction or not.
     pub(crate) fn read(connection: &mut Connection) -> Result<Self> {
-        Self::read_after(&SchemaFacts::default(), connection)
+        Self::new(SchemaFacts::default(), SharedMap::default()).read_again(connection)
     }
 
     /// The same, parsing only what differs from these facts.
     pub(crate) fn read_again(&self, connection: &mut Connection) -> Result<Self> {
-        Self::read_after(&self.facts, connection)
+        Ok(self.followed_by(self.facts.read_again(connection)?))
     }
 
-    fn read_after(before: &SchemaFacts, connection: &mut Connection) -> Result<Self> {
-        let version = connection.schema_version()?;
-        Ok(Self {
-            version,
-            facts: Opaque::new(before.read_again(connection)?),
+    /// Those after a schema statement that has just succeeded under these facts, from the tables that it has changed.
+    /// `None` if there are none, or if the whole schema must be read.
+    pub(crate) fn after_statement(&self, connection: &mut Connection) -> Option<Self> {
+        let steps = connection.take_schema_steps()?;
+        if steps.from != self.version
+            || steps.tables.is_empty()
+            || self.facts.has_views_or_triggers()
+        {
+            return None;
+        }
+        // The reading of the whole schema reports what fails here.
+        let part = stored_tables(connection, &steps.tables).ok();
+        let part = part.filter(|part| part.version == steps.to)?;
+        Some(self.followed_by(self.facts.with_tables(&steps.tables, part)?))
+    }
+
+    fn followed_by(&self, facts: SchemaFacts) -> Self {
+        let mut names = self.names.clone();
+        for [old, new] in facts.tables_replaced_since(&self.facts) {
+            for (table, more) in [(new, 1), (old, -1)] {
+                for name in table
+                    .iter()
+                    .flat_map(|it| it.columns.iter().chain([&it.name]))
+                {
+                    let name = name.to_ascii_lowercase();
+                    match names.get(&name).unwrap_or(&0) + more {
+                        0 => _ = names.remove(&name),
+                        count => names.insert(name, count),
+                    }
+                }
+            }
+        }
+        Self::new(facts, names)
+    }
+
+    fn new(facts: SchemaFacts, names: SharedMap<String, i64>) -> Self {
+        Self {
+            version: facts.version(),
+            facts: Opaque::new(facts),
             remembered: Mutex::default(),
             catalog: Catalog::default(),
-            names: OnceLock::new(),
-        })
+            names,
+        }
     }
 
     /// True when a table or a column has this name.
     pub(crate) fn has_name(&self, name: &str) -> bool {
-        let names = self.names.get_or_init(|| {
-            let tables = self.facts.tables();
-            let names = tables.flat_map(|table| table.columns.iter().chain([&table.name]));
-            names.map(|name| name.to_ascii_lowercase()).collect()
-        });
-        names.contains(name) || names.contains(&name.to_ascii_lowercase())
+        match name.bytes().any(|byte| byte.is_ascii_uppercase()) {
+            true => self.names.contains_key(&name.to_ascii_lowercase()),
+            false => self.names.contains_key(name),
+        }
     }
 
     /// True while the connection still sees the schema that these facts were read from.
@@ -150,12 +184,15 @@ impl CurrentFacts {
         self.refresh_from(&self.get(), connection)
     }
 
-    /// The same, parsing only what differs from `nearest`.
+    /// The same, parsing only what differs from `nearest`, which are of a committed schema.
     pub(crate) fn refresh_from(&self, nearest: &Facts, connection: &mut Connection) -> Result<()> {
         if self.get().are_of(connection)? {
             return Ok(());
         }
-        let fresh = Arc::new(nearest.read_again(connection)?);
+        let fresh = Arc::new(match nearest.are_of(connection)? {
+            true => Facts::new(nearest.of_gate().clone(), nearest.names.clone()),
+            false => nearest.read_again(connection)?,
+        });
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;
         Ok(())
     }

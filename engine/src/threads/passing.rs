@@ -30,6 +30,7 @@ pub(crate) fn run(
     let gate = write::Gate {
         facts,
         limits: &shared.options.limits,
+        is_whole: false,
     };
     if matches!(&known.kind, Kind::Write(info) if !shared.locks.may_concern(job.owner, &info.table))
     {

@@ -11,7 +11,7 @@ use crate::activity::{KILLED, TIME_LIMIT};
 use crate::adapter::{Bindings, Connection, Row};
 use crate::error::{Error, Result};
 use crate::functions::report::Report;
-use crate::functions::rules::writing_anew;
+use crate::functions::rules::{self, writing_anew};
 use crate::memory::Reservation;
 use crate::mysql_report;
 use crate::result::{Params, ResultSet};
@@ -103,11 +103,13 @@ pub(super) fn run_as(
         matches!(statement.inspected.kind, Kind::Write(_)) && connection.has_foreign_keys();
     let outcome = supervise(|| {
         stop_at(deadline, statement.cancel.clone());
+        rules::set_translated(statement.cancel.is_translated);
         let (result, report) = Report::of(statement.inspected.is_strict, || {
             writing_anew(is_anew, || {
                 collect(connection, statement, keyed, limits.result_bytes_max)
             })
         });
+        rules::set_translated(false);
         result.map(|mut result| {
             mysql_report::attach(&mut result, &report);
             result

@@ -26,7 +26,7 @@ use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::foreign_key_switch::foreign_keys_of;
 use crate::gate::Pass;
-use crate::locking::CONFLICT;
+use crate::locking::{BEGIN_WHOLE, CONFLICT};
 use crate::log::logged::Ledger;
 use crate::log::view::{begin_snapshot, read_head};
 use crate::names;
@@ -83,6 +83,10 @@ struct State {
     reading: Option<Reading>,
     writing: Option<Writing>,
     changed_schema: bool,
+    /// It began with [`BEGIN_WHOLE`].
+    is_whole: bool,
+    /// It may hold a part of a schema statement.
+    is_doomed: bool,
     /// Its facts were compared with the schema under the write lock.
     has_checked_facts: bool,
     rebuild: Rebuild,
@@ -251,7 +255,9 @@ impl<'a> Transaction<'a> {
         let limits = self.limits(time_left);
         let outcome = match &statement.inspected.kind {
             Kind::Empty => Ok(ResultSet::default()),
-            Kind::Begin(kind) => self.begin(*kind, &step.cancel),
+            Kind::Begin(kind) => self
+                .begin(*kind, &step.cancel)
+                .inspect(|_| self.state.is_whole = sql == BEGIN_WHOLE),
             Kind::Savepoint(name) => self.savepoint(name),
             Kind::Release(name) => self.release_savepoint(name),
             Kind::RollbackTo(name) => self.rollback_to(name),
@@ -542,14 +548,27 @@ impl<'a> Transaction<'a> {
             {
                 self.write_bulk(statement, limits)
             }
+            Kind::Ddl(_) if self.state.is_whole => self.write_plain(statement, limits),
             // A RETURNING that is cut short, or a schema statement that fails half-way, must
             // leave nothing behind.
             _ => self.write_guarded(statement, limits),
         };
+        if let Kind::Ddl(_) = kind {
+            self.note_schema_statement(outcome.is_ok());
+        }
         if matches!(outcome, Err(Error::StaleSnapshot)) {
             self.keep_reading()?;
         }
         outcome
+    }
+
+    fn note_schema_statement(&mut self, has_succeeded: bool) {
+        if has_succeeded && let Some(facts) = self.facts.after_statement(&mut self.connection) {
+            self.facts = Arc::new(facts);
+        } else if !has_succeeded && self.state.is_whole {
+            self.state.is_doomed = true;
+            self.connection.spoil();
+        }
     }
 
     /// Takes the write lock for the first write.
@@ -610,6 +629,7 @@ impl<'a> Transaction<'a> {
         let gate = write::Gate {
             facts: &self.facts,
             limits: &self.shared.options.limits,
+            is_whole: self.state.is_whole,
         };
         let run = |c: &mut Connection| write::run(c, ledger, gate, statement, limits);
         (self.state.rebuild).run(&mut self.connection, &statement.inspected, run)
@@ -644,6 +664,10 @@ impl<'a> Transaction<'a> {
     }
 
     fn commit(&mut self) -> Result<ResultSet> {
+        if self.state.is_doomed {
+            self.roll_back();
+            return Err(sql_error("cannot commit - a schema statement has failed"));
+        }
         self.check_rebuild()?;
         let Some(writing) = self.state.writing.take() else {
             self.state.pending = false;

@@ -11,7 +11,7 @@ use crate::functions::upserts;
 use crate::log::logged::{self, Ledger};
 use crate::names;
 use crate::result::ResultSet;
-use crate::schema::{default_markers, key_indexes};
+use crate::schema::{default_markers, key_indexes, texts};
 use crate::search::{self as fts, queue};
 use crate::statement_gate::{
     Count, DdlInfo, Kind, Limits, SessionValues, Verb, generated_column, search,
@@ -36,6 +36,8 @@ use crate::threads::view_tables;
 pub(crate) struct Gate<'a> {
     pub(crate) facts: &'a Facts,
     pub(crate) limits: &'a Limits,
+    /// Its transaction is not committed after a failure, so that need not be undone.
+    pub(crate) is_whole: bool,
 }
 
 /// Runs a write, a schema statement or a header pragma and notes it in the ledger. An interrupt may end the transaction.
@@ -64,7 +66,9 @@ fn run_and_note(
         Kind::Ddl(_) => {
             Mark::before(connection, statement)?;
             recording::rewind();
-            supervise(|| change_schema(connection, gate, statement))?;
+            connection.begin_schema_steps(gate.facts.version());
+            let changed = supervise(|| change_schema(connection, gate, statement));
+            changed.inspect_err(|_| drop(connection.take_schema_steps()))?;
             (ResultSet::default(), statement.values)
         }
         // REINDEX, and the PRAGMAs of the header.
@@ -317,13 +321,13 @@ fn run_parsed(
         None => run(connection),
     };
     let table = match gate.facts.of_gate().new_form_after(parsed) {
-        Some(_) => key_indexes::table_of(connection, parsed)?,
+        Some(_) => texts::table_of(connection, parsed),
         None => None,
     };
     let Some(table) = table else {
         return run(connection);
     };
-    keys::undone_on_error(connection, |connection| {
+    let run = |connection: &mut Connection| {
         for sql in default_markers::drops(connection, parsed)? {
             logged::run_ddl(connection, &sql)?;
         }
@@ -332,7 +336,11 @@ fn run_parsed(
             logged::run_ddl(connection, &sql)?;
         }
         Ok(())
-    })
+    };
+    match gate.is_whole {
+        true => run(connection),
+        false => keys::undone_on_error(connection, run),
+    }
 }
 
 /// Of all schema statements, only CREATE TABLE AS can have parameters.

@@ -124,7 +124,7 @@ fn plan_tokens(
     }
     if let Some(ddl) = ddl::read(&tokens, context.modes)? {
         outline.read_definition(&ddl, context.modes);
-        return translate::define(input, &ddl, context);
+        return translate::define(input, &ddl, context, outline);
     }
     if let Some(plan) = upkeep::plan(&tokens, context, translate::broken_rows) {
         return plan;

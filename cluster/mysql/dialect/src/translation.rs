@@ -42,6 +42,10 @@ pub struct Outline {
     row_starts: Vec<usize>,
     /// The rows that a query skips, unless it has SQL_CALC_FOUND_ROWS.
     pub offset: Option<Parameter>,
+    /// The stored name of the table that an ALTER TABLE copies.
+    pub copied: Option<String>,
+    /// It is CREATE TEMPORARY TABLE, which commits nothing.
+    pub is_temporary: bool,
 }
 
 /// What a statement does.
@@ -178,6 +182,7 @@ impl Outline {
     }
 
     pub(crate) fn read_definition(&mut self, ddl: &Ddl, modes: Modes) {
+        self.is_temporary = matches!(ddl, Ddl::CreateTable(create) if create.temporary);
         self.action = match ddl {
             Ddl::CreateTable(create) if create.query.is_some() => Action::Insert {
                 listed: None,

@@ -14,8 +14,9 @@ use std::sync::Arc;
 
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
-use tidegate_sql::columns::{declared_columns, declared_index};
+use tidegate_sql::columns::{declared_columns, declared_index, index_terms};
 use tidegate_sql::rules::{Reference, Rules};
+use tidegate_sql::shared_map::SharedMap;
 use tidegate_sql::value::Value;
 use tidegate_sql::{forms, names};
 
@@ -39,7 +40,11 @@ pub const DATABASE_ROW: &str = "";
 #[derive(Debug, Clone, Default)]
 pub struct Definitions {
     /// By their stored names, with the temporary ones of all connections.
-    tables: Arc<BTreeMap<String, Arc<Table>>>,
+    tables: SharedMap<String, Arc<Table>>,
+    /// For each foreign key the names of the parent and of the child, in lower case.
+    children: SharedMap<[String; 2], ()>,
+    /// A table that has no rows and has given no ids, and stays so while the statement runs.
+    unused: Option<String>,
     /// Stored names of the temporary ones that can be seen.
     temporary: Vec<String>,
     /// Triggers, by table: a rebuild makes them again.
@@ -48,8 +53,8 @@ pub struct Definitions {
     renamed: Vec<(String, String)>,
     /// Indexes that other clients made.
     indexes: Arc<Vec<Index>>,
-    /// The names of all indexes, each with that of its table, in lower case.
-    index_names: Arc<BTreeMap<String, String>>,
+    /// The names of all indexes, in lower case.
+    index_names: SharedMap<String, ()>,
     /// The indexes that mark a changed default, by the names of the table and the column in lower case.
     default_markers: Arc<BTreeMap<[String; 2], String>>,
     /// By table, a rule of its text that no definition can say.
@@ -198,7 +203,7 @@ impl Definitions {
         for row in schema.iter().filter(|row| text(row.first()) == "index") {
             let [name, of, sql] = [1, 2, 3].map(|at| text(row.get(at)));
             let of = of.to_lowercase();
-            Arc::make_mut(&mut found.index_names).insert(name.to_lowercase(), of.clone());
+            found.index_names.insert(name.to_lowercase(), ());
             let (Some(table), Some(stored)) = (tables.get_mut(&of), undefined.get_mut(&of)) else {
                 continue;
             };
@@ -250,12 +255,10 @@ impl Definitions {
             }
         }
         found.is_entangled = !orphans.is_empty();
-        found.tables = Arc::new(
-            tables
-                .into_iter()
-                .map(|(name, table)| (name, Arc::new(table)))
-                .collect(),
-        );
+        found.tables = tables
+            .into_iter()
+            .map(|(name, table)| (name, Arc::new(table)))
+            .collect();
         for row in schema {
             let [kind, name, table, sql] = [0, 1, 2, 3].map(|at| text(row.get(at)));
             if kind == "table" {
@@ -265,7 +268,17 @@ impl Definitions {
                 Arc::make_mut(&mut found.indexes).push(Index { table, name, sql });
             }
         }
-        found
+        found.with_children()
+    }
+
+    fn with_children(mut self) -> Self {
+        self.children = self
+            .tables
+            .values()
+            .flat_map(|it| links_of(it))
+            .map(|link| (link, ()))
+            .collect();
+        self
     }
 
     /// True for the index of a key or a default that a MySQL client declared.
@@ -329,10 +342,7 @@ impl Definitions {
 
     /// The rules of a table's text, without the checks that its definition has too. It keeps only those.
     fn rules_beside_checks(&mut self, name: &str, sql: &str) -> Rules {
-        let Some(table) = Arc::make_mut(&mut self.tables)
-            .get_mut(&name.to_lowercase())
-            .map(Arc::make_mut)
-        else {
+        let Some(table) = self.tables.get_mut(&name.to_lowercase()).map(Arc::make_mut) else {
             return Rules::default();
         };
         let mut enforced = Vec::new();
@@ -370,10 +380,7 @@ impl Definitions {
             }
         }
         let name = name.to_lowercase();
-        if let Some(table) = Arc::make_mut(&mut self.tables)
-            .get_mut(&name)
-            .map(Arc::make_mut)
-        {
+        if let Some(table) = self.tables.get_mut(&name).map(Arc::make_mut) {
             table.foreign_keys = keys;
             if !table.follow_generated(&rules.generated) {
                 unsaid = Some("a generated column");
@@ -421,8 +428,11 @@ impl Definitions {
         &'d self,
         parent: &'d str,
     ) -> impl Iterator<Item = (&'d Table, &'d ForeignKey)> {
-        let all = self
-            .tables()
+        let (first, last) = (parent.to_lowercase(), parent.to_lowercase());
+        let links = self.children.iter_from(move |[of, _]| *of < first);
+        let all = links
+            .take_while(move |([of, _], ())| *of == last)
+            .filter_map(|([_, child], ())| self.lasting(child))
             .flat_map(|table| table.foreign_keys.iter().map(move |key| (table, key)));
         all.filter(move |(_, key)| names::same(&key.parent, parent))
     }
@@ -441,6 +451,21 @@ impl Definitions {
             has_older_member: true,
             ..self.clone()
         }
+    }
+
+    /// The same for a statement that holds the write lock, and has found that a table has no rows and has given no ids.
+    #[doc(hidden)]
+    pub fn with_unused(&self, table: &str) -> Self {
+        Self {
+            unused: Some(table.to_owned()),
+            ..self.clone()
+        }
+    }
+
+    /// True for that table.
+    #[doc(hidden)]
+    pub fn is_unused(&self, table: &str) -> bool {
+        self.unused.as_deref() == Some(table)
     }
 
     /// The same with these views in place of those of their names.
@@ -552,11 +577,20 @@ impl Definitions {
             (table.name.to_lowercase(), Arc::new(table))
         });
         Self {
-            tables: Arc::new(tables.collect()),
+            tables: tables.collect(),
             is_kept: true,
             ..Self::default()
         }
+        .with_children()
     }
+}
+
+/// Its keys in [`Definitions::children`].
+fn links_of(child: &Table) -> impl Iterator<Item = [String; 2]> {
+    child
+        .foreign_keys
+        .iter()
+        .map(|key| [key.parent.to_lowercase(), child.name.to_lowercase()])
 }
 
 fn text(value: Option<&Value>) -> String {
@@ -685,26 +719,11 @@ fn kind_of(declared: &str) -> ColumnType {
 
 /// `CREATE INDEX "table.key" ON …`, as a key.
 fn index_key(name: &str, table: &str, sql: &str) -> Option<Key> {
-    let (head, columns) = sql.split_once('(')?;
-    let parts = columns
-        .trim_end()
-        .strip_suffix(')')?
-        .split(',')
-        .map(|column| {
-            let column = column.trim();
-            let inner = column
-                .strip_prefix('"')
-                .and_then(|rest| rest.split('"').next());
-            (
-                inner
-                    .unwrap_or(column.split_whitespace().next().unwrap_or(column))
-                    .to_owned(),
-                None,
-            )
-        });
+    let (is_unique, terms) = index_terms(sql)?;
+    let parts = terms.into_iter().map(|term| (term, None));
     Some(Key {
         name: last_part(name).to_owned(),
-        kind: if head.to_ascii_uppercase().contains("UNIQUE") {
+        kind: if is_unique {
             KeyKind::Unique
         } else {
             KeyKind::Plain

@@ -49,3 +49,6 @@ pub mod titles;
 pub mod types;
 pub mod upgrade;
 pub mod upkeep;
+
+#[doc(hidden)]
+pub use tidegate_sql::written::Write;

@@ -72,8 +72,8 @@ pub fn out_of_memory(what: &str) -> MysqlError {
     MysqlError::of(errors::OUT_OF_RESOURCES, message)
 }
 
-/// The error of a statement that begins with this word.
-pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError {
+/// An error of the engine or the cluster, as MySQL's.
+pub fn refusal(error: &WireError, database: &str) -> MysqlError {
     let ours = error.message.as_str();
     if let Some(own) = MysqlError::from_engine(ours) {
         return own;
@@ -99,10 +99,6 @@ pub fn refusal(error: &WireError, database: &str, is_delete: bool) -> MysqlError
         _ if ours.starts_with("foreign key mismatch") => MysqlError::unsupported(&format!(
             "a foreign key to columns that are not a unique key: add one on exactly those columns ({ours})"
         )),
-        "SQLITE_CONSTRAINT_FOREIGNKEY" if is_delete => said(
-            errors::ROW_IS_REFERENCED,
-            "Cannot delete or update a parent row: a foreign key constraint fails",
-        ),
         "SQLITE_CONSTRAINT_FOREIGNKEY" => said(
             errors::NO_REFERENCED_ROW,
             "Cannot add or update a child row: a foreign key constraint fails",
@@ -296,7 +292,7 @@ mod tests {
             ),
         ] {
             let error = WireError::new(code, message);
-            let found = refusal(&error, "shop", false);
+            let found = refusal(&error, "shop");
             assert_eq!(found.number, number, "{message}");
             assert!(found.message.contains(words), "{}", found.message);
             assert_eq!(found.state.len(), 5);

@@ -200,7 +200,7 @@ impl Session {
         match self.lock_command(command, limit).await? {
             Ok(_) => Ok(()),
             Err(error) if is_unknown(&error) => self.lock_by_transaction(writes).await,
-            Err(error) => Err(self.refusal(&error, "")),
+            Err(error) => Err(self.refusal(&error)),
         }
     }
 
@@ -225,7 +225,7 @@ impl Session {
             _ => return Ok(()),
         };
         let unlocked = self.lock_command(LockCommand::UnlockTables, None).await?;
-        committed.and(unlocked.map(drop).map_err(|error| self.refusal(&error, "")))
+        committed.and(unlocked.map(drop).map_err(|error| self.refusal(&error)))
     }
 
     /// The result of the call that this row describes; see [`Step::calls_lock_function`].
@@ -277,7 +277,7 @@ impl Session {
             true => {
                 MysqlError::unsupported("named locks while the primary runs an earlier release")
             }
-            false => self.refusal(error, ""),
+            false => self.refusal(error),
         }
     }
 

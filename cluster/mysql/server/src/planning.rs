@@ -18,7 +18,7 @@ use tidegate_mysql_schema::grammar::INTO_VARIABLES;
 use tidegate_mysql_schema::time_contents;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::Begin;
-use tidegate_mysql_wire::words::words;
+use tidegate_mysql_wire::words::{each_word, words};
 
 use super::MysqlServer;
 use super::error::{ends_transaction, is_schema_changed, schema_changed};
@@ -76,6 +76,7 @@ impl Session {
         shape: &str,
         given: &[Value],
     ) -> Result<Answer, MysqlError> {
+        self.settle_temporary().await?;
         self.variant = Variant::Usual;
         loop {
             let answer = self.planned_now(shape, given).await;
@@ -133,6 +134,7 @@ impl Session {
         shape: &str,
         given: &[Value],
     ) -> Result<Arc<Translation>, MysqlError> {
+        self.settle_temporary().await?;
         let schema = self.schema(shape).await?;
         let plan = self.plan_for(&schema.definitions, shape, given).await;
         match self.confirm(&schema, shape, &plan.plan).await {
@@ -149,7 +151,7 @@ impl Session {
         if matches!(verb, Verb::Reads | Verb::Writes) {
             self.begin_implicitly().await?;
         }
-        if self.is_in_concurrent_transaction() && matches!(verb, Verb::Reads | Verb::Writes) {
+        if self.is_in_concurrent_transaction() && verb != Verb::Defines {
             return self.planned_when_current(shape, given).await;
         }
         let is_alone = verb == Verb::Writes && !self.is_in_transaction();
@@ -239,7 +241,7 @@ impl Session {
     pub(super) async fn definitions_seen(&mut self) -> Result<Arc<Definitions>, MysqlError> {
         let server = self.server.clone();
         let seen = server.plans.seen_by(self.rows()?).await;
-        seen.map_err(|error| self.refusal(&error, ""))
+        seen.map_err(|error| self.refusal(&error))
     }
 
     fn runs_on_primary(&self, verb: Verb) -> bool {
@@ -270,7 +272,7 @@ impl Session {
         let Err(error) = self.rows()?.confirm_schema(read_at, writes).await else {
             return Ok(());
         };
-        let refusal = self.refusal(&error, "");
+        let refusal = self.refusal(&error);
         match is_schema_changed(&refusal) || ends_transaction(&refusal) {
             true => Err(refusal),
             // The primary cannot be reached. The second try waits for it, as a write does.
@@ -304,7 +306,7 @@ impl Session {
 
     fn key_of(&self, shape: &str, given: &[Value]) -> Key {
         let is_number = |value: &Value| matches!(value, Value::Integer(_) | Value::Real(_));
-        let has_like = std::sync::LazyLock::new(|| shape.to_ascii_lowercase().contains("like"));
+        let has_like = std::sync::LazyLock::new(|| each_word(shape).any(|word| word.is("LIKE")));
         let has_zone = self.variables.zone_name().is_some();
         let content = |value: &Value| match value {
             _ if has_zone && let Some(content) = time_contents::with_offset(value) => content,

@@ -4,9 +4,10 @@
 //! by the first two, and all of them go when the schema moves: on a replica too, where another node's
 //! client may have moved it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
@@ -17,8 +18,8 @@ use super::counts::COUNTS;
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{
-    Answers, Column, Content, Definitions, Modes, Parameter, Plan, Step, Texts, Translation,
-    Variant,
+    Answers, Column, Content, DEFINITIONS_TABLE, Definitions, Modes, Parameter, Plan, Step, Texts,
+    Translation, Variant,
 };
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
@@ -33,6 +34,8 @@ const SHAPE_BYTES_MAX: usize = 16 << 10;
 
 /// With more changed tables, the whole schema is read at once.
 const CHANGED_MAX: usize = 4;
+/// The log is read by another session, for which one that holds the write lock waits no longer.
+const LOG_WAIT_MAX: Duration = Duration::from_millis(50);
 
 /// By what a plan is found.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -92,6 +95,13 @@ struct Reading {
     definitions: Arc<Definitions>,
 }
 
+/// Texts that were read after `state` was taken, with the tables that the engine has changed since.
+struct Earlier {
+    state: SchemaState,
+    texts: Arc<Texts>,
+    changed: Vec<String>,
+}
+
 #[derive(Default)]
 struct Current {
     version: Option<i64>,
@@ -120,17 +130,21 @@ impl Plans {
         // Asked before the tables are read: if they change meanwhile, the next statement reads them again.
         let state = engine.schema_state();
         let session = &mut RowSession::new(engine.session(), None);
-        let known = self
-            .exact()
-            .and_then(|(earlier, texts)| Some((texts, state.tables_changed_since(&earlier)?)));
+        let known = self.exact().and_then(|(earlier, texts)| {
+            Some(Earlier {
+                changed: state.tables_changed_since(&earlier)?,
+                state: earlier,
+                texts,
+            })
+        });
         // A trigger may spell its table otherwise, and the state of a replica does not tell of triggers.
         let has_no_triggers = engine.role() == Role::Primary && !self.known().has_triggers();
-        let known = known.filter(|(_, changed)| has_no_triggers && changed.len() <= CHANGED_MAX);
+        let known = known.filter(|it| has_no_triggers && it.changed.len() <= CHANGED_MAX);
         let is_partial = known.is_some();
-        let mut texts = read_texts(session, known).await?;
+        let mut texts = read_texts(session, known, |it| state.has_table(it)).await?;
         let is_exact = sees(session, &state).await?;
         if is_partial && !is_exact {
-            texts = read_texts(session, None).await?;
+            texts = read_texts(session, None, |_| true).await?;
         }
         let Reading { texts, definitions } = self.made_of(texts);
         *self.lock() = Current {
@@ -151,9 +165,13 @@ impl Plans {
         if let Some((state, texts)) = self.exact().filter(|_| session.has_local_transaction())
             && Box::pin(sees(session, &state)).await?
         {
-            known = Some((texts, Vec::new()));
+            known = Some(Earlier {
+                state,
+                texts,
+                changed: Vec::new(),
+            });
         }
-        let reading = self.made_of(Box::pin(read_texts(session, known)).await?);
+        let reading = self.made_of(Box::pin(read_texts(session, known, |_| true)).await?);
         *self.lock_ahead() = reading.clone();
         Ok(reading.definitions)
     }
@@ -175,8 +193,7 @@ impl Plans {
             definitions: current.definitions.clone(),
         };
         drop(current);
-        let changed = texts.differences(&known.texts);
-        if changed.is_empty() {
+        if texts.differences(&known.texts).is_empty() {
             return known;
         }
         let ahead = self.lock_ahead().clone();
@@ -184,7 +201,7 @@ impl Plans {
             return ahead;
         }
         Reading {
-            definitions: Arc::new(known.definitions.read_again(&texts, &changed)),
+            definitions: Arc::new(known.definitions.read_again(&known.texts, &texts)),
             texts: Arc::new(texts),
         }
     }
@@ -280,30 +297,62 @@ async fn sees(session: &mut RowSession, state: &SchemaState) -> Result<bool, Wir
     Ok(seen.rows == [[Value::Integer(state.version())]])
 }
 
-/// `known` are earlier texts, with the tables that the engine has changed since. A definition can change alone.
 async fn read_texts(
     session: &mut RowSession,
-    known: Option<(Arc<Texts>, Vec<String>)>,
+    known: Option<Earlier>,
+    exists: impl Fn(&str) -> bool,
 ) -> Result<Texts, WireError> {
-    let [schema, own] = Definitions::QUERIES;
-    let mut texts = Texts::default();
-    if let Some((earlier, changed)) = known {
-        texts = Arc::unwrap_or_clone(earlier);
-        for table in changed {
+    let (mut texts, mut written) = (Texts::default(), None);
+    if let Some(earlier) = known {
+        texts = Arc::unwrap_or_clone(earlier.texts);
+        // A definition can change alone.
+        if !earlier
+            .changed
+            .iter()
+            .any(|it| it.eq_ignore_ascii_case(DEFINITIONS_TABLE))
+        {
+            let rows = earlier.state.rows_written_since(DEFINITIONS_TABLE);
+            written = tokio::time::timeout(LOG_WAIT_MAX, rows)
+                .await
+                .ok()
+                .flatten();
+        }
+        for table in earlier.changed {
             texts.remove_objects(&table);
+            if !exists(&table) {
+                continue;
+            }
             let name = Params::positional(vec![Value::Text(table)]);
             texts.add_objects(session.execute(Texts::OF_TABLE, name, true).await?.rows);
         }
     } else {
+        let [schema, _] = Definitions::QUERIES;
         texts.add_objects(session.execute(schema, Params::default(), true).await?.rows);
     }
-    texts.set_definitions(match session.execute(own, Params::default(), true).await {
-        Ok(own) => own.rows,
-        Err(error) if error.message.contains("no such") => Vec::new(),
-        // A node that is overloaded or hands over has them all the same.
-        Err(error) => return Err(error),
-    });
+    let rows = read_definitions(session, written.as_ref()).await?;
+    texts.set_definitions(written.as_ref(), rows);
     Ok(texts)
+}
+
+/// The rows with these ids, or all.
+async fn read_definitions(
+    session: &mut RowSession,
+    ids: Option<&BTreeSet<i64>>,
+) -> Result<Vec<Vec<Value>>, WireError> {
+    let sql = match ids {
+        None => Texts::DEFINITIONS.to_owned(),
+        Some(ids) if ids.is_empty() => return Ok(Vec::new()),
+        Some(ids) => {
+            let ids = Vec::from_iter(ids.iter().map(i64::to_string));
+            format!("{} WHERE rowid IN ({})", Texts::DEFINITIONS, ids.join(", "))
+        }
+    };
+    match session.execute(&sql, Params::default(), true).await {
+        Ok(own) => Ok(own.rows),
+        Err(error) if error.message.contains("no such") => Ok(Vec::new()),
+        // A node that is overloaded or hands over has them all the same.
+        Err(error) => Err(error),
+    }
 }
 
 #[cfg(test)]

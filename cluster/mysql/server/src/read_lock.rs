@@ -34,7 +34,7 @@ impl Session {
                     "FLUSH TABLES WITH READ LOCK while the primary runs an earlier release",
                 ));
             }
-            Err(error) => return Err(self.refusal(&error, "")),
+            Err(error) => return Err(self.refusal(&error)),
         }
         Ok(())
     }
@@ -80,7 +80,7 @@ impl Session {
         rows.set_activity(self.activity.clone());
         let outcome = rows.execute(sql, Params::positional(values), true).await;
         self.shared_memory.merge(rows.take_result_memory());
-        outcome.map_err(|error| self.refusal(&error, sql))
+        outcome.map_err(|error| self.refusal(&error))
     }
 
     /// Two dumps with one token cannot be told apart, so the second shares the moment of the first.
@@ -108,7 +108,7 @@ impl Session {
                 taken: Instant::now(),
             })
         };
-        let snapshot = opened.await.map_err(|error| self.refusal(&error, ""))?;
+        let snapshot = opened.await.map_err(|error| self.refusal(&error))?;
         Ok((server.shared_snapshots).offer(&token, snapshot, present.as_ref()))
     }
 }

@@ -8,15 +8,15 @@
 
 use std::sync::Arc;
 
-use tidegate_engine::Value;
+use tidegate_engine::{Value, names};
 use tidegate_mysql_dialect::{
-    Answers, Column, MysqlError, Place, Plan, Step, Temporary, Translation,
+    Answers, Column, MysqlError, Place, Plan, Step, Table, Temporary, Translation,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::bulk::{Piece, pieces};
 use tidegate_mysql_wire::literals::Statement;
 use tidegate_mysql_wire::reply::Answer;
-use tidegate_mysql_wire::session_commands::{Begin, SessionCommand};
+use tidegate_mysql_wire::session_commands::SessionCommand;
 use tidegate_mysql_wire::value::{ANY_TEXT, column};
 
 use super::error::ends_transaction;
@@ -84,7 +84,7 @@ impl Session {
                     self.set_found_rows(rows.len() as i64);
                     Ok(shown(columns.clone(), rows.clone()))
                 }
-                Plan::Run(steps) if steps.iter().any(|step| step.is_ddl) => {
+                Plan::Run(_) if self.commits_for(&plan) => {
                     let outcome =
                         Box::pin(self.try_to_take((&plan, given), Some(shape), None)).await?;
                     if let Some(instead) = outcome.instead {
@@ -102,6 +102,12 @@ impl Session {
                 }
             };
         }
+    }
+
+    /// True for a statement that changes tables in a transaction of its own.
+    fn commits_for(&self, made: &Translation) -> bool {
+        steps_of(made).iter().any(|step| step.is_ddl)
+            && !(made.outline.is_temporary && self.is_in_transaction())
     }
 
     /// A long INSERT, as a whole or not at all. Its plans would take thirty times the memory of its text, so only that
@@ -210,7 +216,7 @@ impl Session {
                 Answers::Rows(columns) => return Ok(columns.clone()),
                 Answers::RowsAsTheyCome => {
                     let described = self.rows()?.describe(&step.sql).await;
-                    let described = described.map_err(|error| self.refusal(&error, &step.sql))?;
+                    let described = described.map_err(|error| self.refusal(&error))?;
                     let columns = described.columns.into_iter();
                     return Ok(columns.map(|known| column(known.name, ANY_TEXT)).collect());
                 }
@@ -240,7 +246,7 @@ impl Session {
     ) -> Result<Outcome, MysqlError> {
         let was_locked = self.is_locked;
         let steps = || steps_of(part.0).iter();
-        if steps().any(|step| step.is_ddl) {
+        if self.commits_for(part.0) {
             self.commit_open().await?;
         } else if !part.0.outline.reads_no_table {
             self.begin_implicitly().await?;
@@ -336,7 +342,12 @@ impl Session {
                 locked => locked?,
             }
         }
-        let seen = self.definitions_seen().await?;
+        let mut seen = self.definitions_seen().await?;
+        if let Some(table) = first.outline.copied.as_ref().and_then(|it| seen.stored(it))
+            && self.is_unused(table).await?
+        {
+            seen = Arc::new(seen.with_unused(&table.name));
+        }
         let plan = self.plan_for(&seen, shape, given).await;
         match &plan.plan {
             Plan::Run(steps) if before(steps).eq(before(steps_of(first))) => {
@@ -347,10 +358,25 @@ impl Session {
         Ok(())
     }
 
+    /// True when a table has no rows and has given no ids.
+    async fn is_unused(&mut self, table: &Table) -> Result<bool, MysqlError> {
+        let rows = format!("SELECT 1 FROM {} LIMIT 1", names::quote(&table.name));
+        let ids = table.auto_increment().map(|_| {
+            let name = names::literal(&table.name);
+            format!("SELECT 1 FROM sqlite_sequence WHERE name = {name} COLLATE NOCASE AND seq <> 0")
+        });
+        for sql in [Some(rows), ids].into_iter().flatten() {
+            if !self.execute(&sql, Vec::new(), true).await?.rows.is_empty() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     async fn open_frame(&mut self, frame: Frame) -> Result<(), MysqlError> {
         match frame {
             Frame::None => Ok(()),
-            Frame::Transaction => self.begin(Begin::Write).await,
+            Frame::Transaction => self.begin_frame().await,
             Frame::Concurrent => self.begin_concurrent_frame().await,
             Frame::Savepoint => self.run(&format!("SAVEPOINT {SAVEPOINT}")).await,
         }
@@ -376,6 +402,12 @@ impl Session {
                 Ok(())
             }
         }
+    }
+
+    /// Takes steps that are no client's statement, in the open transaction.
+    pub(super) async fn run_inside(&mut self, steps: Vec<Step>) -> Result<(), MysqlError> {
+        let (made, outcome) = (Plan::Run(steps).into(), &mut Outcome::default());
+        self.steps((&made, &[]), Place::Inside, outcome).await
     }
 
     async fn steps(

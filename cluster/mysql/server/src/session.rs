@@ -451,7 +451,7 @@ impl Session {
         }
         if self.rows.is_none() {
             let opened = self.server.front.open_session(&self.client.who);
-            let mut rows = opened.map_err(|error| self.refusal(&error, ""))?;
+            let mut rows = opened.map_err(|error| self.refusal(&error))?;
             let state = SessionState {
                 begin_immediate: true,
                 foreign_keys: self.variables.usual().foreign_key_checks,
@@ -491,7 +491,7 @@ impl Session {
         outcome.map_err(|error| {
             note_refused(self.client.who.name.as_deref(), &error);
             self.nobody_could &= ends_with_takeover(&error);
-            self.refusal(&error, sql)
+            self.refusal(&error)
         })
     }
 
@@ -511,15 +511,8 @@ impl Session {
         }
     }
 
-    pub(super) fn refusal(
-        &self,
-        error: &tidegate_front::error::WireError,
-        sql: &str,
-    ) -> MysqlError {
-        let is_delete = sql
-            .get(..6)
-            .is_some_and(|word| word.eq_ignore_ascii_case("DELETE"));
-        error::refusal(error, &self.server.config.database, is_delete)
+    pub(super) fn refusal(&self, error: &tidegate_front::error::WireError) -> MysqlError {
+        error::refusal(error, &self.server.config.database)
     }
 
     /// The value of `@@x`.

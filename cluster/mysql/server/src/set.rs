@@ -8,7 +8,7 @@ use tidegate_mysql_wire::literals::{self, Rules, Slot, Statement};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::{Assignment, SessionCommand, syntax_error};
 use tidegate_mysql_wire::variables::{self, system_name};
-use tidegate_mysql_wire::words::{Kind, Word, words};
+use tidegate_mysql_wire::words::{Kind, Word, each_word, words};
 
 use super::long_query_time;
 use super::prepared;
@@ -31,8 +31,7 @@ impl Session {
     ) -> Result<(), MysqlError> {
         let before = self.variables.usual();
         let names_grouping = assignments.iter().any(|Assignment { name, value, .. }| {
-            system_name(name) == "sql_mode"
-                && value.to_ascii_uppercase().contains("ONLY_FULL_GROUP_BY")
+            system_name(name) == "sql_mode" && names_mode(value, "ONLY_FULL_GROUP_BY")
         });
         let set = match self.compute(assignments, given).await {
             Ok(settings) => self.apply_all(&settings),
@@ -225,7 +224,11 @@ impl Session {
             _ => {}
         }
         let answer = match SessionCommand::read(&scan(&format!("SELECT {written}"))?)? {
-            Some(SessionCommand::Ask(items)) if written.ends_with(')') => self.ask(&items)?,
+            Some(SessionCommand::Ask(items))
+                if each_word(written).last().is_some_and(|it| it.is(")")) =>
+            {
+                self.ask(&items)?
+            }
             _ => {
                 let statement = self.user_variables.inlined(&statement).unwrap_or(statement);
                 let values = self.values(&statement, own)?;
@@ -237,6 +240,15 @@ impl Session {
         };
         Ok(first_value(answer))
     }
+}
+
+/// True when an expression has this mode as a word, or in the list of a string.
+fn names_mode(written: &str, mode: &str) -> bool {
+    each_word(written).any(|word| {
+        word.name()
+            .split(',')
+            .any(|it| it.trim().eq_ignore_ascii_case(mode))
+    })
 }
 
 /// Reads a part of a shape, which is in one dialect whatever `sql_mode` says.

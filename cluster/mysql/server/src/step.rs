@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use tidegate_engine::{ResultSet, Value, mysql_report};
 use tidegate_mysql_dialect::{Answers, Column, MysqlError, Outline, Place, Role, Step, wire};
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_schema::Write;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::value::{column, kind_of, settle};
 
@@ -91,11 +92,17 @@ impl Session {
 
     fn in_mysql_words(&self, refusal: MysqlError, step: &Step, values: &[Value]) -> MysqlError {
         let tables = self.server.plans.known();
+        let write = || Write::of(&step.sql, values).unwrap_or_default();
         let message = match refusal.code() {
-            errors::DUP_ENTRY => duplicate::told(&refusal.message, &step.sql, values, &tables),
-            errors::NO_REFERENCED_ROW => {
-                duplicate::child(&step.sql, &tables, &self.server.config.database)
-            }
+            errors::DUP_ENTRY => duplicate::told(&refusal.message, &write(), &tables),
+            errors::NO_REFERENCED_ROW => match write() {
+                Write { deletes: true, .. } => {
+                    let message =
+                        "Cannot delete or update a parent row: a foreign key constraint fails";
+                    return MysqlError::of(errors::ROW_IS_REFERENCED, message);
+                }
+                write => duplicate::child(&write, &tables, &self.server.config.database),
+            },
             _ => None,
         };
         MysqlError {

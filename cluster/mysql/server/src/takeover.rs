@@ -60,7 +60,7 @@ impl Session {
             };
             self.nobody_could = ends_with_takeover(&error);
             if !self.may_try_again(&mut patience).await {
-                return Err(self.refusal(&error, ""));
+                return Err(self.refusal(&error));
             }
         }
     }

@@ -5,6 +5,9 @@
 //!
 //! A session holds a [`Claim`] for each. However the session ends, its claims go with it, and [`sweep`] drops
 //! what this node has made and nobody claims. A node that starts has no claims, so the same clears up after a crash.
+//!
+//! In MySQL a rollback takes the rows of a temporary table, and leaves the table. Here one that is made in a transaction
+//! is a part of it, and is made again after a rollback, before the session can miss it.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -21,7 +24,9 @@ use super::planning::Schema;
 use super::session::Session;
 use tidegate_access::auth::Who;
 use tidegate_front::error::WireError;
-use tidegate_mysql_dialect::{DEFINITIONS_TABLE, Mark, MysqlError, Plan, Temporary, drop_steps};
+use tidegate_mysql_dialect::{
+    DEFINITIONS_TABLE, Mark, MysqlError, Plan, Table, Temporary, create_steps, drop_steps,
+};
 use tidegate_mysql_wire::reply::Answer;
 
 /// Of one connection; one more is refused.
@@ -48,6 +53,8 @@ pub struct Claim {
     mark: Mark,
     /// The table's name in the engine.
     pub stored: String,
+    /// Its definition, while a rollback may have taken it.
+    unsettled: Option<Table>,
 }
 
 impl Claims {
@@ -74,6 +81,7 @@ impl Claim {
             server: server.clone(),
             mark,
             stored: format!("{mark}{name}"),
+            unsettled: None,
         })
     }
 }
@@ -96,7 +104,10 @@ impl Session {
             Temporary::Create(table) => {
                 // Claimed before it exists: no sweep finds it without a claim. With the claim, the plan makes it.
                 self.temporary.push(self.claim(&table.name)?);
-                let made = Box::pin(self.planned_for(schema, shape, given)).await;
+                let mut made = Box::pin(self.planned_for(schema, shape, given)).await;
+                if made.is_ok() && self.is_in_transaction() {
+                    made = Box::pin(self.note_unsettled(table.next_id)).await.and(made);
+                }
                 if made.is_err() {
                     self.temporary.pop();
                 }
@@ -114,6 +125,63 @@ impl Session {
         Ok(Answer::NOTHING)
     }
 
+    /// The open transaction has made the newest one, which only it sees. It keeps the write lock from now on.
+    async fn note_unsettled(&mut self, next_id: Option<i64>) -> Result<(), MysqlError> {
+        let seen = self.definitions_seen().await?;
+        if let Some(claim) = self.temporary.last_mut() {
+            let table = seen.stored(&claim.stored).cloned();
+            claim.unsettled = table.map(|table| Table { next_id, ..table });
+        }
+        self.transaction.definitions = Some(seen);
+        Ok(())
+    }
+
+    fn has_unsettled(&self) -> bool {
+        self.temporary.iter().any(|it| it.unsettled.is_some())
+    }
+
+    /// Between transactions: makes sure of the tables that the last one has made, however it has ended.
+    pub(super) async fn settle_temporary(&mut self) -> Result<(), MysqlError> {
+        if !self.has_unsettled()
+            || self.is_in_transaction()
+            || self.lost.is_some()
+            || self.read_lock.is_some()
+        {
+            return Ok(());
+        }
+        Box::pin(async {
+            self.begin_frame().await?;
+            let mut settled = self.restore_temporary().await;
+            if settled.is_ok() {
+                settled = self.run("COMMIT").await;
+            }
+            self.forget_transaction().await;
+            settled
+        })
+        .await?;
+        self.temporary.iter_mut().for_each(|it| it.unsettled = None);
+        Ok(())
+    }
+
+    /// Makes those again that a rollback has taken, in the open transaction.
+    pub(super) async fn restore_temporary(&mut self) -> Result<(), MysqlError> {
+        if !self.has_unsettled() {
+            return Ok(());
+        }
+        let (mut seen, mut steps) = (self.definitions_seen().await?, Vec::new());
+        for table in self.temporary.iter().filter_map(|it| it.unsettled.as_ref()) {
+            if seen.stored(&table.name).is_none() {
+                steps.extend(create_steps(table)?);
+            }
+        }
+        if !steps.is_empty() {
+            self.run_inside(steps).await?;
+            seen = self.definitions_seen().await?;
+        }
+        self.transaction.definitions = Some(seen);
+        Ok(())
+    }
+
     /// The names of its temporary tables in the engine.
     pub(super) fn temporary_names(&self) -> Vec<String> {
         self.temporary
@@ -123,9 +191,9 @@ impl Session {
     }
 
     fn claim(&self, name: &str) -> Result<Claim, MysqlError> {
-        // In MySQL it neither commits nor is rolled back. Here it would have to do one of the two.
-        if self.is_in_transaction() {
-            let what = "CREATE TEMPORARY TABLE inside a transaction or LOCK TABLES";
+        // It would have to write while its lock keeps everybody from that, or in a snapshot.
+        if self.is_in_transaction() && (self.read_lock.is_some() || self.is_locked) {
+            let what = "CREATE TEMPORARY TABLE under a read lock";
             return Err(MysqlError::unsupported(what));
         }
         if self.temporary.len() >= TABLES_MAX {

@@ -12,7 +12,7 @@
 
 use std::sync::Arc;
 
-use tidegate_engine::locking::Isolation;
+use tidegate_engine::locking::{BEGIN_WHOLE, Isolation};
 use tidegate_engine::session::SessionState;
 use tidegate_engine::{Rights, names};
 use tidegate_mysql_dialect::{Definitions, Mark, MysqlError, Plan};
@@ -125,6 +125,7 @@ impl Session {
             false => Begin::Write,
         };
         self.commit_open().await?;
+        self.settle_temporary().await?;
         self.pass_on_foreign_keys().await?;
         let of_session = self
             .variables
@@ -252,6 +253,15 @@ impl Session {
         self.run(Isolation::ReadCommitted.begin_sql()).await
     }
 
+    /// The same for one that holds the write lock.
+    pub(super) async fn begin_frame(&mut self) -> Result<(), MysqlError> {
+        if self.client.who.role.rights() == Rights::Read {
+            return self.begin(Begin::Write).await;
+        }
+        self.note_begin(Begin::Write, false);
+        self.run(BEGIN_WHOLE).await
+    }
+
     /// Begins a transaction where none is open.
     pub(super) async fn begin(&mut self, kind: Begin) -> Result<(), MysqlError> {
         self.note_begin(kind, false);
@@ -373,7 +383,11 @@ impl Session {
                 true => no_savepoint(name),
                 false => refusal,
             },
-        )
+        )?;
+        match words {
+            "SAVEPOINT" | "RELEASE" => Ok(()),
+            _ => Box::pin(self.restore_temporary()).await,
+        }
     }
 
     /// The client hears that its transaction is gone. What the engine has left of it ends now.

@@ -56,12 +56,15 @@ impl Word<'_> {
 
 /// The first words of a statement, so many at most.
 pub fn words(sql: &str, max: usize) -> Vec<Word<'_>> {
-    let (mut words, mut at) = (Vec::new(), 0);
-    while words.len() < max {
+    each_word(sql).take(max).collect()
+}
+
+/// All of them, one after the other.
+pub fn each_word(sql: &str) -> impl Iterator<Item = Word<'_>> {
+    let mut at = 0;
+    std::iter::from_fn(move || {
         at += sql[at..].len() - sql[at..].trim_start().len();
-        let Some(first) = sql[at..].chars().next() else {
-            break;
-        };
+        let first = sql[at..].chars().next()?;
         let rest = &sql[at..];
         let (kind, length) = match first {
             '`' => (Kind::Name, quoted(rest, '`')),
@@ -73,14 +76,14 @@ pub fn words(sql: &str, max: usize) -> Vec<Word<'_>> {
             ),
             _ => (Kind::Mark, first.len_utf8()),
         };
-        words.push(Word {
+        let word = Word {
             kind,
             text: &rest[..length],
             at,
-        });
+        };
         at += length;
-    }
-    words
+        Some(word)
+    })
 }
 
 fn is_plain(c: char) -> bool {

@@ -18,7 +18,7 @@ use super::parsed::{clause, command_of};
 use super::scope::Scope;
 use super::{keys, row_values};
 use crate::error::{Error, Result};
-use crate::names::{self, quote};
+use crate::names::quote;
 use crate::refusals::KEY_ORDER;
 use crate::schema_facts::{Action, Event, SchemaFacts, TableFacts, cascades, key};
 use crate::steps::{self, Cause, Step};
@@ -70,16 +70,13 @@ impl Ordered {
 
     fn note_table(&mut self, table: &TableFacts, steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) {
         let name = key(&table.name);
-        let indexes = facts
-            .indexes
-            .iter()
-            .filter(|(_, it)| names::same(&it.table, &name));
-        self.facts
-            .indexes
-            .extend(indexes.map(|(name, it)| (name.clone(), it.clone())));
+        for (name, index) in facts.named_indexes_of(&name) {
+            self.facts.add_index(name.clone(), index.clone());
+        }
+        self.facts.may_have.add(table);
         self.facts
             .tables
-            .insert(name.clone(), facts.tables[&name].clone());
+            .extend(facts.tables.get(&name).map(|it| (name.clone(), it.clone())));
         self.upserted
             .extend(is_like_upsert(table, steps, facts).then_some(name));
     }

@@ -75,6 +75,7 @@ impl Writer<'_> {
         upgrade::check_foreign_keys(&new, self.context.definitions)?;
         if rebuild {
             new.take_superseded_keys();
+            self.copied = Some(old.name.clone());
             steps = self.rebuild(&old, &new, &from, &order)?;
             self.context.definitions.name_indexes(&mut new);
         } else {

@@ -32,6 +32,7 @@ use tidegate_mysql_schema::engine_text::ddl;
 use tidegate_mysql_schema::types::{Context, Modes, MysqlError, Plan};
 use tidegate_mysql_schema::{parsing, upgrade};
 
+use crate::translation::Outline;
 pub use broken_rows::broken_rows;
 pub use create::{create_steps, drop_steps};
 pub use views::define_view;
@@ -86,7 +87,12 @@ fn site_of_write(statement: &Statement, modes: Modes) -> Site {
 }
 
 /// Writes a statement that defines tables or the database.
-pub fn define(input: Input<'_>, ddl: &Ddl, context: &Context<'_>) -> Result<Plan, MysqlError> {
+pub fn define(
+    input: Input<'_>,
+    ddl: &Ddl,
+    context: &Context<'_>,
+    outline: &mut Outline,
+) -> Result<Plan, MysqlError> {
     let is_write = matches!(ddl, Ddl::CreateTable(_));
     let has_rows = matches!(ddl, Ddl::CreateTable(create) if create.query.is_some());
     let site = Site {
@@ -110,6 +116,7 @@ pub fn define(input: Input<'_>, ddl: &Ddl, context: &Context<'_>) -> Result<Plan
         Ddl::DropViews { names, if_exists } => writer.drop_views(names, *if_exists),
         Ddl::RenameTables(renames) => writer.plan_renames(renames),
     };
+    outline.copied = writer.copied.take();
     Ok(create::without_needless_moves(
         writer.with_renamed_rows(plan?),
     ))

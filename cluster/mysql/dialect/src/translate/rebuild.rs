@@ -1,4 +1,6 @@
 //! An ALTER TABLE that copies the table: make, copy, drop, rename, then indexes and triggers again.
+//!
+//! An unused table is only dropped and made: for a rename the engine parses every text of the schema.
 
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_query::scope::row_id;
@@ -41,6 +43,32 @@ impl Writer<'_> {
         order: &[(String, bool)],
     ) -> Result<Vec<Step>, MysqlError> {
         self.check_rebuild(old, new, from)?;
+        let definitions = self.context.definitions;
+        // The rename of a copy also checks the views and triggers of other clients against the new columns.
+        let keeps_names = old.columns.len() == new.columns.len()
+            && (old.columns.iter().zip(&new.columns)).all(|(old, new)| old.name == new.name);
+        // Also for its refusals, which must not depend on the rows.
+        let mut steps = self.exchange(old, new, from, order)?;
+        if definitions.is_unused(&old.name) && keeps_names && !definitions.has_triggers() {
+            let drop = format!("DROP TABLE {}", names::quote(&old.name));
+            steps = vec![ddl(drop), ddl(table_sql(new, &old.name)?)];
+        }
+        steps.extend(self.indexes_again(old, new));
+        steps.extend(self.context.definitions.triggers(&old.name).map(ddl));
+        if self.context.foreign_key_checks {
+            steps.extend(self.reference_checks(old, new));
+        }
+        Ok(steps)
+    }
+
+    /// Puts a copy in the place of the table.
+    fn exchange(
+        &mut self,
+        old: &Table,
+        new: &Table,
+        from: &[Option<String>],
+        order: &[(String, bool)],
+    ) -> Result<Vec<Step>, MysqlError> {
         let (own, rebuilt) = (names::quote(&old.name), names::quote(REBUILT));
         let mut steps = vec![ddl(table_sql(new, REBUILT)?)];
         if let (Some(next), Some(_)) = (new.next_id, new.auto_increment()) {
@@ -59,11 +87,6 @@ impl Writer<'_> {
         }
         steps.push(ddl(format!("DROP TABLE {own}")));
         steps.push(ddl(format!("ALTER TABLE {rebuilt} RENAME TO {own}")));
-        steps.extend(self.indexes_again(old, new));
-        steps.extend(self.context.definitions.triggers(&old.name).map(ddl));
-        if self.context.foreign_key_checks {
-            steps.extend(self.reference_checks(old, new));
-        }
         Ok(steps)
     }
 

@@ -20,6 +20,8 @@ pub(super) struct Writer<'a> {
     pub upsert: Upsert,
     /// The first step of a write that assigns variables, and how many values it keeps.
     pub assigning: Option<(Step, usize)>,
+    /// The stored name of the table that an ALTER TABLE copies.
+    pub copied: Option<String>,
 }
 
 /// Of the table that is written.
@@ -71,6 +73,7 @@ impl<'a> Writer<'a> {
             },
             upsert: Upsert::default(),
             assigning: None,
+            copied: None,
         }
     }
 }

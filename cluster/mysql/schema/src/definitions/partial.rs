@@ -1,21 +1,26 @@
 //! The definitions of some tables, so that a statement about one table does not pay for all.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::Hash;
 use std::sync::Arc;
 
 use tidegate_mysql_functions::patterns::matches_like;
+use tidegate_sql::names;
+use tidegate_sql::shared_map::SharedMap;
 use tidegate_sql::value::Value;
 
-use super::{DATABASE_ROW, Definitions, TABLE};
+use super::{DATABASE_ROW, Definitions, TABLE, links_of};
 
 type Rows = Vec<Vec<Value>>;
 
 /// The rows of [`Definitions::QUERIES`].
 #[derive(Debug, Clone, Default)]
 pub struct Texts {
-    /// By the name of their table, as the engine folds it.
-    objects: BTreeMap<String, Arc<Rows>>,
-    definitions: Arc<Rows>,
+    /// By the name of their table, in lower case.
+    objects: SharedMap<String, Arc<Rows>>,
+    definitions: SharedMap<String, Arc<Rows>>,
+    /// The keys of `definitions` by row id.
+    defined: SharedMap<i64, String>,
 }
 
 impl Texts {
@@ -23,78 +28,87 @@ impl Texts {
     pub const OF_TABLE: &'static str =
         "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE tbl_name = ? ORDER BY rowid";
 
+    /// The second, with row ids.
+    pub const DEFINITIONS: &'static str = "SELECT name, definition, rowid FROM mysql_schema";
+
     /// Adds rows of the first query.
     pub fn add_objects(&mut self, rows: Rows) {
         for row in rows {
-            let table = text_at(&row, 2).to_ascii_lowercase();
-            Arc::make_mut(self.objects.entry(table).or_default()).push(row);
+            let table = text_at(&row, 2).to_lowercase();
+            self.objects
+                .change(table, |rows| Arc::make_mut(rows).push(row));
         }
     }
 
     /// Removes those of a table.
     pub fn remove_objects(&mut self, table: &str) {
-        self.objects.remove(&table.to_ascii_lowercase());
+        remove(&mut self.objects, table.to_lowercase(), |row| {
+            names::same(text_at(row, 2), table)
+        });
     }
 
-    /// Takes the rows of the second.
-    pub fn set_definitions(&mut self, rows: Rows) {
-        self.definitions = Arc::new(rows);
+    /// Takes the rows of [`Self::DEFINITIONS`] in place of those with these ids, or of all.
+    pub fn set_definitions(&mut self, ids: Option<&BTreeSet<i64>>, rows: Rows) {
+        let id_of = |row: &[Value]| row.get(2).and_then(Value::as_integer);
+        if ids.is_none() {
+            (self.definitions, self.defined) = Default::default();
+        }
+        for id in ids.into_iter().flatten() {
+            if let Some(name) = self.defined.remove(id) {
+                remove(&mut self.definitions, name, |row| id_of(row) == Some(*id));
+            }
+        }
+        for row in rows {
+            let name = text_at(&row, 0).to_lowercase();
+            self.defined
+                .extend(id_of(&row).map(|id| (id, name.clone())));
+            self.definitions.change(name, |rows| {
+                let at = rows.partition_point(|it| text_at(it, 0) < text_at(&row, 0));
+                Arc::make_mut(rows).insert(at, row);
+            });
+        }
     }
 
     /// The names, in lower case, of the tables and views whose rows differ.
     pub fn differences(&self, other: &Self) -> BTreeSet<String> {
-        let mut names = BTreeSet::new();
-        for (one, other) in [(self, other), (other, self)] {
-            for (name, rows) in &one.objects {
-                if !other
-                    .objects
-                    .get(name)
-                    .is_some_and(|it| Arc::ptr_eq(it, rows) || it == rows)
-                {
-                    names.insert(name.to_lowercase());
-                }
-            }
-            let known =
-                BTreeMap::from_iter(other.definitions.iter().map(|row| (text_at(row, 0), row)));
-            let changed = one
-                .definitions
-                .iter()
-                .filter(|row| known.get(text_at(row, 0)) != Some(row));
-            names.extend(changed.map(|row| text_at(row, 0).to_lowercase()));
-        }
-        names
+        let is_same = |one: &Arc<Rows>, other: &Arc<Rows>| Arc::ptr_eq(one, other) || one == other;
+        let objects = self.objects.differences(&other.objects, is_same);
+        let definitions = self.definitions.differences(&other.definitions, is_same);
+        objects.into_iter().chain(definitions).collect()
     }
 
-    fn read(&self, is_wanted: impl Fn(&str) -> bool) -> Definitions {
-        let objects = self.objects.iter().filter(|(name, _)| is_wanted(name));
-        let objects = Vec::from_iter(objects.flat_map(|(_, rows)| rows.iter().cloned()));
-        let definitions = self
-            .definitions
-            .iter()
-            .filter(|row| is_wanted(text_at(row, 0)));
-        Definitions::read([&objects, &Vec::from_iter(definitions.cloned())])
+    fn read(&self, names: &BTreeSet<String>) -> Definitions {
+        let [objects, definitions] = [&self.objects, &self.definitions]
+            .map(|all| Vec::from_iter(rows_of(all, names).cloned()));
+        Definitions::read([&objects, &definitions])
     }
 }
 
 impl Definitions {
-    /// Those of `texts`, which have these [`Texts::differences`] from the texts that `self` was read from.
-    pub fn read_again(&self, texts: &Texts, changed: &BTreeSet<String>) -> Self {
+    /// Those of `texts`, where `self` was read from `earlier`.
+    pub fn read_again(&self, earlier: &Texts, texts: &Texts) -> Self {
+        let changed = texts.differences(earlier);
         let is_changed = |name: &str| changed.contains(&name.to_lowercase());
         let concerns_all = self.is_entangled || is_changed(DATABASE_ROW);
-        let part = (!concerns_all).then(|| texts.read(is_changed));
+        let part = (!concerns_all).then(|| texts.read(&changed));
         let Some(part) = part.filter(|part| !part.is_entangled) else {
-            return texts.read(|_| true);
+            return texts.read(&texts.differences(&Texts::default()));
         };
         let stays = |name: &String| !changed.contains(name);
         let triggers = self.triggers.iter().filter(|(table, _)| !is_changed(table));
+        let links = changed
+            .iter()
+            .filter_map(|name| self.stored(name))
+            .flat_map(links_of);
+        let indexes = rows_of(&earlier.objects, &changed).filter(|row| text_at(row, 0) == "index");
+        let indexes = indexes.map(|row| text_at(row, 1).to_lowercase());
         Self {
-            tables: merged(&self.tables, part.tables, |(name, _)| stays(name)),
+            tables: replaced(&self.tables, changed.iter().cloned(), &part.tables),
+            children: replaced(&self.children, links, &part.children),
+            index_names: replaced(&self.index_names, indexes, &part.index_names),
             triggers: triggers.cloned().chain(part.triggers).collect(),
             indexes: merged(&self.indexes, part.indexes, |index| {
                 !is_changed(&index.table)
-            }),
-            index_names: merged(&self.index_names, part.index_names, |(_, table)| {
-                stays(table)
             }),
             default_markers: merged(
                 &self.default_markers,
@@ -105,22 +119,19 @@ impl Definitions {
             views: merged(&self.views, part.views, |(name, _)| stays(name)),
             is_kept: part.is_kept || (self.is_kept && !is_changed(TABLE)),
             charset: self.charset.clone(),
-            temporary: Vec::new(),
-            renamed: Vec::new(),
-            is_entangled: false,
-            has_older_member: false,
+            ..Self::default()
         }
     }
 
     /// For the catalogue: the same without the tables and views of other names.
     pub fn only<'n>(&self, names: impl IntoIterator<Item = &'n String>) -> Self {
-        let (mut tables, mut views) = (BTreeMap::new(), BTreeMap::new());
+        let (mut tables, mut views) = (SharedMap::default(), BTreeMap::new());
         for name in names.into_iter().map(|name| name.to_lowercase()) {
             tables.extend(self.tables.get(&name).map(|it| (name.clone(), it.clone())));
             views.extend(self.views.get(&name).map(|it| (name, it.clone())));
         }
         Self {
-            tables: Arc::new(tables),
+            tables,
             views: Arc::new(views),
             ..self.clone()
         }
@@ -132,13 +143,44 @@ impl Definitions {
             .to_lowercase();
         let tables = self
             .tables
-            .range(start.clone()..)
+            .iter_from(|name| *name < start)
             .take_while(|(name, _)| name.starts_with(&start));
         let names = tables
             .map(|(_, table)| &table.name)
             .chain(self.views().map(|view| &view.table.name));
         self.only(names.filter(|name| matches_like(name, pattern)))
     }
+}
+
+fn rows_of<'t>(
+    all: &'t SharedMap<String, Arc<Rows>>,
+    names: &BTreeSet<String>,
+) -> impl Iterator<Item = &'t Vec<Value>> {
+    names
+        .iter()
+        .filter_map(|name| all.get(name))
+        .flat_map(|rows| rows.iter())
+}
+
+fn remove(all: &mut SharedMap<String, Arc<Rows>>, name: String, is_it: impl Fn(&[Value]) -> bool) {
+    let rows = all.remove(&name).unwrap_or_default();
+    let others = Vec::from_iter(rows.iter().filter(|row| !is_it(row)).cloned());
+    if !others.is_empty() {
+        all.insert(name, Arc::new(others));
+    }
+}
+
+fn replaced<K: Ord + Hash + Clone, V: Clone>(
+    old: &SharedMap<K, V>,
+    gone: impl Iterator<Item = K>,
+    new: &SharedMap<K, V>,
+) -> SharedMap<K, V> {
+    let mut all = old.clone();
+    for key in gone {
+        all.remove(&key);
+    }
+    all.extend(new.iter().map(|(key, value)| (key.clone(), value.clone())));
+    all
 }
 
 fn merged<C>(old: &Arc<C>, new: Arc<C>, stays: impl Fn(&C::Item) -> bool) -> Arc<C>
