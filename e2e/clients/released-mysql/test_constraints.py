@@ -55,6 +55,16 @@ def old_rows_stay_and_are_named(node):
     holds(node, "old")
 
 
+def an_older_listener_computes_in_its_way(primary, replica):
+    columns = "d DECIMAL(30, 10), s VARCHAR(30), third DECIMAL(40, 20) AS (d / 3), day DATE AS (STR_TO_DATE(s, '%Y%.%m%.%d'))"
+    assert primary.mysql(f"CREATE TABLE computed ({columns})") == []
+    primary.converge()
+    insert = "INSERT INTO computed (d, s) VALUES (12345678.1234567, '2024--03.08')"
+    assert replica.mysql(insert, "BEGIN", insert, "UPDATE computed SET d = d + 1", "COMMIT") == []
+    assert "third" in failure(replica, "UPDATE computed SET third = NULL")
+    assert primary.mysql("DROP TABLE computed") == []
+
+
 def a_prefix_is_locked(node):
     with pymysql.connect(port=node.mysql_port, **LOGIN) as link:
         link.begin()
@@ -127,6 +137,7 @@ def main():
         old_rows_stay_and_are_named(primary)
         primary.converge()
         holds(replica, "old")
+        an_older_listener_computes_in_its_way(primary, replica)
         a_prefix_is_locked(primary)
         tables_of_other_clients(primary)
         exports_keep_rows_and_rules(stack, primary)
