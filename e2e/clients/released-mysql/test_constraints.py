@@ -56,12 +56,14 @@ def old_rows_stay_and_are_named(node):
 
 
 def an_older_listener_computes_in_its_way(primary, replica):
-    columns = "d DECIMAL(30, 10), s VARCHAR(30), third DECIMAL(40, 20) AS (d / 3), day DATE AS (STR_TO_DATE(s, '%Y%.%m%.%d'))"
-    assert primary.mysql(f"CREATE TABLE computed ({columns})") == []
+    assert primary.mysql("CREATE TABLE computed (at TIMESTAMP, hour INT AS (HOUR(at)))") == []
     primary.converge()
-    insert = "INSERT INTO computed (d, s) VALUES (12345678.1234567, '2024--03.08')"
-    assert replica.mysql(insert, "BEGIN", insert, "UPDATE computed SET d = d + 1", "COMMIT") == []
-    assert "third" in failure(replica, "UPDATE computed SET third = NULL")
+    insert = "INSERT INTO computed (at) VALUES ('2024-03-08 10:00')"
+    writes = [insert, "BEGIN", insert, "UPDATE computed SET at = at + INTERVAL 1 HOUR", "COMMIT"]
+    for mode in ["serial", "concurrent"]:
+        answer = replica.mysql(f"SET time_zone = '+02:00', tidegate_transactions = '{mode}'", *writes)
+        assert answer == [], answer
+    assert "hour" in failure(replica, "UPDATE computed SET hour = NULL")
     assert primary.mysql("DROP TABLE computed") == []
 
 
