@@ -12,11 +12,13 @@ use super::convert::{Purpose, compared_as};
 use super::decoding::is_zoned;
 use super::mixed_collations::has_collate;
 use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
+use super::precision::fits_double;
+
 use super::sets::{column_at, numbered, with_further_columns};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed, not_as_wide};
-use super::value_type::Collation;
+use super::value_type::{Collation, Type};
 use super::{Translator, Variant, Within};
 
 /// The longest operand of BETWEEN that holds another one. The engine's work doubles with each such level.
@@ -299,6 +301,15 @@ impl Translator<'_> {
                 && bounds.iter().any(is_it)
                 && bounds.iter().any(|bound| bound.is_string())
         };
+        // One double makes doubles of all, which tells only for long numbers.
+        let is_long = |it: &Typed| {
+            matches!(it.class, Class::Integer | Class::Decimal)
+                && !fits_double(it.whole_digits(), it.scale())
+        };
+        let is_rounded = is_long(&value)
+            && !self.is_indexed(&value)
+            && bounds.iter().any(is_long)
+            && bounds.iter().any(|it| it.class == Class::Double);
         let times = bounds.iter().filter(|bound| bound.class.is_time());
         let deciding = times.max_by_key(|bound| bound.is_day()).filter(|time| {
             let differs =
@@ -307,6 +318,9 @@ impl Translator<'_> {
         });
         let value = if let Some(time) = deciding {
             self.as_time_like(&value, time)
+        } else if is_rounded {
+            let [low, high] = bounds;
+            return [value, low, high].map(|it| self.cast_value(&it, Type::of(Class::Double)));
         } else if has(|bound| bound.class.is_number()) {
             Typed::new(value.number(), Class::Double).over([&value])
         } else {

@@ -244,6 +244,9 @@ impl Translator<'_> {
             _ => "binary".into(),
         };
         let mut made = match function {
+            "coercibility" if value.family() == Family::Bit && value.origin.is_some() => {
+                Typed::new(Sql::number(Rank::Implicit as u8), Class::Integer)
+            }
             "coercibility" if is_mixed => Typed::new(Sql::number(1), Class::Integer),
             "coercibility" => Typed::new(Sql::number(value.rank() as u8), Class::Integer),
             "charset" => Typed::new(

@@ -25,7 +25,7 @@ pub(super) fn compared_arguments<'t>(name: &str, args: &'t [Typed]) -> &'t [Type
         "strcmp" | "find_in_set" | "nullif" | "regexp_like" | "regexp_instr" | "regexp_substr" => {
             &args[..args.len().min(2)]
         }
-        "field" | "greatest" | "least" if !args.iter().any(|arg| arg.class.is_number()) => args,
+        "field" if !args.iter().any(|arg| arg.class.is_number()) => args,
         _ => &[],
     }
 }

@@ -1,6 +1,7 @@
 //! Calls whose SQL depends on the types of their arguments.
 
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::types::wire;
 
 use super::Translator;
 use super::keys;
@@ -28,7 +29,10 @@ impl Translator<'_> {
             |each: &dyn Fn(&Typed) -> Sql| args.iter().map(each).collect::<Vec<_>>().joined(", ");
         let of =
             |each: &dyn Fn(&Typed) -> Sql| compose("{function}({})", &[&function, &list(each)]);
-        let ty = Type::merged(args.iter().map(|arg| &arg.ty));
+        let mut ty = Type::merged(args.iter().map(|arg| &arg.ty));
+        if ty.family() == Family::Bit {
+            ty.kind.wire = wire::LONGLONG;
+        }
         // JSON is compared as its text.
         let class = if ty.class == Class::Json {
             Class::Text
@@ -37,7 +41,9 @@ impl Translator<'_> {
         };
         let strings = Strings::of(args);
         let sql = match class {
-            Class::Text | Class::Bytes if strings.counts_case => {
+            Class::Text | Class::Bytes
+                if strings.counts_case || strings.derivation.conflict.is_some() =>
+            {
                 return strings.result(compose("mysql_text({})", &[&of(&Typed::blob)]));
             }
             Class::Text

@@ -9,6 +9,7 @@ from collections import Counter
 
 from .calls import PLACES, Answer, Call, Difference, Row
 from .client import Client
+from .excuses import excuse
 from .families import FAMILIES, calls_of, rows_of
 from .judge import FAILURES, verdict
 from .recorded import record
@@ -40,7 +41,7 @@ def run(options: argparse.Namespace) -> Counter[str]:
         for family, call in calls_of(seed, options.family, options.form):
             for place in PLACES:
                 found = compare(call, place, rows[0], clients)
-                reason = found and family.excuse(found)
+                reason = found and excuse(family, found)
                 counts[f"excused: {reason}" if reason else found.verdict if found else "same"] += 1
                 if not found or reason:
                     continue

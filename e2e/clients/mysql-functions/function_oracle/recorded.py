@@ -8,10 +8,12 @@ from harness.servers import pair
 
 from .calls import PLACES, Answer, Call, Difference
 from .client import Client
+from .excuses import excuse
 from .families import calls_of, rows_of
 from .judge import verdict
 
 FILE = Path(__file__).parent.with_name("answers.jsonl")
+REFUSALS = FILE.with_name("refusals.txt")
 SEEDS = (1, 2)
 
 
@@ -49,14 +51,23 @@ def replay(ports: list[int]) -> list[Difference]:
                 ours, theirs = client.answer(call, place), [Answer(*answer) for answer in answers]
                 row = {name: rows[0][name] for name in call.columns()}
                 found = Difference(call, place, verdict(call, place, ours, theirs), row, ours, theirs[0], theirs[-1])
-                if found.verdict not in ("same", "refused") and not family.excuse(found):
+                if found.verdict == "refused" or (found.verdict != "same" and not excuse(family, found)):
                     wrong.append(found)
     return wrong
 
 
-if __name__ == "__main__":
+def main() -> bool:
     with pair() as (primary, replica):
-        differences = replay([primary.mysql_port, replica.mysql_port])
+        found = replay([primary.mysql_port, replica.mysql_port])
         primary.converge()
+    refused = {f"{it.place}: {it.call.sql}" for it in found if it.verdict == "refused"}
+    pinned = set(REFUSALS.read_text().splitlines())
+    differences = [str(it) for it in found if it.verdict != "refused"]
+    differences += [f"refused, and not in {REFUSALS.name}: {line}" for line in sorted(refused - pinned)]
+    differences += [f"in {REFUSALS.name}, and not refused: {line}" for line in sorted(pinned - refused)]
     print(*differences, f"{len(differences)} answers differ", sep="\n")
-    sys.exit(bool(differences))
+    return bool(differences)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,6 +1,7 @@
 """JSON."""
 
 import json
+import re
 
 from ..calls import Difference
 from ..values import listed
@@ -55,7 +56,7 @@ def excuse(found: Difference) -> str | None:
             return "MariaDB's document, with MySQL's spaces and order of keys"
         if theirs and "\\x" in theirs:
             return "beside a binary string, MariaDB makes a document that is not UTF-8"
-    is_too_large = found.ours.error == 1264 or ours == str(2**63 - 1)
-    if is_too_large and found.call.target == "w_int" and (found.mysql.value or "").startswith("-"):
+    is_too_large = found.ours.error == 1264 or bool(re.fullmatch(r"\d{19,20}(\.0+)?", ours or ""))
+    if is_too_large and (found.mysql.value or "").startswith("-"):
         return "MySQL wraps a JSON number that is beyond BIGINT around"
     return None

@@ -4,8 +4,6 @@ from ..calls import Difference
 from ..judge import LACKS_FORM
 from ..values import COLUMNS, listed
 
-MIXED_COLLATIONS = (1267, 1270, 1271, 3854, 3995)
-
 FORMS = listed("""
     LENGTH({text}); OCTET_LENGTH({text}); BIT_LENGTH({text}); CHAR_LENGTH({text}); CHARACTER_LENGTH({text})
     LOWER({text}); LCASE({text}); UPPER({text}); UCASE({text}); LTRIM({text}); RTRIM({text}); TRIM({text})
@@ -81,8 +79,8 @@ def excuse(found: Difference) -> str | None:
         return "the servers give the place of an empty string in bytes"
     if "GROUP_CONCAT" in found.call.sql and "c_json" in found.row and "DESC" not in found.call.sql and not ours.error:
         return "in GROUP_CONCAT, MySQL does not sort JSON in its documented order"
-    if all(it.error in MIXED_COLLATIONS for it in theirs) and not ours.error:
-        return "the servers refuse to choose between two collations"
+    if found.call.sql.startswith(("CHR(x'", "CRC32(x'")) and len(theirs) == 1:
+        return "x'…' is a number as in MySQL, which lacks this function"
     if ours.error == 1366 and found.place == "lax" and found.call.target == "w_text" and all(it.warns for it in theirs):
         return "a text column refuses bytes that are not UTF-8 in every mode"
     return None
