@@ -77,6 +77,18 @@ def a_prefix_is_locked(node):
     assert node.mysql(*rival)[0] == 1062
 
 
+def other_clients_compute_in_utc(node):
+    table = "CREATE TABLE zoned (id INT PRIMARY KEY, at TIMESTAMP, day DATE AS (DATE(at)), n INT)"
+    row = "INSERT INTO zoned (id, at) VALUES (1, '2024-06-02 01:00:00')"
+    assert node.mysql(table, "SET time_zone = '+02:00'", row) == []
+    insert = "INSERT INTO zoned VALUES ({}, '2024-06-01 23:00:00', '2024-06-0{}', 0)"
+    assert "generated column day" in failure(node, insert.format(2, 2))
+    node.sqlite(insert.format(2, 1))
+    node.sqlite("UPDATE zoned SET n = 1")
+    node.sqlite("PRAGMA foreign_keys = OFF; " + insert.format(3, 2))
+    assert [row[3] for row in node.mysql("CHECK TABLE zoned")] == ["OK"]
+
+
 def tables_of_other_clients(node):
     node.sqlite("CREATE TABLE ruled (s TEXT UNIQUE CHECK (length(s) > 1), r REAL, CHECK (r BETWEEN -1 AND 2.5))")
     node.sqlite("INSERT INTO ruled VALUES ('ab', 1)")
@@ -141,6 +153,7 @@ def main():
         holds(replica, "old")
         an_older_listener_computes_in_its_way(primary, replica)
         a_prefix_is_locked(primary)
+        other_clients_compute_in_utc(primary)
         tables_of_other_clients(primary)
         exports_keep_rows_and_rules(stack, primary)
         primary.converge()

@@ -1,5 +1,7 @@
 """Dates and times."""
 
+import re
+
 from ..calls import Difference
 from ..values import listed
 
@@ -56,9 +58,13 @@ POOLS: dict[str, list[str]] = {
 
 def excuse(found: Difference) -> str | None:
     is_decided = "NULL" in (*found.call.arguments, *found.row.values()) or (
-        " IN " in found.call.form and found.mariadb.value == "1"
+        " IN " in found.call.form and found.mariadb.value in ("1", "1.00000000", "00:00:01.000000")
     )
-    is_extra = found.ours.error == 1292 or (found.verdict == "warning" and found.ours.warns)
+    is_extra = found.ours.error in (1292, 3156) or (found.verdict == "warning" and found.ours.warns)
     if is_decided and is_extra and len(found.call.arguments) > 1:
         return "whether an argument is read once another has decided the result is open"
+    if found.call.sql.startswith("EXTRACT(WEEK ") and any(
+        re.fullmatch(r"'\d+[-:]00[-:][\d.]+'", argument) for argument in found.call.arguments
+    ):
+        return "both servers count the week of month 0 below zero, where their WEEK() is NULL"
     return None
