@@ -10,15 +10,15 @@ use sqlparser::ast::{
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, wire};
+use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::forms::DECIMAL;
 
-use super::Translator;
 use super::calls::{arguments, clauses, is_distinct};
-use super::keys;
 use super::sql::{Joined, Sql, compose};
-use super::strings::{Strings, concatenated};
+use super::strings::concatenated;
 use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
+use super::{Translator, keys};
 
 const NAMES: [&str; 18] = [
     "count",

@@ -2,14 +2,14 @@
 
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::flags;
+use tidegate_mysql_values::numbers;
 use tidegate_sql::value::Value;
 
 use super::precision::{self, INTEGER_DIGITS};
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Family;
-use super::{Translator, decimals, wide};
+use super::{Translator, wide};
 
 /// The scale of a double that prints the digits it has.
 pub(super) const FREE: u8 = 31;
@@ -250,7 +250,7 @@ impl Translator<'_> {
             plain(Sql::number(negated)).shaped(Shape::Constant)
         } else if may_overflow && (is_literal || (value.is_constant() && value.may_be_digits())) {
             // MySQL makes a DECIMAL of a constant that would not fit.
-            Typed::of_digits(decimals::unary("negate", &value).marked(Trait::Wide), 0)
+            Typed::of_digits(numbers::unary("negate", &value).marked(Trait::Wide), 0)
         } else if may_overflow && value.may_be_digits() {
             self.in_range(
                 Typed::unsigned(wide::integer_operation(&Sql::number(0), "-", &value.sql)),
@@ -259,19 +259,11 @@ impl Translator<'_> {
         } else if may_overflow {
             self.in_range(plain(compose("-{}", &[&value.number()])), false)
         } else if value.needs_digits() && value.class == Class::Decimal {
-            Typed::of_digits(decimals::unary("negate", &value), value.scale())
+            Typed::of_digits(numbers::unary("negate", &value), value.scale())
         } else {
             plain(compose("-{}", &[&value.number()]))
         };
         made.with_magnitude(value.whole_digits())
-    }
-}
-
-impl Typed {
-    /// The same, as UNSIGNED if that is asked.
-    pub(super) fn with_sign(mut self, is_unsigned: bool) -> Self {
-        self.kind.flags |= if is_unsigned { flags::UNSIGNED } else { 0 };
-        self
     }
 }
 

@@ -16,7 +16,7 @@ use super::derivation::{Derivation, Rank};
 use super::mixed_collations::has_collate;
 use super::sql::{Sql, compose};
 use super::typed::{Shape, Typed};
-use super::value_type::{Collation, Family, Type};
+use super::value_type::Type;
 use super::{Translator, Within};
 
 impl Translator<'_> {
@@ -195,47 +195,5 @@ impl Translator<'_> {
             true => self.decoded_for(other.charset(), value),
             false => Ok(self.beside_collate(value, has_collate(std::slice::from_ref(other)))),
         }
-    }
-}
-
-impl Type {
-    /// Text with this collation.
-    pub(super) fn in_charset(derivation: Derivation) -> Self {
-        let mut text = Self::of(Class::Text);
-        let charset = derivation
-            .charset()
-            .and_then(|name| Introducer::of(name.as_bytes()));
-        text.kind.charset = charset.map_or(text.kind.charset, Introducer::number);
-        Self { derivation, ..text }
-    }
-}
-
-impl Typed {
-    fn charset(&self) -> Introducer {
-        Introducer::numbered(self.kind.charset)
-    }
-
-    /// The bytes of a column in latin1.
-    pub fn encoded(&self) -> Option<Self> {
-        let bytes = || compose("mysql_to_latin1({})", &[&self.sql]);
-        (self.class == Class::Text && self.charset() == Introducer::Latin1)
-            .then(|| Self::new(bytes(), Class::Bytes).over([self]))
-    }
-
-    /// The same where a string is wanted, in which a BIT is its bytes.
-    pub fn with_bits_as_bytes(self) -> Self {
-        if self.family() != Family::Bit {
-            return self;
-        }
-        let sql = compose(
-            "mysql_unhex(mysql_pad(mysql_conv({}, 10, 16), {}, '0', 1))",
-            &[
-                &self.argument(),
-                &i64::from(2 * self.kind.length.div_ceil(8)),
-            ],
-        );
-        Self::new(sql, Class::Bytes)
-            .over([&self])
-            .with_collation(Collation::counting_case(!self.is_constant()))
     }
 }

@@ -6,17 +6,17 @@
 use sqlparser::ast::Expr;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{Content, MysqlError};
+use tidegate_mysql_values::moments::may_lack_fraction;
+use tidegate_mysql_values::strings::Strings;
 
 use super::budget::too_complex;
 use super::convert::{Purpose, compared_as};
 use super::decoding::is_zoned;
 use super::mixed_collations::has_collate;
-use super::moments::{TimeChecks, are_moments, may_lack_fraction, whole_seconds};
+use super::moments::{TimeChecks, are_moments, whole_seconds};
 use super::precision::fits_double;
-
 use super::sets::{column_at, numbered, with_further_columns};
 use super::sql::{Joined, Sql, Trait, compose};
-use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed, not_as_wide};
 use super::value_type::{Collation, Type};
 use super::{Translator, Variant, Within};

@@ -249,17 +249,3 @@ pub(super) fn seconds(value: &Typed) -> Sql {
         _ => value.number(),
     }
 }
-
-impl Typed {
-    /// JSON that is compared with a date or a time. MySQL looks into a string only beside a TIME column, MariaDB never.
-    pub(super) fn document_beside(&self, time: &Self) -> Sql {
-        match time.class == Class::Time && time.origin.is_some() && self.is_repeatable() {
-            _ if self.cast_from.is_some_and(Class::is_time) => self.unquoted(),
-            true => compose(
-                "iif(instr({value}, ':'), {}, {value})",
-                &[&self.sql, &self.unquoted()],
-            ),
-            false => self.operand(),
-        }
-    }
-}

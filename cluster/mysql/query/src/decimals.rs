@@ -10,6 +10,7 @@
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::Content;
+use tidegate_mysql_values::numbers::operation;
 
 use super::arithmetic::{QUOTIENT_DIGITS, sign_of};
 use super::convert::Purpose;
@@ -18,72 +19,8 @@ use super::sql::{Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Type;
 use super::{Translator, Variant, Within};
-
-/// A longer constant may have digits that a double does not keep.
-const SHORT_CONSTANT_BYTES_MAX: usize = 16;
 /// Each argument of an exact GREATEST nests the call once more.
 const CHOICES_MAX: usize = 16;
-
-impl Typed {
-    /// A DECIMAL from an expression that gives its digits.
-    pub fn of_digits(digits: Sql, scale: u8) -> Self {
-        Self::new(Sql::of_digits(digits), Class::Decimal)
-            .with_decimals(scale)
-            .with_form_of_digits()
-    }
-
-    /// The expression that gives all digits, if it was computed exactly.
-    pub fn digits(&self) -> Option<&Sql> {
-        self.sql
-            .as_digits()
-            .filter(|_| self.class == Class::Decimal)
-    }
-
-    /// As a number or as a text, whichever has all digits.
-    pub fn with_all_digits(&self) -> Sql {
-        match self.digits() {
-            Some(digits) => digits.to_owned(),
-            None if self.may_be_digits() => self.operand().marked(Trait::Wide),
-            None if self.is_long_constant() => compose("'{}'", &[&self.sql]),
-            None => self.number(),
-        }
-    }
-
-    /// This column of a subquery, read as `source`. `has_digits` is what `query_with_digits` said.
-    pub fn read_from(&self, source: Sql, has_digits: bool) -> Sql {
-        match has_digits && self.digits().is_some() {
-            true if self.may_be_digits() => Sql::of_digits(source.marked(Trait::Wide)),
-            true => Sql::of_digits(source),
-            false => source,
-        }
-    }
-
-    /// The scale that an operation has to give it: digits have their own.
-    pub(super) fn least_scale(&self) -> u8 {
-        self.digits().map_or(self.scale(), |_| 0)
-    }
-
-    /// As a text with its own scale.
-    pub(super) fn as_digits(&self) -> Sql {
-        match self.digits() {
-            Some(digits) => digits.to_owned(),
-            None => unary("same", self),
-        }
-    }
-
-    /// True for a constant with digits that a double may not keep.
-    pub fn is_long_constant(&self) -> bool {
-        self.class == Class::Decimal
-            && self.shape == Shape::Constant
-            && self.sql.len() > SHORT_CONSTANT_BYTES_MAX
-            && self.sql.as_number().is_some()
-    }
-
-    /// True if the engine's number for it may lack digits.
-    pub(super) fn needs_digits(&self) -> bool {
-        self.digits().is_some() || self.may_be_digits()
-    }
-}
 
 impl Translator<'_> {
     fn keeps_values(&self) -> bool {
@@ -227,29 +164,4 @@ impl Translator<'_> {
         let cast = Typed::wide(compose("mysql_decimal_cast({}, 65, 30)", &[&text.sql]), 0);
         self.has_newest_functions().then_some(cast)
     }
-}
-
-/// ROUND, TRUNCATE, FLOOR or CEIL of a value that has digits to keep.
-pub(super) fn shortened(name: &str, inner: &Typed, places: &Sql) -> Option<Sql> {
-    let has_digits = inner.digits().is_some() || inner.may_be_digits();
-    has_digits.then(|| operation(&inner.with_all_digits(), inner.scale(), name, places, 0))
-}
-
-/// The digits of `same`, `negate` or `abs` of a value.
-pub(super) fn unary(how: &str, value: &Typed) -> Sql {
-    operation(
-        &value.with_all_digits(),
-        value.least_scale(),
-        how,
-        &Sql::number(0),
-        0,
-    )
-}
-
-/// The digits of `a sign b`.
-pub(super) fn operation(a: &Sql, scale_a: u8, sign: &str, b: &Sql, scale_b: u8) -> Sql {
-    compose(
-        "mysql_decimal({}, {}, '{}', {}, {})",
-        &[&a, &scale_a, &sign, &b, &scale_b],
-    )
 }

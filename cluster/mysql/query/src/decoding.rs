@@ -116,13 +116,3 @@ pub(super) fn in_latin1(parameter: Sql) -> Typed {
     let around = ["mysql_from_latin1(".into(), ")".into()];
     Typed::new(Sql::decoded(&around, parameter), Class::Text).shaped(Shape::Constant)
 }
-
-impl Typed {
-    /// The same, as the bytes that the client sent if it is such a parameter, or as those of a column in latin1.
-    pub fn as_sent(&self) -> Self {
-        match self.sql.as_stored().filter(|_| self.class == Class::Text) {
-            Some(sent) => Self::new(sent.clone(), Class::Bytes).shaped(Shape::Constant),
-            None => self.encoded().unwrap_or_else(|| self.clone()),
-        }
-    }
-}

@@ -9,10 +9,10 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::UNEXPECTED;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_values::moments::may_lack_fraction;
 use tidegate_sql::forms;
 
 use super::Translator;
-use super::moments::may_lack_fraction;
 use super::sql::{Sql, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;

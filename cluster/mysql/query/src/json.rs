@@ -8,162 +8,18 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_limits::fit_for;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
-use tidegate_mysql_schema::types::{MysqlError, wire};
+use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
 use super::calls::{arguments, wrong_count};
 use super::derivation::Rank;
 use super::sql::{Joined, Sql, compose};
-use super::typed::{Shape, Typed};
+use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
-
-/// The marks that tell our functions what a value is.
-const PLAIN: u8 = 0;
-const DOCUMENT: u8 = 1;
-const TRUTH: u8 = 2;
 
 /// Functions whose result is `true` or `false` in JSON.
 const PREDICATES: &str = "isnull is_uuid is_ipv4 is_ipv6 is_ipv4_compat is_ipv4_mapped json_valid json_contains \
     json_contains_path json_overlaps regexp_like";
-
-impl Typed {
-    fn with_mark(&self) -> (Sql, u8) {
-        match self.family() {
-            Family::Json => (self.sql.clone(), DOCUMENT),
-            Family::Integer if self.is_truth => (self.sql.clone(), TRUTH),
-            Family::Bit => (self.opaque(), PLAIN),
-            Family::Float => (self.double_text(), DOCUMENT),
-            Family::Integer if self.may_be_digits() => (self.argument(), DOCUMENT),
-            // Without its origin it has no ZEROFILL.
-            Family::Decimal => (
-                Self {
-                    origin: None,
-                    ..self.clone()
-                }
-                .text(),
-                DOCUMENT,
-            ),
-            _ => (self.sql.clone(), PLAIN),
-        }
-    }
-
-    /// The number by which MySQL names the type of bytes in a document.
-    fn type_number(&self) -> u8 {
-        match (self.kind.wire, self.kind.length) {
-            _ if self.origin.is_none() => 15,
-            (wire::BLOB, ..=0xFF) => 249,
-            (wire::BLOB, 0x100..=0xFFFF) => 252,
-            (wire::BLOB, 0x1_0000..=0xFF_FFFF) => 250,
-            (wire::BLOB, _) => 251,
-            (own @ (wire::BIT | wire::STRING), _) => own,
-            _ => 15,
-        }
-    }
-
-    /// MySQL's string for bytes.
-    fn opaque(&self) -> Sql {
-        let number = self.type_number();
-        let bytes = self.clone().with_bits_as_bytes();
-        compose(
-            "('base64:type{}:' || mysql_to_base64({}))",
-            &[&number, &bytes.sql],
-        )
-    }
-
-    /// A whole number ends in `.0`.
-    fn double_text(&self) -> Sql {
-        let template = match self.is_repeatable() {
-            true => "(mysql_text({x}) || iif({x} = round({x}) AND abs({x}) < 1e15, '.0', ''))",
-            false => "mysql_text({})",
-        };
-        compose(template, &[&self.operand()])
-    }
-
-    /// The two arguments by which a function takes it into a document.
-    fn marked(&self) -> Sql {
-        let (value, mut mark) = self.with_mark();
-        // A string's mark is the number of its type, for where MySQL's way to print it is needed.
-        match self.class {
-            Class::Moment | Class::Time => mark = wire::DATETIME,
-            Class::Bytes if self.is_hex || !matches!(self.shape, Shape::Given(_)) => {
-                mark = self.type_number()
-            }
-            _ => {}
-        }
-        compose("{}, {}", &[&value, &mark])
-    }
-
-    /// As an argument of the engine's JSON aggregates, which would print a double with 15 digits.
-    pub(super) fn in_json(&self) -> Sql {
-        match self.with_mark() {
-            (value, PLAIN) if self.class == Class::Double => {
-                compose("json(mysql_text({}))", &[&value])
-            }
-            (value, PLAIN) if self.class == Class::Bytes => compose(
-                "json(mysql_json_extract(mysql_json_array({}, 0), '$[0]'))",
-                &[&value],
-            ),
-            (value, PLAIN) => value,
-            _ => compose("json({})", &[&self.json_text()]),
-        }
-    }
-
-    /// For `CAST(… AS JSON)`: a string is a document, and any other value becomes one.
-    pub(super) fn json_text(&self) -> Sql {
-        let (value, mark) = self.with_mark();
-        let template = match self.family() {
-            _ if mark == TRUTH => "CASE {} WHEN 1 THEN 'true' WHEN 0 THEN 'false' END",
-            Family::Double => return self.double_text(),
-            // Drivers also bind text as bytes.
-            Family::Bytes | Family::Hex
-                if self.is_hex || !matches!(self.shape, Shape::Given(_)) =>
-            {
-                return compose("mysql_json_quote({})", &[&self.opaque()]);
-            }
-            Family::Date | Family::Bit | Family::Members => "mysql_json_quote({})",
-            Family::Moment => "mysql_json_quote(mysql_moment({}, 6))",
-            Family::Time => "mysql_json_quote(mysql_time_format({}, '%H:%i:%s.%f'))",
-            _ => return value,
-        };
-        compose(template, &[&value])
-    }
-
-    /// True for JSON in a statement that may call the functions for its order and its number.
-    pub(super) fn is_document(&self) -> bool {
-        self.class == Class::Json && self.has_json_functions
-    }
-
-    pub(super) fn json_key(&self) -> Sql {
-        compose("mysql_json_key({})", &[&self.marked()])
-    }
-
-    /// A document that may equal a number. An integer stays one, with all its digits.
-    pub(super) fn json_compared(&self) -> Sql {
-        compose("({} + 0)", &[&self.json_digits().sql])
-    }
-
-    /// [`Self::json_compared`] as text.
-    pub(super) fn json_digits(&self) -> Self {
-        Self::new(
-            compose("mysql_json_number({}, 3)", &[&self.sql]),
-            Class::Text,
-        )
-    }
-
-    /// What a document is on its way to a number of this class; any other value as it is.
-    pub(super) fn json_as(&self, class: Class) -> Self {
-        let (template, class) = match class {
-            _ if !self.is_document() => return self.clone(),
-            _ if self.cast_from.is_some_and(Class::is_time) => {
-                ("mysql_json_number('[' || {} || ']')", Class::Double)
-            }
-            Class::Integer => ("mysql_json_number({}, 1)", Class::Text),
-            Class::Decimal => ("mysql_json_number({}, 0)", Class::Text),
-            _ => ("mysql_json_number({})", Class::Double),
-        };
-        Self::new(compose(template, &[&self.sql]), class).over([self])
-    }
-}
 
 /// Both sides of a comparison of a document with another one.
 pub(super) fn keys_between(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {

@@ -2,11 +2,11 @@
 
 use tidegate_mysql_functions::members::SEPARATOR;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_values::strings::Strings;
 
 use super::Translator;
 use super::compare::collated;
 use super::sql::{Sql, compose};
-use super::strings::Strings;
 use super::typed::Typed;
 use super::value_type::Collation;
 

@@ -11,6 +11,7 @@ use tidegate_mysql_functions::read_date::{self, COMPARED, COMPARED_STRICTLY};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::Unconverted;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
+use tidegate_mysql_values::moments::{Form, may_lack_fraction, padded};
 use tidegate_sql::names;
 
 use super::Translator;
@@ -32,68 +33,15 @@ pub enum TimeChecks {
     All,
 }
 
-/// How a value is written; the later, the more it can hold.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Form {
-    Date,
-    /// With so many digits behind the second.
-    Moment(u8),
-}
-
-impl Form {
-    const LONGEST: Self = Self::Moment(6);
-
-    /// `None` where it is not certain: functions write a fraction when there is one.
-    fn of(typed: &Typed) -> Option<Self> {
-        match (typed.class, &typed.shape) {
-            (Class::Date, _) => Some(Self::Date),
-            (Class::Moment, Shape::Column | Shape::Constant) => {
-                Some(Self::Moment(typed.kind.decimals.min(6)))
-            }
-            _ => None,
-        }
-    }
-
-    /// The form in which two sides are compared.
-    fn between(a: &Typed, b: &Typed) -> Self {
-        let ranked = [a, b].map(|side| Some((side.shape == Shape::Column, Self::of(side)?)));
-        let best = ranked.into_iter().flatten().max();
-        best.map_or(Self::LONGEST, |(_, form)| form)
-    }
-
-    /// How much of [`MIDNIGHT`] it has.
-    fn length(self) -> usize {
-        match self {
-            Self::Date => 0,
-            Self::Moment(0) => 9,
-            Self::Moment(digits) => 10 + usize::from(digits),
-        }
-    }
-}
-
 /// True for two sides that MySQL compares as datetimes.
 pub(super) fn are_moments(a: &Typed, b: &Typed) -> bool {
     let can_be_one = |side: &Typed| side.is_day() || side.is_string() || side.class.is_number();
     (a.is_day() || b.is_day()) && can_be_one(a) && can_be_one(b)
 }
 
-/// True for a column with a fraction: earlier releases stored computed values without it.
-pub fn may_lack_fraction(side: &Typed) -> bool {
-    side.shape == Shape::Column && side.origin.is_some() && Form::of(side) > Some(Form::Moment(0))
-}
-
 /// True if such a column is compared with its fraction added. Two columns of one form stay bare, for joins.
 fn is_padded(side: &Typed, other: &Typed) -> bool {
     may_lack_fraction(side) && (other.shape != Shape::Column || Form::of(other) != Form::of(side))
-}
-
-/// A datetime of a column with its fraction, whether or not it was stored.
-pub(super) fn padded(column: &Typed, value: &Sql) -> Sql {
-    let length = Form::of(column).unwrap_or(Form::LONGEST).length();
-    compose(
-        "substr({value} || '.000000', 1, {})",
-        &[&value, &(10 + length)],
-    )
 }
 
 /// A datetime without its fraction, which sorts before every text of that second.

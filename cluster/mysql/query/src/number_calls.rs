@@ -3,14 +3,15 @@
 use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_functions::convert;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_values::numbers;
+use tidegate_mysql_values::numbers::{operation, shortened, unary};
 use tidegate_sql::value::Value;
 
+use super::Translator;
 use super::arithmetic::FREE;
-use super::decimals::{operation, shortened, unary};
 use super::precision::INTEGER_DIGITS;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Shape, Typed};
-use super::{Translator, wide};
 
 impl Translator<'_> {
     /// `None` for any other call.
@@ -28,7 +29,7 @@ impl Translator<'_> {
             ("round" | "truncate", [a, places]) => self.rounded(name, a, places),
             ("mod", [a, b]) => self.arithmetic(a, &Op::Modulo, b),
             ("bit_count", [a]) => Typed::new(
-                compose("mysql_bit_count({})", &[&wide::whole(a)]),
+                compose("mysql_bit_count({})", &[&numbers::whole(a)]),
                 Class::Integer,
             ),
             ("exp" | "degrees", [_]) => self.finite(double(name)),

@@ -3,9 +3,9 @@
 use sqlparser::ast::{Expr, LimitClause, OrderBy, OrderByExpr, OrderByKind};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
+use tidegate_mysql_values::moments::may_lack_fraction;
 
 use super::aggregates::is_descending;
-use super::moments::may_lack_fraction;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Bond, Output, Shape, Typed};
 use super::{Scoped, Translator, Within};

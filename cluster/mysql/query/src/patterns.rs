@@ -4,11 +4,11 @@ use sqlparser::ast::{Expr, FunctionArguments};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{bare, constant_of};
 use tidegate_mysql_schema::types::{Escape, MysqlError};
+use tidegate_mysql_values::strings::Strings;
 
 use super::Translator;
 use super::calls::arguments;
 use super::sql::{Sql, compose};
-use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
 

@@ -3,11 +3,11 @@
 use sqlparser::ast::{BinaryOperator as Op, Expr};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_values::strings::Strings;
 
 use super::Translator;
 use super::rows::as_operand;
 use super::sql::{Sql, Trait, compose};
-use super::strings::Strings;
 use super::typed::Typed;
 
 impl Translator<'_> {

@@ -7,13 +7,13 @@ use tidegate_mysql_functions::prefixes::Order;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
 use tidegate_mysql_schema::types::{Content, Escape, Parameter};
+use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::{Value, names};
 
 use super::Translator;
 use super::calls::arguments;
 use super::scope::id_of;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::strings::Strings;
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
 

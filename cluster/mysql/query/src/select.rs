@@ -9,6 +9,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::titles;
 use tidegate_mysql_schema::types::{Answers, Column, MysqlError, Plan, flags};
+use tidegate_mysql_values::moments::may_lack_fraction;
 use tidegate_sql::names;
 
 use super::budget::STRUCTURE;
@@ -16,7 +17,6 @@ use super::deferring::{held, is_computed, settled_rows};
 use super::distinct::distinct_rows;
 use super::found_rows::{counts_all, drop_limit};
 use super::groups::Clauses;
-use super::moments::may_lack_fraction;
 use super::order::Sorted;
 use super::scope::{Field, Scope, id_of};
 use super::sets::{column_at, named_again};

@@ -6,12 +6,12 @@ use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::grammar::DECIMAL_VARIABLE;
 use tidegate_mysql_schema::types::{MysqlError, Parameter};
+use tidegate_mysql_values::strings::Strings;
 
 use super::Translator;
 use super::derivation::{Derivation, Rank};
 use super::mixed_collations::has_collate;
 use super::sql::{Sql, compose};
-use super::strings::Strings;
 use super::typed::{Shape, Typed};
 use super::value_type::Type;
 

@@ -2,13 +2,14 @@
 
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_values::numbers;
+use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::forms::DECIMAL;
 
+use super::Translator;
 use super::sql::{Joined, Sql, compose};
-use super::strings::Strings;
 use super::typed::Typed;
 use super::value_type::{Collation, Family};
-use super::{Translator, wide};
 
 /// Calls that read the bytes of their first argument, in its character set.
 const OF_ENCODED: &str =
@@ -238,7 +239,7 @@ fn is_turkish(value: &Typed) -> bool {
 /// All 64 bits of an integer argument, as a signed number.
 pub(super) fn bits_of(value: &Typed) -> Sql {
     match value.class == Class::Integer && value.may_be_digits() {
-        true => compose("mysql_wide_cast({}, 0)", &[&wide::whole(value)]),
+        true => compose("mysql_wide_cast({}, 0)", &[&numbers::whole(value)]),
         false => value.count(),
     }
 }

@@ -1,13 +1,14 @@
 //! SUM, AVG and the other aggregates that compute with numbers.
 
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_values::numbers;
+use tidegate_mysql_values::numbers::operation;
 
+use super::Translator;
 use super::arithmetic::{FREE, QUOTIENT_DIGITS};
-use super::decimals::operation;
 use super::precision::{COUNT_DIGITS, INT_DIGITS};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
-use super::{Translator, wide};
 
 /// The digits that `mysql_decimal_word` gives.
 const WORD_DIGITS: u8 = 9;
@@ -75,9 +76,9 @@ impl Translator<'_> {
         let bits = match arg.class {
             Class::Integer => arg.argument(),
             Class::Time | Class::Moment => compose("CAST({} AS INTEGER)", &[&arg.time_digits()]),
-            Class::Decimal => compose("mysql_wide_cast({}, 2)", &[&wide::whole(arg)]),
+            Class::Decimal => compose("mysql_wide_cast({}, 2)", &[&numbers::whole(arg)]),
             Class::Double if arg.origin.is_some() => arg.count(),
-            _ => compose("mysql_wide_cast({}, 0)", &[&wide::whole(arg)]),
+            _ => compose("mysql_wide_cast({}, 0)", &[&numbers::whole(arg)]),
         };
         Typed::unsigned(compose(
             "mysql_bits({}, '{}')",

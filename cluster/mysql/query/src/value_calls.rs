@@ -2,13 +2,12 @@
 
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::wire;
+use tidegate_mysql_values::strings::Strings;
 
-use super::Translator;
-use super::keys;
 use super::sql::{Joined, Sql, compose};
-use super::strings::Strings;
 use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
+use super::{Translator, keys};
 
 impl Translator<'_> {
     /// GREATEST and LEAST: NULL when one is.

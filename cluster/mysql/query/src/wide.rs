@@ -9,10 +9,10 @@ use tidegate_mysql_functions::{errors, wide};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Form, hex_literal};
 use tidegate_mysql_schema::types::{MysqlError, flags};
+use tidegate_mysql_values::numbers::{operation, whole};
 use tidegate_sql::forms::DECIMAL;
 use tidegate_sql::value::Value;
 
-use super::decimals::operation;
 use super::sql::{Sql, Trait, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::Family;
@@ -21,69 +21,6 @@ use super::{Translator, precision};
 /// The most digits of a constant in front of its point, and the largest scale.
 const DIGITS_MAX: u32 = 81;
 const SCALE_MAX: usize = 30;
-
-impl Typed {
-    /// A whole number that may reach 2^64 - 1.
-    pub fn unsigned(sql: Sql) -> Self {
-        let mut made = Self::new(sql, Class::Integer);
-        made.form = Form::Unsigned;
-        made
-    }
-
-    /// A DECIMAL of any width, from an expression that gives its stored value.
-    pub fn wide(sql: Sql, scale: u8) -> Self {
-        let mut made = Self::new(sql, Class::Decimal).with_decimals(scale);
-        made.form = Form::Decimal;
-        made
-    }
-
-    /// The same with the form that its digits ask for.
-    pub fn with_form_of_digits(mut self) -> Self {
-        if (self.sql.as_digits()).is_some_and(|digits| digits.has(Trait::Wide)) {
-            self.form = match self.class {
-                Class::Integer => Form::Unsigned,
-                _ => Form::Decimal,
-            };
-        }
-        self
-    }
-
-    /// A computed DECIMAL with the digits that it prints.
-    pub fn exact_if_computed(self) -> Self {
-        match self.shape {
-            Shape::Made => self.exact(),
-            _ => self,
-        }
-    }
-
-    /// As it is compared with another exact number: MariaDB drops the digits that a quotient does not print.
-    pub(super) fn rounded_beside(self, other: &Self) -> Self {
-        match self.form == Form::Decimal && matches!(other.class, Class::Integer | Class::Decimal) {
-            true => self.exact_if_computed(),
-            false => self,
-        }
-    }
-
-    /// As a number, or as a text or a blob that begins with one: whichever loses no digit.
-    pub fn exact_number(&self) -> Sql {
-        match self.class {
-            _ if self.may_be_digits() && self.digits().is_none() => self.operand(),
-            Class::Text if self.members.is_none() && !self.is_hex && !self.holds_time => {
-                self.operand()
-            }
-            _ if self.is_hex => compose("mysql_conv(mysql_hex({}), 16, 10)", &[&self.sql]),
-            _ => self.with_all_digits(),
-        }
-    }
-
-    /// As an argument of a function that reads a text or a number: a blob would be bytes to it.
-    pub fn argument(&self) -> Sql {
-        match self.may_be_digits() {
-            true => compose("mysql_wide_text({}, {})", &[&self.sql, &self.kind.decimals]),
-            false => self.sql.clone(),
-        }
-    }
-}
 
 impl Translator<'_> {
     /// A number of the statement's text that neither an integer nor a double holds.
@@ -288,17 +225,4 @@ pub(super) fn complement(value: &Typed) -> Typed {
 /// An operation whose result is between -2^63 and 2^64 - 1.
 pub(super) fn integer_operation(a: &Sql, sign: &str, b: &Sql) -> Sql {
     compose("mysql_wide_integer({}, '{}', {})", &[a, &sign, b])
-}
-
-/// An operand of such an operation. A DECIMAL is rounded away from zero.
-pub(super) fn whole(value: &Typed) -> Sql {
-    match value.class {
-        _ if value.is_hex => compose("mysql_wide({})", &[&value.exact_number()]),
-        Class::Bytes if value.members.is_none() => value.operand(),
-        Class::Decimal => compose("mysql_wide({}, 0)", &[&value.exact_number()]),
-        Class::Time | Class::Moment if value.kind.decimals > 0 => {
-            compose("CAST({} AS INTEGER)", &[&value.time_digits()])
-        }
-        _ => value.exact_number(),
-    }
 }

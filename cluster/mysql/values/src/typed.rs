@@ -159,7 +159,7 @@ impl Typed {
     }
 
     /// A YEAR as an integer, beside which 99 is not 1999.
-    pub(super) fn without_year(mut self) -> Self {
+    pub fn without_year(mut self) -> Self {
         if self.is_year() {
             self.kind.wire = wire::SHORT;
         }
@@ -226,7 +226,7 @@ impl DerefMut for Typed {
 }
 
 /// 1241
-pub(super) fn not_as_wide(columns: usize) -> MysqlError {
+pub fn not_as_wide(columns: usize) -> MysqlError {
     let message = format!("Operand should contain {columns} column(s)");
     MysqlError::of(errors::OPERAND_COLUMNS, message)
 }

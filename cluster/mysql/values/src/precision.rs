@@ -9,11 +9,11 @@ use super::typed::Typed;
 use super::value_type::Type;
 
 /// A signed integer of 64 bits holds every number of so many digits.
-pub(super) const INTEGER_DIGITS: u8 = 18;
+pub const INTEGER_DIGITS: u8 = 18;
 /// No query reads 10^15 rows.
-pub(super) const COUNT_DIGITS: u8 = 15;
+pub const COUNT_DIGITS: u8 = 15;
 /// Those of an INT.
-pub(super) const INT_DIGITS: u8 = 10;
+pub const INT_DIGITS: u8 = 10;
 /// The most that a computed DECIMAL has.
 const DIGITS_MAX: u8 = 81;
 
@@ -23,7 +23,7 @@ const SMALL_CALLS: &str = "length octet_length char_length character_length loca
     microsecond datediff to_days time_to_sec json_length";
 
 /// [`Type::magnitude`] of a column or a CAST.
-pub(super) fn declared(declared: &ColumnType) -> Option<u8> {
+pub fn declared(declared: &ColumnType) -> Option<u8> {
     match declared.class() {
         Class::Decimal => {
             u8::try_from(declared.size?.saturating_sub(declared.scale.unwrap_or(0))).ok()
@@ -37,12 +37,12 @@ pub(super) fn declared(declared: &ColumnType) -> Option<u8> {
 }
 
 /// True if a double holds all numbers with so many digits on both sides of the point.
-pub(super) fn fits_double(whole: u8, scale: u8) -> bool {
+pub fn fits_double(whole: u8, scale: u8) -> bool {
     usize::from(whole) + usize::from(scale) <= DOUBLE_DIGITS
 }
 
 /// The digits of `a op b` in front of the point.
-pub(super) fn of_result(a: &Typed, op: &Op, b: &Typed) -> u8 {
+pub fn of_result(a: &Typed, op: &Op, b: &Typed) -> u8 {
     let (x, y) = (a.whole_digits(), b.whole_digits());
     match op {
         Op::Plus | Op::Minus => x.max(y) + 1,
@@ -82,7 +82,7 @@ impl Typed {
     }
 
     /// The same with the magnitude that the kind of its expression tells.
-    pub(super) fn with_magnitude_of(self, expr: &Expr) -> Self {
+    pub fn with_magnitude_of(self, expr: &Expr) -> Self {
         if self.magnitude.is_some() || !matches!(self.class, Class::Integer | Class::Decimal) {
             return self;
         }
@@ -109,7 +109,7 @@ impl Typed {
 }
 
 /// Of a number as it is written.
-pub(super) fn of_constant(written: &str) -> u8 {
+pub fn of_constant(written: &str) -> u8 {
     let digits = written.trim_start_matches(['-', '0']).bytes();
     digits
         .take_while(u8::is_ascii_digit)

@@ -7,28 +7,31 @@ use tidegate_mysql_functions::collation::Collation as Weights;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table, counts_case, pads};
 
-use super::Translator;
-use super::sql::{Sql, compose};
-use super::typed::Typed;
-use super::value_type::{Collation, Family, Type};
+use super::sql::Sql;
+use super::value_type::{Collation, Type};
 
 /// MySQL's coercibility. The lowest decides.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
+    /// A COLLATE clause.
     Collate = 0,
     /// A column or a cast.
     Implicit = 2,
     /// `USER()` and its like.
     System = 3,
+    /// A literal or a parameter.
     #[default]
     Constant = 4,
+    /// A number or a time.
     Number = 5,
+    /// NULL.
     Null = 6,
 }
 
 /// The collation of a string as MySQL names it.
 #[derive(Debug, Clone, Default)]
 pub struct Derivation {
+    /// How readily it yields.
     pub rank: Rank,
     /// `None` for that of the connection.
     pub name: Option<Arc<str>>,
@@ -108,9 +111,7 @@ impl Derivation {
     }
 
     /// Two collations of which neither yields, unless COLLATE decides. MySQL takes the strings from left to right.
-    pub(super) fn conflict_of<'t>(
-        parts: impl IntoIterator<Item = &'t Type>,
-    ) -> Option<[Arc<str>; 2]> {
+    pub fn conflict_of<'t>(parts: impl IntoIterator<Item = &'t Type>) -> Option<[Arc<str>; 2]> {
         let mut strings = Vec::from_iter(
             parts
                 .into_iter()
@@ -174,11 +175,12 @@ impl Type {
     }
 
     /// What to write behind a string for the engine to compare it so.
-    pub(super) fn clause(&self) -> Sql {
+    pub fn clause(&self) -> Sql {
         self.collation.clause(self.trims())
     }
 
-    pub(super) fn rank(&self) -> Rank {
+    /// How readily its collation yields.
+    pub fn rank(&self) -> Rank {
         match self.class {
             Class::Null => Rank::Null,
             Class::Json => Rank::Implicit,
@@ -189,7 +191,7 @@ impl Type {
     }
 
     /// Of strings that meet, the one for which this is greatest gives its collation to all.
-    pub(super) fn precedence(&self) -> impl Ord + use<> {
+    pub fn precedence(&self) -> impl Ord + use<> {
         (
             Reverse(self.rank()),
             self.class == Class::Bytes,
@@ -208,60 +210,5 @@ impl Type {
             }
             _ => self.collation,
         }
-    }
-}
-
-impl Translator<'_> {
-    pub(super) fn collation_name<'n>(&'n self, of: &'n Derivation) -> &'n str {
-        let name = of
-            .name
-            .as_deref()
-            .or_else(|| self.variable("collation_connection"));
-        name.unwrap_or("utf8mb4_0900_ai_ci")
-    }
-
-    /// The same, sorted and grouped by its collation also where no column gave it one.
-    pub(super) fn weighed(&self, value: Typed) -> Typed {
-        match self.collation_between(&[&value]) {
-            weights @ Collation::Unicode(_) if value.family() == Family::Text => {
-                value.with_collation(weights)
-            }
-            _ => value,
-        }
-    }
-
-    /// CHARSET, COLLATION and COERCIBILITY.
-    pub(super) fn described(&mut self, function: &str, value: &Typed) -> Typed {
-        let is_mixed = value.derivation.conflict.is_some();
-        let name = match value.class {
-            Class::Text if is_mixed => {
-                format!("{}_bin", value.derivation.charset().unwrap_or("utf8mb4"))
-            }
-            Class::Text if value.rank() != Rank::Null => {
-                self.collation_name(&value.derivation).to_lowercase()
-            }
-            Class::Json => "utf8mb4_bin".into(),
-            _ => "binary".into(),
-        };
-        let mut made = match function {
-            "coercibility" if value.family() == Family::Bit && value.origin.is_some() => {
-                Typed::new(Sql::number(Rank::Implicit as u8), Class::Integer)
-            }
-            "coercibility" if is_mixed => Typed::new(Sql::number(1), Class::Integer),
-            "coercibility" => Typed::new(Sql::number(value.rank() as u8), Class::Integer),
-            "charset" => Typed::new(
-                self.bind_text(name.split('_').next().unwrap_or(&name)),
-                Class::Text,
-            ),
-            _ => Typed::new(self.bind_text(&name), Class::Text),
-        };
-        // An aggregate still makes one row, and a bare number would be a place in ORDER BY.
-        let unused = if value.aggregate {
-            value.sql.clone()
-        } else {
-            Sql::null()
-        };
-        made.sql = compose("coalesce({}, {})", &[&made.sql, &unused]);
-        made
     }
 }
