@@ -14,6 +14,8 @@ CASES = Path(__file__).parent / "cases"
 FLAGS = {"found_rows": CLIENT.FOUND_ROWS, "multi_statements": CLIENT.MULTI_STATEMENTS}
 # A violated CHECK has MySQL's number here.
 MYSQL_ERRORS = {"error 4025": "error 3819"}
+# A child that is spelled otherwise than its parent gets the second.
+REFUSALS = ["error 1235", "error 1452"]
 WRITES = re.compile(r"\s*(INSERT|REPLACE|UPDATE|DELETE)\b", re.IGNORECASE)
 
 
@@ -150,17 +152,28 @@ def drop_tables(port: int, collation: str) -> None:
     clients.close()
 
 
+def is_refusal(answer: str, expected: str) -> bool:
+    """Of several violated constraints, the two servers can name different ones."""
+    return answer in REFUSALS or (answer in ["error 1062", "error 1451"] and expected.startswith("error"))
+
+
 def run(path: Path, port: int, record: bool) -> int:
     """Returns how many answers differ."""
     steps, clients, differences = read(path), Clients(port), 0
     statements = [step for step in steps if step.is_statement]
     collation = clients.answer("SELECT @@collation_database")[0]
+    refused, is_skipping = 0, False
     for step in statements:
         text = "\n".join(step.source)
+        is_skipping &= text != "ROLLBACK"
+        if is_skipping:
+            continue
         answer = clients.answer(text)
         expected = step.deviation or [MYSQL_ERRORS.get(line, line) for line in step.recorded]
         if record:
             step.recorded = answer
+        elif answer != expected and text.endswith("/* or refused */") and is_refusal(answer[0], expected[0]):
+            refused, is_skipping = refused + 1, True
         elif answer != expected:
             differences += 1
             print(f"{path.name}:{step.line}: {text}\n  expected {expected}\n  got      {answer} {clients.last_error}")
@@ -168,7 +181,7 @@ def run(path: Path, port: int, record: bool) -> int:
     drop_tables(port, collation)
     if record:
         write(path, steps)
-    print(f"{path.name}: {len(statements)} statements, {differences} differ")
+    print(f"{path.name}: {len(statements)} statements, {differences} differ" + (f", {refused} refused" if refused else ""))
     return differences
 
 

@@ -55,6 +55,24 @@ def old_rows_stay_and_are_named(node):
     holds(node, "old")
 
 
+def spaces_count_until_converted(primary, replica):
+    assert primary.mysql("INSERT INTO spaced VALUES ('b  ')", "SELECT s FROM spaced WHERE s = 'b '") == [("b ",)]
+    assert "loose" in copy_as_a_dump_does(primary, "spaced")
+    assert "'b', 'b ', 'b  '" in primary.mysql("CHECK TABLE spaced")[0][3]
+    assert primary.mysql("ALTER TABLE spaced MODIFY s VARCHAR(8)") == []
+    assert primary.mysql("ALTER TABLE spaced FORCE")[0] == 1062
+    assert primary.mysql("DELETE FROM spaced WHERE s > 'b'", "ALTER TABLE spaced FORCE") == []
+    assert primary.mysql("ALTER TABLE spaced ADD UNIQUE (s(2))") == []
+    assert "loose" not in copy_as_a_dump_does(primary, "spaced")
+    with pymysql.connect(port=primary.mysql_port, **LOGIN) as link:
+        link.begin()
+        link.cursor().execute("INSERT INTO spaced VALUES ('c')")
+        assert primary.mysql("SET innodb_lock_wait_timeout = 1", "BEGIN", "INSERT INTO spaced VALUES ('c ')")[0] == 1205
+    primary.converge()
+    assert replica.mysql("SELECT s FROM spaced WHERE s = 'b '") == [("b",)]
+    assert replica.mysql("INSERT INTO spaced VALUES ('b c')")[0] == 1062
+
+
 def an_older_listener_computes_in_its_way(primary, replica):
     assert primary.mysql("CREATE TABLE computed (at TIMESTAMP, hour INT AS (HOUR(at)))") == []
     primary.converge()
@@ -133,6 +151,7 @@ def exports_keep_rows_and_rules(stack, node):
     succeeds("sql", "--url", loaded.url, stdin=dump)
     for copy in [imported, loaded]:
         holds(copy, "old")
+        assert copy.mysql("INSERT INTO spaced VALUES ('b c')")[0] == 1062
         assert copy.mysql("SELECT count(*) FROM mixed") == [(4,)]
 
 
@@ -143,6 +162,8 @@ def main():
         for node, table in [(primary, "old"), (replica, "mixed")]:
             assert node.mysql(f"CREATE TABLE {table} {TABLE}", f"INSERT INTO {table} {BROKEN}") == []
         primary.sqlite("INSERT INTO old VALUES (5, 'z', 9, 0)")
+        assert primary.mysql("CREATE TABLE spaced (s VARCHAR(9) UNIQUE) COLLATE utf8mb4_bin") == []
+        assert primary.mysql("INSERT INTO spaced VALUES ('b'), ('b ')") == []
         replica.stop()
         primary.stop()
         primary.command.append("--transactions=concurrent")
@@ -151,6 +172,7 @@ def main():
         old_rows_stay_and_are_named(primary)
         primary.converge()
         holds(replica, "old")
+        spaces_count_until_converted(primary, replica)
         an_older_listener_computes_in_its_way(primary, replica)
         a_prefix_is_locked(primary)
         other_clients_compute_in_utc(primary)

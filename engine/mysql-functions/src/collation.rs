@@ -126,6 +126,11 @@ impl Collation {
         Some(Self { weights, pads })
     }
 
+    /// True if trailing spaces do not count.
+    pub fn pads(self) -> bool {
+        self.pads
+    }
+
     /// False for the rules of a language, in which two letters may sort as one.
     pub fn has_prefixes(self) -> bool {
         self.weights.folds_ascii()

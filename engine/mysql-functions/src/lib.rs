@@ -43,6 +43,7 @@ mod locales;
 mod matching;
 pub mod members;
 mod numbers;
+mod padding;
 pub mod parse_date;
 mod parts;
 pub mod patterns;
@@ -89,6 +90,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         locales::FUNCTIONS,
         matching::FUNCTIONS,
         members::FUNCTIONS,
+        padding::FUNCTIONS,
         regexps::FUNCTIONS,
         statistics::FUNCTIONS,
         binary::FUNCTIONS,

@@ -64,7 +64,15 @@ impl Translator<'_> {
         }
         let members = (is_equality || operator == "<>").then(|| self.equal_members(left, right));
         let orders_document = members.is_none() && left.is_document() != right.is_document();
-        let keys = || self.keys_between(left, right).filter(|_| !orders_document);
+        let padded = members
+            .is_none()
+            .then(|| self.padded_keys([left, right]))
+            .flatten();
+        let keys = || {
+            padded
+                .map(Into::into)
+                .or_else(|| self.keys_between(left, right).filter(|_| !orders_document))
+        };
         if let Some((a, b)) = members.flatten().or_else(keys) {
             self.spend(left.size() + right.size())?;
             let mut sql = compose("{} {} {}", &[&a, &operator, &b]);
@@ -96,8 +104,8 @@ impl Translator<'_> {
             self.sought_time(right, operator, std::slice::from_ref(left)),
             self.range_of_member(left, right)
                 .filter(|_| operator == "="),
-            self.range_of_trimmed(left, operator, right),
-            self.range_of_trimmed(right, operator, left),
+            self.sought_trimmed(left, operator, std::slice::from_ref(right)),
+            self.sought_trimmed(right, operator, std::slice::from_ref(left)),
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
             below,
@@ -169,6 +177,9 @@ impl Translator<'_> {
 
     /// The same for `<` and its like.
     pub fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
+        if let Some(keys) = self.padded_keys([left, right]) {
+            return Ok(keys.into());
+        }
         if let Some(keys) = super::json::keys_of_constant(left, right) {
             return Ok(keys);
         }
@@ -446,12 +457,15 @@ impl Translator<'_> {
             false if self.checks_each_time(&expr, &all) => None,
             false => self.against_all(&expr, &all)?,
         };
-        let times = Some(&all).filter(|all| !negated && all.len() <= SOUGHT_MOMENTS_MAX);
-        let times = times.and_then(|all| self.sought_time(&expr, "=", all));
+        let sought = Some(&all).filter(|all| !negated && all.len() <= SOUGHT_MOMENTS_MAX);
+        let sought = sought.and_then(|all| {
+            self.sought_time(&expr, "=", all)
+                .or_else(|| self.sought_trimmed(&expr, "=", all))
+        });
         let sql = match together {
-            Some((left, members)) if let Some(times) = times => compose(
+            Some((left, members)) if let Some(sought) = sought => compose(
                 "({} AND {} IN ({}))",
-                &[&times, &left, &members.joined(", ")],
+                &[&sought, &left, &members.joined(", ")],
             ),
             // The first test is for an index.
             Some((left, members)) if is_sought => {
@@ -505,14 +519,17 @@ impl Translator<'_> {
         if left.is_binary()
             && left.is_string()
             && field.ty.class == Class::Text
-            && (!field.ty.is_binary() || field.ty.trims() != left.trims())
+            && !field.ty.is_binary()
             && left.sql.as_stored().is_none()
         {
             // A COLLATE in the subquery would override that of a column.
             left.shape = Shape::Made;
         }
         let right = field.unqualified();
-        let (a, b) = self.harmonized(&left, &right)?;
+        let (a, b) = match trimmed_as_left(&left, &right) {
+            Some(sides) => sides,
+            None => self.harmonized(&left, &right)?,
+        };
         let among = |a: &Sql, b: &Sql| match *b == right.sql {
             true => compose("{a} {not}IN ({sql})", &[&a, &not, &sql]),
             false => compose(
@@ -636,6 +653,18 @@ fn with_collation_of(operand: Typed, values: &[Typed]) -> Typed {
         },
         false => operand,
     }
+}
+
+/// For IN between `_bin` texts of which one has RTRIM: a column on the left decides, and keeps its index.
+fn trimmed_as_left(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
+    let is_binary_text = |side: &Typed| side.class == Class::Text && side.is_binary();
+    (is_binary_text(left) && is_binary_text(right) && left.trims() != right.trims()).then(|| {
+        let right = right.clone().shaped(Shape::Made);
+        (
+            collated(left, &right).0,
+            right.operand() + Strings::of([left, &right]).collation(),
+        )
+    })
 }
 
 /// True for a constant that is compared with a TIME as one.

@@ -454,7 +454,9 @@ impl Translator<'_> {
 fn collated(mut inner: Typed, name: &str) -> Typed {
     let name = name.trim_matches(['`', '\'', '"']);
     inner.ty = inner.computed();
+    let keeps_order = inner.lacks_rtrim();
     inner.derivation = Derivation::new(Rank::Collate, name);
+    inner.derivation.trims &= !keeps_order;
     inner.origin = None;
     inner
         .shaped(Shape::Made)

@@ -8,6 +8,7 @@ use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::forms::DECIMAL;
 use tidegate_sql::names;
 
+use super::derivation::Rank;
 use super::lookups::conjuncts;
 use super::scope::row_id;
 use super::sql::{Joined, Sql, Trait, compose};
@@ -100,6 +101,29 @@ impl Translator<'_> {
             }
             Collation::Binary | Collation::Nocase => None,
         }
+    }
+
+    /// Keys for the order of two constants under PAD SPACE, which need not agree with an index.
+    pub(super) fn padded_keys(&self, both: [&Typed; 2]) -> Option<[Sql; 2]> {
+        let is_text = |side: &&Typed| {
+            side.class == Class::Text
+                && side.is_constant()
+                && side.rank() != Rank::Implicit
+                && !side.sql.has(Trait::Query)
+                && !side.may_be_blob()
+                && !side.is_parsed_time
+        };
+        if !self.has_newest_functions() || !both.iter().all(is_text) {
+            return None;
+        }
+        let mark = match self.collation_between(&both) {
+            Collation::Unicode(weights) if weights.pads() => weights.to_string(),
+            Collation::Binary if pads(self.collation_name(&Strings::of(both).derivation)) => {
+                String::new()
+            }
+            _ => return None,
+        };
+        Some(both.map(|side| compose("mysql_order_key({}, '{}')", &[&side.text(), &mark])))
     }
 
     /// Remembers the left sides of those IN which a condition requires: there, false and NULL mean the same.

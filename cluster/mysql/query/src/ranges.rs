@@ -103,22 +103,26 @@ impl Translator<'_> {
         )
     }
 
-    /// For a column with RTRIM that equals a string whose trailing spaces count.
-    pub(super) fn range_of_trimmed(
+    /// For a column with RTRIM that equals one of some strings whose trailing spaces count.
+    pub(super) fn sought_trimmed(
         &self,
         column: &Typed,
         operator: &str,
-        value: &Typed,
+        values: &[Typed],
     ) -> Option<Sql> {
-        self.indexed_column(column).filter(|_| {
-            column.trims() && operator == "=" && value.is_string() && value.is_repeatable()
-        })?;
-        let strings = Strings::of([column, value]);
-        (strings.counts_case && !strings.derivation.trims).then(|| {
-            compose(
-                "{} = {}{}",
-                &[&column.sql, &value.operand(), &column.clause()],
-            )
+        let counts_spaces = |value: &Typed| {
+            let strings = Strings::of([column, value]);
+            value.is_string()
+                && value.is_repeatable()
+                && strings.counts_case
+                && !strings.derivation.trims
+        };
+        self.indexed_column(column)
+            .filter(|_| column.trims() && operator == "=" && values.iter().all(counts_spaces))?;
+        let values = Vec::from_iter(values.iter().map(|it| it.operand() + column.clause()));
+        Some(match values.as_slice() {
+            [only] => compose("{} = {}", &[&column.sql, only]),
+            all => compose("{} IN ({})", &[&column.sql, &all.joined(", ")]),
         })
     }
 

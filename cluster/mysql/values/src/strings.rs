@@ -57,13 +57,6 @@ impl Strings {
         });
         let are_bytes = deciding.is_some_and(|part| part.class == Class::Bytes);
         let collation = deciding.map_or(Collation::Nocase, |part| part.collation_as_text());
-        // A column that was made without RTRIM keeps its index too.
-        let counts_spaces = |part: &Typed| {
-            part.has_collation()
-                && part.is_binary()
-                && !part.trims()
-                && part.derivation.name.as_deref().is_none_or(pads)
-        };
         Self {
             are_bytes,
             counts_case: are_bytes || collation == Collation::Binary,
@@ -71,7 +64,7 @@ impl Strings {
             derivation: Derivation {
                 rank: deciding.map_or(rank, |part| part.rank()),
                 trims: deciding.is_some_and(|part| part.trims())
-                    && !parts.iter().any(|part| counts_spaces(part)),
+                    && !parts.iter().any(|part| part.lacks_rtrim()),
                 conflict: Derivation::conflict_of(parts.iter().map(|part| &part.ty)),
                 ..deciding
                     .map(|part| part.derivation.clone())
@@ -165,6 +158,14 @@ impl Typed {
             Some(stored) => compose("CAST({} AS BLOB)", &[stored]),
             None => compose("CAST({} AS BLOB)", &[&self.text()]),
         }
+    }
+
+    /// True for a binary column that counts trailing spaces under any `_bin` collation, so that its index serves.
+    pub fn lacks_rtrim(&self) -> bool {
+        self.has_collation()
+            && self.is_binary()
+            && !self.trims()
+            && self.derivation.name.as_deref().is_none_or(pads)
     }
 
     /// Those of its bytes that count, for a string whose case does.

@@ -59,10 +59,8 @@ INSERT INTO c VALUES ('Ã©', 'é ', 'да')
 => 1 affected
 SELECT COLLATION(UPPER(l)), CHARSET(r), COLLATION(IFNULL(b, 'x')), COERCIBILITY(CONCAT(l, 1)), CHARSET(_latin2'x') FROM c
 => 'latin1_swedish_ci' | 'cp1251' | 'utf8mb4_bin' | '2' | 'latin2'
--- Trailing spaces still count in a _bin column, as they do in its indexes.
 SELECT b = 'é', b IN ('é', 'x'), b = 'É', b = LOWER('E' COLLATE utf8mb4_general_ci), HEX(b) = 'c3a920' FROM c
 => '1' | '1' | '0' | '1' | '1'
-=! '0' | '0' | '0' | '1' | '1'
 SELECT CONVERT(CAST(l AS BINARY) USING utf8mb4), HEX(LEFT(l, 1)), HEX(r), CAST(r AS CHAR(1) CHARSET latin1) FROM c
 => 'é' | 'C3' | 'E4E0' | '?'
 SELECT CONVERT(x'41ff' USING utf8mb4), CONVERT('a😀' USING utf8mb3), HEX(CONVERT('é' USING utf16))
