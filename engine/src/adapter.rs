@@ -11,6 +11,7 @@
 //! A [`Connection`] has one user at a time (`&mut`), which also keeps the engine's rule that
 //! a connection runs one writing statement at a time.
 
+mod altered;
 pub(crate) mod colliding;
 mod corrected;
 mod covering;
@@ -32,10 +33,12 @@ mod keyed_writes;
 mod keys;
 mod like_patterns;
 mod listing;
+mod loaded;
 mod log_file;
 mod mended;
 mod moments;
 mod nested;
+mod partial_keys;
 mod percentiles;
 mod printf;
 pub(crate) mod program;
@@ -603,7 +606,13 @@ impl Connection {
         (self.kept_rows, self.counted) = (kept_rows, counted);
         self.is_half_written |=
             matches!(driven, Err(Error::Interrupted)) && undo::lacks_undo(statement);
+        let sql = &statement.get_program().sql;
         match driven {
+            Ok(Ok(changes)) if first_word(sql).eq_ignore_ascii_case("ALTER") => {
+                let settled = self.settle_altered(sql);
+                self.broken |= settled.is_err();
+                settled.map(|()| changes)
+            }
             Ok(Ok(changes)) => Ok(changes),
             Ok(Err(from_closure)) => Err(from_closure),
             Err(error) => Err(self.note(error)),

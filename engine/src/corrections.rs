@@ -25,8 +25,9 @@ use crate::error::{Error, Result};
 use crate::log::meta;
 use crate::names::{self, CORRECTED_TABLE};
 use crate::schema::objects::Objects;
-use crate::schema::{TableShape, parse_one, texts};
+use crate::schema::{TableShape, exact_indexes, parse_one, texts};
 use crate::search::computed::Content;
+use crate::statement_gate::ExactIndex;
 use crate::statement_gate::arrow_paths::respell;
 use crate::stored_text::carried;
 
@@ -108,15 +109,18 @@ pub(crate) fn marker() -> String {
     format!("CREATE TABLE {CORRECTED_TABLE} (id INTEGER PRIMARY KEY)")
 }
 
-/// The text that an index would be stored with today, if the engine misreads one of its operands.
+/// The text that an index would be stored with today, if the engine misreads one of its operands or rows.
 fn respelled(connection: &mut Connection, index: &Index) -> Result<Option<String>> {
     let Some(stored) = &index.sql else {
         return Ok(None);
     };
     let mut statement = parse_one(stored)?;
-    if !respell(&mut statement) {
+    let is_respelled = respell(&mut statement);
+    let exact = exact_indexes::if_needed(connection, ExactIndex::of(&statement));
+    let exact = exact.map_err(|error| of_index(&index.name, error))?;
+    let Some(statement) = exact.or(is_respelled.then_some(statement)) else {
         return Ok(None);
-    }
+    };
     let declared = texts::shown(connection, "index", &index.name, stored)?;
     Ok(Some(carried::with_declared(
         &statement.to_string(),

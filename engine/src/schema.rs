@@ -11,6 +11,7 @@ use crate::names;
 mod automatic_indexes;
 pub mod declared;
 pub(crate) mod default_markers;
+pub(crate) mod exact_indexes;
 pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;

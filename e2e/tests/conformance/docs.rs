@@ -24,63 +24,70 @@ statement (EXPLAIN shows how) or rejects it.
 
 ## Differences from SQLite
 
-- A PRIMARY KEY violation has the extended code `SQLITE_CONSTRAINT_UNIQUE`.
+The first three lists are grouped by reason. The sections after them describe single features.
+
+### Left open by SQLite
+
 - A subquery, view or WITH table that is a UNION, EXCEPT or INTERSECT can have another affinity for a column in each
   SELECT. SQLite [leaves open](https://www.sqlite.org/datatype3.html#column_affinity_for_compound_views) which one applies,
   and its answer depends on the plan. Comparisons with such a column may differ, and an integer among reals stays 1
   rather than 1.0. CAST the column to one type in each SELECT.
-- Under OR IGNORE, a failed constraint or a datatype mismatch in a trigger that another trigger fires has the code
-  `SQLITE_CONSTRAINT`, and its message names only the trigger. If a trigger starts a foreign key action that fails, the
-  error is that of the foreign key.
-- In a view that an earlier version created, the name of a column without an alias can have added spaces, such as
-  `count (*)`, until the view is created again.
-- The LIMIT of a recursive WITH table cannot have a subquery.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
-- While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables, so that a parent can be
-  rebuilt ([why](adr/0301-two-differences-stay-as-released.md)).
-  COMMIT fails if they are left as orphans. To apply ON DELETE actions, delete the parent's rows first.
-- Some errors roll back the whole transaction, and the message says so. Examples are integer overflow in
-  `abs` and `sum`, malformed JSON and a bad JSON path. So does any error of a function, if its statement has already
-  changed rows that the engine cannot restore otherwise.
-- The rows of a statement that fails and is undone do not count for `total_changes()`, and may not for
-  `last_insert_rowid()`. In SQLite both depend on how far the statement came.
+- A statement that fails and is undone adds nothing to `total_changes()`, and may leave `last_insert_rowid()` unchanged.
+  SQLite's manual counts only completed statements and successful inserts; its results depend on how far the statement came.
 - In `INSERT ... SELECT`, `last_insert_rowid()` has one value for all rows in conditions, in subqueries and beside ORDER BY.
   In SQLite that depends on the plan.
-- `PRAGMA data_version` is the node's position in the log. It also changes with the session's own commits.
-  TinyBase polls it to load automatically. Such a load overwrites the edits made while it runs, and a network makes that
-  likely: do not combine `startAutoLoad` with frequent edits of the same store.
-- A column of a type such as `INT[]` is stored as `INT ARRAY`, and `restore --file` may write it so. A file with such a
-  column cannot be imported; load its dump instead.
-- `BEGIN CONCURRENT` means `BEGIN IMMEDIATE`. `BEGIN READONLY` rejects writes.
-
-### Results of functions
-
-Functions and operators give SQLite's results, with these exceptions:
-
 - Text is always UTF-8. Other bytes become U+FFFD when a blob is used as text.
-- `||` of two blobs gives a blob, which keeps their bytes ([why](adr/0301-two-differences-stay-as-released.md)).
-  Cast it to TEXT for SQLite's result.
-- An index, a generated column or a CHECK cannot compute a few rare values. A write of such a row fails with
-  `the schema cannot compute`, as do CREATE INDEX and ADD COLUMN if the table has one
-  ([why](adr/0320-rare-values-are-kept-out-of-stored-expressions.md)). Rows that were imported, or written by 0.2.0 or
-  earlier, [are not checked](upgrading.md#values-that-may-be-wrong).
-  - An arrow that selects JSON5's escape for a vertical tab or a line break, a hexadecimal number beyond 63 bits, or an
-    unpaired surrogate. Use `json_extract`.
-  - `CAST` to NUMERIC of an integer of more than 308 digits. Cast it to REAL.
-  - `timediff` from 24:00 after the 28th of a month. Pass that time to `julianday()`.
-  - The modifier `utc` around a change of daylight saving time. SQLite rejects it there at any time.
-- `printf` fails for a number with more than 1,000 decimals or 1,000,000 characters.
-- `median` and the percentiles also accept numbers that are stored as text.
-- Results can differ where SQLite leaves them open: for text with NUL or invalid UTF-8, for dates outside the years 0 to 9999,
-  for `floor` that does not follow a shift, after the 15th digit of an integer beyond 64 bits that is cast to NUMERIC, and in
-  the bytes of equal JSONB from an aggregate.
+- Functions can differ for text with NUL, for dates outside the years 0 to 9999, for `floor` that does not follow a shift,
+  after the 15th digit of an integer beyond 64 bits that is cast to NUMERIC, and in the bytes of equal JSONB from an aggregate.
 - Where SQLite contradicts its manual, the manual counts: modifiers treat a time without a date as one on 2000-01-01, and at
   24:00 the day of the year is that of the printed date, and `timediff` counts no day twice.
 - SQLite promises that a value counts as JSON only if it comes directly from a JSON function or `->`. Here it no longer does
   after CAST AS TEXT, or after a subquery in FROM over `json_each`. Pass it to `json()`.
 
-A call of an unknown function, or of one of SQLite's with a wrong number of arguments, fails when its view, trigger or
-table is created.
+### Refused
+
+Besides the [rejected statements](#rejected-statements), these cases end in an error:
+
+- The LIMIT of a recursive WITH table cannot have a subquery.
+- `printf` fails for a number with more than 1,000 decimals or 1,000,000 characters.
+- A call of an unknown function, or of one of SQLite's with a wrong number of arguments, fails when its view, trigger or
+  table is created.
+- A write of one of these rare values fails with `the schema cannot compute` if an index has the expression, unless the table
+  had such a row when the index was created ([why](adr/0320-rare-values-in-stored-expressions.md)). So does ADD COLUMN with a
+  CHECK that meets one.
+  - An arrow that meets JSON5's escape for a vertical tab or a line break, a hexadecimal number beyond 63 bits, or an
+    unpaired surrogate. Use `json_extract`.
+  - `CAST` to NUMERIC of an integer of more than 308 digits. Cast it to REAL.
+  - `timediff` from 24:00 after the 28th of a month. Pass that time to `julianday()`.
+  - The modifier `utc` around a change of daylight saving time. SQLite rejects it there at any time.
+- An UPDATE that searches a partial index by an expression also computes it for rows that leave the index, which can fail with
+  `malformed JSON`. Find the rows by another key, or add `NOT INDEXED`.
+- A file with a column of a type such as `INT[]` cannot be imported; load its dump instead. `restore --file` may write that
+  type as `INT ARRAY`.
+- Under OR IGNORE, a failed constraint or a datatype mismatch in a trigger that another trigger fires has the code
+  `SQLITE_CONSTRAINT`, and its message names only the trigger. If a trigger starts a foreign key action that fails, the
+  error is that of the foreign key.
+
+### Kept as released
+
+Programs may rely on these, and on [`_rowid_` and STORED columns](#kinds-of-tables-and-triggers).
+
+- A PRIMARY KEY violation has the extended code `SQLITE_CONSTRAINT_UNIQUE`.
+- Some errors roll back the whole transaction, and the message says so. Examples are integer overflow in
+  `abs` and `sum`, malformed JSON and a bad JSON path. So does any error of a function, if its statement has already
+  changed rows that the engine cannot restore otherwise.
+- While `PRAGMA defer_foreign_keys` is on, dropping a table does not delete rows of other tables, so that a parent can be
+  rebuilt ([why](adr/0301-two-differences-stay-as-released.md)).
+  COMMIT fails if they are left as orphans. To apply ON DELETE actions, delete the parent's rows first.
+- `||` of two blobs gives a blob, which keeps their bytes ([why](adr/0301-two-differences-stay-as-released.md)).
+  Cast it to TEXT for SQLite's result.
+- `median` and the percentiles also accept numbers that are stored as text.
+- In a view that an earlier version created, the name of a column without an alias can have added spaces, such as
+  `count (*)`, until the view is created again.
+- `BEGIN CONCURRENT` means `BEGIN IMMEDIATE`. `BEGIN READONLY` rejects writes.
+- DROP TABLE treats RESTRICT as NO ACTION, so it can drop a table whose rows refer to each other.
+- `PRAGMA foreign_key_check` also lists the orphans of a key whose parent columns are not unique. SQLite reports a mismatch.
 
 ### Kinds of tables and triggers
 
@@ -148,6 +155,9 @@ conflict. These forms are rejected:
   Reading one returns the node's value. Durability is set by `sql.synchronous` and `ack`.
 - VACUUM, ANALYZE and `PRAGMA wal_checkpoint` succeed and do nothing
   ([why](adr/0180-vacuum-and-analyze-do-nothing.md)). [`tidegate compact`](compaction.md) shrinks the file.
+- `PRAGMA data_version` is the node's position in the log. It also changes with the session's own commits.
+  TinyBase polls it to load automatically. Such a load overwrites the edits made while it runs, and a network makes that
+  likely: do not combine `startAutoLoad` with frequent edits of the same store.
 - An imported file keeps the statistics of its last ANALYZE. They are never updated, and can make joins much slower.
   `SELECT * FROM sqlite_stat1` shows them, and `DROP TABLE sqlite_stat1` removes them from all nodes.
 - PRAGMAs that change results, such as `ignore_check_constraints`, accept only their default. A Hrana stream can switch
@@ -161,7 +171,7 @@ conflict. These forms are rejected:
 
 - Foreign keys are enforced unless the session or the configuration disables them. As in SQLite, NO ACTION
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
-  it orphans a row under a deferred key, and treats RESTRICT as NO ACTION.
+  it orphans a row under a deferred key.
 - A statement or COMMIT that makes an orphan can fail even if it removes as many old orphans. SQLite accepts it.
 - Give a child column a numeric type if its parent is numeric. Otherwise it can hold the key as text, such as `'1'`.
   Deleting a parent then scans the child table, as in SQLite, and REPLACE and DROP TABLE fail with a foreign key

@@ -30,9 +30,6 @@ pub(super) fn check(
         Place::Stored => Place::Stored,
         Place::Statement | Place::Schema => Place::Schema,
     };
-    if place == Place::Schema {
-        super::carried_calls::check(statement)?;
-    }
     let info = match statement {
         Stmt::CreateTable { .. } => return create_table(statement, facts, place).map(Some),
         Stmt::CreateView {

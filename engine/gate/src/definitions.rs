@@ -96,7 +96,8 @@ impl SchemaFacts {
                 }
             }
             Object::Index { facts, order } => {
-                self.has_guards |= facts.guards.are_needed;
+                self.has_guards |= !facts.guards.shapes.is_empty();
+                self.has_exact_forms |= facts.guards.may_be_exact;
                 self.has_vector_indexes |= facts.vector.is_some();
                 self.add_index(name.clone(), facts.clone());
                 if let Some(order) = order {

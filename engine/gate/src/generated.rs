@@ -108,7 +108,32 @@ fn not_null_check(column: &ColumnDefinition) -> Result<Option<NamedColumnConstra
 
 /// The expression with the conversion that the column's type makes. An upsert omits that for the entries of indexes.
 pub(super) fn with_affinity(expr: &Expr, declared: Option<&Type>) -> Option<String> {
-    let name = declared?.name.to_ascii_uppercase();
+    converted(expr, &declared?.name)
+}
+
+/// A stored generated value without the conversion to its column's type.
+pub(super) fn unconverted<'e>(stored: &'e Expr, type_name: &str) -> &'e Expr {
+    match stored {
+        Expr::Parenthesized(parts) if parts.len() == 1 => unconverted(&parts[0], type_name),
+        Expr::Case {
+            else_expr: Some(last),
+            ..
+        } => {
+            if let Expr::Parenthesized(parts) = &**last
+                && let [value] = &parts[..]
+                && let Some(converted) = converted(value, type_name)
+                && expr_of(&converted).is_ok_and(|it| it == *stored)
+            {
+                return value;
+            }
+            stored
+        }
+        _ => stored,
+    }
+}
+
+fn converted(expr: &Expr, type_name: &str) -> Option<String> {
+    let name = type_name.to_ascii_uppercase();
     let e = format!("({expr})");
     let exactly = |to: &str| format!("WHEN {e} = CAST({e} AS {to}) THEN CAST({e} AS {to})");
     let cases = match Affinity::of(&name) {

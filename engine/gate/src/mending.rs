@@ -1,28 +1,29 @@
 //! What becomes of the schema's [rare forms](rare_forms) while one write is compiled. Nothing of it is stored.
 //!
-//! Those of triggers, of the views that they read and of defaults are mended. The others get [`guards`], as CHECKs.
+//! Those of triggers, of the views that they read and of defaults are mended. Those of indexes get guards, as CHECKs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use turso_parser::ast::*;
 
-use super::object_traits::Shape;
 use super::schema_facts::{Event, SchemaFacts, key};
 use super::steps::Step;
 use super::walk::{self, Reach};
+use super::workarounds::indexed_forms::Mender;
 use super::workarounds::rare_forms;
-use super::workarounds::{arrow_operands, guards};
+use crate::error::Result;
 
 /// See the module's head. All names are folded.
 #[derive(Debug, Clone, Default)]
 pub struct Mending {
-    /// The tables with a rare form that it can write, with the guards of their indexes and generated columns.
+    /// The tables with a rare form that it can write, with the guards of their indexes.
     pub tables: BTreeMap<String, Vec<Expr>>,
     /// The views to mend.
     pub views: BTreeSet<String>,
     pub(super) triggers: BTreeSet<String>,
-    /// What is indexed in the tables that the triggers name.
-    indexed: Vec<Shape>,
+    /// Of the tables and their indexes.
+    facts: Arc<SchemaFacts>,
 }
 
 impl Mending {
@@ -48,12 +49,13 @@ impl Mending {
             if !seen.insert(name) {
                 continue;
             }
-            let shapes = facts.guards_of(name).flat_map(|it| &it.shapes);
-            mending.indexed.extend(shapes.cloned());
             if facts.signs_of_view(name).is_some_and(|it| it.has_rare_form) {
                 mending.views.insert(key(name));
                 open.extend(facts.read_by_view(name));
             }
+        }
+        if facts.has_guards && !mending.is_empty() {
+            mending.facts = Arc::new(tables_of(facts));
         }
         mending
     }
@@ -62,35 +64,36 @@ impl Mending {
         self.tables.is_empty() && self.views.is_empty() && self.triggers.is_empty()
     }
 
-    /// The guard that must come before a CHECK.
-    pub fn guard_of(check: &Expr) -> Option<Expr> {
-        guards::guard(check, Vec::new())
-    }
-
     /// Mends the default of a column.
     pub fn mend_default(value: &mut Expr) {
         walk::each_mut(value, Reach::Own, rare_forms::mend);
     }
 
     /// Mends the SELECT of a view.
-    pub fn mend_view(&self, select: &mut Select) {
-        walk::each_mut(select, Reach::Subqueries, |it| self.mend(it));
+    pub fn mend_view(&self, select: &mut Select) -> Result<()> {
+        walk::select(select, &mut Mender::new(&self.facts))
     }
 
-    pub(super) fn mend_trigger(&self, when: &mut Option<Expr>, commands: &mut [TriggerCmd]) {
+    pub(super) fn mend_trigger(
+        &self,
+        when: &mut Option<Expr>,
+        commands: &mut [TriggerCmd],
+    ) -> Result<()> {
+        let mut mender = Mender::new(&self.facts);
         if let Some(when) = when {
-            walk::each_mut(when, Reach::Subqueries, |it| self.mend(it));
+            walk::expr(when, &mut mender)?;
         }
-        for command in commands {
-            walk::each_mut(command, Reach::Subqueries, |it| self.mend(it));
-        }
+        commands.iter_mut().try_for_each(|it| mender.command(it))
     }
+}
 
-    fn mend(&self, expr: &mut Expr) {
-        if arrow_operands::is_raw(expr)
-            || rare_forms::is_rare_form(expr) && !self.indexed.contains(&Shape::of(expr))
-        {
-            rare_forms::mend(expr);
-        }
+/// These maps are shared, not copied.
+fn tables_of(facts: &SchemaFacts) -> SchemaFacts {
+    SchemaFacts {
+        tables: facts.tables.clone(),
+        indexes: facts.indexes.clone(),
+        index_names: facts.index_names.clone(),
+        has_guards: facts.has_guards,
+        ..SchemaFacts::default()
     }
 }

@@ -19,25 +19,25 @@ pub(super) struct TriggerBody {
     pub gives_commands: bool,
     /// It has a LIKE that `PRAGMA case_sensitive_like` would change.
     pub depends_on_case: bool,
-    /// It has an expression that the engine gets wrong for rare values.
+    /// It has an expression that the engine gets wrong for rare values, or beside an index on JSON.
     pub has_rare_form: bool,
 }
 
-/// The guards of a table's definition, or of an index.
+/// The guards of an index, or the need for them in a table's definition.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Guards {
-    /// The rare forms of its generated columns, terms and condition.
+    /// The rare forms of its terms and its condition, what may be exact ones, and its calls of JSON functions.
     pub shapes: Vec<Shape>,
-    /// Their guards.
+    /// The guards of the rare forms.
     pub conditions: Vec<Expr>,
-    /// It has a rare form there, in a CHECK or in a default.
+    /// It has a rare form there or in a default.
     pub are_needed: bool,
+    /// A statement may compute one for rows that are not guarded.
+    pub have_gaps: bool,
+    /// Some of the shapes may be exact forms.
+    pub may_be_exact: bool,
 }
 
-/// What two expressions have in common if the engine takes them for the same. It ignores parentheses, and the order of
-/// some operands.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Shape {
-    pub parts: Vec<String>,
-    pub columns: Vec<String>,
-}
+/// An expression of one row, without parentheses, the names of tables, and the spelling of other names.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Shape(pub Expr);

@@ -52,6 +52,8 @@ pub struct SchemaFacts {
     pub(super) may_have: Rarities,
     /// Some table or index may need [`Guards`].
     pub(super) has_guards: bool,
+    /// Some index may have an exact form in the place of a rare one.
+    pub(super) has_exact_forms: bool,
     /// Some index may be a vector index.
     pub(super) has_vector_indexes: bool,
 }

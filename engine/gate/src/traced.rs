@@ -128,7 +128,7 @@ impl Tracing {
         commands: &mut Vec<TriggerCmd>,
     ) -> Result<()> {
         if self.mending.triggers.contains(&key(trigger)) {
-            self.mending.mend_trigger(when, commands);
+            self.mending.mend_trigger(when, commands)?;
         }
         if self.joining.contains(&key(trigger)) {
             joined_upserts::apply(commands, Self::FUNCTION)?;

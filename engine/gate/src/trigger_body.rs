@@ -5,7 +5,7 @@ use turso_parser::ast::*;
 use super::buffers::Buffers;
 use super::object_traits::TriggerBody;
 use super::walk::{self, Reach};
-use super::workarounds::{exact_like, rare_forms};
+use super::workarounds::{exact_like, indexed_json, rare_forms};
 use crate::names;
 
 impl TriggerBody {
@@ -26,7 +26,7 @@ impl TriggerBody {
             says_fail: commands.iter().any(fails)
                 || has(|expr| matches!(expr, Expr::Raise(ResolveType::Fail, _))),
             depends_on_case: exact_like::depends_on_case(trigger),
-            has_rare_form: has(rare_forms::is_rare_form),
+            has_rare_form: has(rare_forms::is_rare_form) || has(indexed_json::is_suspect),
             gives_commands: commands.iter().any(gives_command),
         }
     }

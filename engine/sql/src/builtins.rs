@@ -68,6 +68,12 @@ pub const FAIL: &str = "_tidegate_fail";
 pub const MAY_BE_MISREAD: &str = "_tidegate_may_be_misread";
 /// `in_zone(function, …)`: that date function of the other arguments, with SQLite's `'utc'`.
 pub const IN_ZONE: &str = "_tidegate_in_zone";
+/// `rule(NULL, name, …)`: that MySQL function of the other arguments.
+pub const RULE: &str = "_tidegate_rule";
+/// `always()`: true. It marks the mended form of a CHECK.
+pub const ALWAYS: &str = "_tidegate_always";
+/// `is_corrected()`: false while functions are held. It marks the mended form of a generated column.
+pub const IS_CORRECTED: &str = "_tidegate_is_corrected";
 /// The functions that stand for operators.
 pub const OPERATORS: [&str; 4] = [ARROW, LONG_ARROW, JOIN, OR_INFINITY];
 /// `query(sql, …)`: the first value of a query that runs inside the statement, with the other arguments as parameters.

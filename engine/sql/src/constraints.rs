@@ -19,9 +19,12 @@ pub struct Constraints {
     pub is_irregular: bool,
 }
 
-/// How the call of a MySQL function begins in a CHECK. Its name and its arguments follow. For C SQLite and earlier
-/// releases the result is NULL (ADR 310).
+/// How the call of a MySQL function begins in a CHECK. Its name and its arguments follow. The result is NULL
+/// unless a CASE around it asks one of the [`QUESTIONS`] in this way, and for C SQLite and earlier releases (ADR 310).
 pub const CALL: &str = "printf(NULL, ";
+
+/// The names, as literals, with whose [call](CALL) the listener's conditions begin.
+pub const QUESTIONS: [&str; 2] = ["'mysql_exact_rules'", "'mysql_other_client'"];
 
 /// A condition that is `exact` where MySQL's functions can be [called](CALL), and `portable` elsewhere.
 pub fn exact_condition(exact: &str, portable: &str) -> String {

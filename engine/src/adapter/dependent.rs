@@ -70,5 +70,5 @@ impl Connection {
 }
 
 fn is_corrected(name: &str) -> bool {
-    name == held::MISREAD_OPERAND || resolution::is_corrected(name)
+    [held::MISREAD_OPERAND, held::RARE_FORM].contains(&name) || resolution::is_corrected(name)
 }

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
+use tidegate_sql::builtins::RULE;
 use turso_core as tc;
 
-use super::replacement::Checked;
 use super::translate::{from_core, to_core};
 use crate::functions::report::has_effect;
 use crate::functions::warnings::checked;
@@ -30,7 +30,9 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         options = options.extension_function(function);
     }
     let sum = tc::ExternalFunc::new_native_aggregate(Sum::NAME.into(), 1, Summing::default())?;
-    Ok(options.extension_function(sum))
+    let rule =
+        tc::ExternalFunc::new_native_scalar(RULE.into(), FunctionArity::Variadic, true, Carrier)?;
+    Ok(options.extension_function(sum).extension_function(rule))
 }
 
 #[derive(Debug, Default)]
@@ -77,9 +79,9 @@ impl ScalarCall for Call {
     }
 }
 
-/// `printf`, through which a CHECK calls these functions: `printf(NULL, 'name', …)` (ADR 310).
+/// [`RULE`], through which a CHECK calls these functions (ADR 310).
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Carrier(pub(super) Checked);
+struct Carrier;
 
 impl ScalarFunction for Carrier {
     type Call = Self;
@@ -90,18 +92,14 @@ impl ScalarFunction for Carrier {
 }
 
 impl ScalarCall for Carrier {
-    fn step(
-        &mut self,
-        connection: &Arc<tc::Connection>,
-        args: &[tc::Register],
-    ) -> IOResultOr<tc::Value> {
-        if let [format, name, rest @ ..] = args
-            && let (tc::Value::Null, tc::Value::Text(name)) = (format.get_value(), name.get_value())
+    fn step(&mut self, _: &Arc<tc::Connection>, args: &[tc::Register]) -> IOResultOr<tc::Value> {
+        if let [_, name, rest @ ..] = args
+            && let tc::Value::Text(name) = name.get_value()
             && let Some(function) = crate::functions::rules::named(name.as_str())
         {
             return Call { function }.run(rest);
         }
-        self.0.step(connection, args)
+        Ok(tc::IOResult::Done(tc::Value::Null))
     }
 }
 

@@ -9,18 +9,22 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
-use tc::schema::{Index, Schema};
+use tc::schema::{EXPR_INDEX_SENTINEL, Index, Schema};
 use turso_core as tc;
 use turso_parser::ast::{AlterTableBody, Cmd, ColumnConstraint, CreateTableBody, Expr, Stmt};
 
 use crate::names::{CORRECTED_TABLE, META_TABLE};
 use crate::statement_gate::arrow_paths::is_respelled;
+use crate::statement_gate::loaded;
 use crate::statement_gate::search::{MARK, SearchTable, names_in};
 
 const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
 
 /// Stands among the names for an operand that an earlier release has stored, and that the engine misreads.
 pub(super) const MISREAD_OPERAND: &str = "-> '[n]'";
+
+/// Stands among them for an expression that the engine gets wrong for rare values (ADR 320).
+pub(super) const RARE_FORM: &str = "->, CAST and timediff";
 
 /// Names of functions, in lower case.
 pub(super) type Called = BTreeSet<String>;
@@ -90,7 +94,7 @@ pub(super) fn stored_in(schema: &Schema) -> Called {
     let columns = schema.all_tables().flat_map(|table| table.columns());
     let generated = columns.filter_map(|column| column.generated_expr());
     let indexed = schema.all_indexes().flat_map(|index| expressions(index));
-    let mut called = called(generated.chain(indexed));
+    let mut called = &called(generated) | &called_by_index(indexed);
     called.extend(searched_in(schema).flat_map(|(_, called)| called));
     called
 }
@@ -134,7 +138,7 @@ pub(super) fn indexed_by(schema: &Schema, index: &Index) -> Called {
     let is_computed = expressions(index).next().is_some()
         || (index.columns.iter()).any(|key| is_generated(key.pos_in_table));
     let generated = columns.iter().filter_map(|column| column.generated_expr());
-    called(expressions(index).chain(generated.filter(|_| is_computed)))
+    &called_by_index(expressions(index)) | &called(generated.filter(|_| is_computed))
 }
 
 /// What the index or the generated columns call that a statement declares.
@@ -146,7 +150,7 @@ pub(super) fn stored_by(statement: &Stmt) -> Called {
             ..
         } => {
             let keys = columns.iter().map(|key| &*key.expr);
-            return called(keys.chain(where_clause.as_deref()));
+            return called_by_index(keys.chain(where_clause.as_deref()));
         }
         Stmt::CreateTable {
             body: CreateTableBody::ColumnsAndConstraints { columns, .. },
@@ -158,16 +162,36 @@ pub(super) fn stored_by(statement: &Stmt) -> Called {
         },
         _ => &[],
     };
-    let constraints = columns.iter().flat_map(|column| &column.constraints);
-    called(constraints.filter_map(|named| match &named.constraint {
-        ColumnConstraint::Generated { expr, .. } => Some(&**expr),
-        _ => None,
-    }))
+    let mut values = Vec::new();
+    for column in columns {
+        let type_name = column.col_type.as_ref().map_or("", |it| &it.name);
+        for named in &column.constraints {
+            if let ColumnConstraint::Generated { expr, .. } = &named.constraint {
+                values.push(
+                    loaded::generated(&expr.to_string(), type_name)
+                        .unwrap_or_else(|| Expr::clone(expr)),
+                );
+            }
+        }
+    }
+    called(values.iter())
 }
 
+/// Without those of generated columns.
 fn expressions(index: &Index) -> impl Iterator<Item = &Expr> {
-    let keys = index.columns.iter().filter_map(|key| key.expr.as_deref());
+    let keys = index
+        .columns
+        .iter()
+        .filter(|key| key.pos_in_table == EXPR_INDEX_SENTINEL);
+    let keys = keys.filter_map(|key| key.expr.as_deref());
     keys.chain(index.where_clause.as_deref())
+}
+
+pub(super) fn called_by_index<'e>(expressions: impl Iterator<Item = &'e Expr>) -> Called {
+    let mut is_rare = false;
+    let mut called = called(expressions.inspect(|it| is_rare |= loaded::has_rare_form(it)));
+    called.extend(is_rare.then(|| RARE_FORM.to_owned()));
+    called
 }
 
 fn called<'e>(expressions: impl Iterator<Item = &'e Expr>) -> Called {
@@ -179,9 +203,13 @@ fn called<'e>(expressions: impl Iterator<Item = &'e Expr>) -> Called {
         };
         Ok(tc::WalkControl::Continue)
     };
+    let mut is_mended = false;
     for expression in expressions {
+        let stored = loaded::stored(expression);
+        is_mended |= stored.is_some();
         // The engine's only public walk needs a mutable tree. It fails only if the closure does.
-        tc::walk_expr_mut(&mut expression.clone(), &mut note).ok();
+        tc::walk_expr_mut(&mut stored.unwrap_or_else(|| expression.clone()), &mut note).ok();
     }
+    called.extend(is_mended.then(|| RARE_FORM.to_owned()));
     called
 }

@@ -15,6 +15,7 @@ use super::listing::to_core_error;
 use super::replacement::{Args, at, text};
 use super::translate::{from_core, to_core, to_function_error};
 use super::{Nested, Reads};
+use crate::error::Result;
 use crate::statement_gate::{Mending, query_in_zone};
 use crate::value::Value;
 
@@ -27,20 +28,20 @@ pub(super) struct Mended<'m> {
 }
 
 impl<'m> Mended<'m> {
-    pub(super) fn of(mending: &'m Mending, schema: &Schema) -> Self {
+    pub(super) fn of(mending: &'m Mending, schema: &Schema) -> Result<Self> {
         let tables = mending.tables.iter().filter_map(|(name, guards)| {
             let table = guarded(&*schema.get_btree_table(ROOT, name)?, guards);
             Some((name, Arc::new(Table::BTree(Arc::new(table)))))
         });
         let views = mending.views.iter().filter_map(|name| {
             let mut view = schema.get_view(ROOT, name)?;
-            mending.mend_view(&mut Arc::make_mut(&mut view).select_stmt);
-            Some((name, view))
+            let mended = mending.mend_view(&mut Arc::make_mut(&mut view).select_stmt);
+            Some(mended.map(|()| (name, view)))
         });
-        Self {
+        Ok(Self {
             tables: tables.collect(),
-            views: views.collect(),
-        }
+            views: views.collect::<Result<_>>()?,
+        })
     }
 
     /// A second call undoes the first.
@@ -62,11 +63,7 @@ impl<'m> Mended<'m> {
 fn guarded(stored: &BTreeTable, guards: &[Expr]) -> BTreeTable {
     let mut table = stored.clone();
     let as_check = |guard: &Expr| CheckConstraint::new(None, guard, Some("guard"), None);
-    let checks = stored.check_constraints.iter().flat_map(|check| {
-        let guard = Mending::guard_of(&check.expr).as_ref().map(as_check);
-        guard.into_iter().chain([check.clone()])
-    });
-    table.check_constraints = checks.chain(guards.iter().map(as_check)).collect();
+    table.check_constraints.extend(guards.iter().map(as_check));
     for column in table.columns_mut().iter_mut() {
         if let Some(value) = &mut column.default {
             Mending::mend_default(value);

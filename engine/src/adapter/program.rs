@@ -30,6 +30,18 @@ pub(crate) struct Program {
     pub(crate) trigger_opens_virtual_table: bool,
     /// It calls a function whose value cannot be recorded.
     pub(crate) is_volatile: bool,
+    /// It can delete from an index.
+    pub(crate) deletes_entries: bool,
+}
+
+impl Program {
+    pub(super) fn of(program: &tc::Program) -> Self {
+        let mut scan = Scan::default();
+        for (instruction, _) in &program.insns {
+            scan.instruction(instruction);
+        }
+        scan.program
+    }
 }
 
 /// A unique index.
@@ -61,13 +73,7 @@ impl Connection {
         // One that was kept may be of an earlier schema.
         drop(self.cache.take(sql));
         let statement = self.take_statement(sql)?;
-        let program = contain(|| {
-            let mut scan = Scan::default();
-            for (instruction, _) in &statement.get_program().insns {
-                scan.instruction(instruction);
-            }
-            Ok(scan.program)
-        });
+        let program = contain(|| Ok(Program::of(statement.get_program())));
         self.cache.put(sql, statement);
         let mut program = program?;
         for query in inner_queries(sql) {
@@ -116,6 +122,27 @@ pub(super) fn calls_programs(program: &tc::Program) -> bool {
     })
 }
 
+/// How a statement and the programs that it calls search, scan and sort: the names of those instructions, each search
+/// with the length of its key.
+pub(super) fn access_paths(program: &tc::Program) -> Vec<String> {
+    let mut paths = Vec::new();
+    for (instruction, _) in &program.insns {
+        let printed = format!("{instruction:?}");
+        let words = printed.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let mut words = words.filter(|word| !word.is_empty());
+        while let Some(word) = words.next() {
+            match word {
+                "num_regs" => paths.extend(words.next().map(str::to_owned)),
+                "Rewind" | "Last" | "SorterOpen" | "SeekGE" | "SeekGT" | "SeekLE" | "SeekLT" => {
+                    paths.push(word.to_owned())
+                }
+                _ => {}
+            }
+        }
+    }
+    paths
+}
+
 #[derive(Default)]
 struct Scan {
     program: Program,
@@ -142,6 +169,7 @@ impl Scan {
         write!(FirstWord(&mut self.text), "{instruction:?}").ok();
         match self.text.as_str() {
             "AggStep" | "AggFinal" | "Count" => self.program.aggregates = true,
+            "IdxDelete" => self.program.deletes_entries = true,
             "VOpen" => self.program.opens_virtual_table = true,
             "OpenRead" | "OpenWrite" | "ClearBtree" | "NewRowid" | "Function" | "Program" => {
                 let printed = format!("{instruction:?}");
@@ -187,6 +215,7 @@ impl Scan {
                     _ => program.trigger_ids.push(root),
                 }
             }
+            ["IdxDelete", ..] => program.deletes_entries = true,
             ["VOpen", "cursor_id", ..] => {
                 (
                     program.opens_virtual_table,

@@ -13,9 +13,8 @@ use tidegate_sql::forms::KEY_FUNCTION;
 use turso_core as tc;
 use turso_parser::ast;
 
-use super::dialect::Carrier;
 use super::replacement::Replacement;
-use super::{corrected, held, json, json_tables, sized};
+use super::{corrected, held, json, json_tables, loaded, sized};
 
 thread_local! {
     /// The statement being prepared defines a table. The engine checks the types in a STRICT table's
@@ -45,17 +44,8 @@ impl Functions {
         let function = |replacement: Replacement| {
             let (name, _, _, checked) = replacement;
             let (arity, is_deterministic) = (FunctionArity::Variadic, name != "randomblob");
-            let made = match name {
-                "printf" => {
-                    tc::ExternalFunc::new_native_scalar(name.into(), arity, true, Carrier(checked))
-                }
-                _ => tc::ExternalFunc::new_native_scalar(
-                    name.into(),
-                    arity,
-                    is_deterministic,
-                    checked,
-                ),
-            };
+            let made =
+                tc::ExternalFunc::new_native_scalar(name.into(), arity, is_deterministic, checked);
             made.map(|function| (replacement, Arc::new(function)))
         };
         let functions = lists.concat().into_iter().map(function);
@@ -85,6 +75,9 @@ impl Dialect for OwnDialect {
             return SqliteDialect.resolve_function("last_insert_rowid", arg_count);
         }
         if let Some(function) = super::trace::resolve(name)? {
+            return Ok(Some(function));
+        }
+        if let Some(function) = loaded::resolve(name)? {
             return Ok(Some(function));
         }
         if DEFINES_TABLE.get() && !name.eq_ignore_ascii_case(KEY_FUNCTION) {
@@ -120,7 +113,9 @@ impl Dialect for OwnDialect {
     }
 
     fn parse_table_sql(&self, sql: &str, root_page: i64) -> tc::Result<BTreeTable> {
-        SqliteDialect.parse_table_sql(sql, root_page)
+        let mut table = SqliteDialect.parse_table_sql(sql, root_page)?;
+        loaded::settle(&mut table)?;
+        Ok(table)
     }
 
     fn parse_table_sql_ast(&self, sql: &str) -> tc::Result<ast::Stmt> {

@@ -12,7 +12,7 @@ use turso_parser::ast::ResolveType;
 
 use super::program::calls_programs;
 use super::statements::first_word;
-use super::{Connection, held, reindex};
+use super::{Connection, held, partial_keys, reindex};
 
 impl Connection {
     /// Prepares a statement that fails when one of its triggers does.
@@ -22,10 +22,13 @@ impl Connection {
             true => reindex::prepare(&self.inner, sql)?,
             false => self.inner.prepare(sql)?,
         };
-        // When the schema changes, the engine cannot compile the one again, and does not if the other has no table.
-        if is_reindex || held::was_any_held() {
+        let was_any_held = held::was_any_held();
+        let other = partial_keys::prepare(&self.inner, sql, statement.get_program())?;
+        // When the schema changes, the engine cannot compile the first two again, and does not if the third has no table.
+        if is_reindex || other.is_some() || was_any_held {
             self.marked_under = Some(self.inner.current_schema().schema_version);
         }
+        let statement = other.unwrap_or(statement);
         let program = statement.get_program();
         if program.resolve_type != ResolveType::Ignore || !calls_programs(program) {
             return Ok(statement);

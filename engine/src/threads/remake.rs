@@ -7,7 +7,9 @@ use crate::batch::finals;
 use crate::error::{Error, Result};
 use crate::log::logged;
 use crate::names;
-use crate::statement_gate::{Limits, TableFacts};
+use crate::schema::{exact_indexes, parse_one};
+use crate::statement_gate::{ExactIndex, Limits, TableFacts};
+use crate::stored_text::carried;
 use crate::threads::facts::Facts;
 
 /// A table that is to be made again.
@@ -71,7 +73,10 @@ impl Remake<'_> {
 
     /// Runs a CREATE statement as if a client had sent it.
     fn declare(&self, connection: &mut Connection, sql: &str) -> Result<()> {
-        logged::run_ddl(connection, &self.facts.inspect(sql, self.limits)?.sql).map(drop)
+        let usual = &self.facts.inspect(sql, self.limits)?.sql;
+        let exact = exact_indexes::if_needed(connection, ExactIndex::of(&parse_one(usual)?))?;
+        let exact = exact.map(|it| carried::with_declared(&it.to_string(), sql));
+        logged::run_ddl(connection, exact.as_deref().unwrap_or(usual)).map(drop)
     }
 
     fn unused_name(&self, connection: &mut Connection) -> Result<String> {

@@ -11,11 +11,12 @@ use crate::functions::upserts;
 use crate::log::logged::{self, Ledger};
 use crate::names;
 use crate::result::ResultSet;
-use crate::schema::{default_markers, key_indexes, texts};
+use crate::schema::{default_markers, exact_indexes, key_indexes, texts};
 use crate::search::{self as fts, queue};
 use crate::statement_gate::{
-    Count, DdlInfo, Kind, Limits, SessionValues, Verb, generated_column, search,
+    Count, DdlInfo, ExactIndex, Kind, Limits, SessionValues, Verb, generated_column, search,
 };
+use crate::stored_text::carried;
 use crate::supervision::{stop_when_killed, supervise};
 use crate::threads::cancel::Reason;
 use crate::threads::counts::{Mark, applied_clause, has_failed_in_update};
@@ -279,6 +280,17 @@ fn run_schema_statement(
         |connection: &mut Connection, sql: &str| logged::run_ddl(connection, sql).map(drop);
     members::with_corrected_functions(connection, &parsed, |connection| {
         view_tables::around(connection, (schema, &parsed), run_own, |connection| {
+            connection.supervise(Interval::Usual);
+            if let Some(exact) =
+                exact_indexes::if_needed(connection, ExactIndex::of_new(&parsed, schema))?
+            {
+                let declared = carried::declared(statement.sql());
+                let respelled = Statement {
+                    rewritten: Some(carried::with_declared(&exact.to_string(), &declared)),
+                    ..statement.clone()
+                };
+                return run_parsed(connection, gate, &respelled, &exact);
+            }
             let guards = schema.guards_after(&parsed);
             if guards.is_empty() {
                 return run_parsed(connection, gate, statement, &parsed);

@@ -180,18 +180,17 @@ CREATE UNIQUE INDEX second ON j (a ->> '[1]');
 INSERT INTO j VALUES ('[7,8]'), ('[6,8]') ON CONFLICT (a ->> '[1]') DO NOTHING;
 SELECT a ->> '[1]' FROM j;
 
+-- ## IndexedJson
+CREATE TABLE j (a);
+CREATE INDEX first ON j (json_extract(a, '$[0]'));
+INSERT INTO j VALUES ('[[1]]');
+SELECT json_array(json_extract(a, '$[0]')) FROM j WHERE json_extract(a, '$[0]') = '[1]';
+
 -- ## ArrowDocuments
 SELECT '["\v"]' -> 0, '[0xffffffffffffffff]' ->> 0;
 
 -- ## AggregatedBlobs
 SELECT json_group_array(jsonb('"\v"'));
-
--- ## Arrows
-CREATE TABLE j (a);
-CREATE INDEX keeps_the_operator ON j (a) WHERE a = 0 AND +12 ->> 12;
-CREATE TRIGGER fill AFTER INSERT ON j BEGIN UPDATE j SET a = json_array(CASE WHEN rowid THEN 12 ->> 12 END, '$' || rowid, (rowid GLOB 1) -> (rowid GLOB 1), '$' || rowid); END;
-INSERT INTO j VALUES (1), (2);
-SELECT a FROM j;
 
 -- ## TableFunctionColumns
 CREATE TABLE budget (id, at);

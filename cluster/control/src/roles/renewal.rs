@@ -133,6 +133,10 @@ impl Renewal {
         for duplicates in corrected.duplicates {
             tracing::warn!("{duplicates}");
         }
+        // The target of an upsert must be spelled as its index now is.
+        if !rebuilt.is_empty() {
+            self.renew_triggers().await;
+        }
         Ok(())
     }
 

@@ -12,8 +12,8 @@ use tidegate_sql::builtins::{ARROW, LONG_ARROW};
 use turso_parser::ast::*;
 
 use super::forms::{bare, query_of, volatility};
+use super::indexed_forms::is_indexed;
 use super::parsed::expr_of;
-use super::rare_forms::is_indexed;
 use super::scope::Scope;
 use crate::arrow_paths::add_root;
 use crate::calls::{call, is_in_brackets};

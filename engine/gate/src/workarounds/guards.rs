@@ -1,20 +1,23 @@
-//! Conditions that fail for a row of which a table's definition or an index would compute a wrong value.
+//! Conditions that fail for a row of which an index would compute a wrong value.
 //!
 //! Every release must compute the same entries of an index, so its [rare forms](super::rare_forms) cannot be mended. A
 //! guard computes both forms, and is NULL when they agree.
 
 use turso_parser::ast::*;
 
-use super::arrow_operands::{is_arrow, is_outdated};
+use super::arrow_operands::{is_arrow, is_outdated, is_suspect};
+use super::exact_indexes::may_be_exact;
 use super::forms::{bare, is_column, is_volatile};
+use super::indexed_json::is_json;
 use super::parsed::expr_of;
 use super::rare_forms::{has_rare_form, is_rare_form, mend};
 use super::rare_values::{is_time_difference, may_cast_huge};
 use crate::builtins::{FAIL, MAY_BE_MISREAD};
-use crate::generated::with_affinity;
+use crate::calls::is_among;
+use crate::generated::unconverted;
 use crate::names::{literal, quote};
 use crate::object_traits::{Guards, Shape};
-use crate::schema_facts::{SchemaFacts, key};
+use crate::schema_facts::SchemaFacts;
 use crate::walk::{self, Reach};
 
 /// An expression with more gets one guard for all: those of nested forms repeat each other.
@@ -36,37 +39,27 @@ impl Guards {
                 guards.add(&column.expr, where_clause.as_deref());
             }
         }
-        for column in columns_of(statement) {
-            for named in &column.constraints {
-                match &named.constraint {
-                    ColumnConstraint::Generated { expr, .. } => {
-                        guards.add(declared(expr, column), None)
-                    }
-                    ColumnConstraint::Check { expr, .. } | ColumnConstraint::Default(expr) => {
-                        guards.are_needed |= has_rare_form(&**expr)
-                    }
-                    _ => {}
-                }
-            }
-        }
-        if let Stmt::CreateTable {
-            body: CreateTableBody::ColumnsAndConstraints { constraints, .. },
-            ..
-        } = statement
-        {
-            guards.are_needed |= constraints.iter().any(|it| {
-matches!(&it.constraint, TableConstraint::Check { expr, .. } if has_rare_form(&**expr))
-});
-        }
-        guards.are_needed |= !guards.shapes.is_empty();
+        let mut constraints = columns_of(statement).iter().flat_map(|it| &it.constraints);
+        guards.are_needed |= constraints.any(|it| matches!(&it.constraint, ColumnConstraint::Default(value) if has_rare_form(&**value)));
         guards
     }
 
-    /// Statements leave each form alone in any row. So each gets its own guard for all rows, if that cannot fail.
+    /// Statements leave each form alone in any row. So each gets its own guard for all rows, if that adds no failure.
     fn add(&mut self, value: &Expr, rows: Option<&Expr>) {
         let forms = forms_in(value);
         self.shapes.extend(forms.iter().map(|it| Shape::of(it)));
-        if forms.len() > SEPARATE_FORMS_MAX || forms.iter().any(|it| may_fail(it)) {
+        self.are_needed |= !forms.is_empty();
+        walk::each(value, Reach::Own, |part| {
+            if may_be_exact(part) || is_json(part) {
+                self.shapes.push(Shape::of(part));
+                self.may_be_exact |= may_be_exact(part);
+            }
+        });
+        let is_conditional = rows.is_some() || walk::any(value, Reach::Own, may_skip_operands);
+        if forms.len() > SEPARATE_FORMS_MAX || is_conditional && forms.iter().any(|it| may_fail(it))
+        {
+            // No statement keeps an arrow with a computed operand.
+            self.have_gaps |= !forms.iter().all(|it| is_suspect(it));
             let skipped = rows.map(|rows| format!("CASE WHEN {rows} THEN 0 ELSE 1 END"));
             return self
                 .conditions
@@ -90,29 +83,30 @@ impl SchemaFacts {
         own.into_iter().chain(indexes.map(|it| &it.guards))
     }
 
-    /// The queries that must succeed after a CREATE INDEX or ADD COLUMN, which applies to the rows that exist.
+    /// The queries that must succeed after an ADD COLUMN. The engine has tested its CHECKs as they are stored.
     pub fn guards_after(&self, statement: &Stmt) -> Vec<String> {
-        let table = match statement {
-            Stmt::CreateIndex {
-                idx_name, tbl_name, ..
-            } if !self.indexes.contains_key(&key(idx_name.name.as_str())) => tbl_name,
-            Stmt::AlterTable(alter) => &alter.name.name,
-            _ => return Vec::new(),
+        let (Stmt::AlterTable(alter), [column]) = (statement, columns_of(statement)) else {
+            return Vec::new();
         };
-        let constraints = columns_of(statement).iter().flat_map(|it| &it.constraints);
-        let checks = constraints.filter_map(|it| match &it.constraint {
+        let constraints = || column.constraints.iter().map(|it| &it.constraint);
+        let is_checked = constraints().any(|it| matches!(it, ColumnConstraint::Check { .. }));
+        let guards = constraints().filter_map(|it| match it {
             ColumnConstraint::Check { expr, .. } => guard(expr, Vec::new()),
+            ColumnConstraint::Generated { expr, .. } if is_checked => {
+                let type_name = column.col_type.as_ref().map_or("", |it| &it.name);
+                guard(unconverted(expr, type_name), Vec::new())
+            }
             _ => None,
         });
-        let table = quote(table.as_str());
-        let all = checks.chain(Guards::of(statement).conditions);
-        all.map(|it| format!("SELECT count({it}) FROM {table} NOT INDEXED"))
+        let table = quote(alter.name.name.as_str());
+        guards
+            .map(|it| format!("SELECT count({it}) FROM {table} NOT INDEXED"))
             .collect()
     }
 }
 
 /// The guard of an expression, for the rows that meet none of the conditions `skipped`.
-pub(crate) fn guard(value: &Expr, mut skipped: Vec<String>) -> Option<Expr> {
+fn guard(value: &Expr, mut skipped: Vec<String>) -> Option<Expr> {
     let forms = forms_in(value);
     // An outdated arrow is wrong for every row, until the upgrade respells it.
     if forms.is_empty() || is_volatile(value) || forms.iter().any(|it| is_outdated(it)) {
@@ -178,6 +172,17 @@ fn forms_in(value: &Expr) -> Vec<&Expr> {
     forms
 }
 
+fn may_skip_operands(expr: &Expr) -> bool {
+    match expr {
+        Expr::FunctionCall { name, .. } => is_among("coalesce if ifnull iif", name.as_str()),
+        Expr::Binary(_, operator, _) => matches!(operator, Operator::And | Operator::Or),
+        _ => matches!(
+            expr,
+            Expr::Case { .. } | Expr::InList { .. } | Expr::Between { .. }
+        ),
+    }
+}
+
 /// For another reason than a malformed document.
 fn may_fail(form: &Expr) -> bool {
     walk::any(form, Reach::Own, |part| match part {
@@ -197,22 +202,6 @@ fn document(arrow: &Expr) -> Option<&Expr> {
 /// The column at the start of a chain of arrows.
 fn root(arrow: &Expr) -> Option<&Expr> {
     document(arrow).and_then(|it| if is_column(it) { Some(it) } else { root(it) })
-}
-
-/// A generated value without the conversion to its column's type, which repeats it up to seven times.
-fn declared<'e>(stored: &'e Expr, column: &ColumnDefinition) -> &'e Expr {
-    if let Expr::Case {
-        else_expr: Some(last),
-        ..
-    } = bare(stored)
-        && let Expr::Parenthesized(parts) = &**last
-        && let [value] = &parts[..]
-        && let Some(converted) = with_affinity(value, column.col_type.as_ref())
-        && expr_of(&converted).is_ok_and(|it| it == *bare(stored))
-    {
-        return value;
-    }
-    stored
 }
 
 fn columns_of(statement: &Stmt) -> &[ColumnDefinition] {

@@ -96,14 +96,14 @@ workarounds! {
     Percentiles,
     /// `a ->> '[1]'` looks for a label. It becomes a call of our function.
     ArrowOperands,
+    /// A value from an index no longer counts as JSON. Where that matters, its operand gets a `+`.
+    IndexedJson,
     /// An arrow misreads rare strings and numbers. Where no index has it, it becomes a call of our function.
     ArrowDocuments,
     /// A JSON aggregate misprints rare strings of JSONB. Our `json()` prints its result.
     AggregatedBlobs,
     /// An integer of more than 308 digits is NULL as NUMERIC. It is then cast to REAL.
     HugeIntegers,
-    /// `a -> a` reads past its value. The path gets a `+`.
-    Arrows,
     /// A table function's column beside a correlated aggregate keeps every row. The column gets parentheses.
     TableFunctionColumns,
     /// More than three correlated aggregates can fail. An OFFSET keeps them subqueries.

@@ -10,8 +10,8 @@ use chrono::{DateTime, Local};
 use turso_parser::ast::*;
 
 use super::forms::{bare, is_volatile};
+use super::indexed_forms::is_indexed;
 use super::parsed::expr_of;
-use super::rare_forms::is_indexed;
 use super::scope::Scope;
 use crate::builtins::IN_ZONE;
 use crate::calls::is_among;
@@ -63,6 +63,18 @@ pub(super) fn call_ours(expr: &mut Expr) {
         let function = Literal::String(names::literal(name.as_str()));
         args.insert(0, Expr::Literal(function).into());
         *name = Name::exact(IN_ZONE.to_owned());
+    }
+}
+
+/// Spells the call in an index as no statement does, so that none reads its entries. No index may have the right form.
+pub(super) fn hide_modifiers(expr: &mut Expr) {
+    let places = modifiers(expr, may_be_utc);
+    if let Expr::FunctionCall { args, .. } = expr {
+        for before in places {
+            let modifier = Expr::Parenthesized(vec![std::mem::take(&mut args[before.end])]);
+            let signed = |it: Expr| Expr::unary(UnaryOperator::Positive, it);
+            *args[before.end] = signed(signed(modifier));
+        }
     }
 }
 

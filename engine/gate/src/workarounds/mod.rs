@@ -19,7 +19,6 @@ pub(super) mod aggregates;
 pub(super) mod aliases;
 pub(super) mod arguments;
 pub(super) mod arrow_operands;
-mod arrows;
 mod blobs;
 mod colliding_rows;
 mod column_names;
@@ -28,15 +27,18 @@ mod comparisons;
 mod compound_collations;
 mod compound_limits;
 mod compound_values;
+pub(super) mod exact_indexes;
 pub(super) mod exact_like;
 mod except_beside_in;
 mod forms;
 mod grouped_order;
 mod grouped_subqueries;
-pub(super) mod guards;
+mod guards;
 mod hidden_aliases;
 pub(super) mod in_tables;
 mod indexed_expressions;
+pub(super) mod indexed_forms;
+pub(super) mod indexed_json;
 mod json_subqueries;
 mod key_order;
 mod keys;
@@ -285,6 +287,10 @@ impl<'f> Pass<'f> {
                 commands,
                 ..
             } => self.trigger(&tbl_name.name, when_clause, commands),
+            Stmt::Insert { tbl_name, .. } => {
+                self.scope.inserted = Some(tbl_name.name.clone());
+                walk::statement(statement, self)
+            }
             other => walk::statement(other, self),
         }
     }
@@ -300,19 +306,7 @@ impl<'f> Pass<'f> {
         self.scope.push(rows.into());
         walk::optional(when, self)?;
         for command in commands {
-            let mut target = match command {
-                TriggerCmd::Update { tbl_name, .. } | TriggerCmd::Delete { tbl_name, .. } => {
-                    vec![self.scope.target(tbl_name, None)]
-                }
-                TriggerCmd::Insert { .. } | TriggerCmd::Select(_) => Vec::new(),
-            };
-            if let TriggerCmd::Update {
-                from: Some(from), ..
-            } = command
-            {
-                target.extend(self.scope.sources_of(from));
-            }
-            self.scope.push(target);
+            self.scope.push_command(command);
             walk::command(command, self)?;
             if let TriggerCmd::Update {
                 from: Some(from), ..
@@ -353,7 +347,11 @@ impl Visitor for Pass<'_> {
         self.changed |= LikeEscapes.apply(|| Ok(like_escapes::fix(expr)))?;
         self.changed |= Percentiles.apply(|| Ok(percentiles::fix(expr, place)))?;
         self.changed |= ArrowOperands.apply(|| arrow_operands::fix(expr, place))?;
+        // A trigger must compile as it is stored, also if such an index is the target of its upsert.
+        self.changed |= (self.mends_documents || place == Place::Schema)
+            && indexed_forms::follow_exact(expr, scope);
         if self.mends_documents {
+            self.changed |= IndexedJson.apply(|| Ok(indexed_json::fix(expr, scope)))?;
             self.changed |=
                 ArrowDocuments.apply(|| Ok(arrow_operands::fix_document(expr, scope)))?;
             self.changed |= AggregatedBlobs.apply(|| Ok(blobs::fix_aggregate(expr)))?;
@@ -365,7 +363,6 @@ impl Visitor for Pass<'_> {
                 Arguments.apply(|| Ok(rare_values::fix_time_difference(expr, scope)))?;
             self.changed |= Arguments.apply(|| local_times::fix_computed(expr, scope))?;
         }
-        self.changed |= Arrows.apply(|| Ok(arrows::fix(expr)))?;
         self.changed |= self.mends_values
             && Arguments.apply(|| Ok(arguments::fix_format(expr) | local_times::fix(expr)?))?;
         self.changed |=

@@ -7,8 +7,8 @@ use turso_parser::ast::*;
 
 use super::arrow_operands::is_arrow;
 use super::forms::{bare, is_column, is_numeric_cast, volatility};
+use super::indexed_forms::is_indexed;
 use super::parsed::expr_of;
-use super::rare_forms::is_indexed;
 use super::scope::Scope;
 use crate::builtins::OR_INFINITY;
 use crate::calls::call;
@@ -28,8 +28,31 @@ pub(super) fn may_cast_huge(expr: &Expr) -> bool {
         }
         Expr::Literal(_) => false,
         it @ Expr::Binary(_, operator, _) => *operator == Operator::Concat || is_arrow(it),
-        _ => true,
+        other => !is_spared(other),
     }
+}
+
+/// Mends a CAST with what every release has.
+pub(super) fn spare_cast(cast: &mut Expr) {
+    if let Expr::Cast { expr: operand, .. } = cast
+        && let Some(spared) = spared(operand)
+    {
+        **operand = spared;
+    }
+}
+
+/// True for the operand of such a CAST.
+pub(super) fn is_spared(operand: &Expr) -> bool {
+    matches!(operand, Expr::Case { base: Some(base), else_expr: Some(value), .. }
+        if calls(base, "abs") && spared(value).as_ref() == Some(operand))
+}
+
+fn spared(value: &Expr) -> Option<Expr> {
+    let real = format!("CAST({value} AS REAL)");
+    expr_of(&format!(
+        "CASE abs({real}) WHEN 9e999 THEN {real} ELSE {value} END"
+    ))
+    .ok()
 }
 
 /// Rewrites an expression after its parts.

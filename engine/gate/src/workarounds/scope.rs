@@ -47,6 +47,13 @@ pub(crate) struct Found {
     pub is_trigger_row: bool,
 }
 
+/// The name of a result.
+pub(crate) struct Alias {
+    pub name: String,
+    /// The column that the result is.
+    pub column: Option<Found>,
+}
+
 struct WithTable {
     name: String,
     columns: Columns,
@@ -68,6 +75,10 @@ enum State {
 /// What can be named at a place.
 pub(crate) struct Scope<'f> {
     pub facts: &'f SchemaFacts,
+    /// The table of the INSERT around this place. Its columns are in no FROM clause.
+    pub inserted: Option<Name>,
+    /// Those of the SELECTs around this place, where the schema has guards.
+    pub aliases: Vec<Alias>,
     with_tables: Vec<WithTable>,
     frames: Vec<Vec<Source>>,
     views: HashMap<String, Columns>,
@@ -77,6 +88,8 @@ impl<'f> Scope<'f> {
     pub fn new(facts: &'f SchemaFacts) -> Self {
         Self {
             facts,
+            inserted: None,
+            aliases: Vec::new(),
             with_tables: Vec::new(),
             frames: Vec::new(),
             views: HashMap::new(),
@@ -86,6 +99,26 @@ impl<'f> Scope<'f> {
     /// Goes down into a FROM clause, or into the target of a statement that writes.
     pub fn push(&mut self, sources: Vec<Source>) {
         self.frames.push(sources);
+    }
+
+    /// Goes down into a statement of a trigger.
+    pub fn push_command(&mut self, command: &TriggerCmd) {
+        let mut sources = Vec::new();
+        self.inserted = None;
+        match command {
+            TriggerCmd::Update { tbl_name, .. } | TriggerCmd::Delete { tbl_name, .. } => {
+                sources.push(self.target(tbl_name, None))
+            }
+            TriggerCmd::Insert { tbl_name, .. } => self.inserted = Some(tbl_name.clone()),
+            TriggerCmd::Select(_) => {}
+        }
+        if let TriggerCmd::Update {
+            from: Some(from), ..
+        } = command
+        {
+            sources.extend(self.sources_of(from));
+        }
+        self.push(sources);
     }
 
     /// Comes up again.
@@ -446,9 +479,12 @@ fn core<'f>(
     };
     forget_compared_casts(&mut sources, core, order_by)?;
     v.scope().push(sources);
+    let outer_aliases = v.scope().aliases.len();
+    v.scope().note_aliases(core);
     walk::core(core, v)?;
     walk::sorted(order_by, v)?;
     v.finish(core, order_by)?;
+    v.scope().aliases.truncate(outer_aliases);
     v.scope().pop();
     Ok(())
 }

@@ -53,6 +53,7 @@ impl Suspects {
         self.seen |= super::like_escapes::is_suspect(expr);
         self.seen = self.seen
             || super::blobs::is_suspect(expr)
+            || super::indexed_json::is_suspect(expr)
             || super::arguments::has_computed_format(expr)
             || super::rare_values::is_time_difference(expr)
             || super::local_times::is_suspect(expr);

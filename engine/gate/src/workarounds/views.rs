@@ -26,7 +26,7 @@ impl ViewSigns {
         walk::each_node(select, Reach::Subqueries, |node| match node {
             Node::Expr(expr) => {
                 signs.has_odd_type |= is_numeric_cast(expr);
-                signs.has_rare_form |= is_rare_form(expr);
+                signs.has_rare_form |= is_rare_form(expr) || super::indexed_json::is_suspect(expr);
                 signs.has_subquery |= matches!(
                     expr,
                     Expr::Subquery(_) | Expr::Exists(_) | Expr::InSelect { .. }

@@ -38,7 +38,7 @@ impl Case<'_> {
         let is_rare_json = |text: &str| ["\\v", "0x8000", "0xffff", "\\\n", "\\ud"].iter().any(|it| text.contains(it));
         let is_rare = || self.has_arrow() && self.has_text(is_rare_json) || self.counts_a_day_twice();
         first([
-            (says("the schema cannot compute") && is_rare(), "refused: a rare value in an index, a generated column or a CHECK"),
+            (says("the schema cannot compute") && is_rare(), "refused: a rare value in an index"),
             (says("refused: aggregate_window"), "refused: by the gate"),
             (is_impure && self.has_text(|text| text == "utc" || text == "localtime"), "refused: a time zone in the schema"),
             (says("printf() formats"), "refused: more than 1000 decimals"),

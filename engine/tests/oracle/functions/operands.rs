@@ -156,7 +156,7 @@ fn utc_is_right_around_a_change_of_the_clocks() {
     let error = pair
         .ours("INSERT INTO checked SELECT c0, c1 FROM items", &[])
         .err();
-    assert!(error.is_none_or(|it| it.contains("the schema cannot compute")));
+    assert_eq!(error, None);
     for modifier in ["utc", "localtime"] {
         let sql = "SELECT datetime(c0, ?, ?), ? FROM items";
         let params = ["+1 hour", modifier, "last"].map(|it| Given::Text(it.to_owned()));

@@ -127,3 +127,28 @@ fn a_table_with_a_misread_arrow_is_made_again_unless_its_rows_object() {
     );
     engine.shutdown();
 }
+
+#[test]
+fn old_rows_with_rare_values_become_right() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = Store::open(dir.path()).unwrap();
+    let old = r#"CREATE TABLE t (d, g AS (d -> 0))
+        CREATE INDEX of_column ON t (g)
+        CREATE INDEX rare ON t (d -> 0)
+        CREATE INDEX usual ON t (d -> 1)
+        INSERT INTO t VALUES ('["\v", 1]')"#;
+    for sql in old.lines() {
+        store.internal().unwrap().execute(sql, &[]).unwrap();
+    }
+    drop(store);
+    let engine = start(dir.path());
+    let read = "SELECT g FROM t\nSELECT d -> 0 FROM t INDEXED BY rare WHERE d -> 0 > ''\nPRAGMA integrity_check";
+    assert_eq!(told(&engine, read), r#""\u0009" "\u0009" ok"#);
+    assert_eq!(
+        engine.correct_functions().unwrap().rebuilt,
+        ["of_column", "rare"]
+    );
+    assert_eq!(told(&engine, "UPDATE t SET d = d || ' '"), "");
+    assert_eq!(told(&engine, read), r#""\u000b" "\u000b" ok"#);
+    engine.shutdown();
+}

@@ -1,0 +1,81 @@
+//! UPDATE of a row outside a partial index whose key cannot be computed for it.
+//!
+//! The engine computes the new key whatever the index's condition says. So while such a statement is compiled, the key
+//! is `CASE WHEN condition THEN key END`, which gives the same entries. The engine cannot search by that key, so a
+//! statement that does keeps its program.
+
+use std::sync::Arc;
+
+use tc::schema::{EXPR_INDEX_SENTINEL, Index, IndexColumn, Schema};
+use turso_core as tc;
+use turso_parser::ast::Expr;
+
+use super::held::{RARE_FORM, called_by_index};
+use super::program::{Program, access_paths};
+
+/// The statement that takes the place of `plain`, if one does.
+pub(super) fn prepare(
+    connection: &Arc<tc::Connection>,
+    sql: &str,
+    plain: &tc::Program,
+) -> tc::Result<Option<tc::Statement>> {
+    if !plain.change_cnt_on {
+        return Ok(None);
+    }
+    let pair = |index: &Arc<Index>| conditional(index).map(|form| (index.clone(), form));
+    let mut pairs = Vec::from_iter(connection.current_schema().all_indexes().filter_map(pair));
+    if !pairs.is_empty() {
+        let program = Program::of(plain);
+        pairs.retain(|(index, _)| {
+            program.deletes_entries && program.written.contains(&index.root_page)
+        });
+    }
+    if pairs.is_empty() {
+        return Ok(None);
+    }
+    let mut exchange = |schema: &mut Schema| {
+        for index in schema.all_indexes_mut() {
+            if let Some((present, other)) = pairs.iter_mut().find(|it| it.0.name == index.name)
+                && present
+                    .columns
+                    .iter()
+                    .map(|it| &it.expr)
+                    .eq(index.columns.iter().map(|it| &it.expr))
+            {
+                std::mem::swap(present, other);
+                index.clone_from(present);
+            }
+        }
+    };
+    connection.with_schema_mut(&mut exchange)?;
+    let statement = connection.prepare(sql);
+    connection.with_schema_mut(exchange)?;
+    // It fails if the index is the target of an upsert.
+    Ok(statement
+        .ok()
+        .filter(|it| access_paths(it.get_program()) == access_paths(plain)))
+}
+
+fn conditional(index: &Index) -> Option<Arc<Index>> {
+    let condition = index.where_clause.as_ref()?;
+    let mut index = index.columns.iter().any(may_fail).then(|| index.clone())?;
+    for key in index.columns.iter_mut().filter(|key| may_fail(key)) {
+        key.expr = Some(Box::new(Expr::Case {
+            base: None,
+            when_then_pairs: vec![(condition.clone(), key.expr.take()?)],
+            else_expr: None,
+        }));
+    }
+    Some(Arc::new(index))
+}
+
+fn may_fail(key: &IndexColumn) -> bool {
+    let starts = [RARE_FORM, "abs", "json", "unistr", "vector"];
+    let value = key
+        .expr
+        .as_deref()
+        .filter(|_| key.pos_in_table == EXPR_INDEX_SENTINEL);
+    called_by_index(value.into_iter())
+        .iter()
+        .any(|name| starts.iter().any(|it| name.starts_with(it)))
+}
