@@ -18,8 +18,10 @@ ROLLBACK
 => ok
 SELECT count(*) FROM t
 => '1'
+-- MySQL 8 takes back the rows of the SELECT too.
 SELECT count(*) FROM copied
 => '2'
+=! '0'
 INSERT INTO copied VALUES (3, 'c')
 => 1 affected
 [b] SELECT * FROM copied
