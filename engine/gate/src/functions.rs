@@ -162,7 +162,7 @@ const MYSQL: &str = "\
     mysql_get_format mysql_hex mysql_hold mysql_hour mysql_in_charset mysql_in_zone mysql_index \
     mysql_inet6_aton mysql_inet6_ntoa mysql_inet_aton mysql_inet_ntoa mysql_insert mysql_interval \
     mysql_is_uuid mysql_joined mysql_json mysql_json_append mysql_json_array mysql_json_array_insert \
-    mysql_json_contains mysql_json_contains_path mysql_json_depth mysql_json_extract mysql_json_key \
+    mysql_json_container mysql_json_contains mysql_json_contains_path mysql_json_depth mysql_json_extract mysql_json_key \
     mysql_json_keys mysql_json_length mysql_json_member mysql_json_merge mysql_json_merge_patch \
     mysql_json_number mysql_json_object mysql_json_overlaps mysql_json_pretty mysql_json_quote \
     mysql_json_remove mysql_json_search mysql_json_set mysql_json_time mysql_json_type mysql_json_unquote \
@@ -171,7 +171,7 @@ const MYSQL: &str = "\
     mysql_make_set mysql_makedate mysql_maketime mysql_mark mysql_match mysql_match_any mysql_match_counts \
     mysql_match_query mysql_match_rank mysql_match_words mysql_md5 mysql_member mysql_member_bound mysql_microsecond \
     mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted mysql_number \
-    mysql_octets mysql_ord mysql_order_key mysql_other_client mysql_other_writer mysql_pad mysql_period_add mysql_period_diff \
+    mysql_octets mysql_only_ascii mysql_ord mysql_order_key mysql_other_client mysql_other_writer mysql_pad mysql_period_add mysql_period_diff \
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
     mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_release mysql_repeat \
     mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second \
@@ -180,7 +180,7 @@ const MYSQL: &str = "\
     mysql_time_to_sec mysql_timediff mysql_to_base64 mysql_to_charset mysql_to_days mysql_to_latin1 \
     mysql_to_seconds mysql_to_utc mysql_trim mysql_truncate mysql_try mysql_uncompress \
     mysql_uncompressed_length mysql_unhex mysql_unix mysql_unkeyed mysql_unsigned mysql_upper \
-    mysql_uuid_short mysql_uuid_to_bin mysql_variable mysql_variables mysql_variance mysql_warn \
+    mysql_uuid_short mysql_uuid_to_bin mysql_variable mysql_variable_digits mysql_variables mysql_variance mysql_warn \
     mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast mysql_wide_integer \
     mysql_wide_text mysql_with_time mysql_xor mysql_year mysql_yearweek";
 

@@ -138,7 +138,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
                 errors::JSON_DOCUMENT_NULL_KEY
                     .text("JSON documents may not contain NULL member names.")
             })?;
-            Ok((key.into_owned(), made(&pair[1], &pair[2])?))
+            // Beside bytes, MariaDB garbles such a key.
+            let value = match !key.is_ascii() && integer(&pair[2]) >= Some(IS_BYTES) {
+                true => placed(&pair[1], &pair[2], true)?,
+                false => made(&pair[1], &pair[2])?,
+            };
+            Ok((key.into_owned(), value))
         });
         printed(&Json::object(pairs.collect::<Result<_, String>>()?))
     }),
@@ -276,15 +281,15 @@ pub(crate) fn made(value: &Value, is_json: &Value) -> Result<Json, String> {
 
 /// A value as MariaDB puts it into a document. It reads `last` differently and garbles bytes beyond ASCII, so these
 /// get MySQL's form.
-fn placed(value: &Value, mark: &Value, from_end: bool) -> Result<Json, String> {
+fn placed(value: &Value, mark: &Value, as_mysql: bool) -> Result<Json, String> {
     Ok(match (value, mark.as_integer()) {
-        (Value::Real(real), Some(0)) if from_end => Json::double(*real),
-        (Value::Text(time), Some(IS_TIME)) if from_end => {
+        (Value::Real(real), Some(0)) if as_mysql => Json::double(*real),
+        (Value::Text(time), Some(IS_TIME)) if as_mysql => {
             let (whole, fraction) = time.split_once('.').unwrap_or((time, ""));
             Json::Text(format!("{whole}.{fraction:0<6}"))
         }
         (_, Some(kind @ IS_BYTES..))
-            if bytes(value).is_some_and(|all| from_end || !all.is_ascii()) =>
+            if bytes(value).is_some_and(|all| as_mysql || !all.is_ascii()) =>
         {
             let encoded = crate::named("mysql_to_base64")?.call(std::slice::from_ref(value))?;
             Json::Text(format!("base64:type{kind}:{}", utf8(&encoded)?))

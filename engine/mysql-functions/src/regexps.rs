@@ -211,7 +211,7 @@ fn substring(search: &Search<'_>) -> Outcome {
 
 /// Here alone, `^` matches where the search starts.
 fn position(search: &Search<'_>) -> Outcome {
-    let is_empty = search.text.is_empty() && search.number(3) > Some(0);
+    let is_empty = search.text.is_empty();
     let start = if is_empty { 0 } else { search.start(3)? };
     if start > 0 && start == search.text.len() {
         return Err(out_of_bounds());
@@ -224,6 +224,9 @@ fn position(search: &Search<'_>) -> Outcome {
         Some(1) => found.map(|groups| groups[0].end),
         Some(_) => return Err(wrong_arguments()),
     };
+    if is_empty && offset.is_some() {
+        return Ok(Value::Integer(search.number(3).unwrap_or(1)));
+    }
     Ok(counted_from_one(
         offset.map(|at| search.text[..start + at].chars().count()),
     ))

@@ -44,7 +44,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
             return Err(error.clone());
         }
         if let Some((number, _, message)) = args[1].as_text().and_then(error_text::parse) {
-            warn(Code::of(number), || message.to_owned());
+            match Code::of(number) {
+                code @ crate::errors::NOT_SUPPORTED_YET => {
+                    crate::warnings::warn_only(code, || message.to_owned())
+                }
+                code => warn(code, || message.to_owned()),
+            }
         }
         Ok(args[0].clone())
     }),

@@ -14,7 +14,7 @@ use super::Translator;
 use super::calls::{arguments, wrong_count};
 use super::derivation::Rank;
 use super::sql::{Joined, Sql, compose};
-use super::typed::Typed;
+use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Family, Type};
 
 /// Functions whose result is `true` or `false` in JSON.
@@ -93,6 +93,29 @@ impl Translator<'_> {
         };
         let each = |of: fn(&Typed) -> Sql| Vec::from_iter(args.iter().map(of)).joined(", ");
         let sql = match (name, args) {
+            // These have only MySQL's form, so their neighbours take it too.
+            ("json_array", _)
+                if args
+                    .iter()
+                    .any(|it| matches!(it.family(), Family::Bit | Family::Float)) =>
+            {
+                let in_mysql = |it: &Typed| match it.class {
+                    Class::Double | Class::Moment | Class::Time => {
+                        Typed::new(it.json_text(), Class::Json).marked()
+                    }
+                    Class::Bytes => Typed::new(
+                        Typed {
+                            shape: Shape::Made,
+                            ..it.clone()
+                        }
+                        .json_text(),
+                        Class::Json,
+                    )
+                    .marked(),
+                    _ => it.marked(),
+                };
+                compose("mysql_json_array({})", &[&each(in_mysql)])
+            }
             ("json_array", _) => compose("mysql_json_array({})", &[&each(Typed::marked)]),
             ("json_object", _) => compose("mysql_json_object({})", &[&pairs(args)?]),
             ("json_valid", [only]) if only.family() == Family::Bit => {
@@ -129,11 +152,11 @@ impl Translator<'_> {
 
     pub(super) fn member_of(&mut self, test: &MemberOf) -> Result<Typed, MysqlError> {
         let (value, array) = (self.expression(&test.value)?, self.expression(&test.array)?);
-        if array.class.is_number()
+        let is_foreign = array.class.is_number()
             || array.class.is_time()
             || array.members.is_some()
-            || array.class == Class::Bytes && array.origin.is_some()
-        {
+            || array.class == Class::Bytes && array.origin.is_some();
+        if is_foreign && value.class != Class::Null {
             return Err(MysqlError::of(
                 errors::INVALID_TYPE_FOR_JSON,
                 "MEMBER OF needs JSON or a string that holds it.",

@@ -56,7 +56,11 @@ impl Translator<'_> {
         let is_defined = matches!(self.site.clause, Within::Check | Within::GeneratedColumn)
             || self.query.views > 0;
         let code = match parts.len() {
-            _ if is_defined || !parts.first().is_some_and(|first| first.is_string()) => {
+            _ if is_defined
+                || !parts
+                    .first()
+                    .is_some_and(|first| first.is_string() || first.class == Class::Null) =>
+            {
                 return Ok(());
             }
             2 => errors::CANT_AGGREGATE_2COLLATIONS,

@@ -49,7 +49,9 @@ impl Translator<'_> {
             "uuid_short" => vec![self.random_digits(), Sql::fixed("uuid4()")],
             "uuid_to_bin" | "bin_to_uuid" => vec![
                 bytes(&args[0]),
-                args.get(1).map_or(Sql::null(), Typed::count),
+                args.get(1).map_or(Sql::null(), |swaps| {
+                    compose("({} <> 0)", &[&swaps.number()])
+                }),
             ],
             _ => args.iter().map(bytes).collect(),
         };

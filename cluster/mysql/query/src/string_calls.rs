@@ -264,7 +264,7 @@ fn formatted(value: &Typed, places: &Typed, locale: Option<&Typed>) -> Sql {
         Class::Decimal => value.with_all_digits(),
         Class::Integer => value.argument(),
         _ if places.is_repeatable() => compose(
-            "mysql_round({}, min(max({}, 0), 30), 1)",
+            "mysql_round({} * 1.0, min(max({}, 0), 30), 1)",
             &[&value.number(), &places.count()],
         ),
         _ => value.number(),

@@ -1,7 +1,7 @@
 //! Calls whose SQL depends on the types of their arguments.
 
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::types::wire;
+use tidegate_mysql_schema::types::{MysqlError, wire};
 use tidegate_mysql_values::strings::Strings;
 
 use super::sql::{Joined, Sql, compose};
@@ -43,7 +43,19 @@ impl Translator<'_> {
             Class::Text | Class::Bytes
                 if strings.counts_case || strings.derivation.conflict.is_some() =>
             {
-                return strings.result(compose("mysql_text({})", &[&of(&Typed::blob)]));
+                let mut sql = compose("mysql_text({})", &[&of(&Typed::blob)]);
+                if args.iter().any(Typed::is_document)
+                    && args.iter().any(|arg| arg.class.is_number())
+                    && self.site.clause != super::Within::GeneratedColumn
+                {
+                    let warning =
+                        MysqlError::unsupported("comparison of JSON in LEAST and GREATEST").text();
+                    sql = compose(
+                        "mysql_warn({}, {})",
+                        &[&sql, &tidegate_sql::names::literal(&warning)],
+                    );
+                }
+                return strings.result(sql);
             }
             Class::Text
                 if let Collation::Unicode(weights) =

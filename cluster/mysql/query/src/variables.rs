@@ -143,7 +143,7 @@ impl Translator<'_> {
         Ok(
             match value.class == Class::Decimal
                 && !self.site.is_in_condition
-                && self.has_all_functions()
+                && self.has_newest_functions()
             {
                 true => of_variable(value.as_digits(), 30).with_magnitude(value.whole_digits()),
                 false => value,

@@ -203,6 +203,11 @@ impl Translator<'_> {
             }
             _ => whole(own),
         });
+        let y = if matches!(sign, "<<" | ">>") && b.class == Class::Decimal {
+            b.count()
+        } else {
+            y
+        };
         Some(Typed::unsigned(integer_operation(&x, sign, &y)).with_sign(true))
     }
 }

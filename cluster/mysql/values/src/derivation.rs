@@ -123,15 +123,14 @@ impl Derivation {
             .min()
             .filter(|rank| *rank <= Rank::Implicit)?;
         strings.retain(|part| part.rank() == rank);
-        if strings
-            .iter()
-            .any(|part| part.class == Class::Bytes || part.derivation.is_earlier)
-        {
+        if strings.iter().any(|part| part.derivation.is_earlier) {
             return None;
         }
+        let are_texts = strings.iter().all(|part| part.class != Class::Bytes);
         let inherited = strings
             .iter()
-            .find_map(|part| part.derivation.conflict.clone());
+            .find_map(|part| part.derivation.conflict.clone())
+            .filter(|_| are_texts);
         let yielding = strings.iter().take_while(|part| {
             rank == Rank::Collate || !(part.is_binary() || part.class == Class::Json)
         });

@@ -71,9 +71,7 @@ impl Typed {
         // A string's mark is the number of its type, for where MySQL's way to print it is needed.
         match self.class {
             Class::Moment | Class::Time => mark = wire::DATETIME,
-            Class::Bytes if self.is_hex || !matches!(self.shape, Shape::Given(_)) => {
-                mark = self.type_number()
-            }
+            Class::Bytes => mark = self.type_number(),
             _ => {}
         }
         compose("{}, {}", &[&value, &mark])

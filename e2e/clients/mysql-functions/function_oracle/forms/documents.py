@@ -56,7 +56,8 @@ def excuse(found: Difference) -> str | None:
             return "MariaDB's document, with MySQL's spaces and order of keys"
         if theirs and "\\x" in theirs:
             return "beside a binary string, MariaDB makes a document that is not UTF-8"
-    is_too_large = found.ours.error == 1264 or bool(re.fullmatch(r"\d{19,20}(\.0+)?", ours or ""))
+    given = " ".join([found.call.sql, *found.row.values()])
+    is_too_large = any(int(digits) >= 2**63 for digits in re.findall(r"(?<![-\d])\d{19,20}(?![.\d])", given))
     if is_too_large and (found.mysql.value or "").startswith("-"):
         return "MySQL wraps a JSON number that is beyond BIGINT around"
     return None
