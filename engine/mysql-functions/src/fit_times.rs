@@ -1,6 +1,6 @@
 //! What columns of dates and times store for a value.
 
-use super::dates::{Moment, is_in_time_range, nearest_span, print_span};
+use super::dates::{Moment, SECOND_US, is_in_time_range, nearest_span, print_span};
 use super::fit::{ColumnLimit, Fit, Misfit};
 use super::read_date::{self, Clock};
 use crate::value::Value;
@@ -46,9 +46,7 @@ impl Fit {
                 self.truncated(print(read.moment).into())
             }
             Some(read) if fits(&read) => {
-                let loses_time = digits.is_none()
-                    && read.moment.time_micros() != 0
-                    && (!read.moment.is_zero_date() || value.as_text().is_some());
+                let loses_time = digits.is_none() && read.moment.time_micros() >= SECOND_US;
                 if loses_time || read_date::loses_fraction(value, read) {
                     self.note_truncated();
                 }

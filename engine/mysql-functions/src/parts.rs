@@ -201,6 +201,20 @@ fn as_number(args: &[Value]) -> Outcome {
     if let [Value::Real(number @ 1e8..1e14), _] = args {
         return Ok(wide::stored(&Exact::read(&format!("{number:.6}"))));
     }
+    // With 2, a DECIMAL of more than 18 digits is beyond every time, whatever its last digits are.
+    if let [number, Value::Integer(2)] = args {
+        let large = wide::exact(number).filter(|it| it.is_wider_than(18));
+        return Ok(large.map_or_else(
+            || number.clone(),
+            |it| {
+                Value::Integer(if it.is_negative() {
+                    -i64::MAX
+                } else {
+                    i64::MAX
+                })
+            },
+        ));
+    }
     let Some(Value::Text(text)) = args.first() else {
         return Ok(args.first().cloned().unwrap_or(Value::Null));
     };

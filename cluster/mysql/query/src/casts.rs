@@ -160,7 +160,7 @@ fn is_number(to: &DataType) -> bool {
     matches!(
         to,
         T::Signed | T::SignedInteger | T::Unsigned | T::UnsignedInteger
-    ) || ColumnType::read(to).is_ok_and(|to| to.class().is_number())
+    ) || ColumnType::read(to).is_ok_and(|to| to.class().is_number() && to.word != "year")
 }
 
 fn lax(room: ColumnLimit) -> Fit {

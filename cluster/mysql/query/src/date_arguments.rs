@@ -52,6 +52,9 @@ impl Translator<'_> {
                 true => compose("mysql_wide({})", &[&value.with_all_digits()]),
                 false => value.with_all_digits(),
             },
+            Family::Decimal if value.may_be_digits() && self.has_newest_functions() => {
+                compose("mysql_as_number({}, 2)", &[&value.sql])
+            }
             _ => self.in_session_zone(value).operand(),
         }
     }
@@ -74,7 +77,8 @@ impl Translator<'_> {
             Purpose::Compare(other) => value.document_beside(other),
             _ if !self.has_newest_functions() => value.unquoted(),
             _ if !may_be_one => read(&compose("'[' || {} || ']'", &[&value.operand()])),
-            Purpose::Store if value.shape == Shape::Column => compose(
+            Purpose::Store if value.is_of_mariadb => value.operand(),
+            Purpose::Store if value.origin.is_some() => compose(
                 "coalesce({}, 0 * length({}))",
                 &[&read(&value.sql), &value.sql],
             ),

@@ -147,7 +147,17 @@ impl Translator<'_> {
             }
             _ => return Ok(None),
         };
-        Ok(Some(Typed::new(sql, Class::Json)))
+        let mut made = Typed::new(sql, Class::Json);
+        made.is_of_mariadb = name == "json_object"
+            && args
+                .iter()
+                .step_by(2)
+                .any(|key| key.class == Class::Bytes || key.family() == Family::Bit);
+        if matches!(name, "json_set" | "json_replace") {
+            // The value may have replaced the whole document.
+            made.cast_from = args.last().map(|it| it.class).filter(|it| it.is_time());
+        }
+        Ok(Some(made))
     }
 
     pub(super) fn member_of(&mut self, test: &MemberOf) -> Result<Typed, MysqlError> {

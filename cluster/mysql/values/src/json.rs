@@ -139,8 +139,9 @@ impl Typed {
     pub fn json_as(&self, class: Class) -> Self {
         let (template, class) = match class {
             _ if !self.is_document() => return self.clone(),
+            // Unlike a string, a time is no number.
             _ if self.cast_from.is_some_and(Class::is_time) => {
-                ("mysql_json_number('[' || {} || ']')", Class::Double)
+                ("mysql_json_number(replace({}, '\"', '['))", Class::Double)
             }
             Class::Integer => ("mysql_json_number({}, 1)", Class::Text),
             Class::Decimal => ("mysql_json_number({}, 0)", Class::Text),

@@ -6,6 +6,7 @@ from types import ModuleType
 from .calls import Difference
 from .judge import LACKS_FORM
 
+NO_TIME = "00:00:00.000000"
 BAD_NUMBER = (1292, 3156)
 BAD_RESULT = (1365, 1690)
 
@@ -23,8 +24,25 @@ def excuse(family: ModuleType, found: Difference) -> str | None:
         return "an integer argument is read as in MySQL, which lacks this form"
     if re.fullmatch(r"-0\.0*", found.mariadb.value or "") and found.mariadb.value == f"-{ours.value}":
         return "MariaDB gives a DECIMAL zero a sign"
+    if found.call.target == "w_time" and found.place != "select" and (of_time := excuse_time(found)):
+        return of_time
+    if found.row.get("c_time") == "'500:00:01'" and sql == "CAST(c_time AS JSON)" and "500:" in (ours.value or ""):
+        return "MySQL loses hours of a TIME in a document"
     reason: str | None = family.excuse(found)
     return reason
+
+
+def excuse_time(found: Difference) -> str | None:
+    """For a value that only MySQL computes, and that is no TIME."""
+    ours, theirs = found.ours, found.mysql
+    if found.mariadb.value is not None:
+        return None
+    is_substitute = ours.warns and (ours.value or "").lstrip("-") in (NO_TIME, "838:59:59.999999")
+    if is_substitute and theirs.warns and (theirs.value or "").endswith("838:59:59.000000"):
+        return "a lax write of MySQL's value beyond the range of TIME, with MariaDB's substitute"
+    if theirs.value == NO_TIME and not theirs.warns and (ours.error == 1292 or found.verdict == "warning"):
+        return "MySQL takes an empty or overlong string for a TIME, without a warning"
+    return None
 
 
 def has_two_bytes(literal: str) -> bool:

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use super::Json;
 use crate::convert::{integer, leading_number, number, print_double, text};
 use crate::exact::{DOUBLE_DIGITS, Exact};
+use crate::fit::{ColumnLimit, Fit};
 use crate::json_functions::{document, flag, made, path, with_document};
 use crate::value::Value;
 use crate::{Function, Outcome, errors, function, unless_null, warnings};
@@ -223,9 +224,15 @@ fn value(args: &[Value]) -> Outcome {
 }
 
 fn returned(found: &Json, kind: &str, rule: &Value) -> Outcome {
+    let wants_clock = || {
+        rule.as_text()
+            .and_then(Fit::parse)
+            .is_some_and(|fit| matches!(fit.room, ColumnLimit::Time(_)))
+    };
     let (text, is_valid) = match (kind, found) {
         (_, Json::Null) => return Ok(Value::Null),
         ("integer" | "number", _) => found.digits(kind == "integer"),
+        ("time", Json::Text(text)) if wants_clock() => (text.clone(), text.contains(':')),
         ("text" | "time", Json::Text(text)) => (text.clone(), true),
         _ => (found.to_string(), kind != "time"),
     };
