@@ -203,7 +203,9 @@ impl Translator<'_> {
             }
             _ => whole(own),
         });
-        let y = if matches!(sign, "<<" | ">>") && b.class == Class::Decimal {
+        let y = if matches!(sign, "<<" | ">>") && b.class.is_time() {
+            b.count()
+        } else if matches!(sign, "<<" | ">>") && b.class == Class::Decimal {
             b.count()
         } else {
             y

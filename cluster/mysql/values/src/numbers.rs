@@ -170,7 +170,7 @@ pub fn whole(value: &Typed) -> Sql {
         Class::Bytes if value.members.is_none() => value.operand(),
         Class::Decimal => compose("mysql_wide({}, 0)", &[&value.exact_number()]),
         Class::Time | Class::Moment if value.kind.decimals > 0 => {
-            compose("CAST({} AS INTEGER)", &[&value.time_digits()])
+            compose("mysql_wide({}, 0)", &[&value.time_digits()])
         }
         _ => value.exact_number(),
     }

@@ -12,6 +12,8 @@ SELECT TIME(b), ADDTIME(m, b), d + INTERVAL b MINUTE_SECOND, TIME_TO_SEC(e), ADD
 => '00:00:01' | '2020-03-01 00:00:00.500000' | '2024-02-29 00:00:01' | '10' | '01:01:02'
 SELECT MAKETIME(3, 0, -0.000000001), SEC_TO_TIME(-0.000000001), m + INTERVAL 0.0000009 SECOND, FROM_DAYS(c) FROM t
 => NULL | '-00:00:00.000000' | '2020-02-29 23:59:59.500000' | '0646-01-13'
+SELECT c | 0, BIT_COUNT(c), 1 << TIME '00:00:01.5', INET_NTOA(c) FROM t
+=> '235960' | '10' | '2' | '0.3.153.183'
 -- A computed constant has the digits that it is written with, and one shape serves constants with any digits.
 SELECT TIME(CONCAT('10', '.50')), TIMESTAMP('2020-01-01', CONCAT('10', '.0')), TIMEDIFF(CONCAT('10', '.5'), '1.25'), CONCAT(TIME_TO_SEC(CONCAT('10', '.50')))
 => '00:00:10.50' | '2020-01-01 00:00:10.0' | '00:00:09.25' | '10.50'
