@@ -181,7 +181,7 @@ def run(path: Path, port: int, record: bool) -> int:
     drop_tables(port, collation)
     if record:
         write(path, steps)
-    print(f"{path.name}: {len(statements)} statements, {differences} differ" + (f", {refused} refused" if refused else ""))
+    print(f"{path.name}: {len(statements)} statements, {differences} differ, {refused} refused")
     return differences
 
 
