@@ -37,6 +37,8 @@ The first three lists are grouped by reason. The sections after them describe si
   SQLite's manual counts only completed statements and successful inserts; its results depend on how far the statement came.
 - In `INSERT ... SELECT`, `last_insert_rowid()` has one value for all rows in conditions, in subqueries and beside ORDER BY.
   In SQLite that depends on the plan.
+- Whether the SELECT of an INSERT sees what the statement's own foreign key actions change depends on the plan.
+- Damaged JSONB can fail with `malformed JSON` where SQLite gives some result.
 - Text is always UTF-8. Other bytes become U+FFFD when a blob is used as text.
 - Functions can differ for text with NUL, for dates outside the years 0 to 9999, for `floor` that does not follow a shift,
   after the 15th digit of an integer beyond 64 bits that is cast to NUMERIC, and in the bytes of equal JSONB from an aggregate.
@@ -94,7 +96,7 @@ Programs may rely on these, and on [`_rowid_` and STORED columns](#kinds-of-tabl
 The first object of each kind below is rejected while a replica [runs 0.1.0](upgrading.md#from-010).
 
 - **Generated columns.** A STORED column is computed when it is read, like a VIRTUAL one
-  ([why](adr/0227-generated-columns-are-virtual.md)); index it if its expression is expensive. The catalog and dumps say
+  ([why](adr/0227-generated-columns-are-virtual.md)). The catalog and dumps say
   STORED, and `restore --file` writes VIRTUAL. ADD COLUMN fails if the new column cannot be computed for a row. Declare
   generated columns last: otherwise `DELETE ... RETURNING` is restricted. In a BEFORE trigger, NEW has the computed
   value, where SQLite may show NULL or a value computed from the row id -1. A string in double quotes stays a string when

@@ -44,6 +44,7 @@ impl Case<'_> {
             (says("printf() formats"), "refused: more than 1000 decimals"),
             (says("refused: window_subquery"), "refused: a subquery in the argument of a window function"),
             (says("malformed") && self.has_arrow() && self.has_text(is_rare_word), "refused: inf or qnan before an arrow"),
+            (says("malformed") && self.trial.args.iter().any(is_damaged_jsonb), "refused: damaged JSONB, for which SQLite promises no answer"),
             (says("bad JSON path") && self.has_arrow(), "refused: a bad path that SQLite does not read to its end"),
         ])
     }
@@ -69,12 +70,14 @@ impl Case<'_> {
         let is_null = self.ours == &Ok(vec![vec![Given::Null]]);
         let has = |word: &str| self.has_text(|text| text.eq_ignore_ascii_case(word));
         let is_numeric_cast = ["NUMERIC)", "DATE)"].iter().any(|end| self.trial.name.ends_with(end)) && self.trial.args.iter().any(is_huge);
+        // A CHECK does not show its number.
+        let hides_digits = self.trial.script().contains("CHECK") && self.has_text(|text| text.trim().parse::<i64>().is_err() && text.trim().parse::<i128>().is_ok());
         let has_zone = has("utc") || has("localtime");
         first([
             (reads_to_nul && self.has_text(|text| text.contains('\0')), "open: NUL in a text"),
             (self.has_invalid_text() && !self.joins_blobs(), "open: text that is not UTF-8"),
             // sqlite.org/datatype3.html promises 15 digits for this conversion.
-            (is_numeric_cast && self.are_close(6e-15), "open: the 16th digit of an integer beyond 64 bits as NUMERIC"),
+            (is_numeric_cast && (hides_digits || self.are_close(6e-15)), "open: the 16th digit of an integer beyond 64 bits as NUMERIC"),
             (self.trial.name.starts_with("jsonb_group") && self.agree_as("json(?)"), "open: the bytes of equal JSONB"),
             (self.is("avg sum total") && self.trial.args.iter().any(is_huge) && self.agree(are_near), "open: rounding in a sum of huge and small terms"),
             (self.is("acosh asinh atanh") && self.are_close(1e-15), "open: the last bit, which is the C library's"),
@@ -236,4 +239,9 @@ fn text_of(value: &Given) -> Option<String> {
         Given::Blob(bytes) => Some(String::from_utf8_lossy(bytes).into_owned()),
         _ => None,
     }
+}
+
+fn is_damaged_jsonb(arg: &Given) -> bool {
+    let sql = "SELECT 1 WHERE json_valid(?1, 4) AND NOT json_valid(?1, 8)";
+    ask(&sqlite(), sql, std::slice::from_ref(arg)).is_ok_and(|rows| !rows.is_empty())
 }

@@ -28,6 +28,8 @@ const ENDS_TRANSACTION: &str = "an error ends the transaction";
 const NO_JOURNAL: &str = "what a wrong type leaves in a transaction depends on the plan";
 pub const MISSED_ORPHAN: &str = "SQLite accepts a row that its own foreign_key_check reports";
 const SEQUENCE_GAP: &str = "FAIL leaves a gap in a sequence";
+/// sqlite.org/isolation.html leaves open whether a running SELECT sees such a change.
+const CHANGED_SOURCE: &str = "a foreign key's action changes the rows that its INSERT selects";
 
 const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 
@@ -98,15 +100,45 @@ impl Twins {
             let (at, sql) = text
                 .strip_prefix("B: ")
                 .map_or((0, &**text), |sql| (1, sql));
-            let ended = self.turn(at, sql).map_err(|it| Difference { line, ..it })?;
+            let source = self.selected_children(at, sql);
+            let ended = match self.turn(at, sql) {
+                Err(it)
+                    if ["table", "rows"].contains(&it.what)
+                        && source != self.selected_children(at, sql) =>
+                {
+                    CHANGED_SOURCE
+                }
+                ended => ended.map_err(|it| Difference { line, ..it })?,
+            };
             *tally.entry(ended).or_default() += 1;
-            if [ENDS_TRANSACTION, NO_JOURNAL, MISSED_ORPHAN, SEQUENCE_GAP].contains(&ended) {
+            if [
+                ENDS_TRANSACTION,
+                NO_JOURNAL,
+                MISSED_ORPHAN,
+                SEQUENCE_GAP,
+                CHANGED_SOURCE,
+            ]
+            .contains(&ended)
+            {
                 break;
             }
         }
         let line = script.len() - 1;
         self.compare_replica()
             .map_err(|it| Difference { line, ..it })
+    }
+
+    /// The rows of the table that an INSERT selects from, if that is another one and refers to its target. With an INSERT
+    /// trigger, SQLite reads them all first.
+    fn selected_children(&self, at: usize, sql: &str) -> Option<Rows> {
+        let behind = |word: &str| sql.split_once(word)?.1.split([' ', ')']).next();
+        let (target, source) = (behind(" INTO ")?, behind(" FROM ")?);
+        let rows = format!(
+            "SELECT * FROM {source} WHERE '{target}' IN (SELECT \"table\" FROM pragma_foreign_key_list('{source}')) \
+             AND NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE sql LIKE '% INSERT ON {target} %')"
+        );
+        let is_due = target != source && self.sqlite[1 - at].is_autocommit();
+        Some(is_due.then(|| ask_sqlite(&self.sqlite[at], &rows))?.ok()?.1)
     }
 
     /// The rows that a failed statement keeps must be in the log too.
