@@ -14,7 +14,7 @@ const IS_JSON: i64 = 1;
 /// The marks of a datetime or a time, and the least of bytes, which are MySQL's numbers for their types.
 const IS_TIME: i64 = 12;
 const IS_BYTES: i64 = 15;
-/// Stops [`with_document`].
+/// Stops [`until_null`].
 const IS_NULL: &str = "An argument is NULL";
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -151,7 +151,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_joined", (3, 5), joined),
     function("mysql_json_merge_patch", (2, MANY), merge_patch),
     function("mysql_json_merge", (2, MANY), |a| {
-        with_document(a, |mut json| {
+        until_null(|| {
+            let mut json = document(&a[0])?;
             for next in &a[1..] {
                 json = json.merged(document(next)?);
             }
@@ -172,15 +173,20 @@ pub(crate) fn document(value: &Value) -> Result<Json, String> {
     Json::parse(&given(value)?).ok_or_else(invalid_text)
 }
 
-/// Runs on the first argument. As in MySQL, a NULL ends the call only once those before it have proved valid.
+/// Runs on the first argument.
 pub(crate) fn with_document(args: &[Value], run: impl FnOnce(Json) -> Outcome) -> Outcome {
-    let outcome = document(&args[0]).and_then(|mut json| {
+    until_null(|| {
+        let mut json = document(&args[0])?;
         if let Json::Number(_) = json {
             json.read_doubles();
         }
         run(json)
-    });
-    match outcome {
+    })
+}
+
+/// As in MySQL, a NULL ends a call only once the arguments before it have proved valid.
+fn until_null(run: impl FnOnce() -> Outcome) -> Outcome {
+    match run() {
         Err(error) if error == IS_NULL => Ok(Value::Null),
         other => other,
     }

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use sqlparser::ast::{Expr, JoinOperator, Select};
+use sqlparser::ast::{Expr, JoinOperator, TableFactor, TableWithJoins};
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::finding::any_expression;
@@ -20,18 +20,32 @@ use super::{Scoped, Translator, Within};
 type Rows = Result<(Sql, Vec<Output>), MysqlError>;
 
 impl Translator<'_> {
+    /// The tables of a statement with this WHERE.
+    pub fn tables_under(
+        &mut self,
+        from: &[TableWithJoins],
+        condition: Option<&Expr>,
+    ) -> Result<Sql, MysqlError> {
+        self.scope().pushable = self.pushable(from, condition);
+        self.from(from)
+    }
+
     /// See [`Scope::pushable`].
-    pub(super) fn pushable(&self, select: &Select) -> Option<(Arc<Expr>, usize)> {
+    fn pushable(
+        &self,
+        from: &[TableWithJoins],
+        condition: Option<&Expr>,
+    ) -> Option<(Arc<Expr>, usize)> {
         use JoinOperator as J;
-        let condition = select.selection.as_ref().filter(|_| self.defers())?;
+        let condition = condition.filter(|_| self.defers())?;
         let mut sources = usize::MAX;
-        for tables in &select.from {
+        for tables in from {
             let mut factors = tables
                 .joins
                 .iter()
                 .map(|join| &join.relation)
                 .chain([&tables.relation]);
-            if factors.any(|it| matches!(it, sqlparser::ast::TableFactor::NestedJoin { .. })) {
+            if factors.any(|it| matches!(it, TableFactor::NestedJoin { .. })) {
                 return None;
             }
             for join in &tables.joins {

@@ -213,7 +213,7 @@ impl Translator<'_> {
             this.scopes.push(Scope {
                 windows: select.named_window.clone(),
                 looked_up: this.looked_up(select),
-                pushable: this.pushable(select),
+
                 pushed: this.statement.pushed.clone(),
                 sizes,
                 ..Scope::default()
@@ -233,7 +233,7 @@ impl Translator<'_> {
         tail: Tail<'_>,
         reader: Reader,
     ) -> Result<(Sql, Vec<Output>), MysqlError> {
-        let mut from = self.from(&select.from)?;
+        let mut from = self.tables_under(&select.from, select.selection.as_ref())?;
         let mut conditions: Vec<Typed> = self
             .filter(Within::Where, select.selection.as_ref())?
             .into_iter()

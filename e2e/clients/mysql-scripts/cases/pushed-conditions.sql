@@ -51,3 +51,4 @@ SELECT v FROM o
 => '12020-01-01'
 => '2020-01-01'
 => '2020-01-01'
+UPDATE o, days SET v = CONCAT(d, '!') WHERE id = 1

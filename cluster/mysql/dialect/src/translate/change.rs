@@ -312,7 +312,10 @@ impl Writer<'_> {
     }
 
     fn update_from_join(&mut self, update: &Update) -> Result<Plan, MysqlError> {
-        let from = self.from(std::slice::from_ref(&update.table))?;
+        let from = self.tables_under(
+            std::slice::from_ref(&update.table),
+            update.selection.as_ref(),
+        )?;
         let condition = self.filter(Within::Where, update.selection.as_ref())?;
         let alias = self.updated_alias(&update.assignments)?;
         let sources = self

@@ -162,7 +162,7 @@ impl Writer<'_> {
         from: &[TableWithJoins],
         delete: &Delete,
     ) -> Result<(Sql, Sql), MysqlError> {
-        let from = self.from(from)?;
+        let from = self.tables_under(from, delete.selection.as_ref())?;
         let condition = self.filter(Within::Where, delete.selection.as_ref())?;
         let condition =
             condition.map_or(Sql::EMPTY, |c| compose(" WHERE {}", &[&c.within(Bond::Or)]));
