@@ -9,8 +9,14 @@ use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
-    // With a second argument a string only warns, and keeps its digits.
+    // With a second argument a string only warns, and keeps its digits. With 2 it warns if it is blank.
     function("mysql_number", (1, 2), |a| {
+        if let [Value::Text(given), Value::Integer(2)] = a {
+            if given.trim_ascii().is_empty() {
+                warn_truncated("DECIMAL", given);
+            }
+            return Ok(a[0].clone());
+        }
         let number = numeric(&a[0]);
         Ok(if a.len() == 1 { number } else { a[0].clone() })
     }),

@@ -44,6 +44,14 @@ impl Translator<'_> {
         operator: &str,
         right: &Typed,
     ) -> Result<Typed, MysqlError> {
+        let checked = (
+            self.unless_blank(left, right),
+            self.unless_blank(right, left),
+        );
+        let (left, right) = (
+            checked.0.as_ref().unwrap_or(left),
+            checked.1.as_ref().unwrap_or(right),
+        );
         let is_equality = matches!(operator, "=" | "IS");
         let is_repeatable = left.is_repeatable() && right.is_repeatable();
         if is_equality {
@@ -265,8 +273,15 @@ impl Translator<'_> {
         values: &[Typed],
     ) -> Result<(Sql, Vec<Sql>), MysqlError> {
         self.check_collations(std::iter::once(operand).chain(values))?;
-        let operand = &operand.clone().without_year();
-        let values = &Vec::from_iter(values.iter().cloned().map(Typed::without_year));
+        let mut all = Vec::from_iter(
+            values
+                .iter()
+                .chain([operand])
+                .cloned()
+                .map(Typed::without_year),
+        );
+        self.read_documents_among(&mut all, false);
+        let (values, operand) = (&all[..values.len()], &all[values.len()]);
         if !operand.is_repeatable()
             && let Some((operand, values)) = self.against_all(operand, values)?
         {

@@ -159,6 +159,16 @@ impl Translator<'_> {
         compose("mysql_wide({})", &[&whole])
     }
 
+    /// A string that is compared with a DECIMAL column, beside which a blank one is no number.
+    pub(super) fn unless_blank(&self, text: &Typed, column: &Typed) -> Option<Typed> {
+        let applies = matches!(
+            (text.class, &text.shape, column.class, &column.shape),
+            (Class::Text, Shape::Given(_), Class::Decimal, Shape::Column)
+        );
+        (applies && !self.site.is_in_condition && self.has_newest_functions())
+            .then(|| Typed::new(compose("mysql_number({}, 2)", &[&text.sql]), Class::Text))
+    }
+
     /// A string as the widest DECIMAL.
     pub(super) fn as_decimal(&self, text: &Typed) -> Option<Typed> {
         let cast = Typed::wide(compose("mysql_decimal_cast({}, 65, 30)", &[&text.sql]), 0);

@@ -38,11 +38,15 @@ impl Translator<'_> {
     /// What a document is for `<` and its like, if the other side is a number.
     pub(super) fn json_ordered(&self, value: &Typed, other: &Typed) -> Option<Typed> {
         let (template, class) = match other.may_be_digits() {
-            true => ("mysql_json_number({}, 2)", Class::Text),
-            false => ("(mysql_json_number({}, 2) + 0)", Class::Double),
+            true => ("mysql_json_number({}, {})", Class::Text),
+            false => ("(mysql_json_number({}, {}) + 0)", Class::Double),
         };
+        // MariaDB reads a column as text, and so warns of an array too.
+        let how: u8 = if value.origin.is_some() { 0 } else { 2 };
         (value.is_document() && other.class.is_number()).then(|| {
-            self.only_warning(Typed::new(compose(template, &[&value.sql]), class).over([value]))
+            self.only_warning(
+                Typed::new(compose(template, &[&value.sql, &how]), class).over([value]),
+            )
         })
     }
 
@@ -155,7 +159,10 @@ impl Translator<'_> {
                 .any(|key| key.class == Class::Bytes || key.family() == Family::Bit);
         if matches!(name, "json_set" | "json_replace") {
             // The value may have replaced the whole document.
-            made.cast_from = args.last().map(|it| it.class).filter(|it| it.is_time());
+            made.cast_from = args
+                .last()
+                .map(|it| it.class)
+                .filter(|it| it.is_time() || *it == Class::Decimal);
         }
         Ok(Some(made))
     }

@@ -130,7 +130,10 @@ impl Typed {
     /// [`Self::json_compared`] as text.
     pub fn json_digits(&self) -> Self {
         Self::new(
-            compose("mysql_json_number({}, 3)", &[&self.sql]),
+            compose(
+                "mysql_json_number({}, {})",
+                &[&self.sql, &(3 + u8::from(self.is_constant()))],
+            ),
             Class::Text,
         )
     }
@@ -143,6 +146,11 @@ impl Typed {
             _ if self.cast_from.is_some_and(Class::is_time) => {
                 ("mysql_json_number(replace({}, '\"', '['))", Class::Double)
             }
+            // Halves of a DECIMAL go away from zero.
+            Class::Integer if self.cast_from == Some(Class::Decimal) => (
+                "mysql_decimal(mysql_json_number({}, 0), 0, 'round', 0, 0)",
+                Class::Text,
+            ),
             Class::Integer => ("mysql_json_number({}, 1)", Class::Text),
             Class::Decimal => ("mysql_json_number({}, 0)", Class::Text),
             _ => ("mysql_json_number({})", Class::Double),

@@ -158,24 +158,26 @@ fn overlaps(a: Json, b: Json) -> bool {
 fn as_number(args: &[Value]) -> Outcome {
     let json = document(&args[0]).unwrap_or(Json::Null);
     let (digits, is_valid) = json.digits(args.get(1) == Some(&Value::Integer(1)));
-    // A comparison passes 2, or 3 if it tests for equality. It warns of a string where the answer is not MySQL's.
-    let is_word = matches!(json, Json::Text(_));
-    let warns = match args.get(1) {
-        Some(Value::Integer(2)) => is_word,
-        Some(Value::Integer(3)) => false,
-        _ => true,
+    // A comparison passes 2, a test for equality 3, and that of a constant 4. MariaDB's answers come with its warning.
+    let how = args.get(1).and_then(Value::as_integer);
+    let is_zero = number(&digits.as_str().into()) == Some(0.0);
+    let is_unequal = match (how, &json) {
+        (_, Json::Number(_)) => false,
+        (Some(3), Json::Text(_) | Json::Array(_) | Json::Object(_)) if !is_valid => true,
+        _ => how >= Some(3) && !is_zero,
     };
+    if is_unequal {
+        // `"1"` and `true` equal no number, as in MySQL. This one is beyond every type.
+        return Ok("1e999".into());
+    }
+    let warns = how < Some(2) || matches!(json, Json::Text(_));
     if !is_valid && warns {
         warnings::warn(errors::INVALID_JSON_VALUE_FOR_CAST, || {
             "Invalid JSON value for CAST to a number".into()
         });
     }
     let digits = Value::Text(digits);
-    let is_converted = !matches!(json, Json::Number(_)) && number(&digits) != Some(0.0);
-    if is_converted && args.get(1) == Some(&Value::Integer(3)) {
-        // `"1"` and `true` equal no number, as in MySQL. This one is beyond every type.
-        return Ok("1e999".into());
-    }
+
     Ok(match args.len() {
         1 => Value::Real(
             number(&digits)

@@ -45,7 +45,8 @@ POOLS: dict[str, list[str]] = {
 
 def excuse(found: Difference) -> str | None:
     arguments = [found.row.get(argument, argument) for argument in found.call.arguments]
-    if found.verdict == "warning" and not found.ours.warns and "SELECT" in found.call.sql and "/" in found.call.sql:
+    divides = "/" in found.call.sql or "AVG" in found.call.sql
+    if found.verdict == "warning" and not found.ours.warns and "SELECT" in found.call.sql and divides:
         return "whether a quotient passes through a temporary table, which notes its rounding, depends on the plan"
     may_skip = "NULL" in arguments or " BETWEEN " in found.call.sql or " IN " in found.call.sql
     if may_skip and (found.verdict == "warning" or found.ours.error == 1292):
