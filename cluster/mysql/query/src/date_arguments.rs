@@ -18,6 +18,7 @@ pub(super) const AS_NEEDED: u8 = 7;
 impl Translator<'_> {
     /// Where a date is wanted. A TIME is one of today.
     pub(super) fn date_argument(&mut self, value: &Typed) -> Sql {
+        self.reads_as_date(value);
         match value.class {
             Class::Time => {
                 let today = self.bind(Parameter::Today);
@@ -25,6 +26,13 @@ impl Translator<'_> {
             }
             Class::Json => self.document_as_time(value, true, Purpose::Cast),
             _ => self.time_operand(value),
+        }
+    }
+
+    /// In a date, the point of `'10:11:12.5'` stands before the hour.
+    pub(super) fn reads_as_date(&self, value: &Typed) {
+        if let (Shape::Given(at), Some(lookups)) = (&value.shape, self.statement.lookups) {
+            lookups.time_contents.note_date(*at);
         }
     }
 

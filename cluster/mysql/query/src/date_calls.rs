@@ -152,7 +152,7 @@ impl Translator<'_> {
         let class = classes.reduce(|a, b| if a == b { a } else { Moment })?;
         let counted = Vec::from_iter(
             args.iter()
-                .filter(|arg| class != Time || arg.members.is_none()),
+                .filter(|arg| arg.members.is_none() && !arg.is_hex),
         );
         let digits = counted.iter().map(|arg| self.time_digits(arg)).max()?;
         let all = Vec::from_iter(args.iter().map(|arg| self.among_times(arg, class)));
@@ -169,7 +169,7 @@ impl Translator<'_> {
             }
             _ => {
                 // A string that is no date counts as one with six digits.
-                let strings = args
+                let strings = counted
                     .iter()
                     .filter(|arg| arg.is_string() && arg.is_constant());
                 let unread = Vec::from_iter(
@@ -208,6 +208,7 @@ impl Translator<'_> {
     }
 
     fn timestamp(&mut self, value: &Typed) -> Typed {
+        self.reads_as_date(value);
         match self.time_digits(value) {
             _ if value.class == Moment => self.one_of(&[value], |_| value.operand()),
             AS_NEEDED => {

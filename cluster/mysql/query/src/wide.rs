@@ -203,9 +203,7 @@ impl Translator<'_> {
             }
             _ => whole(own),
         });
-        let y = if matches!(sign, "<<" | ">>") && b.class.is_time() {
-            b.count()
-        } else if matches!(sign, "<<" | ">>") && b.class == Class::Decimal {
+        let y = if matches!(sign, "<<" | ">>") && (b.class == Class::Decimal || b.class.is_time()) {
             b.count()
         } else {
             y

@@ -3,8 +3,8 @@
 //! Each [`Content`] has a plan of its own. So that other statements keep a single one, a statement is first planned for
 //! plain values. That plan names the parameters that its date functions have asked about.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tidegate_mysql_functions::parse_date::Parsed;
 use tidegate_mysql_functions::read_date::fraction_digits;
@@ -21,32 +21,42 @@ const VALUE_BYTES_MAX: usize = 256;
 pub enum Asked {
     /// Its digits behind the second.
     Fraction,
+    /// The same where it is read as a date.
+    FractionOfDate,
     /// The type that it gives STR_TO_DATE.
     Format,
 }
 
 /// What one translation has asked, by the place of the parameter.
 #[derive(Debug, Default)]
-pub struct Questions(Mutex<BTreeMap<usize, Asked>>);
+pub struct Questions {
+    asked: Mutex<BTreeMap<usize, Asked>>,
+    dates: Mutex<BTreeSet<usize>>,
+}
 
 impl Questions {
     /// Notes one.
     pub fn ask(&self, at: usize, asked: Asked) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(at, asked);
+        locked(&self.asked).insert(at, asked);
+    }
+
+    /// Notes a parameter that is read as a date.
+    pub fn note_date(&self, at: usize) {
+        locked(&self.dates).insert(at);
     }
 
     /// All of them.
     pub fn all(&self) -> Vec<(usize, Asked)> {
-        Vec::from_iter(
-            self.0
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .clone(),
-        )
+        let dates = locked(&self.dates);
+        Vec::from_iter(locked(&self.asked).iter().map(|(at, asked)| match asked {
+            Asked::Fraction if dates.contains(at) => (*at, Asked::FractionOfDate),
+            _ => (*at, *asked),
+        }))
     }
+}
+
+fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The answers that call for another plan than that for plain values.
@@ -55,7 +65,18 @@ pub fn answers(questions: &[(usize, Asked)], given: &[Value]) -> Vec<(usize, Con
         let text = short_text(given.get(at)?)?;
         let content = match asked {
             Asked::Format => Content::Format(Parsed::by(text)),
-            Asked::Fraction => {
+            // Behind the day, the hour or the minute, a point is a separator.
+            Asked::FractionOfDate
+                if (4..=6).contains(
+                    &text
+                        .split(|c: char| !c.is_ascii_digit())
+                        .filter(|part| !part.is_empty())
+                        .count(),
+                ) =>
+            {
+                return None;
+            }
+            Asked::Fraction | Asked::FractionOfDate => {
                 Content::Fraction(Some(fraction_digits(text)).filter(|digits| *digits > 0)?)
             }
         };

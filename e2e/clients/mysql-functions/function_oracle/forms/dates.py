@@ -5,6 +5,8 @@ import re
 from ..calls import Difference
 from ..values import listed
 
+WITHOUT_MONTH = r"'\d+[-:]00[-:][\d.]+'|0(\.\d+)?(e0)?|[\d.]+e-\d+"
+
 FORMS = listed("""
     DATE({date}); TIMESTAMP({date}); YEAR({date}); MONTH({date}); DAY({date}); DAYOFMONTH({date}); QUARTER({date})
     DAYOFWEEK({date}); WEEKDAY({date}); DAYOFYEAR({date}); WEEK({date}); WEEKOFYEAR({date}); YEARWEEK({date})
@@ -63,8 +65,7 @@ def excuse(found: Difference) -> str | None:
     is_extra = found.ours.error in (1292, 3156) or (found.verdict == "warning" and found.ours.warns)
     if is_decided and is_extra and len(found.call.arguments) > 1:
         return "whether an argument is read once another has decided the result is open"
-    if found.call.sql.startswith("EXTRACT(WEEK ") and any(
-        re.fullmatch(r"'\d+[-:]00[-:][\d.]+'", argument) for argument in found.call.arguments
-    ):
+    values = [*found.call.arguments, *found.row.values()]
+    if found.call.sql.startswith("EXTRACT(WEEK ") and any(re.fullmatch(WITHOUT_MONTH, value) for value in values):
         return "both servers count the week of month 0 below zero, where their WEEK() is NULL"
     return None
