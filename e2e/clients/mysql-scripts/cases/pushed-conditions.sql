@@ -52,3 +52,4 @@ SELECT v FROM o
 => '2020-01-01'
 => '2020-01-01'
 UPDATE o, days SET v = CONCAT(d, '!') WHERE id = 1
+=> 8 affected
