@@ -438,6 +438,10 @@ impl Translator<'_> {
         }
         let is_text = has_collate(&all);
         let all = Vec::from_iter(all.into_iter().map(|it| self.beside_collate(it, is_text)));
+        let expr = match all.iter().all(Typed::is_constant) {
+            true => expr,
+            false => expr.without_year(),
+        };
         let expr = self.beside_collate(expr, is_text);
         let expr = self.weighed(with_collation_of(expr, &all));
         let is_sought = !negated

@@ -158,7 +158,11 @@ impl Translator<'_> {
             let keys = self.keys_between(value, member);
             member.is_constant() && keys.is_some_and(|(own, _)| own == key)
         };
-        if !list.iter().all(is_compared_so) {
+        // A key does not warn of a string that is no number.
+        let may_warn = mark == DECIMAL
+            && self.site.clause == super::Within::FieldList
+            && list.iter().any(|it| it.is_string());
+        if may_warn || !list.iter().all(is_compared_so) {
             return None;
         }
         // A constraint can have no subquery.

@@ -1,4 +1,4 @@
-"""Reasons that hold in every family. None of them covers a stored value that both servers would have refused."""
+"""Reasons that hold in every family."""
 
 import re
 from types import ModuleType

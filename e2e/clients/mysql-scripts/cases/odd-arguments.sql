@@ -1,4 +1,4 @@
--- Arguments of other types than a function expects. Each `=!` is MySQL 8's answer, or a refusal.
+-- Arguments of other types than a function expects. Each `=!` is MySQL 8's answer, another error number, or a refusal.
 CREATE TABLE t (w DECIMAL(38,10), d DOUBLE, e ENUM('b','10'), y YEAR, f BIT(8), j JSON, b VARBINARY(9), u BIGINT UNSIGNED,
   g VARCHAR(9) COLLATE utf8mb4_general_ci, c VARCHAR(9) COLLATE utf8mb4_unicode_ci, v TEXT)
 => ok
@@ -44,6 +44,10 @@ SELECT INET6_NTOA('soon')
 SELECT REGEXP_SUBSTR(NULL, 'a', 0)
 => error 1582
 =! error 3686
+UPDATE t SET v = y IN ('7 up', d)
+=> error 1292
+UPDATE t SET v = w IN (9223372036854775807, '7 up')
+=> error 1292
 -- JSON
 SELECT JSON_REPLACE(4, '$[last]', 2)
 => '4'
