@@ -191,13 +191,15 @@ impl Translator<'_> {
             }
             ("nullif", [a, b]) => {
                 let sql = self.null_if(a, b)?;
-                self.one_of(&[a], |value| match a.digits() {
+                let mut made = self.one_of(&[a], |value| match a.digits() {
                     Some(_) => compose(
                         "CASE WHEN {sql} IS NOT NULL THEN {} END",
                         &[&sql, &value[0]],
                     ),
                     None => sql,
-                })
+                });
+                made.is_stored_as_text = a.class == Class::Json && b.is_string();
+                made
             }
             _ if let Some(made) = self.number_call(name, args) => made,
             ("isnull", [a]) => Typed::new(compose("({} IS NULL)", &[&a.operand()]), Integer),

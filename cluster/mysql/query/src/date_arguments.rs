@@ -85,7 +85,7 @@ impl Translator<'_> {
             Purpose::Compare(other) => value.document_beside(other),
             _ if !self.has_newest_functions() => value.unquoted(),
             _ if !may_be_one => read(&compose("'[' || {} || ']'", &[&value.operand()])),
-            Purpose::Store if value.is_of_mariadb => value.operand(),
+            Purpose::Store if value.is_stored_as_text => value.operand(),
             Purpose::Store if value.origin.is_some() => compose(
                 "coalesce({}, 0 * length({}))",
                 &[&read(&value.sql), &value.sql],

@@ -55,7 +55,7 @@ impl Translator<'_> {
             *arg = self.container(name, arg)?;
         }
         let mut made = self.plain_call(name, &args)?;
-        made.is_of_mariadb = true;
+        made.is_stored_as_text = true;
         if name == "json_contains" && args.len() == 3 && is_foreign(&args[1]) {
             // MariaDB gives 0 for a missing path.
             let given = Vec::from_iter(args.iter().map(|arg| arg.operand() + " IS NOT NULL"));

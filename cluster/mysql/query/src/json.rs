@@ -152,7 +152,7 @@ impl Translator<'_> {
             _ => return Ok(None),
         };
         let mut made = Typed::new(sql, Class::Json);
-        made.is_of_mariadb = name == "json_object"
+        made.is_stored_as_text = name == "json_object"
             && args
                 .iter()
                 .step_by(2)

@@ -38,8 +38,8 @@ pub struct Type {
     pub has_json_functions: bool,
     /// For a document that was made of one value, its class: the text does not tell a date from a string.
     pub cast_from: Option<Class>,
-    /// A document whose arguments only MariaDB accepts, where it is a text.
-    pub is_of_mariadb: bool,
+    /// A document that a column of dates or times reads as its text, as MariaDB does with all.
+    pub is_stored_as_text: bool,
     /// STR_TO_DATE by a computed constant: a text that compares as the date or the time that it is.
     pub is_parsed_time: bool,
     /// A text that a date function made. As a number it has the digits of all its parts.
@@ -116,7 +116,7 @@ impl Type {
             is_truth: false,
             has_json_functions: false,
             cast_from: None,
-            is_of_mariadb: false,
+            is_stored_as_text: false,
             is_parsed_time: false,
             holds_time: false,
         }
