@@ -22,8 +22,6 @@ pub struct DeclaredColumn {
     pub default: Option<String>,
     /// Texts compare by bytes.
     pub is_binary: bool,
-    /// Their trailing spaces do not count.
-    pub trims: bool,
 }
 
 /// The columns of a CREATE TABLE, and its shape. Nothing for other statements.
@@ -42,7 +40,6 @@ pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredCol
             name: column.col_name.as_str().to_owned(),
             declared: declared.unwrap_or_default().replace('"', ""),
             is_binary: true,
-            trims: trims(column),
             ..DeclaredColumn::default()
         };
         for constraint in &column.constraints {
@@ -58,6 +55,19 @@ pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredCol
         found
     });
     Ok(Some((shape, columns.collect())))
+}
+
+/// The names of the columns of a CREATE TABLE that have `COLLATE RTRIM`.
+pub fn trimming_columns(sql: &str) -> Vec<String> {
+    let Ok(Stmt::CreateTable {
+        body: CreateTableBody::ColumnsAndConstraints { columns, .. },
+        ..
+    }) = parse_one(sql)
+    else {
+        return Vec::new();
+    };
+    let trimming = columns.iter().filter(|column| trims(column));
+    trimming.map(|it| it.col_name.as_str().to_owned()).collect()
 }
 
 /// True for a column with `COLLATE RTRIM`.
