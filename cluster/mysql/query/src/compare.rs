@@ -15,6 +15,7 @@ use super::decoding::is_zoned;
 use super::mixed_collations::has_collate;
 use super::moments::{TimeChecks, are_moments, whole_seconds};
 use super::precision::fits_double;
+use super::ranges::range_of_padded;
 use super::sets::{column_at, numbered, with_further_columns};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed, not_as_wide};
@@ -114,6 +115,8 @@ impl Translator<'_> {
                 .filter(|_| operator == "="),
             self.sought_trimmed(left, operator, std::slice::from_ref(right)),
             self.sought_trimmed(right, operator, std::slice::from_ref(left)),
+            range_of_padded(left, operator, right),
+            range_of_padded(right, operator, left),
             self.range_of_moments(left, operator, (right, &b)),
             self.range_of_moments(right, mirrored, (left, &a)),
             below,
@@ -674,7 +677,7 @@ fn with_collation_of(operand: Typed, values: &[Typed]) -> Typed {
     }
 }
 
-/// For IN between `_bin` texts of which one has RTRIM: a column on the left decides, and keeps its index.
+/// For IN between `_bin` texts of which one has RTRIM. If that is a column on the left, it keeps its index.
 fn trimmed_as_left(left: &Typed, right: &Typed) -> Option<(Sql, Sql)> {
     let is_binary_text = |side: &Typed| side.class == Class::Text && side.is_binary();
     (is_binary_text(left) && is_binary_text(right) && left.trims() != right.trims()).then(|| {

@@ -335,3 +335,15 @@ fn member_bound(column: &Typed, sign: &str, [text, key]: [Sql; 2], members: &Sql
         &[&column.sql, &sign, &text, &key, members],
     )
 }
+
+/// For a loose `_bin` column that equals a text but for trailing spaces. `!` is the character after the space.
+pub(super) fn range_of_padded(column: &Typed, operator: &str, text: &Typed) -> Option<Sql> {
+    let is_sought =
+        operator == "=" && column.is_in_key && column.lacks_rtrim() && text.is_repeatable();
+    (is_sought && Strings::of([column, text]).derivation.trims).then(|| {
+        compose(
+            "{column} >= (rtrim({text}) COLLATE BINARY) AND {column} < ((rtrim({text}) || '!') COLLATE BINARY)",
+            &[&column.sql, &text.sql],
+        )
+    })
+}

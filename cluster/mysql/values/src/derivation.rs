@@ -173,6 +173,15 @@ impl Type {
         self.class == Class::Text && self.is_binary() && self.derivation.trims
     }
 
+    /// True for a `_bin` text, loose or not, that meets a column with RTRIM: their foreign key ignores trailing spaces.
+    pub fn trims_beside(&self, other: &Self) -> bool {
+        self.class == Class::Text
+            && self.is_binary()
+            && self.derivation.name.as_deref().is_none_or(pads)
+            && other.trims()
+            && other.rank() == Rank::Implicit
+    }
+
     /// What to write behind a string for the engine to compare it so.
     pub fn clause(&self) -> Sql {
         self.collation.clause(self.trims())

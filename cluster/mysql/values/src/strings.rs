@@ -63,8 +63,12 @@ impl Strings {
             collation,
             derivation: Derivation {
                 rank: deciding.map_or(rank, |part| part.rank()),
-                trims: deciding.is_some_and(|part| part.trims())
-                    && !parts.iter().any(|part| part.lacks_rtrim()),
+                trims: deciding.is_some_and(|it| {
+                    it.trims() && !parts.iter().any(|part| part.lacks_rtrim())
+                        || parts
+                            .iter()
+                            .any(|part| !part.is_constant() && it.trims_beside(part))
+                }),
                 conflict: Derivation::conflict_of(parts.iter().map(|part| &part.ty)),
                 ..deciding
                     .map(|part| part.derivation.clone())

@@ -306,6 +306,9 @@ impl Type {
             kind,
             collation: deciding.collation,
             derivation: Derivation {
+                trims: deciding.derivation.trims
+                    || deciding.trims_beside(self)
+                    || deciding.trims_beside(other),
                 conflict: Derivation::conflict_of([self, other]),
                 ..deciding.derivation.clone()
             },

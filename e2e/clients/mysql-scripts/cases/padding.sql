@@ -53,6 +53,27 @@ ALTER TABLE earlier FORCE
 INSERT INTO earlier VALUES ('y'), ('y ')
 => error 1062
 
+-- Beside a column that ignores them, a loose one does too.
+CREATE TABLE whole (s VARCHAR(9) PRIMARY KEY) COLLATE utf8mb4_bin
+=> ok
+CREATE TABLE piece (id INT PRIMARY KEY, s VARCHAR(9), FOREIGN KEY (s) REFERENCES whole (s)) COLLATE utf8mb4_bin
+  /*!80021 SECONDARY_ENGINE_ATTRIBUTE='{"constraints": "loose"}' */
+=> ok
+INSERT INTO whole VALUES ('a'), ('b '), ('a b')
+=> 3 affected
+INSERT INTO piece VALUES (1, 'a '), (2, 'a'), (3, 'b'), (4, 'a b')
+=> 4 affected
+DELETE p FROM piece p LEFT JOIN whole w ON w.s = p.s WHERE w.s IS NULL
+=> 0 affected
+DELETE FROM piece WHERE s NOT IN (SELECT s FROM whole)
+=> 0 affected
+DELETE FROM whole WHERE NOT EXISTS (SELECT 1 FROM piece WHERE piece.s = whole.s)
+=> 0 affected
+SELECT count(p.id) FROM whole w LEFT JOIN piece p USING (s)
+=> '4'
+SELECT count(*) FROM (SELECT s FROM piece UNION SELECT s FROM whole) u
+=> '3'
+
 -- A long cascade stops only if a child has its parent by the collation alone.
 CREATE TABLE node (k VARCHAR(9) PRIMARY KEY, up VARCHAR(9), FOREIGN KEY (up) REFERENCES node (k) ON DELETE CASCADE)
   COLLATE utf8mb4_general_ci
