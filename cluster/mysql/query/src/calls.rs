@@ -17,7 +17,7 @@ use super::Translator;
 use super::aggregates::is_aggregate;
 use super::call_table::CALLS;
 use super::derivation::{Derivation, Rank};
-use super::mixed_collations::{compared_arguments, has_collate};
+use super::mixed_collations::has_collate;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::strings::{
     bits_as_bytes, char_length, concatenated, replaced, string_arguments, unites_strings,
@@ -136,7 +136,6 @@ impl Translator<'_> {
         if let Some(made) = self.date_call(name, args)? {
             return Ok(made.over(args));
         }
-        self.check_collations(compared_arguments(name, args))?;
         if let Some(made) = self.call_of_documents(name, args)? {
             return Ok(made.over(args));
         }

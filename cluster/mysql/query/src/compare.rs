@@ -275,7 +275,6 @@ impl Translator<'_> {
         operand: &Typed,
         values: &[Typed],
     ) -> Result<(Sql, Vec<Sql>), MysqlError> {
-        self.check_collations(std::iter::once(operand).chain(values))?;
         let mut all = Vec::from_iter(
             values
                 .iter()
@@ -371,7 +370,6 @@ impl Translator<'_> {
             self.expression(low)?,
             self.expression(high)?,
         ];
-        self.check_collations(&all)?;
         let [expr, low, high] = self.of_one_type(all);
         let is_nested = expr.sql.has(Trait::Between);
         if is_nested && expr.sql.len() > NESTED_BETWEEN_BYTES_MAX {
@@ -432,7 +430,6 @@ impl Translator<'_> {
         let all = self.expressions(list)?.into_iter();
         let all = all.map(|value| self.read_beside(&expr, value));
         let mut all = all.collect::<Result<Vec<_>, _>>()?;
-        self.check_collations(std::iter::once(&expr).chain(&all))?;
         if all.len() > 1 {
             all = all.into_iter().map(Typed::without_year).collect();
             all.push(expr.clone());

@@ -14,7 +14,7 @@ use super::Translator;
 use super::calls::{arguments, wrong_count};
 use super::derivation::Rank;
 use super::sql::{Joined, Sql, compose};
-use super::typed::{Shape, Typed};
+use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
 
 /// Functions whose result is `true` or `false` in JSON.
@@ -97,29 +97,6 @@ impl Translator<'_> {
         };
         let each = |of: fn(&Typed) -> Sql| Vec::from_iter(args.iter().map(of)).joined(", ");
         let sql = match (name, args) {
-            // These have only MySQL's form, so their neighbours take it too.
-            ("json_array", _)
-                if args
-                    .iter()
-                    .any(|it| matches!(it.family(), Family::Bit | Family::Float)) =>
-            {
-                let in_mysql = |it: &Typed| match it.class {
-                    Class::Double | Class::Moment | Class::Time => {
-                        Typed::new(it.json_text(), Class::Json).marked()
-                    }
-                    Class::Bytes => Typed::new(
-                        Typed {
-                            shape: Shape::Made,
-                            ..it.clone()
-                        }
-                        .json_text(),
-                        Class::Json,
-                    )
-                    .marked(),
-                    _ => it.marked(),
-                };
-                compose("mysql_json_array({})", &[&each(in_mysql)])
-            }
             ("json_array", _) => compose("mysql_json_array({})", &[&each(Typed::marked)]),
             ("json_object", _) => compose("mysql_json_object({})", &[&pairs(args)?]),
             ("json_valid", [only]) if only.family() == Family::Bit => {

@@ -27,7 +27,6 @@ impl Translator<'_> {
         let head = head.map(|head| self.expression(head)).transpose()?;
         let head = head.map(|it| self.read_beside(&given, it)).transpose()?;
         let given = given.with_bits_as_bytes();
-        self.check_collations([&given, &pattern])?;
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
         let survives_folding =
             escape.is_none_or(|escape| constant_of(escape).is_some_and(has_no_case));
@@ -83,7 +82,6 @@ impl Translator<'_> {
         let both = self.expressions([left, right])?;
         let left = self.call_of_values("soundex", &both[..1])?;
         let right = self.call_of_values("soundex", &both[1..])?;
-        self.check_collations([&left, &right])?;
         self.compare(&left, "=", &right)
     }
 

@@ -60,7 +60,6 @@ impl Translator<'_> {
         }
         let (sql, bond) = match (left, right, operator) {
             ([a], [b], _) => {
-                self.check_collations([a, b])?;
                 let both = (
                     self.read_beside(b, a.clone().rounded_beside(b))?,
                     self.read_beside(a, b.clone().rounded_beside(a))?,

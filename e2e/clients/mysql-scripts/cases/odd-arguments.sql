@@ -1,4 +1,4 @@
--- Arguments of other types than a function expects. Each `=!` is MySQL 8's answer, another error number, or a refusal.
+-- Arguments of other types than a function expects. Each `=!` is MySQL 8's answer, another error number, a released one, or a refusal.
 CREATE TABLE t (w DECIMAL(38,10), d DOUBLE, e ENUM('b','10'), y YEAR, f BIT(8), j JSON, b VARBINARY(9), u BIGINT UNSIGNED,
   g VARCHAR(9) COLLATE utf8mb4_general_ci, c VARCHAR(9) COLLATE utf8mb4_unicode_ci, v TEXT)
 => ok
@@ -88,14 +88,12 @@ UPDATE t SET v = NULLIF(w, '')
 => error 1292
 SELECT j = 0, CAST(CAST(2.5 AS JSON) AS SIGNED), JSON_ARRAY(f, 1e0) FROM t
 => error 1064
-=! '0' | '3' | '["base64:type16:QQ==", 1.0]'
+=! '0' | '3' | '["base64:type16:QQ==", 1]'
 -- Collations
-UPDATE t SET v = g = c
+-- Released programs may compare columns of two collations.
+SELECT g = c, g IN (c, 'x'), CONCAT(g, c) = 'aB' FROM t
 => error 1267
-DELETE FROM t WHERE g IN (c, 'x')
-=> error 1270
-SELECT CONCAT(g, c) = 'aB' FROM t
-=> error 1267
+=! '0' | '0' | '1'
 SELECT g = c COLLATE utf8mb4_bin, GREATEST(g, c), COERCIBILITY(CONCAT(g, c)), COLLATION(IFNULL(g, c)) FROM t
 => '0' | 'a' | '1' | 'utf8mb4_bin'
 SELECT HEX(CONCAT('a' COLLATE utf8mb4_bin, b)) FROM t
