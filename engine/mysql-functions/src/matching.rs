@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use super::binary::on_strings;
 use super::collation::Collation;
 use super::convert::{integer, text};
+use super::padding::order_key;
 use super::{Function, MANY, errors, function, unless_null};
 use crate::value::Value;
 
@@ -32,8 +33,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         unless_null(a, |a| {
             let (all, collation) = (a[2..].iter().filter_map(text), marked(&a[1]));
             let found = match integer(&a[0]) {
-                Some(1) => all.rev().max_by_key(|one| collation.key(one)),
-                _ => all.min_by_key(|one| collation.key(one)),
+                Some(1) => all.rev().max_by_key(|one| order_key(one, Some(collation))),
+                _ => all.min_by_key(|one| order_key(one, Some(collation))),
             };
             Ok(found.map_or(Value::Null, |found| Value::Text(found.into_owned())))
         })

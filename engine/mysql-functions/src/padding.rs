@@ -16,7 +16,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 /// The end counts as a space, and behind each space a digit says whether what follows is less, the same or more.
-fn order_key(text: &str, collation: Option<Collation>) -> Vec<u8> {
+pub(super) fn order_key(text: &str, collation: Option<Collation>) -> Vec<u8> {
     let key = |text: &str| collation.map_or_else(|| text.into(), |it| it.key(text));
     if collation.is_some_and(|it| !it.pads()) {
         return key(text);

@@ -75,7 +75,7 @@ impl Translator<'_> {
         let orders_document = members.is_none() && left.is_document() != right.is_document();
         let padded = members
             .is_none()
-            .then(|| self.padded_keys([left, right]))
+            .then(|| self.padded_keys([left, right], !is_equality && operator != "<>"))
             .flatten();
         let keys = || {
             padded
@@ -188,7 +188,7 @@ impl Translator<'_> {
 
     /// The same for `<` and its like.
     pub fn ordered(&mut self, left: &Typed, right: &Typed) -> Result<(Sql, Sql), MysqlError> {
-        if let Some(keys) = self.padded_keys([left, right]) {
+        if let Some(keys) = self.padded_keys([left, right], true) {
             return Ok(keys.into());
         }
         if let Some(keys) = super::json::keys_of_constant(left, right) {

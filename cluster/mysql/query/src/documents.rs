@@ -54,9 +54,13 @@ impl Translator<'_> {
         for arg in &mut args[..containers] {
             *arg = self.container(name, arg)?;
         }
+        let seeks_foreign = name == "json_contains" && args.len() == 3 && is_foreign(&args[1]);
+        if seeks_foreign && self.has_newest_functions() {
+            args[0].sql = compose("mysql_json_container({})", &[&args[0].sql]);
+        }
         let mut made = self.plain_call(name, &args)?;
         made.is_stored_as_text = true;
-        if name == "json_contains" && args.len() == 3 && is_foreign(&args[1]) {
+        if seeks_foreign {
             // MariaDB gives 0 for a missing path.
             let given = Vec::from_iter(args.iter().map(|arg| arg.operand() + " IS NOT NULL"));
             made.sql = compose(

@@ -14,7 +14,7 @@ use super::scope::row_id;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
-use super::{Translator, Variant};
+use super::{Translator, Variant, Within};
 
 /// The longest IN list that is written again as equalities. The engine seeks those in an index of keys, and no list.
 const EQUALITIES_MAX: usize = 32;
@@ -103,12 +103,17 @@ impl Translator<'_> {
         }
     }
 
-    /// Keys for the order of two constants under PAD SPACE, which need not agree with an index.
-    pub(super) fn padded_keys(&self, both: [&Typed; 2]) -> Option<[Sql; 2]> {
+    /// Keys for the order of two texts under PAD SPACE, where it need not agree with an index: between constants, or
+    /// if that order `is_asked` for a value.
+    pub(super) fn padded_keys(&self, both: [&Typed; 2], is_asked: bool) -> Option<[Sql; 2]> {
+        let is_value = is_asked
+            && self.site.clause == Within::FieldList
+            && !self.site.is_in_condition
+            && Strings::of(both).pads()
+            && !both.iter().any(|side| side.lacks_rtrim());
         let is_text = |side: &&Typed| {
             side.class == Class::Text
-                && side.is_constant()
-                && side.rank() != Rank::Implicit
+                && (is_value || side.is_constant() && side.rank() != Rank::Implicit)
                 && !side.sql.has(Trait::Query)
                 && !side.may_be_blob()
                 && !side.is_parsed_time

@@ -42,10 +42,9 @@ impl Translator<'_> {
                 integer(self.located(wanted, given, &from.count()))
             }
             ("find_in_set", [wanted, list]) => integer(self.find_in_set(wanted, list)),
-            ("strcmp", [a, b]) if let Some([a, b]) = self.padded_keys([a, b]) => integer(compose(
-                "mysql_strcmp(mysql_hex({}), mysql_hex({}))",
-                &[&a, &b],
-            )),
+            ("strcmp", [a, b]) if let Some([a, b]) = self.padded_keys([a, b], true) => integer(
+                compose("mysql_strcmp(mysql_hex({}), mysql_hex({}))", &[&a, &b]),
+            ),
             ("strcmp", [_, _]) => integer(compose("mysql_strcmp({})", &[&self.comparable(args)])),
             ("field", [_, _, ..]) => integer(self.field(args)),
             ("interval", [_, _, ..]) => {

@@ -69,6 +69,8 @@ DELETE FROM piece WHERE s NOT IN (SELECT s FROM whole)
 => 0 affected
 DELETE FROM whole WHERE NOT EXISTS (SELECT 1 FROM piece WHERE piece.s = whole.s)
 => 0 affected
+SELECT s > 'a\t', STRCMP(s, 'a\n'), s BETWEEN 'a\t' AND 'a ' FROM whole WHERE s = 'a'
+=> '1' | '1' | '1'
 SELECT count(p.id) FROM whole w LEFT JOIN piece p USING (s)
 => '4'
 SELECT count(*) FROM (SELECT s FROM piece UNION SELECT s FROM whole) u
