@@ -172,7 +172,19 @@ pub fn print_double(number: f64) -> String {
     if magnitude < 1e-15 || (magnitude >= 1e15 && number.fract() == 0.0) {
         return format!("{number:e}");
     }
-    format!("{number}")
+    let shortest = format!("{number}");
+    // Between two last digits that are equally near, Rust takes the greater and MySQL the even one. Only a number with
+    // few binary places lies exactly between them.
+    if shortest.len() > 16
+        && (number * 2f64.powi(24)).fract() == 0.0
+        && let Some((_, fraction)) = shortest.split_once('.')
+    {
+        let even = format!("{number:.0$}", fraction.len());
+        if even.parse() == Ok(number) {
+            return even;
+        }
+    }
+    shortest
 }
 
 /// A double that declares its digits behind the point. Zeros follow the shortest digits that give it back.
@@ -226,6 +238,12 @@ mod tests {
         assert_eq!(read("1e"), (Value::Integer(1), false));
         assert_eq!(read("abc"), (Value::Integer(0), false));
         assert_eq!(read(""), (Value::Integer(0), false));
+    }
+
+    #[test]
+    fn of_two_nearest_last_digits_the_even_one_is_printed() {
+        assert_eq!(print_double(7e14 - 0.75), "699999999999999.2");
+        assert_eq!(print_double(0.25 - 7e14), "-699999999999999.8");
     }
 
     #[test]
