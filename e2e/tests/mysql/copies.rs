@@ -85,6 +85,8 @@ async fn the_list_of_schema_changes_has_no_internal_steps() -> Result<()> {
         "CREATE TABLE doc (id INT PRIMARY KEY, n INT, body TEXT, FULLTEXT KEY (body))",
         "CREATE TEMPORARY TABLE passing (a INT)",
         "ALTER TABLE doc MODIFY n VARCHAR(9)",
+        "INSERT INTO doc VALUES (1, 2, 'a row to copy')",
+        "ALTER TABLE doc MODIFY n INT",
         "DROP TABLE doc",
     ] {
         wire.run(sql).await?;
@@ -97,6 +99,7 @@ async fn the_list_of_schema_changes_has_no_internal_steps() -> Result<()> {
     let starts = [
         r#"CREATE TABLE "doc""#,
         "CREATE INDEX",
+        r#"ALTER TABLE "doc""#,
         r#"ALTER TABLE "doc""#,
         r#"DROP TABLE IF EXISTS "doc""#,
     ];

@@ -56,8 +56,17 @@ fn copied_table<'a>(
     first: &SchemaChange,
     rest: impl Iterator<Item = &'a SchemaChange>,
 ) -> Option<(String, usize)> {
-    let Ok(DdlEffect::CreateTable(copy)) = DdlEffect::of(&first.sql) else {
-        return None;
+    let copy = match DdlEffect::of(&first.sql).ok()? {
+        DdlEffect::CreateTable(copy) => copy,
+        // An unused table is dropped and created, with the copy's name in a comment.
+        DdlEffect::DropTable(table) if head(&first.sql).any(|word| word == MYSQL_COPY) => {
+            let (at, next) = rest
+                .enumerate()
+                .find(|(_, step)| !is_of_engine(&step.sql))?;
+            let is_remade = DdlEffect::of(&next.sql).ok()? == DdlEffect::CreateTable(table.clone());
+            return (is_remade && table != MYSQL_COPY).then_some((table, at));
+        }
+        _ => return None,
     };
     if copy != MYSQL_COPY && copy.trim_end_matches('_') != ENGINE_COPY {
         return None;

@@ -50,7 +50,9 @@ impl Writer<'_> {
         // Also for its refusals, which must not depend on the rows.
         let mut steps = self.exchange(old, new, from, order)?;
         if definitions.is_unused(&old.name) && keeps_names && !definitions.has_triggers() {
-            let drop = format!("DROP TABLE {}", names::quote(&old.name));
+            // By the comment a backup lists it as an ALTER TABLE. The log would print a name with capitals anew.
+            let name = names::quote(&old.name.to_ascii_lowercase());
+            let drop = format!("DROP TABLE /* {REBUILT} */ {name}");
             steps = vec![ddl(drop), ddl(table_sql(new, &old.name)?)];
         }
         steps.extend(self.indexes_again(old, new));
