@@ -29,6 +29,8 @@ class Client:
             cursor = self.cursors[place] = link.cursor()
             cursor.execute("SELECT VERSION()")
             is_mariadb = b"MariaDB" in cursor.fetchall()[0][0]
+            # MariaDB lacks this function, and needs none.
+            self.any_value = "(" if is_mariadb else "ANY_VALUE("
             # MariaDB's nearest to MySQL 8's default. It rounds fractions of a second only when told to.
             self.collation = "utf8mb4_uca1400_nopad_ai_ci" if is_mariadb else "utf8mb4_0900_ai_ci"
             rounding = ",TIME_ROUND_FRACTIONAL" if is_mariadb else ""
@@ -53,7 +55,7 @@ class Client:
     def answer(self, call: Call, place: str) -> Answer:
         cursor = self.cursors[place]
         try:
-            cursor.execute(call.statement(place))
+            cursor.execute(call.statement(place).replace("ANY_VALUE(", self.any_value))
         except pymysql.MySQLError as error:
             if 2000 <= error.args[0] < 3000:
                 raise RuntimeError(f"the connection was lost at: {call.statement(place)}") from error
