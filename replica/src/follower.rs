@@ -281,7 +281,8 @@ impl Follower {
             return false;
         };
         // A refusal stands until that source answers otherwise. Alerts and the admission of reads depend on it.
-        let is_refused = matches!(self.draft.phase, Phase::Refused(_)) && self.url == url;
+        let is_refused =
+            matches!(self.draft.phase, Phase::Refused(_) | Phase::Forked) && self.url == url;
         self.url = url;
         self.draft.is_at_rest = false;
         if !is_refused {
