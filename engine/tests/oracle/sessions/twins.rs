@@ -27,7 +27,7 @@ const NOT_ITS_TURN: &str = "skipped during the other session's transaction";
 const ENDS_TRANSACTION: &str = "an error ends the transaction";
 const NO_JOURNAL: &str = "what a wrong type leaves in a transaction depends on the plan";
 pub const MISSED_ORPHAN: &str = "SQLite accepts a row that its own foreign_key_check reports";
-const UNSTORED_TYPE: &str = "refused: a wrong type in a row that an upsert does not insert";
+const UNSTORED_TYPE: &str = "refused: a wrong type in a row that is not inserted";
 const SEQUENCE_GAP: &str = "FAIL leaves a gap in a sequence";
 /// sqlite.org/isolation.html leaves open whether a running SELECT sees such a change.
 const CHANGED_SOURCE: &str = "a foreign key's action changes the rows that its INSERT selects";
@@ -179,7 +179,7 @@ impl Twins {
             (Err(ours), Ok(_))
                 if ours.code() == "SQLITE_CONSTRAINT_DATATYPE"
                     && sql.contains("'x'")
-                    && sql.contains(" ON CONFLICT") =>
+                    && (sql.contains(" ON CONFLICT") || sql.contains("OR IGNORE")) =>
             {
                 return Ok(UNSTORED_TYPE);
             }
