@@ -30,6 +30,17 @@ impl Translator<'_> {
             );
             return Ok(Typed::of_digits(digits.marked(Trait::Wide), to.decimals()).over([&inner]));
         }
+        if super::json::returns(expr, to)
+            && let Ok(to) = ColumnType::read(to)
+            && to.class().is_time()
+        {
+            let mut time = match to.class() {
+                Class::Date => self.cast_value(&inner, Type::of(Class::Date)),
+                _ => self.cast_to_size(&inner, &to)?,
+            };
+            time.is_stored_as_text = true;
+            return Ok(time);
+        }
         if is_number(to) {
             inner = self.checked_digits(inner);
         }

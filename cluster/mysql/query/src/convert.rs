@@ -70,6 +70,9 @@ impl Translator<'_> {
                 )
             }
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => match purpose {
+                Purpose::Store if value.is_stored_as_text && value.class.is_time() => {
+                    self.convert(&Typed::new(value.operand(), Class::Text), to, purpose)
+                }
                 _ if value.holds_time => {
                     // MySQL stores the result of date arithmetic, and casts it to an integer, as the text that it is.
                     let is_cast = matches!(purpose, Purpose::Cast) && to.class == Class::Integer;

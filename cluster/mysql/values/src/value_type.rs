@@ -38,7 +38,8 @@ pub struct Type {
     pub has_json_functions: bool,
     /// For a document that was made of one value, its class: the text does not tell a date from a string.
     pub cast_from: Option<Class>,
-    /// A document that a column of dates or times reads as its text, as MariaDB does with all.
+    /// A document that a column of dates or times reads as its text, as MariaDB does with all. A numeric column
+    /// reads the date or time of a JSON_VALUE so.
     pub is_stored_as_text: bool,
     /// STR_TO_DATE by a computed constant: a text that compares as the date or the time that it is.
     pub is_parsed_time: bool,

@@ -86,3 +86,10 @@ UPDATE t SET d = NULLIF(j, 'a'), n = 1
 => 1 affected
 SELECT d FROM t
 => '0000-00-00'
+
+-- A numeric column reads the date of a JSON_VALUE as text.
+CREATE TABLE returned (n BIGINT)
+=> ok
+INSERT INTO returned VALUES (JSON_VALUE('"2024-02-29"', '$' RETURNING DATE))
+=> error 1064
+=! error 1265
