@@ -88,6 +88,8 @@ SELECT d FROM t
 => '0000-00-00'
 
 -- A numeric column reads the date of a JSON_VALUE as text.
+SET sql_mode = 'STRICT_TRANS_TABLES'
+=> ok
 CREATE TABLE returned (n BIGINT)
 => ok
 INSERT INTO returned VALUES (JSON_VALUE('"2024-02-29"', '$' RETURNING DATE))
