@@ -178,6 +178,10 @@ impl Compared {
 fn run(engine: &Engine, jobs: &Receiver<Job>) {
     let mut connection = None;
     while let Ok(job) = jobs.recv() {
+        if matches!(job.comparison, Comparison::Begin(_)) {
+            // Without writes it keeps its cached pages, and a pass has to read the file.
+            connection = None;
+        }
         let compared = compare(engine, &mut connection, job.comparison, &job.stands);
         if compared.outcome == Outcome::Failed {
             // It may be broken; the next comparison gets a new one.
