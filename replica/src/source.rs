@@ -257,6 +257,10 @@ impl<'a> Source<'a> {
         let Some(due) = self.feeding.view_due(head.seq, now) else {
             return Ok(false);
         };
+        if due.step && self.feeding.is_between_passes() {
+            // Without writes it keeps its cached pages, and a pass has to read the file.
+            *connection = self.engine.store().reader()?;
+        }
         let gate = self.engine.store().gate().clone();
         let mut view = ReadView::begin(connection, &gate)?;
         let batch = self.read_batch(&mut view, head)?;

@@ -78,6 +78,30 @@ async fn a_value_planted_under_a_running_replica_is_found_within_a_pass() -> Res
 }
 
 #[tokio::test]
+async fn a_page_that_earlier_passes_have_read_is_read_again_on_either_side() -> Result<()> {
+    for on_primary in [false, true] {
+        let mut pair = Pair::start(&Plant::garden(), &[]).await?;
+        for node in [&mut pair.primary, &mut pair.replica] {
+            node.stop_in_order()?;
+            node.spawn()?;
+            node.wait_well(READY_LIMIT).await?;
+        }
+        for _ in 0..3 {
+            let (code, text) = converge(&pair.replica, &[]).await?;
+            ensure!(code == 0, "{text}");
+        }
+        let node = if on_primary {
+            &pair.primary
+        } else {
+            &pair.replica
+        };
+        Plant::NegativeZero.plant_under_running(&node.options().data_dir)?;
+        named_by_converge(&pair.replica, Plant::NegativeZero).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn every_difference_planted_while_stopped_is_found_named_and_repaired() -> Result<()> {
     each_kind(|plant| async move {
         let mut pair = planted_while_stopped(plant).await?;

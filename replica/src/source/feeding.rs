@@ -176,6 +176,11 @@ impl Feeding {
         self.wanted = Some(Wanted { background });
     }
 
+    /// True if the next step begins a pass.
+    pub(super) fn is_between_passes(&self) -> bool {
+        self.pass.is_none()
+    }
+
     /// Whether to open a view while the log is at `head`.
     pub fn view_due(&self, head: Seq, now: Instant) -> Option<ViewDue> {
         if !self.window.has_room() {
