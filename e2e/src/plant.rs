@@ -94,8 +94,9 @@ impl Plant {
         let copy = tempfile::tempdir()?;
         let changed = copy.path().join(DATABASE_FILE);
         std::fs::copy(&file, &changed)?;
+        let before = std::fs::read(&changed)?;
         self.plant(copy.path())?;
-        overwrite_pages(&file, &std::fs::read(&changed)?)
+        overwrite_pages(&file, &before, &std::fs::read(&changed)?)
     }
 
     /// What the verdict must name.
@@ -126,13 +127,12 @@ impl Plant {
     }
 }
 
-/// Writes those pages over a file's that differ.
-fn overwrite_pages(file: &Path, wanted: &[u8]) -> Result<()> {
-    let present = std::fs::read(file)?;
+/// Writes the changed pages over a file's. Its node may have checkpointed others meanwhile.
+fn overwrite_pages(file: &Path, before: &[u8], wanted: &[u8]) -> Result<()> {
     let file = std::fs::OpenOptions::new().write(true).open(file)?;
     for (number, page) in wanted.chunks(PAGE_BYTES).enumerate() {
         let place = number * PAGE_BYTES;
-        if present.get(place..place + page.len()) != Some(page) {
+        if before.get(place..place + page.len()) != Some(page) {
             file.write_all_at(page, place as u64)?;
         }
     }
