@@ -38,7 +38,7 @@ The first three lists are grouped by reason. The sections after them describe si
 - In `INSERT ... SELECT`, `last_insert_rowid()` has one value for all rows in conditions, in subqueries and beside ORDER BY.
   In SQLite that depends on the plan.
 - Whether the SELECT of an INSERT sees what the statement's own foreign key actions change depends on the plan.
-- Damaged JSONB can fail with `malformed JSON` where SQLite gives some result.
+- Damaged JSONB can give another result than in SQLite, or fail with `malformed JSON`.
 - Text is always UTF-8. Other bytes become U+FFFD when a blob is used as text.
 - Functions can differ for text with NUL, for dates outside the years 0 to 9999, for `floor` that does not follow a shift,
   after the 15th digit of an integer beyond 64 bits that is cast to NUMERIC, and in the bytes of equal JSONB from an aggregate.

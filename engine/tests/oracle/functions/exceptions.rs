@@ -76,6 +76,7 @@ impl Case<'_> {
         first([
             (reads_to_nul && self.has_text(|text| text.contains('\0')), "open: NUL in a text"),
             (self.has_invalid_text() && !self.joins_blobs(), "open: text that is not UTF-8"),
+            (self.trial.script().contains("json") && self.trial.args.iter().any(is_damaged_jsonb), "open: damaged JSONB"),
             // sqlite.org/datatype3.html promises 15 digits for this conversion.
             (is_numeric_cast && (hides_digits || self.are_close(6e-15)), "open: the 16th digit of an integer beyond 64 bits as NUMERIC"),
             (self.trial.name.starts_with("jsonb_group") && self.agree_as("json(?)"), "open: the bytes of equal JSONB"),
