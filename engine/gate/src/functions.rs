@@ -156,7 +156,7 @@ const MYSQL: &str = "\
     mysql_decimal_times mysql_decimal_word mysql_decimal_words mysql_diff mysql_differs \
     mysql_divisor mysql_elt mysql_embeds_ipv4 mysql_exact mysql_exact_rules mysql_expect \
     mysql_expect_ascii mysql_expect_number mysql_expect_row mysql_expect_signed \
-    mysql_expect_time mysql_expect_unsigned mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
+    mysql_expect_time mysql_expect_unsigned mysql_expect_whole mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
     mysql_finite mysql_fit mysql_fixed mysql_forbid mysql_format mysql_from_base64 \
     mysql_from_charset mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc \
     mysql_get_format mysql_hex mysql_hold mysql_hour mysql_in_charset mysql_in_zone mysql_index \
@@ -175,7 +175,7 @@ const MYSQL: &str = "\
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
     mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_release mysql_repeat \
     mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second \
-    mysql_seconds mysql_settle mysql_sha1 mysql_sha2 mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
+    mysql_seconds mysql_settle mysql_sha1 mysql_sha2 mysql_short_double mysql_signed mysql_soundex mysql_str_to_date mysql_strcmp mysql_substring \
     mysql_substring_index mysql_subtime mysql_sum mysql_text mysql_time mysql_time_digits mysql_time_format \
     mysql_time_to_sec mysql_timediff mysql_to_base64 mysql_to_charset mysql_to_days mysql_to_latin1 \
     mysql_to_seconds mysql_to_utc mysql_trim mysql_truncate mysql_try mysql_uncompress \

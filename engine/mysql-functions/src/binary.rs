@@ -11,7 +11,15 @@ use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     // The engine's own reads blobs as UTF-8, and ignores a search string that begins with NUL.
-    function("mysql_replace", (3, 3), |a| on_strings(a, replace)),
+    function("mysql_replace", (3, 3), |a| match a {
+        // MySQL refuses such bytes beside a text. MariaDB reads the replacement only once it has found them.
+        [Value::Text(given), Value::Blob(old), Value::Null]
+            if utf8(&a[1]).is_err() && old.iter().any(|byte| !given.as_bytes().contains(byte)) =>
+        {
+            Ok(a[0].clone())
+        }
+        _ => on_strings(a, replace),
+    }),
     // CHAR(): each number gives its bytes without leading zeros.
     function("mysql_char", (1, MANY), |a| {
         let codes = a.iter().filter_map(integer);

@@ -137,7 +137,7 @@ impl Decimal {
         &self.units * power(other.scale) < &other.units * power(self.scale)
     }
 
-    /// MySQL drops the scale of a zero that is a difference, or that would be negative.
+    /// MySQL 8 drops the scale of a zero, unless that is a sum of zeros.
     fn bare_if_zero(self, drops_scale: bool) -> Self {
         match drops_scale && self.units.sign() == Sign::NoSign {
             true => Self::default(),
@@ -218,6 +218,8 @@ impl Sum {
         }
         let small = self.small.get_or_insert_default();
         match Fixed::of(term, small.scale).and_then(|term| small.plus(term)) {
+            // Terms that cancel leave no scale.
+            Some(sum) if sum.units == 0 && small.units != 0 => *small = Fixed::default(),
             Some(sum) => *small = sum,
             None => {
                 let term = Decimal::of(term, 0)?;
@@ -325,12 +327,11 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
             units: a.units * b.units,
             scale: a.scale + b.scale,
         }
-        .bare_if_zero(signs_differ),
+        .bare_if_zero(true),
         "/" | "%" if b.units.sign() == Sign::NoSign => return Ok(Value::Null),
         "/" | "%" if a.units.sign() == Sign::NoSign => Decimal::default(),
         "/" => a.divided(&b).bare_if_zero(true),
-        "%" if a.is_negative() => a.aligned(b, |a, b| a % b).bare_if_zero(true),
-        "%" => a.aligned(b, |a, b| a % b),
+        "%" => a.aligned(b, |a, b| a % b).bare_if_zero(true),
         how @ ("floor" | "ceil") => {
             let has_fraction = (&a.units % power(a.scale)).sign() != Sign::NoSign;
             let step = match (how, a.is_negative()) {

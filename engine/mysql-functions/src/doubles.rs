@@ -1,6 +1,6 @@
 //! Functions of doubles that warn or fail where the engine's give NULL or infinity.
 
-use super::convert::{integer, number};
+use super::convert::{integer, number, print_double};
 use super::{Function, Outcome, function, unless_null};
 use crate::value::Value;
 use crate::{errors, warnings};
@@ -15,11 +15,23 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_cot", (1, 1), |a| {
         unless_null(a, |a| finite(1.0 / real(&a[0]).tan()))
     }),
+    // The text of a double, with an exponent where MySQL 8 has no room for its zeros.
+    function("mysql_short_double", (1, 1), |a| {
+        unless_null(a, |a| {
+            let whole = print_double(real(&a[0]));
+            Ok(Value::Text(match whole.len() > TEXT_BYTES_MAX {
+                true => format!("{:e}", real(&a[0])),
+                false => whole,
+            }))
+        })
+    }),
     // mysql_log([base,] number)
     function("mysql_log", (1, 2), |a| logarithm(a, f64::ln)),
     function("mysql_log2", (1, 1), |a| logarithm(a, f64::log2)),
     function("mysql_log10", (1, 1), |a| logarithm(a, f64::log10)),
 ];
+
+const TEXT_BYTES_MAX: usize = 22;
 
 fn real(value: &Value) -> f64 {
     number(value).unwrap_or_default()

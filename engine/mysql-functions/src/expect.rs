@@ -54,6 +54,13 @@ pub(super) const FUNCTIONS: &[Function] = &[
             args[0].clone()
         })
     }),
+    // mysql_expect_whole(digits): their number, where that cannot carry a scale.
+    function("mysql_expect_whole", (1, 1), |args| match &args[0] {
+        Value::Text(digits) if digits.contains('.') => {
+            Err(errors::NOT_SUPPORTED_YET.text(OPEN_SCALE))
+        }
+        digits => Ok(super::convert::numeric(digits)),
+    }),
     // mysql_expect_ascii(string): for a character set that is not converted here.
     function(
         "mysql_expect_ascii",
@@ -64,6 +71,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
         },
     ),
 ];
+
+const OPEN_SCALE: &str = "This version of MySQL doesn't yet support 'this use of the seconds of a computed string \
+    in a write (CAST the string to TIME(6) or DATETIME(6))'";
 
 /// The message of error 1235 for such a character set.
 pub const FOREIGN_BYTES: &str = "This version of MySQL doesn't yet support 'text as the bytes of its column's \

@@ -2,7 +2,7 @@
 
 use super::binary::on_strings;
 use super::convert::text;
-use super::dates::Moment;
+use super::dates::{Moment, is_in_time_range};
 use super::parts::{day_name, day_of_year, month_name, week, weekday};
 use super::time_arguments::{Digits, date, or_null};
 use super::{Function, Outcome, function};
@@ -23,9 +23,18 @@ fn date_format(args: &[Value]) -> Outcome {
 }
 
 fn time_format(args: &[Value]) -> Outcome {
+    let is_too_large = args[0].as_text().is_none()
+        && super::read_date::span(&args[0]).is_some_and(|span| !is_in_time_range(span));
     let clock = Digits(Some(6)).clock(&args[0]);
     on_strings(&args[1..], |pattern| {
         let pattern = text(&pattern[0]).unwrap_or_default();
+        // MariaDB has no day for a time, and MySQL no time for such a number.
+        let clock = clock.filter(|_| {
+            !(is_too_large
+                && ["%Y", "%y", "%m", "%c", "%d", "%e"]
+                    .iter()
+                    .any(|part| pattern.contains(part)))
+        });
         let formatted = clock.and_then(|clock| {
             let us = clock.span();
             let moment = Moment {

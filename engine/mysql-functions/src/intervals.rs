@@ -186,7 +186,12 @@ fn from_unix(args: &[Value]) -> Option<String> {
     let micros =
         seconds(&args[0]).filter(|us| *us <= UNIX_MAX_US && number(&args[0]) >= Some(0.0))?;
     let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));
-    Some(Digits::of(args.get(2)).moment(Moment::from_micros(zone.local(micros))?))
+    // Negative digits are those that the value needs, and beyond MariaDB's range MySQL's six.
+    let digits = match args.get(2) {
+        Some(Value::Integer(..0)) if micros / 1_000_000 > i32::MAX.into() => Digits(Some(6)),
+        given => Digits::of(given),
+    };
+    Some(digits.moment(Moment::from_micros(zone.local(micros))?))
 }
 
 /// `mysql_convert_tz(moment, from, to, digits)`. Outside the range of UNIX_TIMESTAMP a moment stays as it is.

@@ -14,6 +14,9 @@ const IS_JSON: i64 = 1;
 /// The marks of a datetime or a time, and the least of bytes, which are MySQL's numbers for their types.
 const IS_TIME: i64 = 12;
 const IS_BYTES: i64 = 15;
+/// The marks of a BIT and a FLOAT, which are already in MySQL's form.
+const IS_OPAQUE: i64 = 3;
+const IS_FLOAT: i64 = 4;
 /// Stops [`until_null`].
 const IS_NULL: &str = "An argument is NULL";
 
@@ -128,7 +131,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_json_append", (4, MANY), append),
     function("mysql_json_array_insert", (4, MANY), array_insert),
     function("mysql_json_array", (0, MANY), |a| {
-        let all = a.chunks_exact(2).map(|pair| made(&pair[0], &pair[1]));
+        let as_mysql = needs_mysql_form(a.as_chunks().0);
+        let all = a.chunks_exact(2).map(|pair| match as_mysql {
+            true => placed(&pair[0], &pair[1], true),
+            false => made(&pair[0], &pair[1]),
+        });
         printed(&Json::Array(all.collect::<Result<_, _>>()?))
     }),
     function("mysql_json_object", (0, MANY), |a| {
@@ -276,7 +283,7 @@ fn string(value: &Value) -> Result<Json, String> {
 pub(crate) fn made(value: &Value, is_json: &Value) -> Result<Json, String> {
     Ok(match value {
         Value::Null => Json::Null,
-        other if integer(is_json) == Some(IS_JSON) => document(other)?,
+        other if matches!(integer(is_json), Some(IS_JSON | IS_FLOAT)) => document(other)?,
         // A truth value, which SQLite has none of.
         Value::Integer(i) if integer(is_json) == Some(2) => Json::Bool(*i != 0),
         Value::Integer(i) => Json::Number(i.to_string()),
@@ -304,6 +311,16 @@ fn placed(value: &Value, mark: &Value, as_mysql: bool) -> Result<Json, String> {
     })
 }
 
+/// True for values with their marks that all get MySQL's form: one has it, or MariaDB would garble a text beside bytes.
+fn needs_mysql_form(all: &[[Value; 2]]) -> bool {
+    let is_bytes = |[_, mark]: &[Value; 2]| mark.as_integer() >= Some(IS_BYTES);
+    let is_wide =
+        |it: &[Value; 2]| !is_bytes(it) && it[0].as_text().is_some_and(|text| !text.is_ascii());
+    all.iter()
+        .any(|[_, mark]| matches!(mark, Value::Integer(IS_OPAQUE | IS_FLOAT)))
+        || (all.iter().any(is_bytes) && all.iter().any(is_wide))
+}
+
 /// `changes` are a path, a value and its mark, any number of times.
 fn changed(
     original: &Value,
@@ -316,7 +333,11 @@ fn changed(
             let from_end = legs
                 .iter()
                 .any(|leg| matches!(leg, Leg::Cell(Cell::FromEnd(_))));
-            apply(&mut json, &legs, placed(value, mark, from_end)?)?;
+            apply(
+                &mut json,
+                &legs,
+                placed(value, mark, from_end || legs.is_empty())?,
+            )?;
         }
         printed(&json)
     })
@@ -424,66 +445,5 @@ fn joined(args: &[Value]) -> Outcome {
 }
 
 #[cfg(test)]
-mod tests {
-    use crate::call;
-    use crate::value::Value;
-
-    const DOCUMENT: &str = r#"{"a": 1, "b": ["x", {"c": null}], "d": {"e": true}}"#;
-
-    #[test]
-    fn values_are_taken_out_with_and_without_quotes() {
-        let get = |path: &str| call("mysql_json_extract", &[DOCUMENT.into(), path.into()]);
-        assert_eq!(get("$.b[0]"), Value::from("\"x\""));
-        assert_eq!(
-            call("mysql_json_unquote", &[get("$.b[0]")]),
-            Value::from("x")
-        );
-        assert_eq!(get("$.d.e"), Value::from("true"));
-        assert_eq!(get("$.b[1].c"), Value::from("null"));
-        assert_eq!(get("$.z"), Value::Null);
-        assert_eq!(
-            get("$.*"),
-            Value::from(r#"[1, ["x", {"c": null}], {"e": true}]"#)
-        );
-    }
-
-    #[test]
-    fn a_document_is_changed_where_the_path_leads() {
-        let set = |how: i64, path: &str| {
-            call(
-                "mysql_json_set",
-                &[DOCUMENT.into(), how.into(), path.into(), 9.into(), 0.into()],
-            )
-        };
-        let has =
-            |value: Value, part: &str| value.as_text().is_some_and(|text| text.contains(part));
-        assert!(has(set(3, "$.a"), r#""a": 9"#) && has(set(3, "$.f"), r#""f": 9"#));
-        assert!(has(set(1, "$.a"), r#""a": 1"#) && !has(set(2, "$.f"), r#""f""#));
-        let patched = call(
-            "mysql_json_merge_patch",
-            &[DOCUMENT.into(), r#"{"b": null, "d": {"e": 2}}"#.into()],
-        );
-        assert_eq!(patched, Value::from(r#"{"a": 1, "d": {"e": 2}}"#));
-    }
-
-    #[test]
-    fn a_group_is_joined_in_its_order() {
-        let rows = r#"[["b", 2], ["a", 10], ["B", 1], [null, 3]]"#;
-        let join = |how: &str| call("mysql_joined", &[rows.into(), "-".into(), how.into()]);
-        assert_eq!(join("a+"), Value::from("B-b-a"));
-        assert_eq!(join("a-"), Value::from("a-b-B"));
-        assert_eq!(join("d+"), Value::from("b-a"));
-        assert_eq!(
-            call("mysql_joined", &["[]".into(), ",".into(), "a".into()]),
-            Value::Null
-        );
-    }
-
-    #[test]
-    fn containing_means_every_part() {
-        let contains = |what: &str| call("mysql_json_contains", &[DOCUMENT.into(), what.into()]);
-        assert_eq!(contains(r#"{"b": ["x"]}"#), Value::Integer(1));
-        assert_eq!(contains(r#"{"b": "y"}"#), Value::Integer(0));
-        assert!(matches!(contains("nope"), Value::Text(error) if error.starts_with("MySQL 3141")));
-    }
-}
+#[path = "json_functions_tests.rs"]
+mod tests;

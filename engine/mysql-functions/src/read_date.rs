@@ -54,7 +54,7 @@ pub(super) fn as_compared(value: &Value) -> Option<Read> {
 fn parts_of(value: &Value) -> Option<Read> {
     match number_parts(value) {
         Some((whole, micros)) => {
-            let read = from_number(whole).filter(|_| convert::number(value) >= Some(0.0))?;
+            let read = from_number(whole).filter(|_| convert::number(value) > Some(-1e-9))?;
             Some(if read.has_time {
                 read.with_fraction(micros)
             } else {
@@ -326,6 +326,7 @@ pub(super) fn duration(value: &Value) -> Option<(i64, bool)> {
     let hour = parts.after(|c| c == ' ' && may_have_hour);
     let whole = match (hour, parts.after(|c| c == ':')) {
         (None, None) => packed(first)?,
+        _ if first > u32::MAX.into() => return None,
         (_, minute) => span_of(
             hour.map_or(first, |hour| first.saturating_mul(24).saturating_add(hour)),
             minute.unwrap_or(0),

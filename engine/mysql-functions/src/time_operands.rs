@@ -10,7 +10,7 @@ use crate::value::Value;
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_expect_time(value, is_day): the value, or an error if a comparison would warn of it.
     function("mysql_expect_time", (2, 2), |a| unless_null(a, expect)),
-    // mysql_json_time(document, is_day): the string in it, if that is such a value.
+    // mysql_json_time(document, is_day): the string in it, if that is such a value. With 1, a number can be a day.
     function("mysql_json_time", (2, 2), |a| unless_null(a, of_document)),
     // mysql_time_digits(string): its digits behind the second.
     function("mysql_time_digits", (1, 1), |a| {
@@ -55,7 +55,7 @@ fn of_document(args: &[Value]) -> Outcome {
     let found = match Json::parse(&text(&args[0]).unwrap_or_default()) {
         Some(Json::Text(text)) if is_day || text.contains(':') => Value::Text(text),
         // As in MariaDB.
-        Some(Json::Number(digits)) if is_day => Value::Text(digits),
+        Some(Json::Number(digits)) if args[1] == Value::Integer(1) => Value::Text(digits),
         _ => Value::Null,
     };
     let is_read = match is_day {

@@ -26,9 +26,10 @@ impl Translator<'_> {
         let made = match value.family() {
             F::Integer | F::Year | F::Decimal | F::Float | F::Double | F::Null => value.clone(),
             F::Bit => value.clone().with_sign(true),
-            F::Hex if self.has_all_functions() => {
-                Typed::unsigned(compose("mysql_wide({})", &[&value.exact_number()])).with_sign(true)
-            }
+            F::Hex if self.has_all_functions() => Typed::unsigned(
+                compose("mysql_wide({})", &[&value.exact_number()]).marked(Trait::HexNumber),
+            )
+            .with_sign(true),
             F::Hex => Typed::new(value.number(), Class::Integer),
             F::Date | F::Time | F::Moment => {
                 let made = match self.time_digits(value) {
@@ -57,8 +58,11 @@ impl Translator<'_> {
         // As in MariaDB, an ENUM or a SET is an integer here.
         let [a, b] = [left, right].map(|side| match side.family() {
             Family::Members => Typed::new(side.number(), Class::Integer).over([side]),
-            _ => self.numeric(side),
+            _ => self.open_numeric(side),
         });
+        if let Some((sides, scale)) = self.opened(&[&a, &b], Some(op)) {
+            return self.reopened(self.arithmetic(&sides[0], op, &sides[1]), scale);
+        }
         let is_exact = |side: &Typed| matches!(side.class, Class::Integer | Class::Decimal);
         match (a.class, op, b.class) {
             (Class::Integer, _, Class::Integer) if *op != Op::Divide => {
@@ -228,7 +232,13 @@ impl Translator<'_> {
 
     /// `-value`
     pub(super) fn negated(&self, value: &Typed) -> Typed {
-        let value = self.numeric(value);
+        let (is_string, value) = (
+            matches!(value.family(), Family::Text | Family::Bytes),
+            self.open_numeric(value),
+        );
+        if let Some((only, scale)) = self.opened(&[&value], None) {
+            return self.reopened(self.negated(&only[0]), scale);
+        }
         let plain = |sql| {
             Typed::new(sql, value.class)
                 .bound(Bond::Operator)
@@ -260,6 +270,9 @@ impl Translator<'_> {
             self.in_range(plain(compose("-{}", &[&value.number()])), false)
         } else if value.needs_digits() && value.class == Class::Decimal {
             Typed::of_digits(numbers::unary("negate", &value), value.scale())
+        } else if is_string {
+            // The engine's minus gives a zero no sign.
+            plain(compose("{} * -1.0", &[&value.number()]))
         } else {
             plain(compose("-{}", &[&value.number()]))
         };

@@ -49,7 +49,6 @@ pub const CALLS: &[Row] = &[
     ("sha1", 1, 1, "mysql_sha1(&1)", Text),
     ("sha2", 2, 2, "mysql_sha2(&1, #2)", Text),
     ("crc32", 1, 1, "mysql_crc32(&1)", Integer),
-    ("crc32", 2, 2, "mysql_crc32(&2, ^1)", Integer),
     ("to_base64", 1, 1, "mysql_to_base64(&1)", Text),
     ("from_base64", 1, 1, "mysql_from_base64(&1)", Class::Bytes),
     ("inet_aton", 1, 1, "mysql_inet_aton(&1)", Integer),

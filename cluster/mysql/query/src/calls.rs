@@ -177,27 +177,33 @@ impl Translator<'_> {
                 | "regexp_replace",
                 _,
             ) => return Err(wrong_count(name)),
-            ("if", [test, yes, no]) => self.one_of(&[yes, no], |both| {
-                compose(
-                    "CASE WHEN {} THEN {} ELSE {} END",
-                    &[&truth(test), &both[0], &both[1]],
-                )
-            }),
-            ("coalesce", [only]) => self.one_of(&[only], |all| all.joined("")),
+            ("if", [test, yes, no]) => self
+                .one_of(&[yes, no], |both| {
+                    compose(
+                        "CASE WHEN {} THEN {} ELSE {} END",
+                        &[&truth(test), &both[0], &both[1]],
+                    )
+                })
+                .chosen_by(&args[..1]),
             ("ifnull", [_, _]) | ("coalesce", [_, ..]) => {
                 let parts: Vec<&Typed> = args.iter().collect();
-                self.one_of(&parts, |all| compose("coalesce({})", &[&all.joined(", ")]))
+                let mut made = self.one_of(&parts, |all| match &all[..] {
+                    [only] => only.clone(),
+                    _ => compose("coalesce({})", &[&all.joined(", ")]),
+                });
+                made.is_stored_as_text |= made.class == Json;
+                made
             }
             ("nullif", [a, b]) => {
                 let sql = self.null_if(a, b)?;
-                let mut made = self.one_of(&[a], |value| match a.digits() {
+                let mut made = self.one_of(&[a], |value| match a.with_closed_scale().digits() {
                     Some(_) => compose(
                         "CASE WHEN {sql} IS NOT NULL THEN {} END",
                         &[&sql, &value[0]],
                     ),
                     None => sql,
                 });
-                made.is_stored_as_text = a.class == Class::Json && b.is_string();
+                made.is_stored_as_text = a.class == Json;
                 made
             }
             _ if let Some(made) = self.number_call(name, args) => made,

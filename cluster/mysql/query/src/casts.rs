@@ -16,31 +16,27 @@ use super::value_type::Type;
 
 impl Translator<'_> {
     pub(super) fn cast(&mut self, expr: &Expr, to: &DataType) -> Result<Typed, MysqlError> {
+        let inner = self.expression(expr)?;
+        let returned = super::json::returns(expr, to).then(|| ColumnType::read(to));
+        match returned {
+            // A column gets the DECIMAL of a JSON_VALUE without further zeros.
+            Some(Ok(to)) if to.class() == Class::Decimal && self.keeps_scales() => {
+                let digits = compose(
+                    "mysql_decimal({}, 0, 'at most', {}, 0)",
+                    &[&inner.sql, &to.decimals()],
+                );
+                Ok(Typed::of_digits(digits.marked(Trait::Wide), to.decimals()).over([&inner]))
+            }
+            _ => {
+                let mut made = self.cast_to(inner, to)?;
+                made.is_stored_as_text = returned.is_some() && made.class.is_time();
+                Ok(made)
+            }
+        }
+    }
+
+    fn cast_to(&mut self, mut inner: Typed, to: &DataType) -> Result<Typed, MysqlError> {
         use DataType as T;
-        let mut inner = self.expression(expr)?;
-        // A column gets the DECIMAL of a JSON_VALUE without further zeros.
-        if self.keeps_scales()
-            && super::json::returns(expr, to)
-            && let Ok(to) = ColumnType::read(to)
-            && to.class() == Class::Decimal
-        {
-            let digits = compose(
-                "mysql_decimal({}, 0, 'at most', {}, 0)",
-                &[&inner.sql, &to.decimals()],
-            );
-            return Ok(Typed::of_digits(digits.marked(Trait::Wide), to.decimals()).over([&inner]));
-        }
-        if super::json::returns(expr, to)
-            && let Ok(to) = ColumnType::read(to)
-            && to.class().is_time()
-        {
-            let mut time = match to.class() {
-                Class::Date => self.cast_value(&inner, Type::of(Class::Date)),
-                _ => self.cast_to_size(&inner, &to)?,
-            };
-            time.is_stored_as_text = true;
-            return Ok(time);
-        }
         if is_number(to) {
             inner = self.checked_digits(inner);
         }

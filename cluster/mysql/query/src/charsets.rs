@@ -140,7 +140,7 @@ impl Translator<'_> {
     }
 
     /// The same text, or this error for a character beyond ASCII.
-    fn only_ascii(&self, text: &Typed, error: &MysqlError) -> Sql {
+    pub(super) fn only_ascii(&self, text: &Typed, error: &MysqlError) -> Sql {
         match self.has_newest_functions() {
             true => compose(
                 "mysql_only_ascii({}, {})",

@@ -57,11 +57,18 @@ impl Translator<'_> {
     /// `value` as a value of the type `to`.
     pub fn convert(&mut self, value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
         use Family as F;
+        let is_stored = matches!(purpose, Purpose::Store);
         match to.family() {
             _ if value.is_document() && to.class.is_number() => match purpose {
                 Purpose::Compare(_) => value.json_compared(),
                 _ => self.convert(&value.json_as(to.class), to, purpose),
             },
+            _ if is_stored && value.is_stored_as_text && value.class.is_time() => {
+                self.convert(&Typed::new(value.operand(), Class::Text), to, purpose)
+            }
+            F::Text | F::Bytes if is_stored && self.is_printed_short(value, to) => {
+                compose("mysql_short_double({})", &[&value.sql])
+            }
             F::Json if matches!(purpose, Purpose::Cast) => {
                 let is_parsed = value.class == Class::Text && self.has_newest_functions();
                 compose(
@@ -70,8 +77,8 @@ impl Translator<'_> {
                 )
             }
             F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => match purpose {
-                Purpose::Store if value.is_stored_as_text && value.class.is_time() => {
-                    self.convert(&Typed::new(value.operand(), Class::Text), to, purpose)
+                Purpose::Store | Purpose::Cast if value.sql.as_open_scale().is_some() => {
+                    self.convert(&value.with_closed_scale(), to, purpose)
                 }
                 _ if value.holds_time => {
                     // MySQL stores the result of date arithmetic, and casts it to an integer, as the text that it is.
@@ -92,7 +99,11 @@ impl Translator<'_> {
                 {
                     // MySQL stores only the first part of some computed times, so these are cut as in MariaDB.
                     let whole = match (purpose, &value.shape) {
-                        (Purpose::Store, Shape::Made) => value.whole_number(),
+                        (Purpose::Store, Shape::Made)
+                            if !value.is_rounded && !value.sql.has(Trait::HexNumber) =>
+                        {
+                            value.whole_number()
+                        }
                         _ => self.cast_value(value, Type::of(value.class)).number(),
                     };
                     self.convert(&Typed::new(whole, Class::Integer), to, purpose)
@@ -111,6 +122,15 @@ impl Translator<'_> {
             F::Time => self.convert_to_time(&self.in_session_zone(value), to, purpose),
             F::Null => value.operand(),
         }
+    }
+
+    /// True for a double that a TEXT or a BLOB takes in MySQL's notation.
+    fn is_printed_short(&self, value: &Typed, to: &Type) -> bool {
+        value.family() == Family::Double
+            && value.sql.has(Trait::HexNumber)
+            && value.sql.as_open_scale().is_none()
+            && to.kind.wire == wire::BLOB
+            && self.has_newest_functions()
     }
 
     /// [`Typed::number`], which in a strict write fails for a string that is none.
@@ -256,6 +276,20 @@ impl Translator<'_> {
                 let day = compose("(substr(10000 + {}, 2) || '-00-00')", &[&value.operand()]);
                 Typed::new(day, Class::Date)
             }
+            // MySQL rounds the fraction before it drops the time.
+            F::Json
+                if value.cast_from == Some(Class::Moment)
+                    && to.class == Class::Date
+                    && matches!(purpose, Purpose::Store) =>
+            {
+                Typed::new(
+                    compose(
+                        "mysql_moment({}, 0)",
+                        &[&self.document_as_time(value, true, purpose)],
+                    ),
+                    Class::Text,
+                )
+            }
             F::Json => Typed::new(self.document_as_time(value, true, purpose), Class::Text),
             F::Bit if matches!(purpose, Purpose::Cast) => value.clone().with_bits_as_bytes(),
             F::Double if matches!(purpose, Purpose::Cast | Purpose::Store) => {
@@ -358,6 +392,11 @@ fn stored_number(value: &Typed, to: &Type) -> Sql {
         F::Date | F::Moment if is_year => compose("mysql_year({})", &[&value.sql]),
         F::Date | F::Time | F::Moment if to.class == Class::Decimal => value.time_digits(),
         F::Date | F::Time | F::Moment | F::Members => value.number(),
+        // Spaces behind the digits are no padding in a binary string, so the column has to see that more follows.
+        F::Bytes if !is_bit && value.shape == Shape::Made && value.is_repeatable() => compose(
+            "iif(mysql_right({value}, 1) = ' ', mysql_text({value}) || '_', {value})",
+            &[&value.sql],
+        ),
         // As digits, because the number may be beyond 2^63. A BIT reads the bytes itself.
         F::Hex if !is_bit => compose("mysql_conv(mysql_hex({}), 16, 10)", &[&value.sql]),
         F::Integer | F::Year | F::Bit | F::Decimal | F::Float | F::Double => value.sql.clone(),
@@ -377,9 +416,9 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
             value.sql.clone()
         }
         (F::Double, Purpose::Store)
-            if let Some(printed) = value.sql.as_printed().filter(|_| !has_members) =>
+            if let Some((digits, _)) = value.sql.as_open_scale().filter(|_| !has_members) =>
         {
-            compose("mysql_seconds({}, 1)", &[printed])
+            digits.clone()
         }
         // A short column rounds it.
         (F::Float, Purpose::Store) if !is_json && value.origin.is_none() => value.sql.clone(),

@@ -52,6 +52,7 @@ impl Translator<'_> {
     pub(super) fn time_operand(&self, value: &Typed) -> Sql {
         match value.family() {
             Family::Bit => value.clone().with_bits_as_bytes().sql,
+            Family::Double if value.sql.as_open_scale().is_some() => value.with_closed_scale().sql,
             Family::Double if self.has_newest_functions() => {
                 compose("mysql_as_number({}, 1)", &[&value.sql])
             }
@@ -74,8 +75,9 @@ impl Translator<'_> {
         is_day: bool,
         purpose: Purpose<'_>,
     ) -> Sql {
-        let read =
-            |document: &Sql| compose("mysql_json_time({}, {})", &[document, &u8::from(is_day)]);
+        // MariaDB reads a number as a day, but does not make these documents.
+        let how = u8::from(is_day) * (1 + u8::from(value.cast_from.is_some()));
+        let read = |document: &Sql| compose("mysql_json_time({}, {})", &[document, &how]);
         let may_be_one = match value.cast_from {
             Some(Class::Time) => !is_day,
             Some(Class::Date | Class::Moment) => is_day,

@@ -91,7 +91,12 @@ impl Translator<'_> {
             ("addtime" | "subtime" | "timestamp", [start, time]) => {
                 self.add_time(name, start, time)
             }
-            ("timediff", [a, b]) => self.timediff(a, b),
+            ("timediff", [a, b]) => {
+                if a.class == Date || b.class == Date {
+                    compared_as(a, b)?;
+                }
+                self.timediff(a, b)
+            }
             ("sec_to_time", [count]) => {
                 self.timed(name, &[seconds(count)], Time, self.second_digits(count))
             }
@@ -284,7 +289,9 @@ impl Translator<'_> {
                 false => self.time_argument(side),
             }
         });
-        self.timed_like("timediff", &sides, Time, (&[a, b], 0))
+        let mut made = self.timed_like("timediff", &sides, Time, (&[a, b], 0));
+        made.is_rounded = a.is_year() || b.is_year();
+        made
     }
 
     /// A call that gives the seconds of `time`, with its digits.
@@ -301,8 +308,7 @@ impl Translator<'_> {
         match digits {
             0 => Typed::new(sql, Integer),
             AS_NEEDED if let Some(digits) = self.computed_digits(&[time], 0) => {
-                let printed = compose("mysql_fixed(mysql_wide({}), {})", &[&sql, &digits]);
-                Typed::new(Sql::of_printed(printed), Class::Double)
+                self.with_open_scale(sql, digits)
             }
             AS_NEEDED => Typed::new(compose("mysql_number({})", &[&sql]), Class::Double),
             _ if !self.has_newest_functions() => Typed::new(sql, Decimal).with_decimals(digits),
@@ -333,14 +339,19 @@ impl Translator<'_> {
         self.in_seconds("unix", &args, moment)
     }
 
-    /// FROM_UNIXTIME. As in MariaDB, the whole seconds of a string or a double get no zeros.
+    /// FROM_UNIXTIME. As in MariaDB, the whole seconds of a string or a double get no zeros, until its range ends.
     fn local_time(&mut self, count: &Typed) -> Typed {
         let digits = match self.time_digits(count) {
             1.. if count.class != Decimal && !count.class.is_time() => AS_NEEDED,
             digits => digits,
         };
-        let args = [seconds(count), self.zone_argument()];
-        self.timed("from_unix", &args, Moment, digits)
+        let mut args = vec![seconds(count), self.zone_argument()];
+        if digits == AS_NEEDED && self.has_newest_functions() {
+            args.push(Sql::number(-1));
+        }
+        let mut made = self.timed("from_unix", &args, Moment, digits);
+        made.is_rounded = true;
+        made
     }
 
     /// The type that a format gives STR_TO_DATE, if the plan knows the format.
@@ -371,7 +382,11 @@ impl Translator<'_> {
         };
         let mut sql = compose(
             "mysql_str_to_date({}, {}{})",
-            &[&text.text(), &format.text(), &last],
+            &[
+                &text.clone().with_bits_as_bytes().text(),
+                &format.text(),
+                &last,
+            ],
         );
         if !self.has_newest_functions() && self.zero_modes() > 0 && text.is_repeatable() {
             sql = compose(

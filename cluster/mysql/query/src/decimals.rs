@@ -56,7 +56,11 @@ impl Translator<'_> {
         parts: &[&Typed],
         write: impl FnOnce(Vec<Sql>) -> Sql,
     ) -> Typed {
-        let ty = Type::merged(parts.iter().map(|part| &part.ty));
+        let (plain, scale) = self.opened(parts, None).unzip();
+        let plain = plain.as_ref().map(Vec::from_iter);
+        let parts = plain.as_deref().unwrap_or(parts);
+        let mut ty = Type::merged(parts.iter().map(|part| &part.ty));
+        ty.is_rounded = false;
         let sql = match self.chooses_digits(parts, ty.class) {
             true => Sql::of_digits(write(parts.iter().map(|part| part.as_digits()).collect())),
             false => write(
@@ -66,7 +70,11 @@ impl Translator<'_> {
                     .collect(),
             ),
         };
-        self.weighed(Typed::of(sql, ty))
+        let made = self.weighed(Typed::of(sql, ty));
+        match scale {
+            Some(scale) => self.reopened(made, scale),
+            None => made,
+        }
     }
 
     /// GREATEST or LEAST, if it has digits to keep.
@@ -162,9 +170,9 @@ impl Translator<'_> {
     /// A string that is compared with a DECIMAL column, beside which a blank one is no number.
     pub(super) fn unless_blank(&self, text: &Typed, column: &Typed) -> Option<Typed> {
         let applies = matches!(
-            (text.class, &text.shape, column.class, &column.shape),
-            (Class::Text, Shape::Given(_), Class::Decimal, Shape::Column)
-        );
+            (text.class, &text.shape, column.class),
+            (Class::Text, Shape::Given(_), Class::Decimal)
+        ) && (column.shape == Shape::Column || column.sql.has(Trait::Query));
         (applies && !self.site.is_in_condition && self.has_newest_functions())
             .then(|| Typed::new(compose("mysql_number({}, 2)", &[&text.sql]), Class::Text))
     }

@@ -8,7 +8,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
-use super::sql::{Joined, compose};
+use super::sql::{Joined, Sql, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::Family;
 
@@ -16,6 +16,17 @@ fn is_foreign(value: &Typed) -> bool {
     // Drivers also bind text as bytes.
     !matches!(value.family(), Family::Json | Family::Text | Family::Null)
         && !matches!(value.shape, Shape::Given(_))
+}
+
+pub(super) fn is_binary(value: &Typed) -> bool {
+    is_foreign(value) && (value.class == Class::Bytes || value.family() == Family::Bit)
+}
+
+fn binary_string() -> MysqlError {
+    MysqlError::of(
+        errors::INVALID_JSON_CHARSET,
+        "Cannot create a JSON value from this binary string; CONVERT it to utf8mb4",
+    )
 }
 
 fn wrong_type(name: &str) -> MysqlError {
@@ -44,11 +55,18 @@ impl Translator<'_> {
         if !args[..documents].iter().any(is_foreign) {
             return Ok(None);
         }
-        if args[..documents]
-            .iter()
-            .any(|arg| arg.family() == Family::Bit)
-        {
+        if args[..documents].iter().any(|arg| {
+            arg.family() == Family::Bit || (name == "json_type" && arg.class == Class::Double)
+        }) {
             return Err(wrong_type(name));
+        }
+        if let ("json_pretty", [number]) = (name, args)
+            && number.class.is_number()
+        {
+            return Ok(Some(Typed::new(
+                compose("mysql_text({})", &[&number.text()]),
+                Class::Text,
+            )));
         }
         let mut args = args.to_vec();
         for arg in &mut args[..containers] {
@@ -69,6 +87,28 @@ impl Translator<'_> {
             );
         }
         Ok(Some(made))
+    }
+
+    /// A string beside bytes, which MariaDB garbles unless it is ASCII.
+    pub(super) fn unless_garbled(&self, string: Sql) -> Sql {
+        match self.has_newest_functions() && self.site.clause != super::Within::GeneratedColumn {
+            true => self.only_ascii(&Typed::new(string, Class::Text), &binary_string()),
+            false => string,
+        }
+    }
+
+    /// The result of JSON_OBJECT, whose keys may be bytes.
+    pub(super) fn checked_object(&self, object: Sql, args: &[Typed]) -> Result<Sql, MysqlError> {
+        let values = || args.iter().skip(1).step_by(2);
+        if !args.iter().step_by(2).any(is_binary) {
+            Ok(object)
+        } else if values().any(|it| matches!(it.family(), Family::Bit | Family::Float)) {
+            Err(binary_string())
+        } else if values().any(|it| it.is_string()) {
+            Ok(self.unless_garbled(object))
+        } else {
+            Ok(object)
+        }
     }
 
     /// A document that has to be an array or an object, unless it is JSON or text.

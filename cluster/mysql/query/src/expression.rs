@@ -432,6 +432,7 @@ impl Translator<'_> {
         };
         Ok(self
             .one_of(&parts, write)
+            .chosen_by(if operand.is_none() { &tests } else { &[] })
             .over(&operand)
             .over(&tests)
             .over(&results))

@@ -98,7 +98,9 @@ impl Translator<'_> {
         let each = |of: fn(&Typed) -> Sql| Vec::from_iter(args.iter().map(of)).joined(", ");
         let sql = match (name, args) {
             ("json_array", _) => compose("mysql_json_array({})", &[&each(Typed::marked)]),
-            ("json_object", _) => compose("mysql_json_object({})", &[&pairs(args)?]),
+            ("json_object", _) => {
+                self.checked_object(compose("mysql_json_object({})", &[&pairs(args)?]), args)?
+            }
             ("json_valid", [only]) if only.family() == Family::Bit => {
                 return self
                     .call_of_values(name, &[only.clone().with_bits_as_bytes()])
@@ -126,14 +128,18 @@ impl Translator<'_> {
                     "Incorrect type for argument 1 in function json_quote.",
                 ));
             }
+            ("json_quote", [value]) if super::documents::is_binary(value) => {
+                let sql = compose(
+                    "mysql_json_quote({})",
+                    &[&self.unless_garbled(value.text())],
+                );
+                return Ok(Some(Typed::new(sql, Class::Text)));
+            }
             _ => return Ok(None),
         };
         let mut made = Typed::new(sql, Class::Json);
-        made.is_stored_as_text = name == "json_object"
-            && args
-                .iter()
-                .step_by(2)
-                .any(|key| key.class == Class::Bytes || key.family() == Family::Bit);
+        made.is_stored_as_text = name == "json_object";
+        made.cast_from = name.starts_with("json_array_").then_some(Class::Json);
         if matches!(name, "json_set" | "json_replace") {
             // The value may have replaced the whole document.
             made.cast_from = args

@@ -45,6 +45,7 @@ mod mixed_collations;
 pub mod moments;
 mod named_locks;
 mod number_calls;
+mod open_scales;
 mod operators;
 pub mod order;
 mod other_calls;

@@ -22,7 +22,7 @@ impl Translator<'_> {
         };
         let is_new = self.has_newest_functions();
         Some(match (name, args) {
-            ("abs", [a]) => self.absolute(&self.numeric(a)),
+            ("abs", [a]) => self.absolute(&self.open_numeric(a)),
             ("ceil" | "ceiling", [a]) => self.whole("ceil", a),
             ("floor", [a]) => self.whole("floor", a),
             ("round", [a]) => self.rounded(name, a, &Typed::new(Sql::number(0), Class::Integer)),
@@ -46,6 +46,9 @@ impl Translator<'_> {
     }
 
     fn absolute(&self, value: &Typed) -> Typed {
+        if let Some((only, scale)) = self.opened(&[value], None) {
+            return self.reopened(self.absolute(&only[0]), scale);
+        }
         let made = match value.class {
             Class::Integer if value.is_unsigned() => plain_integer(value),
             Class::Integer if value.may_be_digits() => {
@@ -71,7 +74,15 @@ impl Translator<'_> {
 
     /// CEIL or FLOOR.
     pub(super) fn whole(&self, function: &str, given: &Typed) -> Typed {
-        let value = self.numeric(given);
+        let value = self.numeric(&given.with_closed_scale());
+        if given.class == Class::Time && value.class == Class::Decimal {
+            // A double as in MySQL 8, whose zero has a sign.
+            return Typed::new(
+                compose("{}({} * 1.0)", &[&function, &given.number()]),
+                Class::Double,
+            )
+            .over([given]);
+        }
         let digits = value.whole_digits() + 1;
         let in_engine = compose("{}({})", &[&function, &value.sql]);
         let made = match (value.class, shortened(function, &value, &Sql::number(0))) {
@@ -95,6 +106,15 @@ impl Translator<'_> {
             // As in MySQL 8. MariaDB rounds the time itself.
             let double = Typed::new(compose("({} * 1.0)", &[&value.number()]), Class::Double);
             return self.rounded(name, &double, places).with_decimals(FREE);
+        }
+        if let Some((only, scale)) = self.opened(&[value], None)
+            && value.is_repeatable()
+        {
+            let made = self.rounded(name, &only[0], places);
+            // An integer stays one.
+            let scale = compose("min({}, 30 * ({}))", &[&made.scale(), &scale]);
+            let digits = operation(&made.as_digits(), 0, "at most", &scale, 0);
+            return self.with_open_scale(digits, scale);
         }
         if value.members.is_some() {
             return self

@@ -79,6 +79,10 @@ impl Translator<'_> {
             ("format", [value, places, locale @ ..]) if locale.len() <= 1 => {
                 text(formatted(value, places, locale.first()))
             }
+            ("crc32", [before, value]) => integer(compose(
+                "mysql_crc32({}, {})",
+                &[&value.text(), &bits_of(before)],
+            )),
             ("conv", [value, from, to]) => text(in_base(value, bits_of(from), bits_of(to))),
             ("bin", [value]) => text(in_base(value, Sql::number(10), Sql::number(2))),
             ("oct", [value]) => text(in_base(value, Sql::number(10), Sql::number(8))),

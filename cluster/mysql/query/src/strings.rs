@@ -103,7 +103,8 @@ pub(super) fn bits_as_bytes(name: &str, args: &[Typed]) -> Option<Vec<Typed>> {
     args.iter().find(|arg| arg.family() == Family::Bit)?;
     let takes_bytes = OF_BYTES.split(' ').any(|known| known == name);
     let converted = args.iter().cloned().enumerate().map(|(at, arg)| {
-        if takes_bytes || has_say(name, at) {
+        let is_checksum = name == "crc32" && at + 1 < args.len();
+        if (takes_bytes && !is_checksum) || has_say(name, at) {
             arg.with_bits_as_bytes()
         } else {
             arg

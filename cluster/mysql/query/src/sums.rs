@@ -22,7 +22,7 @@ impl Translator<'_> {
         let (arg, is_mean) = (self.numeric(arg), name == "avg");
         let scale = arg.kind.decimals + if is_mean { QUOTIENT_DIGITS } else { 0 };
         if !matches!(arg.class, Class::Integer | Class::Decimal) {
-            return Typed::new(of(name, arg.number()), Class::Double)
+            return Typed::new(of(name, arg.operand()), Class::Double)
                 .with_decimals(scale.min(FREE));
         }
         let in_engine =

@@ -12,6 +12,9 @@ use super::{Translator, keys};
 impl Translator<'_> {
     /// GREATEST and LEAST: NULL when one is.
     pub(super) fn extreme(&self, name: &str, args: &[Typed]) -> Typed {
+        if let Some((plain, scale)) = self.opened(&Vec::from_iter(args), None) {
+            return self.reopened(self.extreme(name, &plain), scale);
+        }
         let function = if name == "greatest" { "max" } else { "min" };
         let is_bit = |arg: &Typed| arg.family() == Family::Bit;
         if args.iter().any(is_bit)

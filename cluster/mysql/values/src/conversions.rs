@@ -2,7 +2,7 @@
 
 use tidegate_mysql_schema::column_type::Class;
 
-use super::numbers::{shortened, whole};
+use super::numbers::{operation, shortened, whole};
 use super::sql::{Sql, Trait, compose};
 use super::typed::Typed;
 use super::value_type::Family;
@@ -17,7 +17,11 @@ impl Typed {
                 let members = self.members.clone().unwrap_or_default();
                 compose("mysql_index({}, {})", &[value, &members])
             }
-            F::Hex => compose("mysql_number(mysql_conv(mysql_hex({}), 16, 10))", &[value]),
+            F::Hex => compose("mysql_number(mysql_conv(mysql_hex({}), 16, 10))", &[value])
+                .marked(Trait::HexNumber),
+            F::Double if let Some((digits, _)) = value.as_open_scale() => {
+                compose("mysql_number({})", &[digits])
+            }
             F::Text if self.holds_time => compose("mysql_as_number({})", &[value]),
             F::Json if self.is_document() => self.json_as(Class::Double).sql,
             F::Text | F::Bytes | F::Json => {
@@ -54,7 +58,9 @@ impl Typed {
             }
             F::Decimal => shortened("round", self, &Sql::number(digits))
                 .unwrap_or_else(|| compose("mysql_fixed({}, {})", &[value, digits])),
-            F::Double if let Some(printed) = value.as_printed() => printed.clone(),
+            F::Double if let Some((digits, scale)) = value.as_open_scale() => {
+                operation(digits, 0, "round", scale, 0)
+            }
             F::Float | F::Double if *digits < 31 => {
                 compose("mysql_fixed({}, {}.0)", &[value, digits])
             }
@@ -98,6 +104,7 @@ impl Typed {
         match self.family() {
             F::Text | F::Bytes if !self.holds_time => self.sql.clone(),
             F::Text | F::Bytes => self.number(),
+            F::Double if self.sql.as_open_scale().is_some() => self.number(),
             F::Float | F::Double => compose("mysql_round({}, 0, 1)", &[&self.sql]),
             F::Integer | F::Year | F::Bit | F::Decimal => self.number(),
             F::Time | F::Moment => compose("CAST({} AS INTEGER)", &[&self.time_digits()]),

@@ -11,13 +11,16 @@ use super::value_type::Family;
 const PLAIN: u8 = 0;
 const DOCUMENT: u8 = 1;
 const TRUTH: u8 = 2;
+const OPAQUE: u8 = 3;
+const FLOAT: u8 = 4;
 
 impl Typed {
     fn with_mark(&self) -> (Sql, u8) {
         match self.family() {
             Family::Json => (self.sql.clone(), DOCUMENT),
             Family::Integer if self.is_truth => (self.sql.clone(), TRUTH),
-            Family::Bit => (self.opaque(), PLAIN),
+            Family::Bit => (self.opaque(), OPAQUE),
+            Family::Double if self.sql.as_open_scale().is_some() => (self.text(), DOCUMENT),
             Family::Float => (self.double_text(), DOCUMENT),
             Family::Integer if self.may_be_digits() => (self.argument(), DOCUMENT),
             // Without its origin it has no ZEROFILL.
@@ -71,6 +74,9 @@ impl Typed {
         // A string's mark is the number of its type, for where MySQL's way to print it is needed.
         match self.class {
             Class::Moment | Class::Time => mark = wire::DATETIME,
+            Class::Double if self.family() == Family::Float && self.has_json_functions => {
+                mark = FLOAT
+            }
             Class::Bytes => mark = self.type_number(),
             _ => {}
         }
@@ -87,7 +93,7 @@ impl Typed {
                 "json(mysql_json_extract(mysql_json_array({}, 0), '$[0]'))",
                 &[&value],
             ),
-            (value, PLAIN) => value,
+            (value, PLAIN | OPAQUE) => value,
             _ => compose("json({})", &[&self.json_text()]),
         }
     }

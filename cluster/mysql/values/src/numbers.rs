@@ -24,6 +24,16 @@ impl Typed {
             .with_form_of_digits()
     }
 
+    /// A number with an open scale as a DECIMAL, for where its scale does not show. Any other value as it is.
+    pub fn with_closed_scale(&self) -> Self {
+        match self.sql.as_open_scale() {
+            Some((digits, _)) => {
+                Self::of_digits(digits.clone().marked(Trait::Wide), 6).over([self])
+            }
+            None => self.clone(),
+        }
+    }
+
     /// The expression that gives all digits, if it was computed exactly.
     pub fn digits(&self) -> Option<&Sql> {
         self.sql

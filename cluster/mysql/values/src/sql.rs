@@ -37,6 +37,8 @@ pub enum Trait {
     Fraction,
     /// It computes with a number that may have more digits than a double.
     Wide,
+    /// It reads `x'…'` as a number, which MariaDB does not. So a column takes it by MySQL 8's rules.
+    HexNumber,
     /// It reads a DECIMAL user variable.
     Variable,
 }
@@ -76,8 +78,8 @@ enum Meaning {
     Column(Box<ColumnId>),
     /// With its name in the engine.
     Table(Box<str>),
-    /// A double, whose second part gives what it prints.
-    Printed,
+    /// A double, whose second part gives its digits, and whose fourth its scale.
+    OpenScale,
     /// A DECIMAL, whose second part gives its digits.
     Digits,
     /// A value that is read through a function, whose second part is the value as it is stored.
@@ -177,18 +179,23 @@ impl Sql {
         Self::node(Meaning::Digits, String::new(), parts, 0)
     }
 
-    /// A double that prints as this text.
-    pub fn of_printed(text: Self) -> Self {
-        let parts = vec![Self::fixed("mysql_number("), text, Self::fixed(")")];
-        Self::node(Meaning::Printed, String::new(), parts, 0)
+    /// A double for a DECIMAL whose scale is computed. One that `is_stored` fails unless that scale is zero.
+    pub fn of_open_scale(digits: Self, scale: Self, is_stored: bool) -> Self {
+        let call = match is_stored {
+            true => "mysql_expect_whole(mysql_decimal(",
+            false => "mysql_number(mysql_decimal(",
+        };
+        let [call, round, end] = [call, ", 0, 'round', ", ", 0))"].map(Self::fixed);
+        let parts = vec![call, digits, round, scale, end];
+        Self::node(Meaning::OpenScale, String::new(), parts, 0)
     }
 
-    /// What [`Self::of_printed`] was given.
-    pub fn as_printed(&self) -> Option<&Self> {
+    /// The digits and the scale that [`Self::of_open_scale`] was given.
+    pub fn as_open_scale(&self) -> Option<(&Self, &Self)> {
         let node = self
             .root()
-            .filter(|node| node.meaning == Meaning::Printed)?;
-        node.parts.get(1)
+            .filter(|node| node.meaning == Meaning::OpenScale)?;
+        node.parts.get(1).zip(node.parts.get(3))
     }
 
     /// A stored value between the two halves of the call that reads it.

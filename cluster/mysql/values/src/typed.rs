@@ -127,6 +127,14 @@ impl Typed {
         self
     }
 
+    /// The result of IF or CASE with these tests. Only MySQL takes `x'…'` for true, and it stores a chosen time as text.
+    pub fn chosen_by(mut self, tests: &[Self]) -> Self {
+        let is_hex =
+            |test: &Self| test.is_hex || (test.is_constant() && test.sql.has(Trait::HexNumber));
+        self.is_stored_as_text |= self.class.is_time() && tests.iter().any(is_hex);
+        self
+    }
+
     /// As a part of something that holds so tightly.
     pub fn within(&self, bond: Bond) -> Sql {
         if self.bond < bond {

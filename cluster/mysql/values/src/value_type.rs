@@ -38,9 +38,10 @@ pub struct Type {
     pub has_json_functions: bool,
     /// For a document that was made of one value, its class: the text does not tell a date from a string.
     pub cast_from: Option<Class>,
-    /// A document that a column of dates or times reads as its text, as MariaDB does with all. A numeric column
-    /// reads the date or time of a JSON_VALUE so.
+    /// A document, a date or a time that a column of another type reads as its text.
     pub is_stored_as_text: bool,
+    /// A time that MariaDB may lack, so an integer column rounds its fraction as in MySQL.
+    pub is_rounded: bool,
     /// STR_TO_DATE by a computed constant: a text that compares as the date or the time that it is.
     pub is_parsed_time: bool,
     /// A text that a date function made. As a number it has the digits of all its parts.
@@ -118,6 +119,7 @@ impl Type {
             has_json_functions: false,
             cast_from: None,
             is_stored_as_text: false,
+            is_rounded: false,
             is_parsed_time: false,
             holds_time: false,
         }

@@ -22,8 +22,6 @@ def excuse(family: ModuleType, found: Difference) -> str | None:
         return "MySQL overlooks that a VARCHAR of two bytes is no number"
     if objects and found.mysql.error in LACKS_FORM and sql.startswith(("CRC32(", "LPAD(", "RPAD(")):
         return "an integer argument is read as in MySQL, which lacks this form"
-    if re.fullmatch(r"-0\.0*", found.mariadb.value or "") and found.mariadb.value == f"-{ours.value}":
-        return "MariaDB gives a DECIMAL zero a sign"
     if found.call.target == "w_time" and found.place != "select" and (of_time := excuse_time(found)):
         return of_time
     if ours.value and "500:00:01." in ours.value and ours.value.replace("500:", "20:") == found.mysql.value:

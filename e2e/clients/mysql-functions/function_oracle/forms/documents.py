@@ -49,22 +49,15 @@ def without_layout(text: str | None) -> str | None:
         return None
 
 
-def has_their_elements(found: Difference) -> bool:
-    lists = [(it.value or "")[1:-1].split(", ") for it in (found.ours, found.mariadb, found.mysql)]
-    return len(set(map(len, lists))) == 1 and all(ours in theirs for ours, *theirs in zip(*lists, strict=True))
-
-
 def excuse(found: Difference) -> str | None:
     ours, theirs = found.ours.value, found.mariadb.value
-    if found.verdict in ("answer", "stored") and (document := without_layout(ours)):
-        if ours != theirs and document == without_layout(theirs):
-            return "MariaDB's document, with MySQL's spaces and order of keys"
-        if found.call.sql.startswith("JSON_ARRAY(") and has_their_elements(found):
-            return "each element of the array is that of one of the servers"
-        if theirs and "\\x" in theirs:
-            return "beside a binary string, MariaDB makes a document that is not UTF-8"
+    document = found.verdict in ("answer", "stored") and without_layout(ours)
+    if document and ours != theirs and document == without_layout(theirs):
+        return "MariaDB's document, with MySQL's spaces and order of keys"
     given = " ".join([found.call.sql, *found.row.values()])
     is_too_large = any(int(digits) >= 2**63 for digits in re.findall(r"(?<![-\d])\d{19,20}(?![.\d])", given))
-    if is_too_large and (found.mysql.value or "").startswith("-"):
+    # Its -1 fits the DECIMAL that the number does not fit, and is then no date.
+    is_no_date = ours is None and "DECIMAL(4,1)" in given and found.call.target in ("w_date", "w_moment")
+    if is_too_large and ((found.mysql.value or "").startswith("-") or is_no_date):
         return "MySQL wraps a JSON number that is beyond BIGINT around"
     return None

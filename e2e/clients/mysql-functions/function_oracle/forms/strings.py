@@ -79,7 +79,8 @@ def excuse(found: Difference) -> str | None:
         return "as released: the servers refuse to choose between two collations"
     if found.verdict == "warning" and "NULL" in arguments:
         return "which arguments are converted beside a NULL is open"
-    if found.call.sql.startswith("LOCATE(") and "''" in arguments and not "".join(arguments).isascii():
+    seeks_nothing = [found.row.get(first, first) for first in arguments[:1]] == ["''"]
+    if found.call.sql.startswith("LOCATE(") and seeks_nothing and not "".join(arguments).isascii():
         return "the servers give the place of an empty string in bytes"
     if "GROUP_CONCAT" in found.call.sql and "c_json" in found.row and "DESC" not in found.call.sql and not ours.error:
         return "in GROUP_CONCAT, MySQL does not sort JSON in its documented order"
