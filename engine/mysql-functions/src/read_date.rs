@@ -42,6 +42,7 @@ pub fn compared(value: &Value) -> Option<Moment> {
 pub(super) fn as_compared(value: &Value) -> Option<Read> {
     parts_of(value).filter(|read| {
         read.moment.day <= 31
+            && (value.as_text().is_some() || convert::number(value) >= Some(0.0))
             && Moment {
                 day: 1,
                 ..read.moment

@@ -10,7 +10,8 @@ use crate::value::Value;
 pub(super) const FUNCTIONS: &[Function] = &[
     // mysql_expect_time(value, is_day): the value, or an error if a comparison would warn of it.
     function("mysql_expect_time", (2, 2), |a| unless_null(a, expect)),
-    // mysql_json_time(document, is_day): the string in it, if that is such a value. With 1, a number can be a day.
+    // mysql_json_time(document, is_day): the string in it, if that is such a value. With 1 and not 2, a day
+    // can also be a number, or have zeros.
     function("mysql_json_time", (2, 2), |a| unless_null(a, of_document)),
     // mysql_time_digits(string): its digits behind the second.
     function("mysql_time_digits", (1, 1), |a| {
@@ -59,7 +60,12 @@ fn of_document(args: &[Value]) -> Outcome {
         _ => Value::Null,
     };
     let is_read = match is_day {
-        true => read_date::moment(&found).is_some_and(|read| read.is_whole),
+        true => read_date::moment(&found).is_some_and(|read| {
+            read.is_whole
+                && (args[1] == Value::Integer(1)
+                    || (read.moment.month > 0 && read.moment.day > 0)
+                    || read.moment.is_zero_date())
+        }),
         false => is_time(&found),
     };
     if is_read {

@@ -195,7 +195,7 @@ impl Translator<'_> {
                 made
             }
             ("nullif", [a, b]) => {
-                let sql = self.null_if(a, b)?;
+                let sql = self.null_if(&a.with_closed_scale(), b)?;
                 let mut made = self.one_of(&[a], |value| match a.with_closed_scale().digits() {
                     Some(_) => compose(
                         "CASE WHEN {sql} IS NOT NULL THEN {} END",
@@ -303,7 +303,7 @@ fn truth(test: &Typed) -> Sql {
     if test.is_string() || matches!(test.class, Json | Class::Time) {
         test.number()
     } else {
-        test.sql.clone()
+        test.with_closed_scale().sql
     }
 }
 

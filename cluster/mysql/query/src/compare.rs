@@ -46,8 +46,10 @@ impl Translator<'_> {
         right: &Typed,
     ) -> Result<Typed, MysqlError> {
         let checked = (
-            self.unless_blank(left, right),
-            self.unless_blank(right, left),
+            self.unless_blank(left, right)
+                .or_else(|| self.json_beside_bigint(left, right)),
+            self.unless_blank(right, left)
+                .or_else(|| self.json_beside_bigint(right, left)),
         );
         let (left, right) = (
             checked.0.as_ref().unwrap_or(left),

@@ -132,6 +132,7 @@ impl Translator<'_> {
             }
             // The caller has not told what it holds.
             (Class::Text, _) if matches!(value.shape, Shape::Given(_)) => AS_NEEDED,
+            (Class::Double, _) if value.sql.as_open_scale().is_some() => AS_NEEDED,
             (Class::Integer | Class::Date | Class::Null, _) => 0,
             (Class::Moment | Class::Time, _) if value.sql.has(Trait::Fraction) => AS_NEEDED,
             (Class::Moment | Class::Time | Class::Decimal | Class::Double, _) => {
@@ -160,10 +161,10 @@ impl Translator<'_> {
             .iter()
             .map(|value| self.time_digits(value))
             .fold(least, u8::max);
-        let each = Vec::from_iter(
-            open.iter()
-                .map(|value| compose("mysql_time_digits({})", &[&value.sql])),
-        );
+        let each = Vec::from_iter(open.iter().map(|value| match value.sql.as_open_scale() {
+            Some((_, scale)) => scale.clone(),
+            None => compose("mysql_time_digits({})", &[&value.sql]),
+        }));
         Some(compose("max({}, {})", &[&least, &each.joined(", ")]).marked(Trait::Fraction))
     }
 
@@ -188,6 +189,14 @@ impl Translator<'_> {
             class,
             digits,
         )
+    }
+
+    /// A call that makes a TIME with the digits of this number of seconds.
+    pub(super) fn timed_by(&self, function: &str, args: &[Sql], count: &Typed) -> Typed {
+        match count.sql.as_open_scale() {
+            Some(_) => self.timed_like(function, args, Class::Time, (&[count], 0)),
+            None => self.timed(function, args, Class::Time, self.second_digits(count)),
+        }
     }
 
     /// Those of a number of seconds.

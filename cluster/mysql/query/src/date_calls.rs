@@ -97,12 +97,10 @@ impl Translator<'_> {
                 }
                 self.timediff(a, b)
             }
-            ("sec_to_time", [count]) => {
-                self.timed(name, &[seconds(count)], Time, self.second_digits(count))
-            }
+            ("sec_to_time", [count]) => self.timed_by(name, &[seconds(count)], count),
             ("maketime", [hour, minute, second]) => {
                 let parts = [hour.count(), minute.count(), seconds(second)];
-                self.timed(name, &parts, Time, self.second_digits(second))
+                self.timed_by(name, &parts, second)
             }
             ("time_to_sec", [time]) => self.in_seconds(name, &[self.time_argument(time)], time),
             ("convert_tz", [moment, from, to]) => {
@@ -245,7 +243,10 @@ impl Translator<'_> {
 
     fn add_time(&mut self, name: &str, start: &Typed, time: &Typed) -> Typed {
         let digits = self.time_digits(start).max(self.time_digits(time));
-        let (given, is_number) = ([start, time], matches!(start.class, Integer | Decimal));
+        let (given, is_number) = (
+            [start, time],
+            matches!(start.class, Integer | Decimal) && !start.is_year(),
+        );
         let (start, class) = match start.class {
             _ if name == "timestamp" => (
                 compose("mysql_moment({})", &[&self.date_argument(start)]),
@@ -346,7 +347,10 @@ impl Translator<'_> {
             digits => digits,
         };
         let mut args = vec![seconds(count), self.zone_argument()];
-        if digits == AS_NEEDED && self.has_newest_functions() {
+        if count.sql.as_open_scale().is_some() {
+            return self.timed_like("from_unix", &args, Moment, (&[count], 0));
+        }
+        if (digits == AS_NEEDED || count.is_string()) && self.has_newest_functions() {
             args.push(Sql::number(-1));
         }
         let mut made = self.timed("from_unix", &args, Moment, digits);

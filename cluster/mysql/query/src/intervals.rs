@@ -123,16 +123,17 @@ impl Translator<'_> {
             }
             _ => ("add", day.operand(), Class::Text),
         };
-        let least = match unit {
-            "SECOND" => self.second_digits(amount),
-            _ if unit.ends_with("MICROSECOND") => 6,
-            _ => 0,
+        let digits: (&[&Typed], u8) = match unit {
+            "SECOND" if amount.sql.as_open_scale().is_some() => (&[day, amount], 0),
+            "SECOND" => (&[day], self.second_digits(amount)),
+            _ if unit.ends_with("MICROSECOND") => (&[day], 6),
+            _ => (&[day], 0),
         };
         self.timed_like(
             function,
             &[start, by, compose("'{}'", &[&unit])],
             class,
-            (&[day], least),
+            digits,
         )
         .over([day, amount])
     }

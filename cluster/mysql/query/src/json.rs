@@ -8,13 +8,13 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_limits::fit_for;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
-use tidegate_mysql_schema::types::MysqlError;
+use tidegate_mysql_schema::types::{MysqlError, wire};
 
 use super::Translator;
 use super::calls::{arguments, wrong_count};
 use super::derivation::Rank;
 use super::sql::{Joined, Sql, compose};
-use super::typed::Typed;
+use super::typed::{Shape, Typed};
 use super::value_type::{Collation, Family, Type};
 
 /// Functions whose result is `true` or `false` in JSON.
@@ -48,6 +48,13 @@ impl Translator<'_> {
                 Typed::new(compose(template, &[&value.sql, &how]), class).over([value]),
             )
         })
+    }
+
+    /// MySQL converts a constant to the type of a BIGINT column before it compares them, also a document.
+    pub(super) fn json_beside_bigint(&self, value: &Typed, column: &Typed) -> Option<Typed> {
+        let is_bigint = column.shape == Shape::Column && column.kind.wire == wire::LONGLONG;
+        (value.is_document() && value.is_constant() && is_bigint)
+            .then(|| self.only_warning(value.json_as(Class::Decimal)))
     }
 
     /// BETWEEN and IN do not compare JSON as such. Beside a number it is one, and as a bound it is otherwise its text.
@@ -145,7 +152,8 @@ impl Translator<'_> {
             made.cast_from = args
                 .last()
                 .map(|it| it.class)
-                .filter(|it| it.is_time() || *it == Class::Decimal);
+                .filter(|it| it.is_time() || *it == Class::Decimal)
+                .or(Some(Class::Json));
         }
         Ok(Some(made))
     }
@@ -175,7 +183,9 @@ impl Translator<'_> {
         if args.len() != 6 {
             return Err(wrong_count("json_value"));
         }
-        args[0] = self.container("json_value", &args[0])?;
+        if args[1].class != Class::Null {
+            args[0] = self.container("json_value", &args[0])?;
+        }
         let column = match &list.clauses[..] {
             [FunctionArgumentClause::JsonReturningClause(it)] => Some(column_of(&it.data_type)?),
             _ => None,

@@ -103,9 +103,7 @@ impl Translator<'_> {
     /// ROUND or TRUNCATE. A constant number of places is the scale of the result.
     fn rounded(&self, name: &str, value: &Typed, places: &Typed) -> Typed {
         if value.class.is_time() {
-            // As in MySQL 8. MariaDB rounds the time itself.
-            let double = Typed::new(compose("({} * 1.0)", &[&value.number()]), Class::Double);
-            return self.rounded(name, &double, places).with_decimals(FREE);
+            return self.rounded_time(name, value, places);
         }
         if let Some((only, scale)) = self.opened(&[value], None)
             && value.is_repeatable()
@@ -167,6 +165,16 @@ impl Translator<'_> {
             }
         };
         made.with_magnitude(value.whole_digits() + 1)
+    }
+
+    /// As in MySQL 8, a double whose zero has a sign. MariaDB rounds the time itself.
+    fn rounded_time(&self, name: &str, time: &Typed, places: &Typed) -> Typed {
+        let double = Typed::new(compose("({} * 1.0)", &[&time.number()]), Class::Double);
+        let mut made = self.rounded(name, &double, places).with_decimals(FREE);
+        if time.class == Class::Time && time.is_repeatable() {
+            made.sql = compose("(abs({}) * sign({}))", &[&made.sql, &double.sql]);
+        }
+        made
     }
 
     fn known_places(places: &Typed) -> Option<i64> {

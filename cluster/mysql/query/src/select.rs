@@ -380,6 +380,13 @@ impl Translator<'_> {
                     // It is rounded as it is sent.
                     _ => typed.sql.clone(),
                 },
+                Class::Double
+                    if reader.takes_digits
+                        && reader.is_query
+                        && let Some((digits, _)) = typed.sql.as_open_scale() =>
+                {
+                    digits.clone()
+                }
                 _ if self.query.is_recursive_set
                     && (typed.needs_folding()
                         || typed.mark().is_some() && typed.may_hold_nul()) =>

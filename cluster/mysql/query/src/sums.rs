@@ -1,5 +1,6 @@
 //! SUM, AVG and the other aggregates that compute with numbers.
 
+use sqlparser::ast::BinaryOperator as Op;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_values::numbers;
 use tidegate_mysql_values::numbers::operation;
@@ -20,6 +21,9 @@ impl Translator<'_> {
     /// SUM or AVG.
     pub(super) fn summed(&self, name: &str, arg: &Typed, is_window: bool, of: Of<'_>) -> Typed {
         let (arg, is_mean) = (self.numeric(arg), name == "avg");
+        if let Some((only, scale)) = self.opened(&[&arg], is_mean.then_some(&Op::Divide)) {
+            return self.reopened(self.summed(name, &only[0], is_window, of), scale);
+        }
         let scale = arg.kind.decimals + if is_mean { QUOTIENT_DIGITS } else { 0 };
         if !matches!(arg.class, Class::Integer | Class::Decimal) {
             return Typed::new(of(name, arg.operand()), Class::Double)

@@ -53,9 +53,18 @@ impl Typed {
 
     /// This column of a subquery, read as `source`. `has_digits` is what `query_with_digits` said.
     pub fn read_from(&self, source: Sql, has_digits: bool) -> Sql {
+        if let Some((_, scale)) = self.sql.as_open_scale().filter(|_| has_digits) {
+            // The columns of the subquery cannot be read outside it.
+            let scale = match scale.has(Trait::Column) || scale.has(Trait::Window) {
+                true => compose("mysql_time_digits({})", &[&source]),
+                false => scale.clone(),
+            };
+            return Sql::of_open_scale(source, scale, true);
+        }
         match has_digits && self.digits().is_some() {
             true if self.may_be_digits() => Sql::of_digits(source.marked(Trait::Wide)),
             true => Sql::of_digits(source),
+            false if self.sql.has(Trait::HexNumber) => source.marked(Trait::HexNumber),
             false => source,
         }
     }

@@ -6,7 +6,7 @@ use tidegate_mysql_schema::definition::{ColumnDefinition, Form, Table};
 use tidegate_mysql_schema::types::{ColumnKind, flags, wire};
 use tidegate_sql::names;
 
-use super::derivation::Derivation;
+use super::derivation::{Derivation, Rank};
 use super::sql::{Sql, Trait};
 
 /// What MySQL knows of a value before it runs the statement.
@@ -250,7 +250,9 @@ impl Type {
             },
             ..part.computed()
         };
-        let all = typed.map(own).reduce(|a, b| a.merged_with(&b));
+        let all = typed
+            .map(own)
+            .reduce(|a, b| a.beside(&b).merged_with(&b.beside(&a)));
         let mut all = all.unwrap_or_else(|| Self::of(Class::Null));
         all.kind.flags &= !(flags::ZEROFILL
             | flags::NOT_NULL
@@ -258,6 +260,22 @@ impl Type {
             | flags::UNIQUE_KEY
             | flags::AUTO_INCREMENT);
         all
+    }
+
+    /// Beside a text, a document is one in `utf8mb4_bin`.
+    fn beside(&self, other: &Self) -> Self {
+        match self.class == Class::Json && self.has_json_functions && other.class == Class::Text {
+            true => Self {
+                collation: Collation::Binary,
+                derivation: Derivation::new(Rank::Implicit, "utf8mb4_bin"),
+                kind: ColumnKind {
+                    length: self.kind.length,
+                    ..kind_of(Class::Text)
+                },
+                ..Self::of(Class::Text)
+            },
+            false => self.clone(),
+        }
     }
 
     fn merged_with(&self, other: &Self) -> Self {

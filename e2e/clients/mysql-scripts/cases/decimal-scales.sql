@@ -30,11 +30,14 @@ INSERT INTO r (s, w) SELECT AVG(w), AVG(a) FROM t
 => 1 affected, id 20
 INSERT INTO r (s, w) SELECT a / 7, a / 7 FROM t WHERE w = 0
 => 1 affected, id 21
-SELECT s, w FROM r ORDER BY id
+-- As in MySQL 8, a product of zero has no scale.
+SELECT s FROM r WHERE id = 4
+=> '0.0000'
+=! '0'
+SELECT s, w FROM r WHERE id <> 4 ORDER BY id
 => '0' | NULL
 => '0' | NULL
 => '0.00' | NULL
-=> '0.0000' | NULL
 => '0' | NULL
 => '0' | NULL
 => '0' | NULL

@@ -88,7 +88,7 @@ UPDATE t SET v = NULLIF(w, '')
 => error 1292
 SELECT j = 0, CAST(CAST(2.5 AS JSON) AS SIGNED), JSON_ARRAY(f, 1e0) FROM t
 => error 1064
-=! '0' | '3' | '["base64:type16:QQ==", 1]'
+=! '0' | '3' | '["base64:type16:QQ==", 1.0]'
 -- Collations
 -- Released programs may compare columns of two collations.
 SELECT g = c, g IN (c, 'x'), CONCAT(g, c) = 'aB' FROM t

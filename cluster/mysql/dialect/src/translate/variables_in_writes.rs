@@ -45,8 +45,13 @@ impl Writer<'_> {
             .filter(|all| all.stored.len() < STORED_MAX);
         let all = all.ok_or_else(|| refusal(&format!("in more than {STORED_MAX} values")))?;
         let at = all.stored.len();
-        all.stored
-            .push(typed.digits().unwrap_or(&typed.sql).clone());
+        all.stored.push(
+            typed
+                .with_closed_scale()
+                .digits()
+                .unwrap_or(&typed.sql)
+                .clone(),
+        );
         let source = match is_update {
             true => Sql::column(VALUES, &format!("_{at}")),
             false => self.bind(Parameter::Kept(at)),
