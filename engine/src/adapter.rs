@@ -49,7 +49,7 @@ mod remembered;
 mod replacement;
 mod resolution;
 mod result_types;
-mod schema_steps;
+mod schema_versions;
 mod sized;
 mod spared;
 mod spilled;
@@ -82,6 +82,7 @@ use log_file::{Disk, Log};
 pub(crate) use nested::Nested;
 pub use reads::{Reads, table_exists};
 use remembered::Remembered;
+use schema_versions::SchemaVersions;
 pub(crate) use spared::{at_disk, sparing};
 pub(crate) use statements::Counted;
 #[cfg(test)]
@@ -98,6 +99,7 @@ use translate::{contain, from_core, not_utf8, to_core};
 pub struct Database {
     inner: Opaque<Arc<tc::Database>>,
     log: Arc<Log>,
+    schemas: Opaque<Arc<SchemaVersions>>,
 }
 
 /// A connection: one user at a time.
@@ -105,7 +107,9 @@ pub struct Connection {
     inner: Opaque<Arc<tc::Connection>>,
     cache: Opaque<StatementCache>,
     remembered: Option<Remembered>,
-    schema_steps: Option<remembered::SchemaSteps>,
+    schemas: Opaque<Arc<SchemaVersions>>,
+    /// The version that `schemas` has of this connection's open transaction.
+    own_schema: Option<i64>,
     types: result_types::KnownTypes,
     broken: bool,
     only_planned: bool,
@@ -178,7 +182,7 @@ impl Database {
         let path = path
             .to_str()
             .ok_or_else(|| Error::Io(format!("{} is not UTF-8", path.display())))?;
-        let log = Log::of(path);
+        let (log, schemas) = (Log::of(path), Arc::<SchemaVersions>::default());
         let inner = contain(|| {
             let io: Arc<dyn tc::IO> = Arc::new(Disk::new(path)?);
             let options = tc::OpenOptions::new(Arc::new(resolution::OwnDialect::new()?));
@@ -187,13 +191,14 @@ impl Database {
             let database =
                 tc::Database::open(io, path, dialect::add_to(functions::add_to(options)?)?)?;
             for listing in listings {
-                database.register_internal_vtab(listing)?;
+                database.register_internal_vtab(listing::Registered(listing, schemas.clone()))?;
             }
             Ok(database)
         })?;
         Ok(Self {
             inner: Opaque::new(inner),
             log,
+            schemas: Opaque::new(schemas),
         })
     }
 
@@ -213,7 +218,8 @@ impl Database {
             inner: Opaque::new(inner),
             cache: Opaque::new(StatementCache::default()),
             remembered: None,
-            schema_steps: None,
+            schemas: self.schemas.clone(),
+            own_schema: None,
             types: result_types::KnownTypes::default(),
             broken: false,
             only_planned: false,
@@ -258,6 +264,10 @@ impl Connection {
         let params = [Value::from(name), Value::from(row)];
         let params = params.iter().map(Value::as_ref);
         let outcome = self.drive(&mut statement, params, |_| Ok(ControlFlow::Continue(())));
+        if self.is_autocommit() {
+            // The version stays.
+            self.schemas.forget();
+        }
         outcome.map(drop)
     }
 
@@ -571,6 +581,7 @@ impl Connection {
         params: impl Iterator<Item = ValueRef<'p>>,
         mut each: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>>,
     ) -> Result<i64> {
+        self.check_own_schema();
         let _keys = (self.ignores_violations).then(|| keys::OffOnceBegun::new(&self.inner));
         // The inner result is the engine's, the outer one the caller's closure's.
         let (mut kept_rows, mut counted) = (false, None);
@@ -607,6 +618,7 @@ impl Connection {
         self.is_half_written |=
             matches!(driven, Err(Error::Interrupted)) && undo::lacks_undo(statement);
         let sql = &statement.get_program().sql;
+        self.settle_own_schema(sql, matches!(driven, Ok(Ok(_))));
         match driven {
             Ok(Ok(changes)) if first_word(sql).eq_ignore_ascii_case("ALTER") => {
                 let settled = self.settle_altered(sql);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use tidegate_gate::{SchemaSource, StoredSchema};
+use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 
 use crate::adapter::{Connection, Reads};
 use crate::error::Result;
@@ -15,7 +16,7 @@ pub(crate) mod exact_indexes;
 pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;
-mod rows;
+pub(crate) mod rows;
 pub mod spelling;
 mod state;
 mod table_info;
@@ -30,6 +31,9 @@ pub use tidegate_sql::{columns, rules};
 /// The shape of a table, or `None` when there is no table of this name. Names compare
 /// without regard to case.
 pub fn table_shape(source: &mut impl Reads, name: &str) -> Result<Option<TableShape>> {
+    if let Some(rows) = source.known_schema()? {
+        return rows.object("table", name).map(SchemaRow::shape).transpose();
+    }
     let mut found = None;
     source.read(
         "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE",
@@ -47,29 +51,15 @@ pub fn table_shape(source: &mut impl Reads, name: &str) -> Result<Option<TableSh
     Ok(Some(shape))
 }
 
-/// The part of the stored schema that belongs to the tables of these folded names, in the transaction that changed them.
-pub(crate) fn stored_tables(
-    connection: &mut Connection,
-    tables: &BTreeSet<String>,
-) -> Result<StoredSchema> {
-    let version = connection.schema_version()?;
-    let (mut texts, mut declared_tables) = (Vec::new(), HashMap::new());
-    for table in tables {
-        if connection.knows_table(table) {
-            let objects = texts::objects_of(connection, table)?;
-            texts.extend(objects.into_iter().map(|it| (it.name, it.sql)));
-            let declared = declared::table_name(connection, table)?;
-            declared_tables.extend(declared.map(|name| (table.clone(), name)));
-        }
-    }
-    Ok(StoredSchema {
-        version,
-        texts,
-        declared_tables,
-    })
-}
-
 impl SchemaSource for Connection {
+    fn shared_rows(&mut self) -> Result<Option<SchemaRows>> {
+        self.schema_rows().map(Some)
+    }
+
+    fn declared_tables(&mut self, tables: &BTreeSet<String>) -> Result<HashMap<String, String>> {
+        Ok(declared::Names::of(self, tables.iter().map(|name| ("table", name.as_str())))?.tables)
+    }
+
     fn stored_schema(&mut self) -> Result<StoredSchema> {
         let version = self.query_integer("PRAGMA schema_version", &[])?;
         let mut texts = Vec::new();

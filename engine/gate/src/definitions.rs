@@ -10,7 +10,9 @@ use turso_parser::ast::*;
 use super::facts_of::{inputs, key_terms, table_facts};
 use super::index_facts::{Indexed, key_parts, leading};
 use super::object_traits::Guards;
-use super::schema_facts::{Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, key};
+use super::schema_facts::{
+    Definition, Form, IndexFacts, Object, SchemaFacts, TableFacts, Trait, key,
+};
 use super::search::SearchTable;
 use super::vectors;
 use super::workarounds::exact_like::depends_on_case;
@@ -72,11 +74,75 @@ impl Definition {
             object,
         })
     }
+
+    /// Which of [`SchemaFacts::flags`] it sets.
+    pub(super) fn flags(&self) -> [bool; 5] {
+        let of_tables = self.form.is_of_tables;
+        match &self.object {
+            Object::Table { facts, .. } => [
+                of_tables,
+                facts.guards.are_needed,
+                facts.has_irregular_key(),
+                false,
+                false,
+            ],
+            Object::Index { facts, .. } => [
+                of_tables,
+                !facts.guards.shapes.is_empty(),
+                false,
+                facts.guards.may_be_exact,
+                facts.vector.is_some(),
+            ],
+        }
+    }
+}
+
+impl TableFacts {
+    /// Its entries in [`SchemaFacts::traits`].
+    pub(super) fn traits(&self) -> impl Iterator<Item = (Trait, String)> {
+        let own = [
+            (
+                Trait::DeferredKey,
+                self.foreign_keys.iter().any(|it| it.deferred),
+            ),
+            (Trait::GeneratedColumn, !self.generated.is_empty()),
+            (Trait::Autoincrement, self.autoincrement),
+            (Trait::WithoutRowid, self.is_without_rowid),
+            (Trait::Auxiliary, crate::names::is_auxiliary(&self.name)),
+        ];
+        let own = own.into_iter().filter_map(|(it, has)| has.then_some(it));
+        let parents = self
+            .foreign_keys
+            .iter()
+            .map(|it| Trait::ChildOf(key(&it.parent)));
+        own.chain(parents).map(|it| (it, key(&self.name)))
+    }
 }
 
 impl SchemaFacts {
+    /// What holds for the schema if it holds for one of its objects.
+    pub(super) fn flags(&mut self) -> [&mut bool; 5] {
+        [
+            &mut self.has_table_features,
+            &mut self.has_guards,
+            &mut self.has_irregular_keys,
+            &mut self.has_exact_forms,
+            &mut self.has_vector_indexes,
+        ]
+    }
+
+    /// Adds a table, or replaces the one of its name.
+    pub(super) fn put_table(&mut self, table: Arc<TableFacts>) {
+        self.traits.extend(table.traits().map(|it| (it, ())));
+        self.tables.insert(key(&table.name), table);
+    }
+
     /// Adds the object, unless one has its name.
-    pub(super) fn define(&mut self, Definition { name, form, object }: &Definition) {
+    pub(super) fn define(&mut self, definition: &Definition) {
+        let Definition { name, form, object } = definition;
+        for (flag, is_set) in self.flags().into_iter().zip(definition.flags()) {
+            *flag |= is_set;
+        }
         self.note_form(*form);
         match object {
             Object::Table { .. } if self.tables.contains_key(name) => {}
@@ -86,19 +152,13 @@ impl SchemaFacts {
                 indexed,
                 search,
             } => {
-                self.has_guards |= facts.guards.are_needed;
-                self.has_irregular_keys |= facts.has_irregular_key();
-                self.may_have.add(facts);
-                self.tables.insert(name.clone(), facts.clone());
+                self.put_table(facts.clone());
                 self.indexed.insert(name.clone(), indexed.clone());
                 if let Some(search) = search.as_deref() {
                     self.searches.insert(search.name.clone(), search.clone());
                 }
             }
             Object::Index { facts, order } => {
-                self.has_guards |= !facts.guards.shapes.is_empty();
-                self.has_exact_forms |= facts.guards.may_be_exact;
-                self.has_vector_indexes |= facts.vector.is_some();
                 self.add_index(name.clone(), facts.clone());
                 if let Some(order) = order {
                     self.indexed.change(key(&facts.table), |table| {

@@ -5,6 +5,8 @@
 //! gate asks each foreign key of the schema itself. The same queries decide where the engine miscounts
 //! violations (`threads/keys.rs`).
 
+use std::collections::BTreeSet;
+
 use turso_parser::ast::RefAct;
 
 use super::schema_facts::{ForeignKey, SchemaFacts, TableFacts};
@@ -40,10 +42,29 @@ impl SchemaFacts {
 
     /// The tables that a [mixed](Reference::is_mixed) key refers to.
     pub fn parents_of_mixed_keys(&self) -> &[String] {
-        self.parents_of_mixed_keys.get_or_init(|| {
-            let mixed = self.references().filter(Reference::is_mixed);
-            mixed.map(|mixed| mixed.key.parent.clone()).collect()
-        })
+        self.parents_of_mixed_keys
+            .get_or_init(|| parents_of(self.references().filter(Reference::is_mixed)))
+    }
+
+    /// Takes those over from facts that differ only in the tables of these folded names, if they are known there.
+    pub(super) fn follow_mixed_keys(&mut self, earlier: &Self, tables: &BTreeSet<String>) {
+        let Some(known) = earlier.parents_of_mixed_keys.get() else {
+            return;
+        };
+        let changed = tables.iter().filter_map(|name| self.table(name));
+        let parents = tables
+            .iter()
+            .cloned()
+            .chain(known.iter().map(|it| it.to_ascii_lowercase()));
+        let parents = BTreeSet::from_iter(parents);
+        let children = parents
+            .iter()
+            .flat_map(|it| self.children_of(it))
+            .chain(changed);
+        let mixed = children
+            .flat_map(|it| self.references_of(it))
+            .filter(Reference::is_mixed);
+        self.parents_of_mixed_keys = parents_of(mixed).into();
     }
 
     /// Released versions could drop a column and leave its key behind. Such a key means nothing.
@@ -60,6 +81,10 @@ impl SchemaFacts {
                 is_parent_dropped: false,
             })
     }
+}
+
+fn parents_of<'f>(keys: impl Iterator<Item = Reference<'f>>) -> Vec<String> {
+    Vec::from_iter(BTreeSet::from_iter(keys.map(|it| it.key.parent.clone())))
 }
 
 impl TableFacts {

@@ -219,14 +219,15 @@ pub(super) fn check_size(statement: &Stmt, after: &SchemaFacts) -> Result<()> {
 
 /// The tables that have a foreign key on a generated column, each with its refusal.
 pub(super) fn unsupported_keys(facts: &SchemaFacts) -> Vec<(String, Error)> {
-    if !facts.may_have.generated_columns {
-        return Vec::new();
-    }
+    let tables = facts.tables_with(super::schema_facts::Trait::GeneratedColumn);
+    let mut tables = Vec::from_iter(tables.flat_map(|it| facts.children_of(&it.name).chain([it])));
+    tables.sort_by_cached_key(|it| key(&it.name));
+    tables.dedup_by(|one, other| one.name == other.name);
     let generated = |table: &TableFacts, columns: &[String]| {
         let found = columns.iter().find(|column| table.is_generated(column))?;
         Some(refusals::GENERATED_COLUMN.refuse(&format!("{}.{found}", table.name)))
     };
-    let refused = facts.tables().filter_map(|child| {
+    let refused = tables.into_iter().filter_map(|child| {
         let error = child.foreign_keys.iter().find_map(|key| {
             generated(child, &key.columns)
                 .or_else(|| generated(facts.table(&key.parent)?, &key.parent_columns))
@@ -269,7 +270,9 @@ pub(super) fn check_upsert(step: &Step<'_>, facts: &SchemaFacts) -> Result<()> {
     else {
         return Ok(());
     };
-    let keys = facts.tables().flat_map(|child| &child.foreign_keys);
+    let keys = facts
+        .children_of(&step.table)
+        .flat_map(|child| &child.foreign_keys);
     let acting = keys.filter(|key| {
         names::same(&key.parent, &step.table)
             && !matches!(key.on_update, RefAct::NoAction | RefAct::Restrict)

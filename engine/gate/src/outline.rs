@@ -286,7 +286,7 @@ fn may_discard_violations(trigger: &TriggerFacts, facts: &SchemaFacts) -> bool {
         facts
             .table(&command.table)
             .is_some_and(|table| !table.foreign_keys.is_empty())
-            || facts.tables().any(|table| table.refers_to(&command.table))
+            || facts.children_of(&command.table).next().is_some()
     };
     trigger.body.skips_late && trigger.commands.iter().any(has_keys)
 }

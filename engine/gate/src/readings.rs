@@ -3,18 +3,24 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
+
+use super::facts_of::trigger_facts;
 use super::parsing::parse;
 use super::place::Place;
 use super::schema_facts::{
-    Definition, Object, Objection, Placed, SchemaFacts, Stored, TableFacts, key,
+    Definition, Form, Object, Objection, SchemaFacts, Stored, TableFacts, TriggerFacts, key,
 };
-use super::schema_source::{SchemaSource, StoredSchema};
+use super::schema_source::SchemaSource;
 use super::{classify, ddl, generated, vectors};
 use crate::error::{Error, Result};
 use crate::names;
 
 /// Stands for the table of the objects without a [`Definition`]. No name holds a NUL.
 const OTHERS: &str = "\0";
+
+/// Objects of an earlier reading that need not be parsed again, by their texts.
+type Known<'f> = HashMap<&'f str, &'f Arc<Stored>>;
 
 impl SchemaFacts {
     /// Reads the schema through a connection. What would not replicate, or cannot be read,
@@ -23,64 +29,101 @@ impl SchemaFacts {
         Self::default().read_again(connection)
     }
 
-    /// The same, but parses only the tables and indexes whose texts these facts were not read from.
+    /// The same, but takes over what has not changed since these facts were read.
     pub fn read_again(&self, connection: &mut impl SchemaSource) -> Result<Self> {
-        let schema = connection.stored_schema()?;
-        let mut facts = self.followed_by(schema.texts);
-        facts.version = schema.version;
-        facts.respell(facts.tables.clone().keys(), &schema.declared_tables);
+        let Some(rows) = connection.shared_rows()? else {
+            let schema = connection.stored_schema()?;
+            let mut facts =
+                self.followed_by(schema.texts.iter().map(|(name, sql)| (&**name, &**sql)));
+            facts.version = schema.version;
+            facts.respell(facts.tables.clone().keys(), &schema.declared_tables);
+            return Ok(facts);
+        };
+        let (mut facts, tables) = self.with_changes(&rows).unwrap_or_else(|| {
+            let facts = self.followed_by(texts(Vec::from_iter(rows.backwards()).into_iter().rev()));
+            let tables = facts.tables.keys().cloned().collect();
+            (facts, tables)
+        });
+        facts.respell(&tables, &connection.declared_tables(&tables)?);
+        (facts.version, facts.rows) = (rows.version, Some(rows));
         Ok(facts)
     }
 
     /// From the texts of the schema table, in its order.
     pub fn from_texts(texts: impl IntoIterator<Item = (String, String)>) -> Self {
-        Self::default().followed_by(texts.into_iter().collect())
+        let texts = Vec::from_iter(texts);
+        Self::default().followed_by(texts.iter().map(|(name, sql)| (&**name, &**sql)))
     }
 
-    /// The facts of a schema that differs only in the tables of these folded names, whose texts `part` has. `None` where
-    /// other objects may depend on them, so that all must be read.
-    #[doc(hidden)]
-    pub fn with_tables(&self, tables: &BTreeSet<String>, part: StoredSchema) -> Option<Self> {
-        if !self.is_separable() {
-            return None;
-        }
-        let (mut facts, mut known) = (self.clone(), HashMap::new());
-        for table in tables {
+    /// The facts of another version, with the folded names of the tables that differ. Views and triggers are added anew.
+    /// `None` if the order of all objects may matter.
+    fn with_changes(&self, rows: &SchemaRows) -> Option<(Self, BTreeSet<String>)> {
+        let earlier = self.rows.as_ref().filter(|_| self.is_separable())?;
+        let tables = rows.changed_tables(earlier);
+        let (mut facts, mut known) = (self.without_dependents(), Known::new());
+        for table in &tables {
             facts.drop_table(table);
+            facts.searches.remove(table);
             facts.stored.remove(table);
-            for (place, object) in self.stored.get(table).into_iter().flat_map(|it| it.iter()) {
-                // What it has set for the whole schema cannot be taken back.
-                let is_gone = || part.texts.iter().all(|(_, sql)| *sql != object.sql);
-                if object.definition.as_ref()?.form.is_of_tables && is_gone() {
-                    return None;
-                }
-                facts.features.remove(place);
-                known.insert(object.sql.as_str(), object);
+            for (sql, object) in self.stored_under(table) {
+                facts.count(object.definition.as_ref()?, -1);
+                known.insert(sql, object);
             }
         }
-        facts.add_texts(part.texts, &known);
-        facts.new_form = facts.features.values().next().copied();
-        facts.version = part.version;
-        facts.respell(tables, &part.declared_tables);
-        facts.is_separable().then_some(facts)
+        let own = tables.iter().flat_map(|table| rows.of_table(table));
+        facts.add_texts(texts(own.filter(|row| !row.is_dependent())), &known);
+        facts.new_form = facts.features.keys().next().copied();
+        for (count, flag) in facts.flagged.into_iter().zip(facts.flags()) {
+            *flag = count > 0;
+        }
+        let [views, earlier_views] =
+            [rows, earlier].map(|it| it.dependents().filter(|row| row.kind == "view"));
+        if views.eq(earlier_views) && facts.searches.keys().eq(self.searches.keys()) {
+            known.extend(
+                self.stored_under(OTHERS)
+                    .filter(|(_, it)| it.trigger.is_some()),
+            );
+        }
+        facts.add_texts(texts(rows.dependents()), &known);
+        facts.follow_mixed_keys(self, &tables);
+        facts.settle();
+        facts.is_separable().then_some((facts, tables))
     }
 
-    /// False for a schema of tables and indexes alone.
-    pub fn has_views_or_triggers(&self) -> bool {
-        self.stored.contains_key(OTHERS)
+    fn without_dependents(&self) -> Self {
+        let mut facts = self.clone();
+        facts.views.clear();
+        facts.triggers.clear();
+        facts.search_views.clear();
+        facts.writes_out = false;
+        facts.stored.remove(&OTHERS.to_owned());
+        facts.parents_of_mixed_keys.take();
+        facts
     }
 
-    /// The folded names of the tables whose text or indexes differ in an `earlier` reading. `None` if other objects do.
+    fn stored_under(&self, table: &str) -> impl Iterator<Item = (&str, &Arc<Stored>)> + use<'_> {
+        let objects = self.stored.get(table).into_iter().flat_map(|it| it.iter());
+        objects.map(|it| (it.sql.as_str(), it))
+    }
+
+    /// The folded names of the tables whose text or indexes may differ in an `earlier` reading, if that is known.
     pub fn tables_changed_since(&self, earlier: &Self) -> Option<BTreeSet<String>> {
-        let address = |(_, object): &Placed| Arc::as_ptr(object);
-        let changed = self.stored.differences(&earlier.stored, |one, other| {
-            one.iter().map(address).eq(other.iter().map(address))
-        });
-        let respelled = self
-            .tables
-            .differences(&earlier.tables, |one, other| one.name == other.name);
-        let all = BTreeSet::from_iter(changed.into_iter().chain(respelled));
-        (!all.contains(OTHERS)).then_some(all)
+        Some(self.rows.as_ref()?.changed_tables(earlier.rows.as_ref()?))
+    }
+
+    /// For tests: all that must not depend on the way by which these facts were reached.
+    #[doc(hidden)]
+    pub fn printed(&self) -> String {
+        self.parents_of_mixed_keys();
+        let (rows, new_form) = (None, self.new_form.and(Some("any")));
+        format!(
+            "{:?}",
+            Self {
+                rows,
+                new_form,
+                ..self.clone()
+            }
+        )
     }
 
     /// Each table that may differ in an `earlier` reading, as it was and as it is.
@@ -98,8 +141,10 @@ impl SchemaFacts {
             .map(|name| [earlier.table(&name), self.table(&name)])
     }
 
+    /// True when each table and index has its [`Definition`].
     fn is_separable(&self) -> bool {
-        !self.has_views_or_triggers() && self.objections.is_empty() && self.searches.is_empty()
+        self.objections.is_empty()
+            && self.stored_under(OTHERS).count() == self.views.len() + self.triggers.len()
     }
 
     fn respell<'n>(
@@ -117,80 +162,103 @@ impl SchemaFacts {
         }
     }
 
-    /// The facts of a later schema. After a CREATE, which only appends a text, they are these and that object.
-    fn followed_by(&self, mut texts: Vec<(String, String)>) -> Self {
-        let mut stored = Vec::from_iter(self.stored.values().flat_map(|it| it.iter()));
-        stored.sort_unstable_by_key(|(place, _)| place);
-        // Views and objections are settled for the schema as a whole.
-        let is_continued = self.views.is_empty()
-            && self.objections.is_empty()
-            && stored.len() <= texts.len()
-            && (stored.iter().zip(&texts)).all(|((_, old), (_, sql))| old.sql == *sql);
-        let (mut facts, mut known) = (Self::default(), HashMap::new());
-        if is_continued {
-            facts = self.clone();
-            texts.drain(..stored.len());
-        } else {
-            known.extend(stored.iter().map(|(_, it)| (it.sql.as_str(), it)));
-        }
-        facts.add_texts(texts, &known);
-        facts.note_forms_of_schema();
-        facts.settle_views();
+    /// The facts of a whole schema.
+    fn followed_by<'t>(&self, texts: impl Iterator<Item = (&'t str, &'t str)>) -> Self {
+        let tables = self.stored.keys().filter(|table| *table != OTHERS);
+        let mut facts = Self::default();
+        facts.add_texts(
+            texts,
+            &tables.flat_map(|table| self.stored_under(table)).collect(),
+        );
+        facts.settle();
         facts
     }
 
-    fn add_texts(&mut self, texts: Vec<(String, String)>, known: &HashMap<&str, &Arc<Stored>>) {
-        self.parents_of_mixed_keys.take();
-        for (name, sql) in texts {
-            let known = known.get(sql.as_str()).copied();
-            let mut definition = None;
-            match known.and_then(|it| it.definition.as_ref()) {
-                Some(definition) => self.define(definition),
-                None => match self.add_stored(&name, &sql) {
-                    Ok(added) => definition = added,
-                    Err(error) => self.object(&name, &error),
-                },
-            }
-            self.keep(
-                known
-                    .cloned()
-                    .unwrap_or_else(|| Arc::new(Stored { sql, definition })),
-            );
-        }
+    /// Finds what no single object shows.
+    fn settle(&mut self) {
         for (table, error) in generated::unsupported_keys(self) {
             self.object(&table, &error);
         }
+        self.note_forms_of_schema();
+        self.settle_views();
+    }
+
+    fn add_texts<'t>(
+        &mut self,
+        texts: impl Iterator<Item = (&'t str, &'t str)>,
+        known: &Known<'_>,
+    ) {
+        for (name, sql) in texts {
+            let Some(&object) = known.get(sql) else {
+                let mut object = Stored {
+                    sql: sql.to_owned(),
+                    definition: None,
+                    trigger: None,
+                };
+                if let Err(error) = self.add_stored(name, &mut object) {
+                    self.object(name, &error);
+                }
+                self.keep(Arc::new(object));
+                continue;
+            };
+            if let Some(definition) = &object.definition {
+                self.define(definition);
+            } else if let Some(trigger) = &object.trigger {
+                self.add_trigger(trigger);
+            }
+            self.keep(object.clone());
+        }
+    }
+
+    fn add_trigger(&mut self, (trigger, form): &(TriggerFacts, Form)) {
+        self.note_form(*form);
+        self.triggers
+            .entry(key(&trigger.name))
+            .or_insert_with(|| trigger.clone());
     }
 
     fn keep(&mut self, object: Arc<Stored>) {
-        self.last_place += 1;
-        let (place, definition) = (self.last_place, object.definition.as_deref());
+        let definition = object.definition.as_deref();
         let table = definition.map_or(OTHERS.to_owned(), |it| match &it.object {
             Object::Table { .. } => it.name.clone(),
             Object::Index { facts, .. } => key(&facts.table),
         });
-        if let Some(feature) = definition.and_then(|it| it.form.feature) {
-            self.features.insert(place, feature);
+        if let Some(definition) = definition {
+            self.count(definition, 1);
         }
         self.stored
-            .change(table, |all| Arc::make_mut(all).push((place, object)));
+            .change(table, |all| Arc::make_mut(all).push(object));
     }
 
-    /// Returns the definition of the object, if that can stand in for its text from now on.
-    fn add_stored(&mut self, name: &str, sql: &str) -> Result<Option<Arc<Definition>>> {
-        let mut statement = parse(sql)?;
+    /// By these counts, what an object has set for the whole schema can be taken back.
+    fn count(&mut self, definition: &Definition, more: isize) {
+        for (count, is_set) in self.flagged.iter_mut().zip(definition.flags()) {
+            *count += more * isize::from(is_set);
+        }
+        if let Some(feature) = definition.form.feature {
+            *self.features.entry(feature).or_default() += more;
+            self.features.retain(|_, count| *count > 0);
+        }
+    }
+
+    /// Also gives the object what can stand in for its text from now on.
+    fn add_stored(&mut self, name: &str, object: &mut Stored) -> Result<()> {
+        let mut statement = parse(&object.sql)?;
         let depends_on_table = vectors::declare(&mut statement, self)?;
         let definition = Definition::of(&statement).map(Arc::new);
-        match &definition {
-            Some(definition) => self.define(definition),
-            None => self.apply(&statement),
+        let trigger = trigger_facts(&statement).map(|it| Box::new((it, Form::of(&statement))));
+        match (&definition, &trigger) {
+            (Some(definition), _) => self.define(definition),
+            (_, Some(trigger)) => self.add_trigger(trigger),
+            _ => self.apply(&statement),
         }
         let is_ours = names::is_auxiliary(name) || crate::search::has_internal_names(&statement);
         if !is_ours && ddl::check(&mut statement, self, Place::Stored)?.is_none() {
             // A virtual table, a materialised view: never let through, so not in a file.
             return Err(classify::refuse(&statement));
         }
-        Ok(definition.filter(|_| !depends_on_table))
+        (object.definition, object.trigger) = (definition.filter(|_| !depends_on_table), trigger);
+        Ok(())
     }
 
     fn object(&mut self, name: &str, error: &Error) {
@@ -209,4 +277,12 @@ impl SchemaFacts {
             message: message.to_owned(),
         });
     }
+}
+
+/// The names and statements of the users' objects among these.
+fn texts<'r>(
+    rows: impl Iterator<Item = &'r SchemaRow>,
+) -> impl Iterator<Item = (&'r str, &'r str)> {
+    rows.filter(|row| names::is_user(&row.table))
+        .filter_map(|row| Some((row.name.as_str(), row.sql.as_deref()?)))
 }

@@ -55,7 +55,14 @@ impl SchemaFacts {
     }
 
     pub(super) fn drop_table(&mut self, name: &str) {
-        self.tables.remove(&key(name));
+        for entry in self
+            .tables
+            .remove(&key(name))
+            .iter()
+            .flat_map(|table| table.traits())
+        {
+            self.traits.remove(&entry);
+        }
         self.indexed.remove(&key(name));
         self.triggers
             .retain(|_, trigger| !names::same(&trigger.table, name));
@@ -83,11 +90,12 @@ impl SchemaFacts {
 
     /// Changes a table and those that refer to it.
     fn change_with_children(&mut self, table: &str, change: impl Fn(&mut TableFacts)) {
-        for (name, known) in self.tables.clone().iter() {
-            if names::same(name, table) || known.refers_to(table) {
-                self.tables
-                    .change(name.clone(), |known| change(Arc::make_mut(known)));
-            }
+        let others = self
+            .children_of(table)
+            .filter(|it| !names::same(&it.name, table));
+        for mut known in Vec::from_iter(others.chain(self.table(table)).cloned()) {
+            change(&mut known);
+            self.put_table(Arc::new(known));
         }
     }
 
@@ -102,7 +110,7 @@ impl SchemaFacts {
         match body {
             AlterTableBody::AddColumn(column) => {
                 add_column(table, column);
-                self.may_have.add(table);
+                self.traits.extend(table.traits().map(|it| (it, ())));
             }
             AlterTableBody::DropColumn(column) => {
                 let mut columns = table.columns.iter();
@@ -183,7 +191,7 @@ impl SchemaFacts {
         };
         if let Some(mut table) = self.tables.remove(&key(old)) {
             Arc::make_mut(&mut table).name = new.to_owned();
-            self.tables.insert(key(new), table);
+            self.put_table(table);
         }
         self.change_with_children(old, |child| {
             child

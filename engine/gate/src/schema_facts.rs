@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
+use tidegate_sql::schema_rows::SchemaRows;
 use tidegate_sql::shared_map::SharedMap;
 use turso_parser::ast::*;
 
@@ -44,12 +45,16 @@ pub struct SchemaFacts {
     pub(super) parents_of_mixed_keys: OnceLock<Vec<String>>,
     /// By the folded name of the table. An altered one is missing until the schema is read again.
     pub(super) indexed: SharedMap<String, Arc<super::index_facts::Indexed>>,
-    /// The objects that these facts were read from, by the folded name of their table.
-    pub(super) stored: SharedMap<String, Arc<Vec<Placed>>>,
-    pub(super) last_place: u64,
-    /// The [`Form::feature`] of those that have one, by their places.
-    pub(super) features: SharedMap<u64, &'static str>,
-    pub(super) may_have: Rarities,
+    /// What these facts were read from, if that tells what changes.
+    pub(super) rows: Option<SchemaRows>,
+    /// Its objects, by the folded name of their table.
+    pub(super) stored: SharedMap<String, Arc<Vec<Arc<Stored>>>>,
+    /// How many of its tables and indexes have each [`Form::feature`].
+    pub(super) features: BTreeMap<&'static str, isize>,
+    /// How many set each flag of the schema: see [`Definition::flags`].
+    pub(super) flagged: [isize; 5],
+    /// The folded names of the tables with each trait. Some may have lost it.
+    pub(super) traits: SharedMap<(Trait, String), ()>,
     /// Some table or index may need [`Guards`].
     pub(super) has_guards: bool,
     /// Some index may have an exact form in the place of a rare one.
@@ -58,22 +63,17 @@ pub struct SchemaFacts {
     pub(super) has_vector_indexes: bool,
 }
 
-/// What few schemas have, so that the others are not searched for it.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Rarities {
-    pub deferred_keys: bool,
-    pub generated_columns: bool,
+/// What tables are found by.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Trait {
+    /// It refers to the table of this folded name.
+    ChildOf(String),
+    DeferredKey,
+    GeneratedColumn,
+    Autoincrement,
+    WithoutRowid,
+    Auxiliary,
 }
-
-impl Rarities {
-    pub(super) fn add(&mut self, table: &TableFacts) {
-        self.deferred_keys |= table.foreign_keys.iter().any(|key| key.deferred);
-        self.generated_columns |= !table.generated.is_empty();
-    }
-}
-
-/// An object with its place in the order of reading.
-pub(super) type Placed = (u64, Arc<Stored>);
 
 /// An object of the schema table.
 #[derive(Debug)]
@@ -81,6 +81,8 @@ pub(super) struct Stored {
     pub sql: String,
     /// What can stand in for the text of a table or an index that raised no objection.
     pub definition: Option<Arc<Definition>>,
+    /// The same for a trigger, while the views and FTS5 tables stay as they are.
+    pub trigger: Option<Box<(TriggerFacts, Form)>>,
 }
 
 /// What a table or an index adds to the facts.
@@ -326,16 +328,33 @@ impl SchemaFacts {
         self.tables.values().map(Arc::as_ref)
     }
 
+    /// The tables that have a foreign key to this one.
+    pub fn children_of(&self, parent: &str) -> impl Iterator<Item = &TableFacts> {
+        self.tables_with(Trait::ChildOf(key(parent)))
+            .filter(move |child| child.refers_to(parent))
+    }
+
+    /// The tables that may have a trait, by name.
+    pub(super) fn tables_with(&self, wanted: Trait) -> impl Iterator<Item = &TableFacts> {
+        let first = wanted.clone();
+        let rest = self.traits.iter_from(move |(it, _)| *it < first);
+        rest.take_while(move |((it, _), ())| *it == wanted)
+            .filter_map(|((_, name), ())| self.tables.get(name).map(Arc::as_ref))
+    }
+
     /// True when a user's table has an AUTOINCREMENT column, so that `sqlite_sequence` is of
     /// interest to clients.
     pub fn has_autoincrement(&self) -> bool {
-        self.tables.values().any(|table| table.autoincrement)
+        self.tables_with(Trait::Autoincrement)
+            .any(|table| table.autoincrement)
     }
 
     /// True when a foreign key is checked at COMMIT.
     pub fn has_deferred_keys(&self) -> bool {
-        let mut keys = self.tables.values().flat_map(|t| &t.foreign_keys);
-        self.may_have.deferred_keys && keys.any(|key| key.deferred)
+        let mut keys = self
+            .tables_with(Trait::DeferredKey)
+            .flat_map(|t| &t.foreign_keys);
+        keys.any(|key| key.deferred)
     }
 
     /// True when a foreign key may be of a form that the engine cannot enforce.
@@ -439,7 +458,7 @@ pub(super) fn cascades(
     event: Event,
 ) -> BTreeSet<(String, Event)> {
     let mut reached = BTreeSet::new();
-    for child in facts.tables() {
+    for child in facts.children_of(table) {
         for foreign in child
             .foreign_keys
             .iter()

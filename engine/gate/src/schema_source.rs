@@ -1,7 +1,9 @@
 //! How the gate reads a schema without depending on the embedded engine.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::ops::DerefMut;
+
+use tidegate_sql::schema_rows::SchemaRows;
 
 use crate::error::Result;
 
@@ -20,11 +22,31 @@ pub struct StoredSchema {
 pub trait SchemaSource {
     /// Reads the schema table.
     fn stored_schema(&mut self) -> Result<StoredSchema>;
+
+    /// The schema table in a form that tells what has changed, if the source has one.
+    #[doc(hidden)]
+    fn shared_rows(&mut self) -> Result<Option<SchemaRows>> {
+        Ok(None)
+    }
+
+    /// [`StoredSchema::declared_tables`], of at least these tables.
+    #[doc(hidden)]
+    fn declared_tables(&mut self, _tables: &BTreeSet<String>) -> Result<HashMap<String, String>> {
+        Ok(self.stored_schema()?.declared_tables)
+    }
 }
 
 /// A guard or box around a connection works too, as it would for a parameter of the connection's own type.
 impl<T: DerefMut<Target: SchemaSource>> SchemaSource for T {
     fn stored_schema(&mut self) -> Result<StoredSchema> {
         (**self).stored_schema()
+    }
+
+    fn shared_rows(&mut self) -> Result<Option<SchemaRows>> {
+        (**self).shared_rows()
+    }
+
+    fn declared_tables(&mut self, tables: &BTreeSet<String>) -> Result<HashMap<String, String>> {
+        (**self).declared_tables(tables)
     }
 }

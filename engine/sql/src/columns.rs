@@ -7,7 +7,7 @@ use turso_parser::ast::{
 };
 
 use crate::error::Result;
-use crate::shape::{TableShape, parse_one};
+use crate::shape::{TableShape, parse_one, shape_of};
 
 /// A column as CREATE TABLE declares it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -26,14 +26,30 @@ pub struct DeclaredColumn {
 
 /// The columns of a CREATE TABLE, and its shape. Nothing for other statements.
 pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredColumn>)>> {
-    let Stmt::CreateTable {
-        body: CreateTableBody::ColumnsAndConstraints { columns, .. },
-        ..
-    } = parse_one(sql)?
-    else {
+    Ok(declared_table(sql)?.map(|table| (table.shape, table.columns)))
+}
+
+/// A table as CREATE TABLE declares it.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct DeclaredTable {
+    /// Its shape.
+    pub shape: TableShape,
+    /// Its columns.
+    pub columns: Vec<DeclaredColumn>,
+    /// The names of those that have `COLLATE RTRIM`.
+    pub trimming: Vec<String>,
+}
+
+/// The table of a CREATE TABLE. Nothing for other statements.
+pub fn declared_table(sql: &str) -> Result<Option<DeclaredTable>> {
+    let Stmt::CreateTable { tbl_name, body, .. } = parse_one(sql)? else {
         return Ok(None);
     };
-    let shape = TableShape::parse(sql)?;
+    let CreateTableBody::ColumnsAndConstraints { columns, .. } = &body else {
+        return Ok(None);
+    };
+    let trimming = columns.iter().filter(|column| trims(column));
     let columns = columns.iter().map(|column| {
         let declared = column.col_type.as_ref().map(type_text);
         let mut found = DeclaredColumn {
@@ -54,20 +70,11 @@ pub fn declared_columns(sql: &str) -> Result<Option<(TableShape, Vec<DeclaredCol
         }
         found
     });
-    Ok(Some((shape, columns.collect())))
-}
-
-/// The names of the columns of a CREATE TABLE that have `COLLATE RTRIM`.
-pub fn trimming_columns(sql: &str) -> Vec<String> {
-    let Ok(Stmt::CreateTable {
-        body: CreateTableBody::ColumnsAndConstraints { columns, .. },
-        ..
-    }) = parse_one(sql)
-    else {
-        return Vec::new();
-    };
-    let trimming = columns.iter().filter(|column| trims(column));
-    trimming.map(|it| it.col_name.as_str().to_owned()).collect()
+    Ok(Some(DeclaredTable {
+        shape: shape_of(tbl_name.name.as_str(), &body)?,
+        columns: columns.collect(),
+        trimming: trimming.map(|it| it.col_name.as_str().to_owned()).collect(),
+    }))
 }
 
 /// True for a column with `COLLATE RTRIM`.

@@ -23,6 +23,8 @@ pub mod forms;
 pub mod markers;
 pub mod names;
 pub mod rules;
+#[doc(hidden)]
+pub mod schema_rows;
 pub mod shape;
 pub mod shared_map;
 pub mod stored_text;

@@ -32,6 +32,9 @@ pub const NAMES_TABLE: &str = "_tidegate_names";
 /// compared and backed up as part of that schema, but clients neither see nor name them.
 pub const AUXILIARY: &str = "_tidegate_aux_";
 
+/// The prefix of the hidden index of an index's keys. A number, a dot and the name of that index follow.
+pub const COMPANION: &str = "_tidegate_aux_key";
+
 /// An empty table, which says that indexes and generated columns are computed with the corrected functions.
 pub const CORRECTED_TABLE: &str = "_tidegate_aux_functions_2";
 

@@ -152,7 +152,7 @@ impl Rules {
     }
 }
 
-fn shape_of(name: &str, body: &ast::CreateTableBody) -> Result<TableShape> {
+pub(crate) fn shape_of(name: &str, body: &ast::CreateTableBody) -> Result<TableShape> {
     let ast::CreateTableBody::ColumnsAndConstraints {
         columns,
         constraints,

@@ -11,18 +11,21 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
+use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 use turso_core as tc;
 use turso_ext::{
     ConstraintInfo, ConstraintOp, ConstraintUsage, IndexInfo, OrderByInfo, ResultCode,
 };
 
 use super::result_types::{Origin, origin};
+use super::schema_versions::SchemaVersions;
 use super::statements::{bind_all, step_to_end};
 use super::translate::{contain, from_core_error, to_core};
 use super::{Bindings, Connection, Nested, Reads, Row};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::known_names::Names;
+use crate::opaque::Opaque;
 use crate::value::Value;
 
 /// A table function of ours. Its only argument, which may be missing, is the name of an object.
@@ -43,6 +46,9 @@ pub type MakeRows = fn(&mut Inside, Option<&str>) -> Result<Vec<Vec<Value>>>;
 /// A statement that is running: queries inside it see what it sees.
 pub struct Inside {
     connection: Arc<tc::Connection>,
+    schemas: Opaque<Arc<SchemaVersions>>,
+    /// Those that it sees, once they were found.
+    rows: Option<SchemaRows>,
     names: Option<Arc<Names>>,
     /// The engine's texts of the tables, by their folded names.
     tables: Option<HashMap<String, String>>,
@@ -63,17 +69,15 @@ impl Inside {
         Some(move |name: &str| name.trim_end().eq_ignore_ascii_case(&wanted))
     }
 
-    /// If that name is a table's and no other object's: the name, and the number of its rows in the schema table.
-    pub(crate) fn wanted_table(&self) -> Option<(String, usize)> {
-        let (name, is_wanted) = (self.wanted.clone()?, self.wanted()?);
-        let schema = self.connection.current_schema();
-        let count = super::schema_steps::row_count(&schema, &name)?;
+    /// The rows of the schema table whose own name or whose table's may be that one, in order.
+    pub(crate) fn wanted_of<'r>(&self, rows: &'r SchemaRows) -> Option<Vec<&'r SchemaRow>> {
+        let (name, is_wanted) = (self.wanted.as_ref()?, self.wanted()?);
         // Names can differ in trailing spaces alone.
-        let tables = schema.all_tables().map(|table| table.get_name());
-        let indexes = schema.all_indexes().map(|index| index.name.as_str());
-        let is_alone = tables.chain(indexes).filter(|it| is_wanted(it)).count() == 1
-            && schema.views(tc::NamespaceId::ROOT).next().is_none();
-        is_alone.then_some((name, count))
+        let named = rows.named_from(name).filter(|row| is_wanted(&row.name));
+        let mut found = Vec::from_iter(named.flat_map(|row| rows.of_table(&row.name).chain([row])));
+        found.sort_by_key(|row| row.id);
+        found.dedup_by_key(|row| row.id);
+        Some(found)
     }
 
     /// For many queries of the same text.
@@ -91,9 +95,12 @@ impl Inside {
         Ok(names)
     }
 
-    /// The engine's text of a table. All are read at once: a join asks for one after the other.
+    /// The engine's text of a table. Unless they are in memory, all are read at once: a join asks for one after the other.
     pub(crate) fn stored_table(&mut self, table: &str) -> Result<Option<String>> {
         if self.tables.is_none() {
+            if let Some(rows) = self.known_schema()? {
+                return Ok(rows.object("table", table).and_then(|row| row.sql.clone()));
+            }
             let mut tables = HashMap::new();
             let sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'table'";
             self.read(sql, &[], |row| {
@@ -221,17 +228,38 @@ impl Reads for Inside {
             .map_err(from_core_error)?
             .map(drop)
     }
+
+    fn known_schema(&mut self) -> Result<Option<SchemaRows>> {
+        if self.rows.is_none() {
+            let mut version = None;
+            self.read("PRAGMA schema_version", &[], |row| {
+                version = row.get(0).as_integer();
+                Ok(())
+            })?;
+            self.rows = version.and_then(|version| self.schemas.get(&self.connection, version));
+        }
+        Ok(self.rows.clone())
+    }
 }
 
-impl tc::InternalVirtualTable for Listing {
+/// A listing of one database.
+pub(super) struct Registered(pub Listing, pub Arc<SchemaVersions>);
+
+impl std::fmt::Debug for Registered {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.fmt(out)
+    }
+}
+
+impl tc::InternalVirtualTable for Registered {
     fn name(&self) -> String {
-        self.name.to_owned()
+        self.0.name.to_owned()
     }
 
     fn sql(&self) -> String {
         format!(
             "CREATE TABLE x ({}, argument HIDDEN)",
-            self.columns.join(", ")
+            self.0.columns.join(", ")
         )
     }
 
@@ -240,9 +268,11 @@ impl tc::InternalVirtualTable for Listing {
         connection: Arc<tc::Connection>,
     ) -> tc::Result<Arc<RwLock<dyn tc::InternalVirtualTableCursor>>> {
         Ok(Arc::new(RwLock::new(Cursor {
-            listing: *self,
+            listing: self.0,
             inside: Inside {
                 connection,
+                schemas: Opaque::new(self.1.clone()),
+                rows: None,
                 names: None,
                 tables: None,
                 wanted: None,
@@ -261,12 +291,12 @@ impl tc::InternalVirtualTable for Listing {
         constraints: &[ConstraintInfo],
         _: &[OrderByInfo],
     ) -> std::result::Result<IndexInfo, ResultCode> {
-        let arg = self.columns.iter().position(|c| *c == "arg HIDDEN");
+        let arg = self.0.columns.iter().position(|c| *c == "arg HIDDEN");
         let equals = |column: usize| {
             let is_on = |c: &ConstraintInfo| c.column_index as usize == column;
             (constraints.iter()).position(|c| c.op == ConstraintOp::Eq && is_on(c))
         };
-        let argument = equals(arg.unwrap_or(self.columns.len()));
+        let argument = equals(arg.unwrap_or(self.0.columns.len()));
         let schema = arg.and_then(|arg| equals(arg + 1));
         let schema = schema.filter(|at| argument.is_some() && constraints[*at].usable);
         if argument.is_some_and(|at| !constraints[at].usable) {
@@ -274,7 +304,7 @@ impl tc::InternalVirtualTable for Listing {
         }
         // A name that is asked for is looked up, so that joins do not grow with the square of the schema.
         let is_name = |constraint: &ConstraintInfo| {
-            let column = self.columns.get(constraint.column_index as usize);
+            let column = self.0.columns.get(constraint.column_index as usize);
             constraint.op == ConstraintOp::Eq
                 && constraint.usable
                 && column.is_some_and(|column| column.ends_with("name TEXT"))

@@ -4,6 +4,7 @@
 //! is `CASE WHEN condition THEN key END`, which gives the same entries. The engine cannot search by that key, so a
 //! statement that does keeps its program.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tc::schema::{EXPR_INDEX_SENTINEL, Index, IndexColumn, Schema};
@@ -11,7 +12,7 @@ use turso_core as tc;
 use turso_parser::ast::Expr;
 
 use super::held::{RARE_FORM, called_by_index};
-use super::program::{Program, access_paths};
+use super::program::{Program, access_paths, has_instruction};
 
 /// The statement that takes the place of `plain`, if one does.
 pub(super) fn prepare(
@@ -19,17 +20,10 @@ pub(super) fn prepare(
     sql: &str,
     plain: &tc::Program,
 ) -> tc::Result<Option<tc::Statement>> {
-    if !plain.change_cnt_on {
+    if !plain.change_cnt_on || !has_instruction(plain, &["IdxDelete", "Program"]) {
         return Ok(None);
     }
-    let pair = |index: &Arc<Index>| conditional(index).map(|form| (index.clone(), form));
-    let mut pairs = Vec::from_iter(connection.current_schema().all_indexes().filter_map(pair));
-    if !pairs.is_empty() {
-        let program = Program::of(plain);
-        pairs.retain(|(index, _)| {
-            program.deletes_entries && program.written.contains(&index.root_page)
-        });
-    }
+    let mut pairs = pairs(&connection.current_schema(), &Program::of(plain));
     if pairs.is_empty() {
         return Ok(None);
     }
@@ -54,6 +48,19 @@ pub(super) fn prepare(
     Ok(statement
         .ok()
         .filter(|it| access_paths(it.get_program()) == access_paths(plain)))
+}
+
+/// Each such index that a program changes, with its other form.
+fn pairs(schema: &Schema, program: &Program) -> Vec<(Arc<Index>, Arc<Index>)> {
+    let written = BTreeSet::from_iter(program.written.iter().filter(|_| program.deletes_entries));
+    let tables = written
+        .iter()
+        .filter_map(|root| schema.table_name_for_root_page(**root));
+    tables
+        .flat_map(|table| schema.get_indices(tc::NamespaceId::ROOT, table))
+        .filter(|index| written.contains(&index.root_page))
+        .filter_map(|index| Some((index.clone(), conditional(index)?)))
+        .collect()
 }
 
 fn conditional(index: &Index) -> Option<Arc<Index>> {

@@ -114,11 +114,16 @@ impl Connection {
 
 /// True when a statement can fire a trigger or the action of a foreign key.
 pub(super) fn calls_programs(program: &tc::Program) -> bool {
+    has_instruction(program, &["Program"])
+}
+
+/// True when the statement itself has an instruction of one of these names.
+pub(super) fn has_instruction(program: &tc::Program, names: &[&str]) -> bool {
     let mut word = String::new();
     program.insns.iter().any(|(instruction, _)| {
         word.clear();
         write!(FirstWord(&mut word), "{instruction:?}").ok();
-        word == "Program"
+        names.contains(&word.as_str())
     })
 }
 

@@ -1,5 +1,7 @@
 //! Queries on whatever can be read.
 
+use tidegate_sql::schema_rows::SchemaRows;
+
 use super::{Connection, Row};
 use crate::error::Result;
 use crate::value::Value;
@@ -24,6 +26,12 @@ pub trait Reads {
     ) -> Result<()> {
         self.read(sql, params, each)
     }
+
+    /// The schema table as these queries see it, if it is in memory.
+    #[doc(hidden)]
+    fn known_schema(&mut self) -> Result<Option<SchemaRows>> {
+        Ok(None)
+    }
 }
 
 impl Reads for Connection {
@@ -34,6 +42,11 @@ impl Reads for Connection {
         each: impl FnMut(&Row<'_>) -> Result<()>,
     ) -> Result<()> {
         self.query(sql, params, each).map(drop)
+    }
+
+    fn known_schema(&mut self) -> Result<Option<SchemaRows>> {
+        let version = self.schema_version()?;
+        Ok(self.schemas.get(&self.inner, version))
     }
 }
 

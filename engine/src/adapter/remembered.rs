@@ -4,24 +4,18 @@
 //! committed may be given again after a rollback: what a writing transaction reads is not kept.
 
 use std::any::Any;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use tidegate_sql::schema_rows::SchemaRows;
+
 use super::Connection;
+use super::statements::first_word;
 use super::translate::contain;
 use crate::error::{Error, Result};
 
 pub(super) struct Remembered {
     version: i64,
     found: Arc<dyn Any + Send + Sync>,
-}
-
-/// The tables that differ between two versions of the schema in one transaction.
-pub(crate) struct SchemaSteps {
-    pub(crate) from: i64,
-    pub(crate) to: i64,
-    /// Their folded names.
-    pub(crate) tables: BTreeSet<String>,
 }
 
 impl Connection {
@@ -34,7 +28,38 @@ impl Connection {
     /// Reads the schema from the file again, for all connections.
     pub(crate) fn reload_schema(&mut self) -> Result<()> {
         self.clear_statements();
+        self.schemas.forget();
         contain(|| self.inner.force_reparse_schema())
+    }
+
+    /// Keeps the schema table as this connection sees it now.
+    pub(crate) fn keep_schema(&mut self, rows: SchemaRows) {
+        let version = rows.version;
+        self.own_schema = self.schemas.keep(&self.inner, rows).then_some(version);
+    }
+
+    /// Before each statement: a transaction can also end outside of one.
+    pub(super) fn check_own_schema(&mut self) {
+        let now = || i64::from(self.inner.current_schema().schema_version);
+        if self
+            .own_schema
+            .is_some_and(|own| !self.inner.is_in_write_tx() || now() < own)
+        {
+            self.end_own_schema(false);
+        }
+    }
+
+    /// After each statement.
+    pub(super) fn settle_own_schema(&mut self, sql: &str, has_succeeded: bool) {
+        let is = |word| first_word(sql).eq_ignore_ascii_case(word);
+        if self.own_schema.is_some() && (!has_succeeded || is("ROLLBACK") || self.is_autocommit()) {
+            self.end_own_schema(has_succeeded && is("COMMIT"));
+        }
+    }
+
+    fn end_own_schema(&mut self, is_committed: bool) {
+        self.own_schema = None;
+        self.schemas.end(&self.inner, is_committed);
     }
 
     /// What `read` finds, which looks at nothing but the schema. One such thing is kept at a time.

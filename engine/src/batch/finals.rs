@@ -122,11 +122,13 @@ pub fn write_sequences(connection: &mut Connection, wanted: &[Sequence]) -> Resu
     if present == wanted {
         return Ok(());
     }
-    for sequence in &present {
+    // Each DELETE scans the table.
+    let differs = |it: &&Sequence| named(&present, &it.name) != named(wanted, &it.name);
+    for sequence in present.iter().filter(differs) {
         let name = sequence.name.as_str().into();
         connection.execute("DELETE FROM sqlite_sequence WHERE name = ?", &[name])?;
     }
-    for sequence in wanted {
+    for sequence in wanted.iter().filter(differs) {
         let row = [sequence.name.as_str().into(), sequence.value.clone()];
         connection.execute("INSERT INTO sqlite_sequence(name, seq) VALUES (?, ?)", &row)?;
     }
@@ -138,6 +140,11 @@ pub fn write_sequences(connection: &mut Connection, wanted: &[Sequence]) -> Resu
             "sequences were set to {wanted:?} but read back as {written:?}"
         )))
     }
+}
+
+fn named<'s>(sorted: &'s [Sequence], name: &str) -> &'s [Sequence] {
+    let rest = &sorted[sorted.partition_point(|it| it.name.as_str() < name)..];
+    &rest[..rest.partition_point(|it| it.name == name)]
 }
 
 /// `user_version` and `application_id`.

@@ -170,12 +170,10 @@ pub fn run_ddl(connection: &mut Connection, sql: &str) -> Result<bool> {
     let before = connection.schema_version()?;
     let change = Change::before(connection, sql, &statement)?;
     connection.execute(sql, &[])?;
-    let after = connection.schema_version()?;
-    if after == before {
+    if connection.schema_version()? == before {
         return Ok(false);
     }
-    let tables = change.note(connection)?;
-    connection.note_schema_step([before, after], tables);
+    change.note(connection)?;
     if effect == DdlEffect::Trigger {
         tick(connection)?;
     } else {

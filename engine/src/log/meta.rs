@@ -20,7 +20,7 @@ use crate::names;
 use crate::value::Value;
 
 const CLUSTER_ID: &str = "cluster_id";
-const FLOOR: &str = "floor";
+pub(crate) const FLOOR: &str = "floor";
 const STEPPED_DOWN: &str = "stepped_down";
 const FOLLOWED: &str = "followed";
 const RESTORED_FROM: &str = "restored_from";

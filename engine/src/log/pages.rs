@@ -89,7 +89,10 @@ impl ReadView<'_> {
         let Some(mut shape) = shape else {
             return Ok(None);
         };
-        if let Some(name) = declared::table_name(self, table)? {
+        if let Some(name) = declared::Names::of(self, [("table", table)])?
+            .tables
+            .remove(table)
+        {
             shape.name = name;
         }
         Ok(Some(shape))

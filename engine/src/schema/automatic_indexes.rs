@@ -6,11 +6,13 @@
 //! each copy corrects its own: in the transaction of the rename, and [at its opening](super::spelling) what an earlier
 //! version left.
 
+use tidegate_sql::schema_rows::SchemaRow;
+
 use crate::adapter::Connection;
 use crate::ddl::fold;
 use crate::error::Result;
 
-const PREFIX: &str = "sqlite_autoindex_";
+pub(super) const PREFIX: &str = "sqlite_autoindex_";
 
 /// The name that an index without a statement should have in a table of this folded name.
 pub(super) fn name_in(table: &str, name: &str) -> String {
@@ -39,8 +41,15 @@ pub(super) fn misnamed(connection: &mut Connection) -> Result<Vec<(i64, String)>
     Ok(found)
 }
 
-/// Corrects the names after a table was renamed. Runs in the transaction of that statement.
-pub(super) fn correct(connection: &mut Connection) -> Result<()> {
-    let mut wrong = misnamed(connection)?.into_iter();
-    wrong.try_for_each(|(row, name)| connection.rename_schema_row(row, &name))
+/// Corrects the names among the rows that a statement has reached, in its transaction. True if any was wrong.
+pub(super) fn correct<'r>(
+    connection: &mut Connection,
+    rows: impl Iterator<Item = &'r SchemaRow>,
+) -> Result<bool> {
+    let wrong =
+        Vec::from_iter(rows.filter(|row| row.sql.is_none() && is_misnamed(&row.name, &row.table)));
+    for row in &wrong {
+        connection.rename_schema_row(row.id, &name_in(&fold(&row.table), &row.name))?;
+    }
+    Ok(!wrong.is_empty())
 }

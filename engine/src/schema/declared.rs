@@ -53,30 +53,41 @@ impl Names {
     /// Reads them all.
     pub(crate) fn read(source: &mut impl Reads) -> Result<Self> {
         let mut found = Self::default();
-        let sql = format!("SELECT kind, name, declared FROM {NAMES_TABLE}");
-        let read = source.read(&sql, &[], |row| {
-            let (name, declared) = (row.text(1)?.to_owned(), row.text(2)?.to_owned());
-            let names = match row.text(0)? {
-                "index" => &mut found.indexes,
-                _ => &mut found.tables,
-            };
-            names.insert(name, declared);
-            Ok(())
-        });
-        unless_absent(read).map(|()| found)
+        found.add(source, "", &[]).map(|()| found)
     }
-}
 
-/// The declared name of one table, if it differs from the folded one.
-pub(crate) fn table_name(source: &mut impl Reads, folded: &str) -> Result<Option<String>> {
-    let sql = format!("SELECT declared FROM {NAMES_TABLE} WHERE kind = ? AND name = ?");
-    let mut found = None;
-    let key = [Kind::Table.as_str().into(), folded.into()];
-    let read = source.read(&sql, &key, |row| {
-        found = Some(row.text(0)?.to_owned());
-        Ok(())
-    });
-    unless_absent(read).map(|()| found)
+    /// Those of a few objects, by kind and stored name.
+    pub(crate) fn of<'o>(
+        source: &mut impl Reads,
+        objects: impl IntoIterator<Item = (&'o str, &'o str)>,
+    ) -> Result<Self> {
+        let mut found = Self::default();
+        for (kind, name) in objects {
+            let kind = if kind == "index" {
+                Kind::Index
+            } else {
+                Kind::Table
+            };
+            found.add(
+                source,
+                " WHERE kind = ? AND name = ?",
+                &[kind.as_str().into(), name.into()],
+            )?;
+        }
+        Ok(found)
+    }
+
+    fn add(&mut self, source: &mut impl Reads, condition: &str, values: &[Value]) -> Result<()> {
+        let sql = format!("SELECT kind, name, declared FROM {NAMES_TABLE}{condition}");
+        unless_absent(source.read(&sql, values, |row| {
+            let names = match row.text(0)? {
+                "index" => &mut self.indexes,
+                _ => &mut self.tables,
+            };
+            names.insert(row.text(1)?.to_owned(), row.text(2)?.to_owned());
+            Ok(())
+        }))
+    }
 }
 
 /// The spellings that were kept.

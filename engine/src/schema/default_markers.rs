@@ -14,7 +14,7 @@ pub(crate) fn drops(connection: &mut Connection, statement: &Stmt) -> Result<Vec
     if let Stmt::AlterTable(alter) = statement
         && let AlterTableBody::DropColumn(dropped) = &alter.body
     {
-        for object in texts::objects_of(connection, alter.name.name.as_str())? {
+        for object in texts::objects(connection, Some(alter.name.name.as_str()))? {
             if object.kind == "index"
                 && let Some((column, _)) = markers::default(&parse_one(&object.sql)?)
                 && names::same(&column, dropped.as_str())

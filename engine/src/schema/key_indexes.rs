@@ -6,6 +6,7 @@
 //!
 //! A unique key on a prefix is such a companion too, of the index that marks it (ADR 310).
 
+use tidegate_sql::schema_rows::SchemaRow;
 use tidegate_sql::{columns, forms, markers};
 use turso_parser::ast::{CreateTableBody, Expr, SortOrder, SortedColumn, Stmt};
 
@@ -14,7 +15,6 @@ use crate::adapter::Connection;
 use crate::ddl::fold;
 use crate::error::Result;
 use crate::names;
-use crate::value::Value;
 
 /// An index, by what it holds.
 #[derive(Clone, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub(crate) fn make_all(connection: &mut Connection) -> Result<()> {
         };
         if is_marked {
             for sql in changes(connection, &object.table)? {
-                connection.execute(&sql, &[])?;
+                super::rows::run(connection, &sql)?;
             }
         }
     }
@@ -63,12 +63,14 @@ pub(crate) fn make_all(connection: &mut Connection) -> Result<()> {
 
 /// The statements that give a table the companions of its indexes, and no others.
 pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<String>> {
-    let rows = connection.schema_rows(table)?;
+    let schema = connection.schema_rows()?;
+    let rows = Vec::from_iter(schema.of_table(table));
     let marks = marks(&rows)?;
     let mark_of = |part: &Part| marks.iter().find(|(column, _)| *column == part.column);
     let has_key = |part: &Part| mark_of(part).is_some_and(|(_, mark)| forms::has_key(mark));
     let all = indexes(connection, &rows)?.into_iter();
-    let (existing, declared): (Vec<_>, Vec<_>) = all.partition(|it| it.0.starts_with(&prefix()));
+    let (existing, declared): (Vec<_>, Vec<_>) =
+        all.partition(|it| it.0.starts_with(names::COMPANION));
     let (mut outdated, mut wanted) = (Vec::new(), Vec::<(String, Content)>::new());
     for index @ (_, content) in &declared {
         if content.has_prefix() && !declared.iter().any(|(_, it)| it.is_marked_by(content)) {
@@ -89,7 +91,9 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
         return Ok(statements);
     }
     let missing = wanted.iter().filter(|(_, one)| !is_in(&existing, one));
-    for (number, (name, content)) in (last_number(connection) + 1..).zip(missing) {
+    for (number, (name, content)) in
+        (schema.last_companion().map_or(0, u64::from) + 1..).zip(missing)
+    {
         let parts = content.parts.iter().map(|part| {
             let mark = mark_of(part).map(|(_, mark)| mark.as_str());
             let value = forms::part_sql(&part.column, part.length, mark);
@@ -98,7 +102,7 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
         statements.push(format!(
             "CREATE {}INDEX {} ON {} ({})",
             if content.is_unique { "UNIQUE " } else { "" },
-            names::quote(&format!("{}{number}.{name}", prefix())),
+            names::quote(&format!("{}{number}.{name}", names::COMPANION)),
             names::quote(table),
             Vec::from_iter(parts).join(", ")
         ));
@@ -106,28 +110,10 @@ pub(crate) fn changes(connection: &mut Connection, table: &str) -> Result<Vec<St
     Ok(statements)
 }
 
-/// A number, a dot and the name that the index of the columns had follow it.
-fn prefix() -> String {
-    format!("{}key", names::AUXILIARY)
-}
-
-fn last_number(connection: &Connection) -> u64 {
-    let (prefix, mut last) = (prefix(), 0);
-    connection.for_each_index(|name, _| {
-        let rest = name.strip_prefix(&prefix);
-        let digits = rest.and_then(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
-        last = digits
-            .and_then(|it| it.parse::<u32>().ok())
-            .unwrap_or(0)
-            .max(last);
-    });
-    last.into()
-}
-
 /// The columns that have a key or ignore trailing spaces, in lower case, with their marks.
-fn marks(rows: &[Vec<Value>]) -> Result<Vec<(String, String)>> {
-    let table = rows.iter().find(|row| row[0].as_text() == Some("table"));
-    let text = table.and_then(|row| row[4].as_text());
+fn marks(rows: &[&SchemaRow]) -> Result<Vec<(String, String)>> {
+    let table = rows.iter().find(|row| row.kind == "table");
+    let text = table.and_then(|row| row.sql.as_deref());
     let text =
         text.filter(|text| text.contains(forms::PREFIX) || fold(text).contains(forms::TRIMMED));
     let Some(Stmt::CreateTable {
@@ -147,11 +133,11 @@ fn marks(rows: &[Vec<Value>]) -> Result<Vec<(String, String)>> {
 
 /// Companions and the indexes that can have one. An index with a condition, another expression or a collation of its
 /// own means something else than a key of MySQL.
-fn indexes(connection: &mut Connection, rows: &[Vec<Value>]) -> Result<Vec<(String, Content)>> {
+fn indexes(connection: &mut Connection, rows: &[&SchemaRow]) -> Result<Vec<(String, Content)>> {
     let mut found = Vec::new();
-    for row in rows.iter().filter(|row| row[0].as_text() == Some("index")) {
-        let name = row[1].as_text().unwrap_or_default();
-        match row[4].as_text().map(parse_one).transpose()? {
+    for row in rows.iter().filter(|row| row.kind == "index") {
+        let name = row.name.as_str();
+        match row.sql.as_deref().map(parse_one).transpose()? {
             Some(statement) => {
                 found.extend(content(name, &statement).map(|it| (name.to_owned(), it)))
             }
@@ -181,7 +167,7 @@ fn content(name: &str, statement: &Stmt) -> Option<Content> {
         })
     };
     let mut parts: Vec<Part> = columns.iter().map(part).collect::<Option<_>>()?;
-    if where_clause.is_some() && name.starts_with(&prefix()) {
+    if where_clause.is_some() && name.starts_with(names::COMPANION) {
         // It has stood in for a companion in which rows collided (ADR 312), and is never among the wanted ones.
         parts.clear();
     } else if where_clause.is_some() {

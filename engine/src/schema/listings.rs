@@ -5,14 +5,16 @@
 //! object of ours, and the triggers, which sleep in a table of ours on a replica. Triggers come last, because
 //! a replica does not know what was made between them.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
+use std::sync::Arc;
 
 use tidegate_sql::builtins;
 
 use crate::adapter::{Database, Inside, Listing, Reads};
 use crate::ddl::fold;
 use crate::error::Result;
+use crate::known_names::Names;
 use crate::names;
 use crate::schema::table_info;
 use crate::schema::texts::Texts;
@@ -59,7 +61,17 @@ const SCHEMA: Listing = Listing {
         // Of a trigger: the statement as the engine runs it, for `renewal`.
         "_tidegate_stored HIDDEN",
     ],
-    rows: |inside, _| schema(inside),
+    // The MySQL listener asks for the triggers alone.
+    rows: |inside, kind| {
+        let mut rows = match kind {
+            Some("trigger") => Vec::new(),
+            _ => schema(inside)?,
+        };
+        let triggers = triggers::trigger_set(inside)?;
+        let visible = triggers.iter().filter(|t| !names::is_auxiliary(&t.name));
+        rows.extend(visible.map(trigger_row));
+        Ok(rows)
+    },
 };
 
 const TEMP_SCHEMA: Listing = Listing {
@@ -167,23 +179,8 @@ const FOREIGN_KEY_LIST: Listing = Listing {
 };
 
 fn schema(inside: &mut Inside) -> Rows {
-    let (names, wanted) = (inside.names()?, inside.wanted());
-    let (stored, triggers) = match inside
-        .wanted_table()
-        .filter(|(it, _)| is_visible(it, false))
-    {
-        Some((table, count)) => {
-            let mut stored = super::rows::find(inside, &table, Some(count))?;
-            stored.retain(|row| !names::is_auxiliary(text_at(row, 1)));
-            (stored, triggers::set_beside(inside, Vec::new())?)
-        }
-        None => (visible_objects(inside)?, triggers::trigger_set(inside)?),
-    };
-    let objects = stored.iter().map(|row| (text_at(row, 0), text_at(row, 1)));
-    let texts = match wanted {
-        Some(_) => Texts::of(inside, objects)?,
-        None => Texts::read(inside)?,
-    };
+    let stored = visible_objects(inside)?;
+    let (texts, names) = declared(inside, &stored)?;
     let shown = stored.iter().map(|row| {
         let (kind, name, table) = (text_at(row, 0), text_at(row, 1), text_at(row, 2));
         let text = row[4]
@@ -208,21 +205,54 @@ fn schema(inside: &mut Inside) -> Rows {
     });
     let mut rows = shown.collect();
     remove_keys_without_rowid(inside, &stored, &mut rows)?;
-    let visible = triggers.iter().filter(|t| !names::is_auxiliary(&t.name));
-    rows.extend(visible.map(trigger_row));
     Ok(rows)
+}
+
+/// The declared texts and names that these rows need.
+fn declared(inside: &mut Inside, stored: &[Vec<Value>]) -> Result<(Texts, Arc<Names>)> {
+    if inside.wanted().is_none() {
+        return Ok((Texts::read(inside)?, inside.names()?));
+    }
+    let objects = stored.iter().map(|row| (text_at(row, 0), text_at(row, 1)));
+    let texts = Texts::of(inside, objects.clone())?;
+    // The engine's print may speak of any table.
+    let is_printed = |row: &Vec<Value>| {
+        row[4].as_text().is_some_and(|sql| {
+            texts
+                .declared(text_at(row, 0), text_at(row, 1), sql)
+                .is_none()
+        })
+    };
+    let tables = stored.iter().map(|row| ("table", text_at(row, 2)));
+    let names = match stored.iter().any(is_printed) {
+        true => inside.names()?,
+        false => Arc::new(Names::of(
+            inside,
+            BTreeSet::from_iter(objects.chain(tables)),
+        )?),
+    };
+    Ok((texts, names))
 }
 
 /// The wanted rows of the schema table, without triggers.
 fn visible_objects(inside: &mut Inside) -> Rows {
-    let (is_counting, wanted) = (is_counting(inside), inside.wanted());
+    let wanted = inside.wanted();
+    let is_counting = wanted.as_ref().is_none_or(|is| is("sqlite_sequence")) && is_counting(inside);
+    let is_shown =
+        |name: &str, table: &str| is_visible(table, is_counting) && !names::is_auxiliary(name);
+    if let Some(rows) = inside.known_schema()?
+        && let Some(mut rows) = inside.wanted_of(&rows)
+    {
+        rows.retain(|row| row.kind != "trigger" && is_shown(&row.name, &row.table));
+        return Ok(rows.iter().map(|row| row.values()).collect());
+    }
     let mut stored = Vec::new();
     let sql =
         "SELECT type, name, tbl_name, rootpage, sql FROM sqlite_schema WHERE type <> 'trigger'";
     inside.read(sql, &[], |row| {
         let (name, table) = (row.text(1)?, row.text(2)?);
         let is_wanted = wanted.as_ref().is_none_or(|is| is(name) || is(table));
-        if is_wanted && is_visible(table, is_counting) && !names::is_auxiliary(name) {
+        if is_wanted && is_shown(name, table) {
             stored.push(row.to_values()?);
         }
         Ok(())

@@ -1,29 +1,19 @@
 //! Tables and triggers, for those who ask with every batch or range.
-//!
-//! The schema table has no index. To look a name up there takes as long as the database has objects, which made a pass
-//! over many tables quadratic. So a connection reads it once for each version of the schema.
 
-use std::collections::HashMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+
+use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 
 use super::TableShape;
 use super::triggers::{self, Trigger};
 use crate::adapter::Connection;
-use crate::ddl::fold;
 use crate::error::Result;
 
 /// Of one version of the schema.
 pub(crate) struct Objects {
-    /// By their folded names.
-    tables: HashMap<String, Table>,
+    rows: SchemaRows,
     /// Those that would fire, in creation order.
     pub live_triggers: Vec<Trigger>,
-}
-
-struct Table {
-    name: String,
-    sql: String,
-    shape: OnceLock<Result<TableShape>>,
 }
 
 impl Objects {
@@ -34,40 +24,22 @@ impl Objects {
 
     /// True when there is a table of this name.
     pub fn has_table(&self, name: &str) -> bool {
-        self.tables.contains_key(&fold(name))
+        self.rows.object("table", name).is_some()
     }
 
     /// What [`table_shape`](super::table_shape) would read.
     pub fn shape(&self, name: &str) -> Result<Option<TableShape>> {
-        self.tables.get(&fold(name)).map(Table::shape).transpose()
+        self.rows
+            .object("table", name)
+            .map(SchemaRow::shape)
+            .transpose()
     }
 
     fn read(connection: &mut Connection) -> Result<Self> {
-        let mut tables = HashMap::new();
-        let sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'table'";
-        connection.query(sql, &[], |row| {
-            let table = Table {
-                name: row.text(0)?.to_owned(),
-                sql: row.text(1)?.to_owned(),
-                shape: OnceLock::new(),
-            };
-            tables.insert(fold(&table.name), table);
-            Ok(())
-        })?;
         Ok(Self {
-            tables,
+            rows: connection.schema_rows()?,
             live_triggers: triggers::live_triggers(connection)?,
         })
-    }
-}
-
-impl Table {
-    fn shape(&self) -> Result<TableShape> {
-        let parse = || {
-            let name = self.name.clone();
-            TableShape::parse(&self.sql).map(|shape| TableShape { name, ..shape })
-        };
-        self.shape.get_or_init(parse).clone()
     }
 }
 

@@ -10,13 +10,14 @@
 //! that it was recorded with; without one, clients get the engine's print, tidied.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
+use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 use turso_parser::ast::{AlterTable, AlterTableBody, Stmt};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::automatic_indexes;
 use super::declared::{self, Names};
+use super::rows;
 use crate::adapter::{Connection, Reads};
 use crate::ddl::{fold, parse_one};
 use crate::error::Result;
@@ -115,9 +116,9 @@ pub(crate) struct Change<'s> {
     statement: &'s Stmt,
     /// In the client's words.
     sql: Cow<'s, str>,
-    /// The objects that it can change or drop along with its table.
-    before: Vec<Object>,
-    table: Option<String>,
+    before: SchemaRows,
+    /// The ids of the rows that it can change or delete.
+    reached: BTreeSet<i64>,
 }
 
 impl<'s> Change<'s> {
@@ -127,25 +128,21 @@ impl<'s> Change<'s> {
         sql: &'s str,
         statement: &'s Stmt,
     ) -> Result<Self> {
-        let before = match statement {
-            Stmt::AlterTable(alter) => reached(connection, alter)?,
-            Stmt::DropTable { tbl_name, .. } => objects_of(connection, tbl_name.name.as_str())?,
-            _ => Vec::new(),
-        };
+        let before = connection.schema_rows()?;
         Ok(Self {
             statement,
             sql: carried::declared(sql),
+            reached: rows::reached(&before, statement),
             before,
-            table: table_of(connection, statement),
         })
     }
 
     /// Records the texts and names that the statement declared, once it has changed the schema. Runs in its
-    /// transaction. Gives the folded names of the changed tables, unless it is about a view or a trigger.
-    pub(crate) fn note(self, connection: &mut Connection) -> Result<Option<Vec<String>>> {
-        let mut changed = Vec::from_iter(self.table.as_deref().map(fold));
-        let mut made = |kind: &str, name: &str| match stored(connection, kind, name)? {
-            Some(stored) => declare(connection, kind, name, &stored, &self.sql),
+    /// transaction.
+    pub(crate) fn note(self, connection: &mut Connection) -> Result<()> {
+        let after = rows::follow(connection, &self.before, &self.reached)?;
+        let mut made = |kind: &str, name: &str| match after.object(kind, name) {
+            Some(row) => declare(connection, kind, name, row.text(), &self.sql),
             None => Ok(()),
         };
         match self.statement {
@@ -163,47 +160,40 @@ impl<'s> Change<'s> {
             {
                 connection.forget_statistics()
             }
-            Stmt::DropTable { .. } => (self.before.iter())
-                .try_for_each(|object| forget(connection, &object.kind, &object.name)),
-            Stmt::AlterTable(alter) => self.note_altered(connection, alter, &mut changed),
+            Stmt::DropTable { tbl_name, .. } => {
+                (objects_in(self.before.of_table(tbl_name.name.as_str())).iter())
+                    .try_for_each(|object| forget(connection, &object.kind, &object.name))
+            }
+            Stmt::AlterTable(alter) => self.note_altered(connection, alter, &after),
             _ => Ok(()),
         }?;
-        declared::note(connection, self.statement)?;
-        Ok(self.table.and(Some(changed)))
+        declared::note(connection, self.statement)
     }
 
     fn note_altered(
         &self,
         connection: &mut Connection,
         statement: &AlterTable,
-        changed: &mut Vec<String>,
+        after: &SchemaRows,
     ) -> Result<()> {
         let table = fold(statement.name.name.as_str());
         let new_table = match &statement.body {
-            AlterTableBody::RenameTo(new) => {
-                automatic_indexes::correct(connection)?;
-                fold(new.as_str())
-            }
+            AlterTableBody::RenameTo(new) => fold(new.as_str()),
             _ => table.clone(),
         };
-        changed.push(new_table.clone());
-        let after = reached(connection, statement)?;
-        let after = after.iter().map(|o| ((&o.kind, &o.name), &o.sql));
-        let after: HashMap<_, _> = after.collect();
         let sql = &self.sql;
         let alteration = Alteration { statement, sql };
-        for old in &self.before {
+        for old in &objects_in(self.reached.iter().filter_map(|id| self.before.get(*id))) {
             let (kind, is_table) = (&old.kind, old.kind == "table");
             let name = match is_table && old.name == table {
                 true => &new_table,
                 false => &old.name,
             };
-            let stored = after.get(&(kind, name));
+            let stored = after.object(kind, name).map(SchemaRow::text);
             let has_strings = kind == "index" && old.table == table && old.sql.contains('\'');
-            let Some(stored) = stored.filter(|sql| ***sql != old.sql || has_strings) else {
+            let Some(stored) = stored.filter(|sql| *sql != old.sql || has_strings) else {
                 continue;
             };
-            changed.push(old.table.clone());
             let declared = shown(connection, kind, &old.name, &old.sql)?;
             let text = match kind.as_str() {
                 "table" => alteration.table(&declared, stored),
@@ -226,7 +216,7 @@ pub(crate) fn run(connection: &mut Connection, sql: &str) -> Result<()> {
     let statement = parse_one(sql)?;
     let change = Change::before(connection, sql, &statement)?;
     connection.execute(sql, &[])?;
-    change.note(connection).map(drop)
+    change.note(connection)
 }
 
 /// Takes the texts of a file that SQLite made for declared ones. Runs in the caller's transaction.
@@ -254,18 +244,13 @@ pub(crate) struct Object {
     pub(crate) sql: String,
 }
 
-/// The objects whose texts an ALTER TABLE can change: a new name goes wherever the old one stands.
-fn reached(connection: &mut Connection, alter: &AlterTable) -> Result<Vec<Object>> {
-    match alter.body {
-        AlterTableBody::AddColumn(_) | AlterTableBody::DropColumn(_) => {
-            objects_of(connection, alter.name.name.as_str())
-        }
-        _ => objects(connection, None),
-    }
-}
-
 /// The clients' objects that have a text: all, or a table with its indexes and triggers.
 pub(crate) fn objects(source: &mut impl Reads, table: Option<&str>) -> Result<Vec<Object>> {
+    if let Some(table) = table
+        && let Some(rows) = source.known_schema()?
+    {
+        return Ok(objects_in(rows.of_table(table)));
+    }
     let mut objects = Vec::new();
     let sql = "SELECT type, name, tbl_name, sql FROM sqlite_schema";
     source.read(sql, &[], |row| {
@@ -284,37 +269,33 @@ pub(crate) fn objects(source: &mut impl Reads, table: Option<&str>) -> Result<Ve
     Ok(objects)
 }
 
-/// Those of one table, without a scan where the connection holds the write lock.
-pub(crate) fn objects_of(connection: &mut Connection, table: &str) -> Result<Vec<Object>> {
-    let rows = connection.schema_rows(table)?;
-    let objects = rows
-        .iter()
-        .filter(|_| names::is_user(table))
-        .filter_map(|row| {
-            Some(Object {
-                kind: row[0].as_text()?.to_owned(),
-                name: fold(row[1].as_text()?),
-                table: fold(table),
-                sql: row[4].as_text()?.to_owned(),
-            })
-        });
-    Ok(objects.collect())
+/// Their views and triggers.
+pub(crate) fn dependents(connection: &mut Connection) -> Result<Vec<Object>> {
+    Ok(objects_in(connection.schema_rows()?.dependents()))
+}
+
+fn objects_in<'r>(rows: impl Iterator<Item = &'r SchemaRow>) -> Vec<Object> {
+    let object = |row: &SchemaRow| {
+        Some(Object {
+            kind: row.kind.clone(),
+            name: fold(&row.name),
+            table: fold(&row.table),
+            sql: row.sql.clone()?,
+        })
+    };
+    rows.filter(|row| names::is_user(&row.table))
+        .filter_map(object)
+        .collect()
 }
 
 /// The table whose text or indexes a statement changes. Ask before it runs.
-pub(crate) fn table_of(connection: &Connection, statement: &Stmt) -> Option<String> {
+pub(crate) fn table_of(rows: &SchemaRows, statement: &Stmt) -> Option<String> {
     let name = match statement {
         Stmt::CreateTable { tbl_name, .. } | Stmt::DropTable { tbl_name, .. } => &tbl_name.name,
         Stmt::CreateIndex { tbl_name, .. } => tbl_name,
         Stmt::AlterTable(alter) => &alter.name.name,
         Stmt::DropIndex { idx_name, .. } => {
-            let mut found = None;
-            connection.for_each_index(|index, table| {
-                if names::same(index, idx_name.name.as_str()) {
-                    found = Some(table.to_owned());
-                }
-            });
-            return found;
+            return Some(rows.object("index", idx_name.name.as_str())?.table.clone());
         }
         _ => return None,
     };
@@ -323,6 +304,9 @@ pub(crate) fn table_of(connection: &Connection, statement: &Stmt) -> Option<Stri
 
 /// The engine's text of an object. It looks from the end, where a new one is.
 pub(crate) fn stored(source: &mut impl Reads, kind: &str, name: &str) -> Result<Option<String>> {
+    if let Some(rows) = source.known_schema()? {
+        return Ok(rows.object(kind, name).and_then(|row| row.sql.clone()));
+    }
     let sql = "SELECT sql FROM sqlite_schema WHERE name = ? COLLATE NOCASE AND type = ? \
                ORDER BY rowid DESC LIMIT 1";
     let mut found = None;

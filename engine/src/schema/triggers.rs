@@ -48,7 +48,13 @@ pub(crate) fn set_beside(source: &mut impl Reads, live: Vec<Trigger>) -> Result<
 /// Triggers that would fire, in creation order.
 pub fn live_triggers(source: &mut impl Reads) -> Result<Vec<Trigger>> {
     let sql = "SELECT name, sql FROM sqlite_schema WHERE type = 'trigger' ORDER BY rowid";
-    let mut triggers = read_triggers(source, sql)?;
+    let mut triggers = match source.known_schema()? {
+        Some(rows) => Vec::from_iter(rows.triggers().map(|row| Trigger {
+            name: row.name.clone(),
+            sql: row.text().to_owned(),
+        })),
+        None => read_triggers(source, sql)?,
+    };
     if !triggers.is_empty() {
         let texts = Texts::of_triggers(source)?;
         for trigger in &mut triggers {

@@ -157,7 +157,7 @@ fn without_views(
     run: impl FnOnce(&mut Connection) -> Result<()>,
 ) -> Result<()> {
     let mut views = Vec::new();
-    for view in texts::objects(connection, None)? {
+    for view in texts::dependents(connection)? {
         if view.kind == "view" && facts.is_searched(&view.name) {
             let declared = texts::shown(connection, &view.kind, &view.name, &view.sql)?;
             let name = names::quote(&view.name);
@@ -167,7 +167,7 @@ fn without_views(
     }
     run(connection)?;
     (views.iter()).try_for_each(|(_, declared)| LOGGED(connection, declared))?;
-    let facts = SchemaFacts::read(connection)?;
+    let facts = facts.read_again(connection)?;
     views.iter().try_for_each(|(name, _)| {
         let read = statement_gate::inspect(&format!("SELECT * FROM {name}"), &facts, limits);
         let planned = read.and_then(|read| connection.describe(&read.sql));
@@ -252,7 +252,7 @@ struct Triggers<'f> {
 impl Triggers<'_> {
     /// Stores each as it would be stored if it were created now.
     fn rewrite(&mut self, connection: &mut Connection, limits: &Limits) -> Result<()> {
-        let facts = SchemaFacts::read(connection)?;
+        let facts = self.before.read_again(connection)?;
         self.store(connection, &facts, |declared, _| {
             statement_gate::inspect(declared, &facts, limits).map(|inspected| inspected.sql)
         })

@@ -1,6 +1,5 @@
 //! Keeps one auxiliary FTS5 table for each FULLTEXT key of a MySQL client (`statement_gate::search`, ADR 221).
 
-use tidegate_sql::builtins::FULLTEXT_CONDITION;
 use tidegate_sql::forms;
 
 use super::queue;
@@ -9,7 +8,6 @@ use crate::adapter::Connection;
 use crate::ddl::parse_one;
 use crate::error::Result;
 use crate::names;
-use crate::schema::texts;
 use crate::statement_gate::SchemaFacts;
 use crate::statement_gate::search::{SearchTable, WORDS_PREFIX, words_declaration};
 
@@ -49,10 +47,8 @@ impl Changes {
         making: Making,
     ) -> Result<Self> {
         let mut wanted = Vec::new();
-        for index in texts::objects(connection, None)? {
-            if index.kind == "index" && index.sql.contains(FULLTEXT_CONDITION) {
-                wanted.extend(words_declaration(&parse_one(&index.sql)?, facts));
-            }
+        for index in connection.schema_rows()?.fulltext_indexes() {
+            wanted.extend(words_declaration(&parse_one(index.text())?, facts));
         }
         wanted.sort();
         wanted.dedup();

@@ -4,7 +4,7 @@ mod lookup;
 mod table;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex};
 
 pub(crate) use table::{ReservingInsert, Table, add};
 
@@ -46,10 +46,6 @@ pub(crate) struct Access {
 /// What has been looked up under one version of the schema.
 #[derive(Default)]
 pub(crate) struct Catalog {
-    /// The table of each root page.
-    roots: OnceLock<HashMap<i64, Name>>,
-    /// The table and the text of each trigger.
-    triggers: OnceLock<Vec<(Name, String)>>,
     tables: Mutex<HashMap<String, Arc<Table>>>,
 }
 

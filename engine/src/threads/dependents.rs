@@ -56,11 +56,9 @@ impl<'a> Dependents<'a> {
         connection: &mut Connection,
         alter: impl FnOnce(&mut Connection) -> Result<()>,
     ) -> Result<()> {
-        if !self.facts.of_gate().has_views_or_triggers() {
-            return alter(connection);
-        }
-        let objects = texts::objects(connection, None)?;
-        let stand_ins = stand_ins(&objects);
+        let objects = texts::dependents(connection)?;
+        let (mut stand_ins, rows) = (stand_ins(&objects), connection.schema_rows()?);
+        stand_ins.retain(|name, _| rows.named(name).all(|row| row.kind == "trigger"));
         let mut working = Vec::new();
         for object in objects.iter().filter(|object| self.is_at_risk(object)) {
             if self.compile(connection, self.facts, object)?.is_ok() {
@@ -79,7 +77,7 @@ impl<'a> Dependents<'a> {
         if working.is_empty() {
             return Ok(());
         }
-        let mut after = texts::objects(connection, None)?;
+        let mut after = texts::dependents(connection)?;
         after.retain(|object| working.contains(&(&object.kind, &object.name)));
         self.check(connection, &after)
     }
@@ -169,7 +167,7 @@ impl<'a> Dependents<'a> {
     }
 }
 
-/// The WITH tables of the triggers whose names are free.
+/// The WITH tables of the triggers.
 fn stand_ins(objects: &[Object]) -> StandIns {
     let mut found = StandIns::new();
     for trigger in objects.iter().filter(|object| object.kind == "trigger") {
@@ -181,9 +179,6 @@ fn stand_ins(objects: &[Object]) -> StandIns {
                 .chain(["~".to_owned()]);
             found.entry(fold(&name)).or_default().extend(columns);
         }
-    }
-    for object in objects.iter().filter(|object| object.kind != "trigger") {
-        found.remove(&object.name);
     }
     found
 }

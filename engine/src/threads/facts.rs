@@ -13,7 +13,6 @@ use tidegate_sql::shared_map::SharedMap;
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
-use crate::schema::stored_tables;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
 use crate::threads::access::Catalog;
 use crate::threads::known::Known;
@@ -55,22 +54,6 @@ impl Facts {
     /// The same, parsing only what differs from these facts.
     pub(crate) fn read_again(&self, connection: &mut Connection) -> Result<Self> {
         Ok(self.followed_by(self.facts.read_again(connection)?))
-    }
-
-    /// Those after a schema statement that has just succeeded under these facts, from the tables that it has changed.
-    /// `None` if there are none, or if the whole schema must be read.
-    pub(crate) fn after_statement(&self, connection: &mut Connection) -> Option<Self> {
-        let steps = connection.take_schema_steps()?;
-        if steps.from != self.version
-            || steps.tables.is_empty()
-            || self.facts.has_views_or_triggers()
-        {
-            return None;
-        }
-        // The reading of the whole schema reports what fails here.
-        let part = stored_tables(connection, &steps.tables).ok();
-        let part = part.filter(|part| part.version == steps.to)?;
-        Some(self.followed_by(self.facts.with_tables(&steps.tables, part)?))
     }
 
     fn followed_by(&self, facts: SchemaFacts) -> Self {

@@ -29,7 +29,6 @@ use crate::log::logged::Ledger;
 use crate::statement_gate::Kind;
 use crate::stats::Family;
 use crate::threads::commit::CommitFailure;
-use crate::threads::facts::Facts;
 use crate::threads::handing::hand_out;
 use crate::threads::jobs::WriteJob;
 use crate::threads::keys;
@@ -166,15 +165,11 @@ impl Groups {
             connection: &mut connection,
             careful,
             outcomes: Vec::with_capacity(jobs.len()),
-            facts: None,
         };
         let ended = attempt.run(jobs, late);
-        let (outcomes, facts) = (attempt.outcomes, attempt.facts);
+        let outcomes = attempt.outcomes;
         if matches!(ended, Ended::Committed(_)) && is_ddl(&jobs[0]) {
-            match facts {
-                Some(facts) => self.shared.refresh_facts_from(&facts, &mut connection),
-                None => self.shared.refresh_facts(&mut connection),
-            }
+            self.shared.refresh_facts(&mut connection);
         }
         self.put_back(foreign_keys, connection);
         (ended, outcomes.len(), outcomes)
@@ -211,8 +206,6 @@ struct Attempt<'a> {
     connection: &'a mut Connection,
     careful: bool,
     outcomes: Vec<Outcome>,
-    /// Those after its schema statement, if they were read in part.
-    facts: Option<Facts>,
 }
 
 /// What becomes of the group after one statement.
@@ -247,9 +240,6 @@ impl Attempt<'_> {
             if let Some(late) = late.as_mut().filter(|_| self.outcomes.len() == jobs.len()) {
                 jobs.extend(admit(self.shared, late()));
             }
-        }
-        if is_ddl(&jobs[0]) && matches!(self.outcomes[..], [Ok(_)]) {
-            self.facts = jobs[0].facts.after_statement(self.connection);
         }
         match keys::commit(
             self.connection,

@@ -316,8 +316,7 @@ fn fires_triggers(statement: &Statement, facts: &SchemaFacts) -> bool {
 }
 
 fn is_parent(table: &str, facts: &SchemaFacts) -> bool {
-    let mut keys = facts.tables().flat_map(|table| &table.foreign_keys);
-    keys.any(|key| names::same(&key.parent, table))
+    facts.children_of(table).next().is_some()
 }
 
 /// True for the violation of another constraint than a foreign key.

@@ -553,22 +553,14 @@ impl<'a> Transaction<'a> {
             // leave nothing behind.
             _ => self.write_guarded(statement, limits),
         };
-        if let Kind::Ddl(_) = kind {
-            self.note_schema_statement(outcome.is_ok());
+        if matches!(kind, Kind::Ddl(_)) && outcome.is_err() && self.state.is_whole {
+            self.state.is_doomed = true;
+            self.connection.spoil();
         }
         if matches!(outcome, Err(Error::StaleSnapshot)) {
             self.keep_reading()?;
         }
         outcome
-    }
-
-    fn note_schema_statement(&mut self, has_succeeded: bool) {
-        if has_succeeded && let Some(facts) = self.facts.after_statement(&mut self.connection) {
-            self.facts = Arc::new(facts);
-        } else if !has_succeeded && self.state.is_whole {
-            self.state.is_doomed = true;
-            self.connection.spoil();
-        }
     }
 
     /// Takes the write lock for the first write.

@@ -53,7 +53,7 @@ fn check_triggers(connection: &mut Connection, statement: &Stmt) -> Result<()> {
         return Ok(());
     };
     let declared = Texts::of_triggers(connection)?;
-    let objects = texts::objects(connection, None)?;
+    let objects = texts::dependents(connection)?;
     let names_table = |sql: &str| splice::has_name(sql, &alter.name.name);
     let is_in_view = (objects.iter()).any(|o| o.kind == "view" && names_table(&o.sql));
     for trigger in &objects {

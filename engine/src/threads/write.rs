@@ -67,9 +67,7 @@ fn run_and_note(
         Kind::Ddl(_) => {
             Mark::before(connection, statement)?;
             recording::rewind();
-            connection.begin_schema_steps(gate.facts.version());
-            let changed = supervise(|| change_schema(connection, gate, statement));
-            changed.inspect_err(|_| drop(connection.take_schema_steps()))?;
+            supervise(|| change_schema(connection, gate, statement))?;
             (ResultSet::default(), statement.values)
         }
         // REINDEX, and the PRAGMAs of the header.
@@ -333,7 +331,7 @@ fn run_parsed(
         None => run(connection),
     };
     let table = match gate.facts.of_gate().new_form_after(parsed) {
-        Some(_) => texts::table_of(connection, parsed),
+        Some(_) => texts::table_of(&connection.schema_rows()?, parsed),
         None => None,
     };
     let Some(table) = table else {

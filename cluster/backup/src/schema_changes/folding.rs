@@ -3,17 +3,12 @@
 //! One statement of a client may be logged as several, some about objects that clients do not see. A transaction is
 //! never split between batches, so the statements of one batch are folded together.
 
+use tidegate_engine::builtins::{DEFINITIONS_TABLE, MYSQL_REBUILD_TABLE, REBUILD_TABLE};
 use tidegate_engine::ddl::DdlEffect;
 use tidegate_engine::names;
 
 use super::SchemaChange;
 
-/// The new table while a MySQL client's ALTER TABLE copies rows.
-const MYSQL_COPY: &str = "mysql_rebuilt";
-/// The same while the engine drops a column. Underscores may follow.
-const ENGINE_COPY: &str = "tidegate_rebuild";
-/// The MySQL listener's table of definitions.
-const DEFINITIONS: &str = "mysql_schema";
 /// The index that it creates and drops to announce a change of them.
 const ANNOUNCEMENT: &str = "mysql_schema_moved";
 /// Begins the stored names of its temporary tables.
@@ -41,7 +36,7 @@ pub(super) fn fold(logged: &[SchemaChange]) -> Vec<SchemaChange> {
             .is_some()
         {}
         // The engine's copy is followed by the client's own statement.
-        if head(&first.sql).any(|name| name == MYSQL_COPY) {
+        if head(&first.sql).any(|name| name == MYSQL_REBUILD_TABLE) {
             folded.push(SchemaChange {
                 sql: format!("ALTER TABLE {}", names::quote(&table)),
                 ..*first
@@ -59,16 +54,16 @@ fn copied_table<'a>(
     let copy = match DdlEffect::of(&first.sql).ok()? {
         DdlEffect::CreateTable(copy) => copy,
         // An unused table is dropped and created, with the copy's name in a comment.
-        DdlEffect::DropTable(table) if head(&first.sql).any(|word| word == MYSQL_COPY) => {
+        DdlEffect::DropTable(table) if head(&first.sql).any(|word| word == MYSQL_REBUILD_TABLE) => {
             let (at, next) = rest
                 .enumerate()
                 .find(|(_, step)| !is_of_engine(&step.sql))?;
             let is_remade = DdlEffect::of(&next.sql).ok()? == DdlEffect::CreateTable(table.clone());
-            return (is_remade && table != MYSQL_COPY).then_some((table, at));
+            return (is_remade && table != MYSQL_REBUILD_TABLE).then_some((table, at));
         }
         _ => return None,
     };
-    if copy != MYSQL_COPY && copy.trim_end_matches('_') != ENGINE_COPY {
+    if copy != MYSQL_REBUILD_TABLE && copy.trim_end_matches('_') != REBUILD_TABLE {
         return None;
     }
     let mut dropped = None;
@@ -111,7 +106,7 @@ fn is_internal(sql: &str) -> bool {
             || names::is_temporary(name)
             || name.starts_with(MYSQL_TEMPORARY)
             || name == ANNOUNCEMENT
-            || creates && name == DEFINITIONS
+            || creates && name == DEFINITIONS_TABLE
     })
 }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use sqlparser::ast::Statement;
 use sqlparser::parser::Parser;
-use tidegate_sql::columns::{declared_columns, declared_index, index_terms, trimming_columns};
+use tidegate_sql::columns::{DeclaredTable, declared_index, declared_table, index_terms};
 use tidegate_sql::rules::{Reference, Rules};
 use tidegate_sql::shared_map::SharedMap;
 use tidegate_sql::value::Value;
@@ -618,8 +618,12 @@ fn read_table(stored: &str) -> Option<Table> {
 
 /// A table of another client, in MySQL's words, and the declared types of its columns.
 fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
-    let (shape, columns) = declared_columns(sql).ok()??;
-    let trimming = trimming_columns(sql);
+    let DeclaredTable {
+        shape,
+        columns,
+        trimming,
+        ..
+    } = declared_table(sql).ok()??;
     let types = Vec::from_iter(
         columns
             .iter()

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
-use tidegate_engine::{Engine, Params, Role, Value};
+use tidegate_engine::{Engine, Params, Value};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::counts::COUNTS;
@@ -33,7 +33,7 @@ const PLANNERS: usize = 2;
 const SHAPE_BYTES_MAX: usize = 16 << 10;
 
 /// With more changed tables, the whole schema is read at once.
-const CHANGED_MAX: usize = 4;
+const CHANGED_MAX: usize = 16;
 /// The log is read by another session, for which one that holds the write lock waits no longer.
 const LOG_WAIT_MAX: Duration = Duration::from_millis(50);
 
@@ -100,6 +100,8 @@ struct Earlier {
     state: SchemaState,
     texts: Arc<Texts>,
     changed: Vec<String>,
+    /// The state of a replica does not tell whether triggers have changed.
+    rereads_triggers: bool,
 }
 
 #[derive(Default)]
@@ -133,13 +135,12 @@ impl Plans {
         let known = self.exact().and_then(|(earlier, texts)| {
             Some(Earlier {
                 changed: state.tables_changed_since(&earlier)?,
+                rereads_triggers: true,
                 state: earlier,
                 texts,
             })
         });
-        // A trigger may spell its table otherwise, and the state of a replica does not tell of triggers.
-        let has_no_triggers = engine.role() == Role::Primary && !self.known().has_triggers();
-        let known = known.filter(|it| has_no_triggers && it.changed.len() <= CHANGED_MAX);
+        let known = known.filter(|it| it.changed.len() <= CHANGED_MAX);
         let is_partial = known.is_some();
         let mut texts = read_texts(session, known, |it| state.has_table(it)).await?;
         let is_exact = sees(session, &state).await?;
@@ -169,6 +170,7 @@ impl Plans {
                 state,
                 texts,
                 changed: Vec::new(),
+                rereads_triggers: false,
             });
         }
         let reading = self.made_of(Box::pin(read_texts(session, known, |_| true)).await?);
@@ -324,6 +326,14 @@ async fn read_texts(
             }
             let name = Params::positional(vec![Value::Text(table)]);
             texts.add_objects(session.execute(Texts::OF_TABLE, name, true).await?.rows);
+        }
+        if earlier.rereads_triggers {
+            texts.set_triggers(
+                session
+                    .execute(Texts::TRIGGERS, Params::default(), true)
+                    .await?
+                    .rows,
+            );
         }
     } else {
         let [schema, _] = Definitions::QUERIES;

@@ -5,14 +5,22 @@ use turso_parser::ast::Stmt;
 use super::{SET, View, column_for, rows_of, served, view_of_table};
 use crate::error::Result;
 use crate::names;
-use crate::schema_facts::{Event, SchemaFacts};
+use crate::schema_facts::{Event, SchemaFacts, Trait, key};
 use crate::syntax::sql_error;
 use crate::types::Affinity;
 
 impl SchemaFacts {
     /// True when a view has triggers.
     pub fn has_view_triggers(&self) -> bool {
-        self.has_table_features && self.tables.keys().any(|table| served(table).is_some())
+        self.has_table_features
+            && self
+                .auxiliary_tables()
+                .any(|table| served(&table).is_some())
+    }
+
+    fn auxiliary_tables(&self) -> impl Iterator<Item = String> {
+        self.tables_with(Trait::Auxiliary)
+            .map(|table| key(&table.name))
     }
 
     /// The statements that make the auxiliary tables fit the views and their triggers. `coming` is a trigger that is
@@ -29,7 +37,7 @@ impl SchemaFacts {
             return self.changes_of(tbl_name.name.as_str(), is_real);
         }
         let mut changes = Vec::new();
-        for table in self.tables.keys() {
+        for table in &Vec::from_iter(self.auxiliary_tables()) {
             match view_of_table(table) {
                 Some(view)
                     if !self.is_view(view) || self.declared_triggers_of(table).next().is_none() =>

@@ -84,8 +84,10 @@ struct Enclosing {
 impl<'f> Pass<'f> {
     /// `None` where the schema has no such table.
     fn new(facts: &'f SchemaFacts) -> Option<Self> {
-        let is_needed =
-            facts.has_table_features && facts.tables().any(TableFacts::is_without_rowid);
+        let is_needed = facts.has_table_features
+            && facts
+                .tables_with(crate::schema_facts::Trait::WithoutRowid)
+                .any(TableFacts::is_without_rowid);
         is_needed.then(|| Self {
             scope: Scope::new(facts),
             aliases: Vec::new(),

@@ -73,10 +73,9 @@ impl Ordered {
         for (name, index) in facts.named_indexes_of(&name) {
             self.facts.add_index(name.clone(), index.clone());
         }
-        self.facts.may_have.add(table);
-        self.facts
-            .tables
-            .extend(facts.tables.get(&name).map(|it| (name.clone(), it.clone())));
+        if let Some(table) = facts.tables.get(&name) {
+            self.facts.put_table(table.clone());
+        }
         self.upserted
             .extend(is_like_upsert(table, steps, facts).then_some(name));
     }

@@ -1,12 +1,11 @@
 //! Reads from the engine's programs and schema what a statement can reach. Answers last as long as the schema.
 
-use std::collections::HashMap;
 use std::sync::{Arc, PoisonError};
 
 use tidegate_fts::Content;
 use tidegate_sql::builtins;
 
-use super::{Access, Catalog, Pin, ReservingInsert, Table};
+use super::{Access, Pin, ReservingInsert, Table};
 use crate::adapter::{Connection, Row};
 use crate::ddl::fold;
 use crate::error::Result;
@@ -63,30 +62,29 @@ impl Access {
 
     fn of_program(connection: &mut Connection, facts: &Facts, sql: &str) -> Result<Self> {
         let program = keys::with_regular(connection, facts.of_gate(), |c| c.program_of(sql))?;
-        let roots = facts.catalog.roots(connection)?;
+        let rows = connection.schema_rows()?;
+        let table_at = |page: &i64| rows.of_root(*page).map(|row| fold(&row.table));
         let tables = |pages: &[i64]| {
-            let tables = pages.iter().filter_map(|page| roots.get(page));
-            let mut tables: Vec<Name> = tables.filter(|t| names::is_user(t)).cloned().collect();
+            let tables = pages.iter().filter_map(table_at);
+            let mut tables: Vec<Name> = tables
+                .filter(|t| names::is_user(t))
+                .map(Name::from)
+                .collect();
             tables.sort();
             tables.dedup();
             tables
         };
-        let is_sequences = |page| roots.get(page).is_some_and(|table| &**table == SEQUENCES);
+        let is_sequences = |page| table_at(page).is_some_and(|table| table == SEQUENCES);
         let reads_catalog = program.read.iter().any(is_sequences) || asks_about_the_file(sql);
         let (mut written, mut read) = (tables(&program.written), tables(&program.read));
-        let triggers = facts.catalog.triggers(connection)?;
-        let fired = triggers
-            .iter()
+        let fired = rows
+            .triggers()
             .filter(|_| program.trigger_opens_virtual_table);
-        let texts = fired.map(|(_, text)| text.as_str()).chain([sql]);
+        let texts = fired.map(|row| row.text()).chain([sql]);
         let searching = Vec::from_iter(texts.filter(|text| text.contains(search::FUNCTION)));
         // An FTS5 table is locked under its own name: by what fills its queue, and by every search.
         for table in facts.of_gate().search_tables() {
-            let is_queue = |page| {
-                roots
-                    .get(page)
-                    .is_some_and(|found| **found == table.queue())
-            };
+            let is_queue = |page| table_at(page).is_some_and(|found| found == table.queue());
             let is_searched =
                 (searching.iter()).any(|text| text.contains(&names::literal(&table.name)));
             match (program.written.iter().any(is_queue), is_searched) {
@@ -115,7 +113,7 @@ impl Access {
         read.retain(|table| !written.contains(table));
         let hides = |table: &Name| {
             facts.of_gate().search_table(table).is_some()
-                || triggers.iter().any(|(own, _)| own == table)
+                || rows.of_table(table).any(|row| row.kind == "trigger")
         };
         Ok(Self {
             has_hidden_effects: written.is_empty() || written.iter().any(hides),
@@ -234,33 +232,5 @@ impl Table {
             last = last.max(Some(0));
         }
         Ok(last.unwrap_or(0))
-    }
-}
-
-impl Catalog {
-    fn triggers(&self, connection: &mut Connection) -> Result<&[(Name, String)]> {
-        if let Some(triggers) = self.triggers.get() {
-            return Ok(triggers);
-        }
-        let mut triggers = Vec::new();
-        let sql = "SELECT tbl_name, sql FROM sqlite_schema WHERE type = 'trigger'";
-        connection.query(sql, &[], |row| {
-            triggers.push((fold(row.text(0)?).into(), row.text(1)?.to_owned()));
-            Ok(())
-        })?;
-        Ok(self.triggers.get_or_init(|| triggers))
-    }
-
-    fn roots(&self, connection: &mut Connection) -> Result<&HashMap<i64, Name>> {
-        if let Some(roots) = self.roots.get() {
-            return Ok(roots);
-        }
-        let mut roots = HashMap::new();
-        let sql = "SELECT rootpage, tbl_name FROM sqlite_schema WHERE rootpage > 0";
-        connection.query(sql, &[], |row| {
-            roots.insert(row.integer(0)?, fold(row.text(1)?).into());
-            Ok(())
-        })?;
-        Ok(self.roots.get_or_init(|| roots))
     }
 }

@@ -101,7 +101,7 @@ impl Check<'_> {
             }
             // A schema statement outside a transaction brings the facts from before it.
             if facts.version() != connection.schema_version()? {
-                current = SchemaFacts::read(connection)?;
+                current = facts.read_again(connection)?;
                 facts = &current;
             }
         }

@@ -7,6 +7,7 @@ use tidegate_mysql_schema::definitions::TABLE;
 use tidegate_mysql_schema::engine_text::{drop_indexes, index_steps};
 use tidegate_mysql_schema::mark::is_temporary;
 use tidegate_mysql_schema::types::{MysqlError, Place, Plan, Step, unknown_table};
+use tidegate_sql::builtins::MYSQL_REBUILD_TABLE;
 use tidegate_sql::names;
 
 use super::create::{check_name, definition_step, definitions_step};
@@ -34,16 +35,19 @@ impl Writer<'_> {
                     moved.len() - 1
                 }
             };
-            steps.push(self.rename_step(&mut moved, at, self.table_name(to)?)?);
+            steps.extend(self.rename_steps(&mut moved, at, self.table_name(to)?)?);
         }
         Ok(Plan::Run(self.around_renames(&moved, steps)))
     }
 
     /// The steps that give one table another name.
     pub(super) fn rename(&self, table: &Table, to: String) -> Result<Vec<Step>, MysqlError> {
+        if to == table.name {
+            return Ok(Vec::new());
+        }
         let mut moved = [(table.clone(), table.name.clone())];
-        let step = self.rename_step(&mut moved, 0, to)?;
-        Ok(self.around_renames(&moved, vec![step]))
+        let steps = self.rename_steps(&mut moved, 0, to)?;
+        Ok(self.around_renames(&moved, steps))
     }
 
     /// First moves the definitions of the tables that other clients have renamed: their former names may be given again.
@@ -59,7 +63,12 @@ impl Writer<'_> {
         plan
     }
 
-    fn rename_step(&self, moved: &mut [Moved], at: usize, to: String) -> Result<Step, MysqlError> {
+    fn rename_steps(
+        &self,
+        moved: &mut [Moved],
+        at: usize,
+        to: String,
+    ) -> Result<Vec<Step>, MysqlError> {
         let from = &moved[at].1;
         if is_temporary(from) {
             return Err(MysqlError::unsupported("RENAME of a temporary table"));
@@ -67,13 +76,28 @@ impl Writer<'_> {
         check_name(&to)?;
         let is_taken = moved.iter().any(|(_, now)| names::same(now, &to))
             || (self.context.definitions.is_taken(&to) && !has_left(moved, &to));
-        if is_taken && !names::same(from, &to) {
+        let is_respelled = *from != to && names::same(from, &to);
+        if is_taken && !is_respelled {
             let message = format!("Table '{to}' already exists");
             return Err(MysqlError::of(errors::TABLE_EXISTS, message));
         }
-        let (old, new) = (names::quote(from), names::quote(&to));
+        let step = |old: &str, new: &str| {
+            ddl(format!(
+                "ALTER TABLE {} RENAME TO {}",
+                names::quote(old),
+                names::quote(new)
+            ))
+        };
+        let steps = match is_respelled {
+            // For the engine that name is taken.
+            true => vec![
+                step(from, MYSQL_REBUILD_TABLE),
+                step(MYSQL_REBUILD_TABLE, &to),
+            ],
+            false => vec![step(from, &to)],
+        };
         moved[at].1 = to;
-        Ok(ddl(format!("ALTER TABLE {old} RENAME TO {new}")))
+        Ok(steps)
     }
 
     /// The engine cannot rename an index, so it keeps its name unless release 0.1.0 may have to find it.

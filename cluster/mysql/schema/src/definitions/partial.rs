@@ -18,6 +18,7 @@ type Rows = Vec<Vec<Value>>;
 pub struct Texts {
     /// By the name of their table, in lower case.
     objects: SharedMap<String, Arc<Rows>>,
+    triggers: SharedMap<String, Arc<Rows>>,
     definitions: SharedMap<String, Arc<Rows>>,
     /// The keys of `definitions` by row id.
     defined: SharedMap<i64, String>,
@@ -28,6 +29,9 @@ impl Texts {
     pub const OF_TABLE: &'static str =
         "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE tbl_name = ? ORDER BY rowid";
 
+    /// The same for all triggers.
+    pub const TRIGGERS: &'static str = "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE argument = 'trigger' ORDER BY rowid";
+
     /// The second, with row ids.
     pub const DEFINITIONS: &'static str = "SELECT name, definition, rowid FROM mysql_schema";
 
@@ -35,12 +39,24 @@ impl Texts {
     pub fn add_objects(&mut self, rows: Rows) {
         for row in rows {
             let table = text_at(&row, 2).to_lowercase();
-            self.objects
-                .change(table, |rows| Arc::make_mut(rows).push(row));
+            let all = match text_at(&row, 0) {
+                // No definition comes of these.
+                "view" => continue,
+                _ if names::is_reserved(&table) => continue,
+                "trigger" => &mut self.triggers,
+                _ => &mut self.objects,
+            };
+            all.change(table, |rows| Arc::make_mut(rows).push(row));
         }
     }
 
-    /// Removes those of a table.
+    /// Takes the rows of [`Self::TRIGGERS`] in place of all triggers.
+    pub fn set_triggers(&mut self, rows: Rows) {
+        self.triggers = SharedMap::default();
+        self.add_objects(rows);
+    }
+
+    /// Removes those of a table and its indexes.
     pub fn remove_objects(&mut self, table: &str) {
         remove(&mut self.objects, table.to_lowercase(), |row| {
             names::same(text_at(row, 2), table)
@@ -74,12 +90,19 @@ impl Texts {
         let is_same = |one: &Arc<Rows>, other: &Arc<Rows>| Arc::ptr_eq(one, other) || one == other;
         let objects = self.objects.differences(&other.objects, is_same);
         let definitions = self.definitions.differences(&other.definitions, is_same);
-        objects.into_iter().chain(definitions).collect()
+        let triggers = self.triggers.differences(&other.triggers, is_same);
+        objects
+            .into_iter()
+            .chain(triggers)
+            .chain(definitions)
+            .collect()
     }
 
     fn read(&self, names: &BTreeSet<String>) -> Definitions {
-        let [objects, definitions] = [&self.objects, &self.definitions]
-            .map(|all| Vec::from_iter(rows_of(all, names).cloned()));
+        let [mut objects, triggers, definitions] =
+            [&self.objects, &self.triggers, &self.definitions]
+                .map(|all| Vec::from_iter(rows_of(all, names).cloned()));
+        objects.extend(triggers);
         Definitions::read([&objects, &definitions])
     }
 }
