@@ -17,6 +17,7 @@ pub(crate) mod key_indexes;
 pub(crate) mod listings;
 pub(crate) mod objects;
 pub(crate) mod rows;
+mod shown;
 pub mod spelling;
 mod state;
 mod table_info;

@@ -15,9 +15,10 @@ use std::collections::{BTreeMap, HashMap};
 
 use turso_parser::ast::{AlterTableBody, Stmt};
 
+use super::shown::{Kind, unless_absent};
 use crate::adapter::{Connection, Reads, table_exists};
 use crate::ddl::fold;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::names::{self, NAMES_TABLE};
 use crate::stored_text::{own_name, table_places};
 use crate::value::Value;
@@ -30,65 +31,6 @@ pub(super) const KEPT: &str = "spelling:";
 /// How tables, indexes and views were spelled, by kind and folded name, where the schema table does
 /// not say it any more.
 pub type Kept = BTreeMap<(String, String), String>;
-
-/// What a name belongs to. Tables and views share theirs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Kind {
-    /// A table or a view.
-    Table,
-    /// An index.
-    Index,
-}
-
-impl Kind {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Table => "table",
-            Self::Index => "index",
-        }
-    }
-}
-
-impl Names {
-    /// Reads them all.
-    pub(crate) fn read(source: &mut impl Reads) -> Result<Self> {
-        let mut found = Self::default();
-        found.add(source, "", &[]).map(|()| found)
-    }
-
-    /// Those of a few objects, by kind and stored name.
-    pub(crate) fn of<'o>(
-        source: &mut impl Reads,
-        objects: impl IntoIterator<Item = (&'o str, &'o str)>,
-    ) -> Result<Self> {
-        let mut found = Self::default();
-        for (kind, name) in objects {
-            let kind = if kind == "index" {
-                Kind::Index
-            } else {
-                Kind::Table
-            };
-            found.add(
-                source,
-                " WHERE kind = ? AND name = ?",
-                &[kind.as_str().into(), name.into()],
-            )?;
-        }
-        Ok(found)
-    }
-
-    fn add(&mut self, source: &mut impl Reads, condition: &str, values: &[Value]) -> Result<()> {
-        let sql = format!("SELECT kind, name, declared FROM {NAMES_TABLE}{condition}");
-        unless_absent(source.read(&sql, values, |row| {
-            let names = match row.text(0)? {
-                "index" => &mut self.indexes,
-                _ => &mut self.tables,
-            };
-            names.insert(row.text(1)?.to_owned(), row.text(2)?.to_owned());
-            Ok(())
-        }))
-    }
-}
 
 /// The spellings that were kept.
 pub fn kept(source: &mut impl Reads) -> Result<Kept> {
@@ -176,15 +118,6 @@ fn forget(connection: &mut Connection, kind: Kind, name: &str) -> Result<()> {
     let key = [kind.as_str().into(), fold(name).as_str().into()];
     let delete = format!("DELETE FROM {NAMES_TABLE} WHERE kind = ? AND name = ?");
     unless_absent(connection.execute(&delete, &key).map(drop))
-}
-
-/// A node that started on a full disk could not make the table. It goes on without, and the next start
-/// takes the names from the texts.
-fn unless_absent(outcome: Result<()>) -> Result<()> {
-    match outcome {
-        Err(Error::Sql { message, .. }) if message.ends_with(NAMES_TABLE) => Ok(()),
-        outcome => outcome,
-    }
 }
 
 /// Names with capitals that the stored texts have and `known` has not. `also_elsewhere`: where the text of a

@@ -344,15 +344,25 @@ fn trigger_row(trigger: &Trigger) -> Vec<Value> {
 }
 
 fn sequence(inside: &mut Inside) -> Rows {
-    let names = inside.names()?;
+    // A look-up compiles a query, and so costs as much as many rows.
+    const LOOKUPS_MAX: usize = 4;
     let mut rows = Vec::new();
     inside.read("SELECT name, seq FROM sqlite_sequence", &[], |row| {
-        let name = row.text(0)?;
-        if is_visible(name, false) {
-            rows.push(vec![names.table(name).into(), row.value(1)?]);
+        if is_visible(row.text(0)?, false) {
+            rows.push(row.to_values()?);
         }
         Ok(())
     })?;
+    let names = match rows.len() <= LOOKUPS_MAX {
+        true => Arc::new(Names::of(
+            inside,
+            rows.iter().map(|row| ("table", text_at(row, 0))),
+        )?),
+        false => inside.names()?,
+    };
+    for row in &mut rows {
+        row[0] = names.table(text_at(row, 0)).into();
+    }
     Ok(rows)
 }
 
