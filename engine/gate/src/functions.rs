@@ -171,7 +171,8 @@ const MYSQL: &str = "\
     mysql_make_set mysql_makedate mysql_maketime mysql_mark mysql_match mysql_match_any mysql_match_counts \
     mysql_match_query mysql_match_rank mysql_match_words mysql_md5 mysql_member mysql_member_bound mysql_microsecond \
     mysql_minute mysql_moment mysql_month mysql_monthname mysql_note mysql_noted mysql_number \
-    mysql_octets mysql_only_ascii mysql_ord mysql_order_key mysql_other_client mysql_other_writer mysql_pad mysql_period_add mysql_period_diff \
+    mysql_octets mysql_only_ascii mysql_ord mysql_order_ceiling mysql_order_expect mysql_order_floor \
+    mysql_order_key mysql_order_keyed mysql_other_client mysql_other_writer mysql_pad mysql_period_add mysql_period_diff \
     mysql_position mysql_pow mysql_quarter mysql_quote mysql_rand mysql_random_bytes mysql_regexp \
     mysql_regexp_instr mysql_regexp_like mysql_regexp_replace mysql_regexp_substr mysql_release mysql_repeat \
     mysql_replace mysql_reverse mysql_right mysql_round mysql_row mysql_sec_to_time mysql_second \

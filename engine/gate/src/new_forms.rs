@@ -3,8 +3,8 @@
 //! The primary refuses them while a replica may run that version, and a source refuses such a replica once its schema
 //! has one.
 
-use tidegate_sql::{forms, markers};
-use turso_parser::ast::{AlterTableBody, ColumnDefinition, CreateTableBody, Stmt};
+use tidegate_sql::{columns, forms, markers};
+use turso_parser::ast::Stmt;
 
 use super::facts_of::{table_facts, trigger_facts};
 use super::generated::generated_column;
@@ -34,7 +34,7 @@ fn new_form(statement: &Stmt) -> Option<&'static str> {
         | Stmt::CreateTrigger {
             trigger_name: name, ..
         } if names::is_auxiliary(name.name.as_str()) => Some("auxiliary objects"),
-        _ if declared_columns(statement)
+        _ if columns::added_by(statement)
             .iter()
             .any(|column| forms::mark_of(column).is_some()) =>
         {
@@ -47,20 +47,6 @@ fn new_form(statement: &Stmt) -> Option<&'static str> {
             ..
         } if super::vectors::stored(condition).is_some() => Some("vector indexes"),
         _ => None,
-    }
-}
-
-fn declared_columns(statement: &Stmt) -> &[ColumnDefinition] {
-    match statement {
-        Stmt::CreateTable {
-            body: CreateTableBody::ColumnsAndConstraints { columns, .. },
-            ..
-        } => columns,
-        Stmt::AlterTable(alter) => match &alter.body {
-            AlterTableBody::AddColumn(column) => std::slice::from_ref(column),
-            _ => &[],
-        },
-        _ => &[],
     }
 }
 

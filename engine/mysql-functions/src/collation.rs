@@ -3,6 +3,8 @@
 //! Indexes store these weights. A change, here or through an update of ICU, needs another `forms::WEIGHTS`, and has
 //! every node rebuild those indexes (ADR 312).
 
+mod ascii;
+
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::{LazyLock, OnceLock};
@@ -131,6 +133,16 @@ impl Collation {
         self.pads
     }
 
+    /// True if it tells texts apart that NOCASE takes for equal.
+    pub fn contradicts_nocase(self) -> bool {
+        matches!(self.weights, Weights::Uca { language: language @ 1.., .. } if ascii::can_count_case(language))
+    }
+
+    /// True for the Unicode Collation Algorithm.
+    pub(crate) fn is_uca(self) -> bool {
+        matches!(self.weights, Weights::Uca { .. })
+    }
+
     /// False for the rules of a language, in which two letters may sort as one.
     pub fn has_prefixes(self) -> bool {
         self.weights.folds_ascii()
@@ -138,7 +150,7 @@ impl Collation {
 
     /// Bytes with which the key of each text begins that LIKE finds for this prefix.
     pub(crate) fn prefix_key(self, prefix: &str) -> Vec<u8> {
-        if !matches!(self.weights, Weights::Uca { .. }) {
+        if !self.is_uca() {
             return self.key(prefix);
         }
         // In other scripts a character can change the weight of its neighbour. So can a middle dot, and a breve
@@ -236,13 +248,13 @@ impl Weights {
             Self::General => String::from_iter(text.chars().map(general)).into_bytes(),
             Self::Swedish => String::from_iter(text.chars().map(swedish)).into_bytes(),
             Self::Uca {
+                language: 0,
+                counts_accents: false,
+            } if text.is_ascii() => ascii::root_key(text),
+            Self::Uca {
                 language,
                 counts_accents,
-            } => {
-                let mut key = Vec::with_capacity(text.len() + 4);
-                let Ok(()) = collator(language, counts_accents).write_sort_key_to(text, &mut key);
-                key
-            }
+            } => uca_key(language, counts_accents, text),
         }
     }
 
@@ -335,6 +347,12 @@ fn groups(text: &str) -> Vec<(char, char)> {
     }
     weights.sort_unstable();
     weights
+}
+
+fn uca_key(language: u8, counts_accents: bool, text: &str) -> Vec<u8> {
+    let mut key = Vec::with_capacity(text.len() + 4);
+    let Ok(()) = collator(language, counts_accents).write_sort_key_to(text, &mut key);
+    key
 }
 
 fn collator(language: u8, counts_accents: bool) -> &'static CollatorBorrowed<'static> {

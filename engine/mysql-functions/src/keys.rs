@@ -50,17 +50,18 @@ fn key_of(args: &[Value]) -> Result<Option<Vec<u8>>, String> {
     }
 }
 
-/// A zero of the key is followed by a one, so that two zeros end it and sort before every longer key.
 fn keyed(args: &[Value]) -> Outcome {
-    let Some(key) = key_of(args)? else {
-        return Ok(Value::Null);
-    };
+    Ok(key_of(args)?.map_or(Value::Null, |key| packed(key, &args[0])))
+}
+
+/// A zero of the key is followed by a one, so that two zeros end it and sort before every longer key.
+pub(super) fn packed(key: Vec<u8>, value: &Value) -> Value {
     let mut packed = Vec::with_capacity(2 * key.len());
     for byte in key {
         packed.push(byte);
         packed.extend((byte == 0).then_some(1));
     }
-    let (tag, bytes): (u8, &[u8]) = match &args[0] {
+    let (tag, bytes): (u8, &[u8]) = match value {
         Value::Integer(number) => (b'i', &number.to_le_bytes()),
         Value::Real(number) => (b'r', &number.to_le_bytes()),
         Value::Text(text) => (b't', text.as_bytes()),
@@ -69,7 +70,7 @@ fn keyed(args: &[Value]) -> Outcome {
     };
     packed.extend([0, 0, tag]);
     packed.extend(bytes);
-    Ok(Value::Blob(packed))
+    Value::Blob(packed)
 }
 
 fn unkeyed(args: &[Value]) -> Outcome {

@@ -28,13 +28,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
             ))
         })
     }),
-    // mysql_extreme_text(1 for the greatest, mark, texts…): the first of equal ones.
+    // mysql_extreme_text(1 for the greatest, mark, texts…): the first of equal ones. A `_bin` collation has no mark.
     function("mysql_extreme_text", (3, MANY), |a| {
         unless_null(a, |a| {
-            let (all, collation) = (a[2..].iter().filter_map(text), marked(&a[1]));
+            let (all, collation) = (
+                a[2..].iter().filter_map(text),
+                a[1].as_text().and_then(Collation::of_mark),
+            );
             let found = match integer(&a[0]) {
-                Some(1) => all.rev().max_by_key(|one| order_key(one, Some(collation))),
-                _ => all.min_by_key(|one| order_key(one, Some(collation))),
+                Some(1) => all.rev().max_by_key(|one| order_key(one, collation)),
+                _ => all.min_by_key(|one| order_key(one, collation)),
             };
             Ok(found.map_or(Value::Null, |found| Value::Text(found.into_owned())))
         })

@@ -2,8 +2,8 @@
 //! their own.
 
 use turso_parser::ast::{
-    ColumnConstraint, CreateTableBody, Expr, Literal, SortedColumn, Stmt, Type, TypeSize,
-    UnaryOperator,
+    AlterTableBody, ColumnConstraint, ColumnDefinition, CreateTableBody, Expr, Literal,
+    SortedColumn, Stmt, Type, TypeSize, UnaryOperator,
 };
 
 use crate::error::Result;
@@ -77,8 +77,23 @@ pub fn declared_table(sql: &str) -> Result<Option<DeclaredTable>> {
     }))
 }
 
+/// The columns of a CREATE TABLE or an ADD COLUMN.
+pub fn added_by(statement: &Stmt) -> &[ColumnDefinition] {
+    match statement {
+        Stmt::CreateTable {
+            body: CreateTableBody::ColumnsAndConstraints { columns, .. },
+            ..
+        } => columns,
+        Stmt::AlterTable(alter) => match &alter.body {
+            AlterTableBody::AddColumn(column) => std::slice::from_ref(column),
+            _ => &[],
+        },
+        _ => &[],
+    }
+}
+
 /// True for a column with `COLLATE RTRIM`.
-pub fn trims(column: &turso_parser::ast::ColumnDefinition) -> bool {
+pub fn trims(column: &ColumnDefinition) -> bool {
     column.constraints.iter().any(|it| match &it.constraint {
         ColumnConstraint::Collate {
             collation_name: name,

@@ -1,6 +1,7 @@
 //! Features that wait until every replica supports them (ADR 225).
 
-use tidegate_sql::forms;
+use tidegate_sql::shape::parse_one;
+use tidegate_sql::{columns, forms};
 use turso_parser::ast::Stmt;
 
 use crate::adapter::Connection;
@@ -9,6 +10,7 @@ use crate::error::Result;
 use crate::log::logged;
 use crate::log::meta::{self, Level};
 use crate::log::slots::{self, SlotState};
+use crate::schema::texts;
 use crate::search::words::Making;
 use crate::statement_gate::search::SearchTable;
 use crate::statement_gate::{SchemaFacts, unsupported_by};
@@ -67,10 +69,28 @@ pub(crate) fn check_statement(
     facts: &SchemaFacts,
     statement: &Stmt,
 ) -> Result<()> {
+    check_collations(connection, statement)?;
     if facts.new_form().is_some() || older(connection)?.is_empty() {
         return Ok(());
     }
     (facts.new_form_after(statement)).map_or(Ok(()), |feature| check(connection, feature))
+}
+
+/// Refuses the first column with an exact collation while a replica may run version 0.2.0.
+fn check_collations(connection: &mut Connection, statement: &Stmt) -> Result<()> {
+    let has_one = |it: &Stmt| columns::added_by(it).iter().any(forms::has_exact_collation);
+    if !has_one(statement) {
+        return Ok(());
+    }
+    let older = below(connection, Level::CorrectedFunctions)?;
+    if older.is_empty() {
+        return Ok(());
+    }
+    let mut objects = texts::objects(connection, None)?.into_iter();
+    match objects.any(|it| it.kind == "table" && parse_one(&it.sql).is_ok_and(|it| has_one(&it))) {
+        true => Ok(()),
+        false => Err(unsupported_by(forms::COLLATIONS_FEATURE, &older)),
+    }
 }
 
 /// Has `run` run a schema statement. The first index, generated column or FTS5 content with a corrected function uses it

@@ -18,7 +18,7 @@ use super::sql::{Joined, Sql, compose};
 use super::strings::concatenated;
 use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
-use super::{Translator, keys};
+use super::{Translator, keys, padding};
 
 const NAMES: [&str; 18] = [
     "count",
@@ -108,6 +108,11 @@ impl Translator<'_> {
                         let digits = [Typed::new(digits.clone(), Class::Text)];
                         Sql::of_digits(keys::extreme(&digits, DECIMAL, |value| of(name, value)))
                     }
+                    _ if let Some(sql) =
+                        self.padded_extreme(&arg, name == "max", |it| of(name, it)) =>
+                    {
+                        sql
+                    }
                     _ if let Some(mark) = arg.mark() => {
                         keys::extreme(std::slice::from_ref(&arg), &mark, |value| {
                             of(function, value)
@@ -195,6 +200,13 @@ impl Translator<'_> {
         }
     }
 
+    fn json_sort_key(&self, typed: &Typed) -> Sql {
+        match self.sorted_mark(typed) {
+            Some(mark) => compose("mysql_hex({})", &[&padding::call("key", typed, &mark)]),
+            None => as_json_key(typed),
+        }
+    }
+
     fn group_concat(&mut self, list: &FunctionArgumentList) -> Result<Typed, MysqlError> {
         let mut separator = Sql::fixed("','");
         let mut order: &[OrderByExpr] = &[];
@@ -241,16 +253,17 @@ impl Translator<'_> {
                 let named =
                     position.and_then(|at| args.get(usize::try_from(at).ok()?.checked_sub(1)?));
                 let key = match named {
-                    Some(arg) => as_json_key(arg),
-                    None => as_json_key(&self.expression(&by.expr)?),
+                    Some(arg) => arg.clone(),
+                    None => self.expression(&by.expr)?,
                 };
+                let key = self.json_sort_key(&key);
                 self.spend(key.len())?;
                 row.push(key);
                 directions.push(if is_descending(by) { '-' } else { '+' });
             }
             if order.is_empty() && is_distinct(list) {
                 // DISTINCT sorts in MySQL.
-                row.extend(args.iter().map(as_json_key));
+                row.extend(args.iter().map(|arg| self.json_sort_key(arg)));
                 directions.push_str(&"+".repeat(args.len()));
             }
             let key = match strings.of_result() {

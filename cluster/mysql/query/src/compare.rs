@@ -87,7 +87,12 @@ impl Translator<'_> {
         if let Some((a, b)) = members.flatten().or_else(keys) {
             self.spend(left.size() + right.size())?;
             let mut sql = compose("{} {} {}", &[&a, &operator, &b]);
-            if let Some(range) = self.range_of_names(left, operator, right) {
+            let names = self.range_of_names(left, operator, right);
+            for range in self
+                .padded_ranges(left, operator, right)
+                .into_iter()
+                .chain(names)
+            {
                 sql = compose("({} AND {})", &[&range, &sql]);
             }
             return Ok(Typed::new(sql, Class::Integer)
@@ -384,6 +389,9 @@ impl Translator<'_> {
             || expr.members.is_some()
             || self.unconverted(&expr).is_some())
             && self.is_indexed(&expr)
+            || [&low, &high].iter().any(|bound| {
+                expr.is_repeatable() && !self.padded_ranges(&expr, "<", bound).is_empty()
+            })
             || may_lack_fraction(&expr)
             || is_zoned(&expr)
             || [&low, &high]
@@ -762,6 +770,7 @@ pub(super) fn collated(left: &Typed, right: &Typed) -> (Sql, Sql) {
         side.has_collation()
             && side.is_binary() == strings.counts_case
             && side.trims() == strings.derivation.trims
+            && !matches!(side.collation, Collation::Unicode(it) if it.contradicts_nocase())
     };
     let (mut a, mut b) = (left.operand(), right.operand());
     // A derived column has the collation of what it was made of.

@@ -39,6 +39,8 @@ pub enum Variant {
     Deferring,
     /// [`Self::Exact`] for such a write.
     ExactDeferring,
+    /// [`Self::Usual`] with the columns of release 0.2.0, while a replica runs it.
+    PreviousMember,
 }
 
 impl Variant {
@@ -50,15 +52,21 @@ impl Variant {
         let lacks_function = error.is(errors::SP_DOES_NOT_EXIST) && says(".mysql_")
             || says("wrong number of arguments to function mysql_");
         let lacks_forms = is_refused && says(forms::FEATURE);
+        let lacks_collations = is_refused && says(forms::COLLATIONS_FEATURE);
         match self {
+            Self::Usual if lacks_collations => Some(Self::PreviousMember),
             Self::Usual if is_unexpected => Some(Self::Exact),
             Self::Deferring if is_unexpected => Some(Self::ExactDeferring),
             Self::Usual | Self::Deferring if lacks_function => Some(Self::PreviousPrimary),
             Self::Exact | Self::ExactDeferring if lacks_function => {
                 Some(Self::ExactForPreviousPrimary)
             }
-            Self::PreviousPrimary if is_unexpected => Some(Self::ExactForPreviousPrimary),
-            Self::Usual | Self::PreviousPrimary if lacks_function || lacks_forms => {
+            Self::PreviousPrimary | Self::PreviousMember if is_unexpected => {
+                Some(Self::ExactForPreviousPrimary)
+            }
+            Self::Usual | Self::PreviousPrimary | Self::PreviousMember
+                if lacks_function || lacks_forms =>
+            {
                 Some(Self::EarlierPrimary)
             }
             _ => None,
@@ -72,8 +80,17 @@ impl Translator<'_> {
         !self.site.is_in_schema
             && matches!(
                 self.statement.asked,
-                Variant::Usual | Variant::Exact | Variant::Deferring | Variant::ExactDeferring
+                Variant::Usual
+                    | Variant::Exact
+                    | Variant::Deferring
+                    | Variant::ExactDeferring
+                    | Variant::PreviousMember
             )
+    }
+
+    /// True unless each member is taken to run this release.
+    pub fn has_previous_member(&self) -> bool {
+        self.statement.asked == Variant::PreviousMember || !self.has_newest_functions()
     }
 
     /// True for a column that is sorted or grouped as it is stored, so that its index serves.

@@ -8,13 +8,12 @@ use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::forms::DECIMAL;
 use tidegate_sql::names;
 
-use super::derivation::Rank;
 use super::lookups::conjuncts;
 use super::scope::row_id;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
-use super::{Translator, Variant, Within};
+use super::{Translator, Variant};
 
 /// The longest IN list that is written again as equalities. The engine seeks those in an index of keys, and no list.
 const EQUALITIES_MAX: usize = 32;
@@ -101,34 +100,6 @@ impl Translator<'_> {
             }
             Collation::Binary | Collation::Nocase => None,
         }
-    }
-
-    /// Keys for the order of two texts under PAD SPACE, where it need not agree with an index: between constants, or
-    /// if that order `is_asked` for a value.
-    pub(super) fn padded_keys(&self, both: [&Typed; 2], is_asked: bool) -> Option<[Sql; 2]> {
-        let is_value = is_asked
-            && self.site.clause == Within::FieldList
-            && !self.site.is_in_condition
-            && Strings::of(both).pads()
-            && !both.iter().any(|side| side.lacks_rtrim());
-        let is_text = |side: &&Typed| {
-            side.class == Class::Text
-                && (is_value || side.is_constant() && side.rank() != Rank::Implicit)
-                && !side.sql.has(Trait::Query)
-                && !side.may_be_blob()
-                && !side.is_parsed_time
-        };
-        if !self.has_newest_functions() || !both.iter().all(is_text) {
-            return None;
-        }
-        let mark = match self.collation_between(&both) {
-            Collation::Unicode(weights) if weights.pads() => weights.to_string(),
-            Collation::Binary if pads(self.collation_name(&Strings::of(both).derivation)) => {
-                String::new()
-            }
-            _ => return None,
-        };
-        Some(both.map(|side| compose("mysql_order_key({}, '{}')", &[&side.text(), &mark])))
     }
 
     /// Remembers the left sides of those IN which a condition requires: there, false and NULL mean the same.

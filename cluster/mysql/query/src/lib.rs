@@ -50,6 +50,7 @@ mod operators;
 pub mod order;
 mod other_calls;
 mod outer_joins;
+mod padding;
 mod patterns;
 mod places;
 mod pushdown;

@@ -8,7 +8,7 @@ use tidegate_mysql_values::moments::may_lack_fraction;
 use super::aggregates::is_descending;
 use super::sql::{Joined, Sql, compose};
 use super::typed::{Bond, Output, Shape, Typed};
-use super::{Scoped, Translator, Within};
+use super::{Scoped, Translator, Within, padding};
 
 /// Two counts up to this have a sum within 64 bits.
 const HALF: i64 = i64::MAX / 2;
@@ -53,6 +53,13 @@ impl Translator<'_> {
     pub fn order_clause(&self, order: &[Sorted]) -> (Sql, Vec<Typed>) {
         let mut expected = Vec::new();
         let text = order_text(order, |at, typed| match typed.class {
+            _ if let Some(mark) = self.sorted_mark(typed) => match self.follows_index(typed) {
+                true => {
+                    expected.push(padding::expectation(typed, &mark));
+                    padding::stored(typed)
+                }
+                false => self.sort_key(typed),
+            },
             _ if let Some(key) = typed.own_key() => key,
             Class::Json if self.has_newest_functions() => typed.json_key(),
             // Equal instants are neighbours in both forms.
@@ -63,14 +70,15 @@ impl Translator<'_> {
                 expected.extend(self.expectation(typed));
                 term(typed)
             }
-            _ => Self::sort_key(typed),
+            _ => self.sort_key(typed),
         });
         (text, expected)
     }
 
     /// What a value is sorted by.
-    pub(super) fn sort_key(typed: &Typed) -> Sql {
+    pub(super) fn sort_key(&self, typed: &Typed) -> Sql {
         match typed.class {
+            _ if let Some(mark) = self.sorted_mark(typed) => padding::call("key", typed, &mark),
             _ if let Some(key) = typed.own_key() => key,
             // An ENUM is sorted by the order of its members.
             _ if typed.members.is_some() => typed.number(),
@@ -94,7 +102,7 @@ impl Translator<'_> {
             && let Some(ranges) = self.ranges_of_members(first)
             && rest.iter().all(|(typed, _)| typed.is_repeatable())
         {
-            let rest = order_text(rest, |_, typed| Self::sort_key(typed));
+            let rest = order_text(rest, |_, typed| self.sort_key(typed));
             let each = ranges.iter().map(|range| {
                 compose(
                     "SELECT * FROM ({} WHERE {}{} LIMIT {})",
@@ -114,12 +122,13 @@ impl Translator<'_> {
         let mut conditions = Vec::from_iter(condition.cloned());
         let order = order_text(order, |_, typed| match typed.class {
             _ if typed.sql == column.sql => column.sql.clone(),
+            _ if self.sorted_mark(typed).is_some() => self.sort_key(typed),
             _ if let Some(key) = typed.own_key() => key,
             Class::Text | Class::Moment if self.trusts_index(typed) => {
                 conditions.extend(self.expectation(typed));
                 term(typed)
             }
-            _ => Self::sort_key(typed),
+            _ => self.sort_key(typed),
         });
         let condition = Sql::from_iter(conditions.iter().map(|c| c.within(Bond::And) + " AND "));
         let forms = ["IS NULL", "< x''", ">= x''"].map(|form| {

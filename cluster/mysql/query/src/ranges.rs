@@ -10,12 +10,12 @@ use tidegate_mysql_schema::types::{Content, Escape, Parameter};
 use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::{Value, names};
 
-use super::Translator;
 use super::calls::arguments;
 use super::scope::id_of;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
+use super::{Translator, padding};
 
 /// An ENUM with more members is sorted, and not read member by member.
 const MEMBERS_MAX: usize = 32;
@@ -146,12 +146,12 @@ impl Translator<'_> {
             return None;
         }
         let members = self.sought_members(column, weights)?;
-        Some(member_bound(
-            column,
-            sign,
-            [value.text(), value.key(&weights.to_string())],
-            &members,
-        ))
+        let (sign, key) = match self.written_mark(&[column, value]) {
+            Some(mark) if sign.starts_with('<') => ("<=", padding::call("ceiling", value, &mark)),
+            Some(mark) => (">=", padding::call("floor", value, &mark)),
+            None => (sign, value.key(&weights.to_string())),
+        };
+        Some(member_bound(column, sign, [value.text(), key], &members))
     }
 
     /// The last arguments of `mysql_member_bound`, for an ENUM with an index that ignores case.
@@ -297,7 +297,16 @@ impl Translator<'_> {
             return None;
         };
         let column = self.expression(name).ok()?;
-        let (origin, key) = (column.origin.as_ref()?, column.own_key()?);
+        let mut conditions = conditions.to_vec();
+        match self.sorted_mark(&column) {
+            Some(mark) if self.follows_index(&column) => {
+                conditions.push(padding::expectation(&column, &mark));
+                conditions.extend(self.expectations_of_limit(&[(column.clone(), is_max)]));
+            }
+            None if column.own_key().is_some() => {}
+            _ => return None,
+        }
+        let (origin, key) = (column.origin.as_ref()?, padding::stored(&column));
         self.indexed_column(&column)?;
         let table = self.context.definitions.table(&origin.table)?;
         if !matches!(self.scope().sources.as_slice(), [only] if only.alias == origin.alias)

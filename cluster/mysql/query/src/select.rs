@@ -269,6 +269,9 @@ impl Translator<'_> {
             });
             group = compose(" GROUP BY {}", &[&Vec::from_iter(keys).joined(", ")]);
         }
+        if limit.is_some() {
+            conditions.extend(self.expectations_of_limit(&order));
+        }
         let (order, expected) = self.order_clause(&order);
         conditions.extend(expected);
         let values = outputs.iter().map(|(_, typed)| &typed.sql);

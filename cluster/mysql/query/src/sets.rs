@@ -238,13 +238,16 @@ impl Translator<'_> {
         // The engine sorts a set by its columns only, and these are not in order as they are.
         let needs_keys = terms.iter().map(|(at, _)| &outputs[*at].1).any(|typed| {
             matches!(typed.class, Class::Bytes | Class::Time)
-                || ((typed.needs_folding() || typed.mark().is_some()) && !self.query.is_recursive)
+                || ((typed.needs_folding()
+                    || typed.mark().is_some()
+                    || self.sorted_mark(typed).is_some())
+                    && !self.query.is_recursive)
         });
         let terms = terms.iter().map(|(at, way)| {
             let output = &outputs[*at].1;
             let column = compose("\"_\".{}", &[&column_at(*at)]);
             match needs_keys {
-                true => Self::sort_key(&Typed::of(column, output.computed())) + *way,
+                true => self.sort_key(&Typed::of(column, output.computed())) + *way,
                 false => compose("{}{way}", &[&(at + 1), &way]),
             }
         });

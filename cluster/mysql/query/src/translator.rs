@@ -90,7 +90,9 @@ impl<'a> Translator<'a> {
             statement: StatementState {
                 asked: input.variant,
                 variant: match input.variant {
-                    Variant::PreviousPrimary | Variant::Deferring => Variant::Usual,
+                    Variant::PreviousPrimary | Variant::PreviousMember | Variant::Deferring => {
+                        Variant::Usual
+                    }
                     Variant::ExactForPreviousPrimary | Variant::ExactDeferring => Variant::Exact,
                     other => other,
                 },

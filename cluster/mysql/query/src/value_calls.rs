@@ -43,6 +43,15 @@ impl Translator<'_> {
         };
         let strings = Strings::of(args);
         let sql = match class {
+            Class::Text
+                if strings.derivation.trims
+                    && self
+                        .padded_mark(&Vec::from_iter(args))
+                        .is_some_and(|it| it.is_empty()) =>
+            {
+                let (way, all) = (u8::from(name == "greatest"), list(&Typed::text));
+                return strings.result(compose("mysql_extreme_text({}, '', {})", &[&way, &all]));
+            }
             Class::Text | Class::Bytes
                 if strings.counts_case || strings.derivation.conflict.is_some() =>
             {

@@ -94,7 +94,7 @@ impl Translator<'_> {
                 // The engine adds the distance to what it sorts by, and cannot add to a key.
                 terms.push(match typed.may_be_digits() && has_distance(spec) {
                     true => typed.number() + way,
-                    false => Self::sort_key(&typed) + way,
+                    false => self.sort_key(&typed) + way,
                 });
             }
             parts.push(compose("ORDER BY {}", &[&terms.joined(", ")]));

@@ -639,13 +639,17 @@ fn described(name: &str, sql: &str) -> Option<(Table, Vec<String>)> {
             auto_increment: (shape.integer_primary_key)
                 .is_some_and(|at| shape.columns[at] == column.name),
             on_update_now: false,
-            collation: column.is_binary.then(|| "utf8mb4_bin".to_owned()),
+            collation: (column.is_binary
+                && !Form::of_declared(&column.declared).contradicts_nocase())
+            .then(|| "utf8mb4_bin".to_owned()),
             charset: None,
             comment: String::new(),
             checks_json: false,
             checks: Vec::new(),
             stored_binary: None,
             counts_spaces: column.is_binary && !trimming.contains(&column.name),
+            keeps_nocase: !column.is_binary
+                && Form::of_declared(&column.declared).contradicts_nocase(),
             unconverted: None,
             form: Form::of_declared(&column.declared),
             generated: None,

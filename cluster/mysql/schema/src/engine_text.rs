@@ -16,7 +16,7 @@ pub fn column_sql(table: &Table, column: &ColumnDefinition) -> String {
         return format!("{name} INTEGER PRIMARY KEY AUTOINCREMENT");
     }
     let mut sql = format!("{name} {}", column.declared());
-    if column.kind.class() == Class::Text && !table.is_binary(column) {
+    if column.kind.class() == Class::Text && !table.is_binary(column) && !column.lacks_nocase() {
         sql.push_str(" COLLATE NOCASE");
     } else if table.trims(column) {
         sql.push_str(" COLLATE RTRIM");

@@ -31,6 +31,8 @@ pub struct Change {
     pub dropped_references: Vec<String>,
     /// The zone in which the statement declares defaults.
     pub zone: Zone,
+    /// New columns get the collations of release 0.2.0.
+    pub has_previous_member: bool,
     /// New and changed columns get the current stored forms.
     has_current_forms: bool,
     /// Columns that have made room for others, each with its name for the time being.
@@ -63,6 +65,7 @@ impl Change {
             order: Vec::new(),
             dropped_references: Vec::new(),
             zone: Zone::Fixed(0),
+            has_previous_member: false,
             aside: Vec::new(),
             has_current_forms: definitions.has_current_forms() && old.has_current_forms(),
         })
@@ -121,6 +124,7 @@ impl Change {
     /// `FORCE`: all columns get the current stored forms, and all constraints become exact.
     pub fn upgrade(&mut self, definitions: &Definitions) {
         self.rebuild |= self.new.checks().any(|check| check.is_loose);
+        self.rebuild |= self.new.columns.iter().any(|column| column.keeps_nocase);
         let trimmed = |table: &Table| table.columns.iter().filter(|it| table.trims(it)).count();
         let trimmed_before = trimmed(&self.new);
         self.new.tighten();
@@ -153,7 +157,8 @@ impl Change {
         self.from.push(None);
         let at = self.new.columns.len() - 1;
         self.new.columns[at].form = self.form_for(&self.new.columns[at]);
-        self.new.columns[at].counts_spaces = !self.has_current_forms;
+        self.new.columns[at].counts_spaces = !self.has_current_forms || self.has_previous_member;
+        self.new.columns[at].keeps_nocase = self.has_previous_member;
         self.new.columns[at].settle_default_in(&self.zone)?;
         let added = &self.new.columns[at];
         // In place, the rows that exist get the engine's default, which has to be a literal.
@@ -320,6 +325,7 @@ impl Change {
             true => old.counts_spaces,
             false => !self.has_current_forms,
         };
+        column.keeps_nocase = old.keeps_nocase;
         column.settle_default_in(&self.zone)?;
         let is_primary = self.new.keys.iter().any(|key| {
             key.kind == KeyKind::Primary

@@ -7,7 +7,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_sql::{forms, names};
 
 use crate::column_type::quote_name;
-use crate::definition::{Form, Table};
+use crate::definition::{ColumnDefinition, Form, Table};
 use crate::engine_text::ddl;
 use crate::keys::{ForeignKey, Key, KeyKind};
 use crate::types::{Definitions, MysqlError, Step};
@@ -31,7 +31,7 @@ pub fn set_forms(table: &mut Table, definitions: &Definitions) {
 /// Fails on a primary of release 0.1.0, which would take a mark for a part of a type's name.
 /// For a table with exact constraints it fails on 0.2.0 too.
 pub fn probe(table: &Table) -> Option<Step> {
-    if table.has_exact_rules() {
+    if table.has_exact_rules() || table.columns.iter().any(ColumnDefinition::lacks_nocase) {
         return Some(ddl("SELECT mysql_exact_rules() LIMIT 0"));
     }
     let has_mark = table
@@ -173,7 +173,8 @@ pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static 
         all.push(("note", names::literal(&text)));
     }
     let mut both = old.columns.iter().zip(&new.columns);
-    if both.all(|(a, b)| a.form == b.form && old.trims(a) == new.trims(b)) && !old.has_loose_rules()
+    if both.all(|(a, b)| a.form == b.form && !a.keeps_nocase && old.trims(a) == new.trims(b))
+        && !old.has_loose_rules()
     {
         all.push(("status", "'OK'".into()));
     } else {

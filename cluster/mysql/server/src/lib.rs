@@ -41,6 +41,7 @@ mod processes;
 mod raised;
 mod read_lock;
 mod reading;
+mod restoring;
 mod run;
 mod session;
 mod set;

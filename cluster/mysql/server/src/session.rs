@@ -102,6 +102,8 @@ pub struct Session {
     pub(super) nobody_could: bool,
     /// Which plan of the running statement is tried.
     pub(super) variant: Variant,
+    /// The table that its dump has created last.
+    pub(super) restored: Option<String>,
     /// Its row goes to user variables.
     pub(super) is_for_variables: bool,
     /// The client has named ONLY_FULL_GROUP_BY in a SET. As a part of the default it is not enforced: applications
@@ -156,6 +158,7 @@ impl Session {
             empty_page: None,
             nobody_could: false,
             variant: Variant::Usual,
+            restored: None,
             is_for_variables: false,
             enforces_grouping: false,
         }
@@ -274,7 +277,10 @@ impl Session {
                             limit.and_then(|limit| with_select_limit(&statement.shape, limit));
                         let shape = limited.as_ref().unwrap_or(&statement.shape);
                         self.is_for_variables = !statement.into.is_empty();
-                        let mut answer = self.planned(shape, &values).await;
+                        let mut answer = match self.is_restoring() {
+                            true => Box::pin(self.restore(shape, &values)).await,
+                            false => self.planned(shape, &values).await,
+                        };
                         self.is_for_variables = false;
                         if let (Some(limit), Ok(Answer::Rows { rows, .. })) = (limit, &mut answer) {
                             limit_listing(shape, limit, rows);

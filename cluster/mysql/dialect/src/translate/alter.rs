@@ -47,6 +47,10 @@ impl Writer<'_> {
             let mut markers = self.context.definitions.default_markers(&old.name);
             change.rebuild |= markers.next().is_some() || change.new.generated().next().is_some();
         }
+        if alter.options.is_loose && change.new.has_exact_rules() {
+            change.new.loosen();
+            change.rebuild = true;
+        }
         self.change_defaults(&old, &mut change);
         self.change_rules(&old, &mut change)?;
         // Dumps send `DISABLE KEYS` for each table, which must not cost a change of the schema.
@@ -67,7 +71,7 @@ impl Writer<'_> {
             return Err(MysqlError::of(errors::CANT_REMOVE_ALL_FIELDS, message));
         }
         new.settle()?;
-        self.loosen_for_primary(&mut new);
+        self.loosen_for_members(&mut new);
         super::create::warn_of_charsets(&new, Some(&old));
         check_names(&new)?;
         self.check_generated(&new, Some(&old))?;
@@ -107,6 +111,7 @@ impl Writer<'_> {
     fn apply(&self, alter: &Alteration, old: &Table, at_once: bool) -> Result<Change, MysqlError> {
         let mut change = Change::new(old, &alter.options, self.context.definitions)?;
         change.zone = session_zone(self.context);
+        change.has_previous_member = self.has_previous_member();
         let mut clauses = Vec::from_iter(&alter.clauses);
         if at_once {
             clauses = alter.ordered(old);

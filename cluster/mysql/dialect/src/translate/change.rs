@@ -109,10 +109,16 @@ impl Writer<'_> {
         if self.statement.chosen_id.is_some() {
             // The sum keeps the engine from reading the table in this order instead of using an index.
             let by_id = (Typed::new(id.clone() + " + 0", Class::Integer), false);
-            let backwards = order
-                .into_iter()
-                .chain([by_id])
-                .map(|(term, down)| (term, !down));
+            // Without their origins, the terms are sorted exactly.
+            let backwards = order.into_iter().chain([by_id]).map(|(term, down)| {
+                (
+                    Typed {
+                        origin: None,
+                        ..term
+                    },
+                    !down,
+                )
+            });
             let (last, _) = self.order_clause(&Vec::from_iter(backwards));
             let condition = condition.clone().unwrap_or_else(|| Sql::number(1));
             chosen = self.chosen_id_step(&compose(
@@ -288,7 +294,8 @@ impl Writer<'_> {
             )),
             None => condition.map(|condition| condition.within(Bond::And)),
         };
-        let (order, expected) = self.order_clause(&terms);
+        let (order, mut expected) = self.order_clause(&terms);
+        expected.extend(self.expectations_of_limit(&terms));
         let conditions = Vec::from_iter(
             condition
                 .into_iter()

@@ -139,7 +139,7 @@ impl Writer<'_> {
         self.type_hidden(&mut table)?;
         self.check_generated(&table, None)?;
         table.take_superseded_keys();
-        self.loosen_for_primary(&mut table);
+        self.loosen_for_members(&mut table);
         warn_of_charsets(&table, None);
         self.context.definitions.name_indexes(&mut table);
         if create.temporary {
@@ -170,10 +170,22 @@ impl Writer<'_> {
         steps
     }
 
-    /// A primary of an earlier release would not keep an exact constraint.
-    pub(super) fn loosen_for_primary(&self, table: &mut Table) {
+    /// A primary of an earlier release would not keep an exact constraint, and any such member would misread an exact
+    /// collation.
+    pub(super) fn loosen_for_members(&self, table: &mut Table) {
         if !self.has_newest_functions() {
             table.loosen();
+        }
+        if self.has_previous_member() {
+            if self.has_newest_functions() {
+                warnings::warn_only(errors::UNKNOWN_ERROR, || {
+                    let name = &table.name;
+                    format!(
+                        "Table '{name}' compares text as release 0.2.0 does. Run ALTER TABLE … FORCE when all nodes are upgraded"
+                    )
+                });
+            }
+            table.loosen_collations();
         }
     }
 

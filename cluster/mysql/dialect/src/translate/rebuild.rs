@@ -197,6 +197,7 @@ impl Writer<'_> {
                 column.auto_increment,
                 table.is_binary(column),
                 table.trims(column),
+                column.lacks_nocase(),
             ))
         };
         let changes = |name: &String| compared(old, name) != compared(new, name);

@@ -1,7 +1,7 @@
 //! Foreign keys on text with a collation.
 //!
-//! The engine joins a child to its parent by NOCASE. It does not see a child that only the collation takes for equal, which
-//! `foreign_key_checks = 0` admits, nor that a parent changes the case or the trailing spaces of its key.
+//! The engine joins a child to its parent by NOCASE or by bytes. It does not see a child that only the collation takes for
+//! equal, which `foreign_key_checks = 0` admits, nor that a parent changes the case or the trailing spaces of its key.
 //! Such a write is refused.
 
 use std::collections::HashSet;
@@ -96,7 +96,13 @@ impl<'t> Link<'t> {
             let other = Sql::column(OTHER, &pair[side].name);
             let own = Sql::column(alias, &pair[1 - side].name);
             equal.push(equal_in(pair[side], &other, &own));
-            unseen.push(compose("{} <> {}", &[&other, &own]));
+            // The collation of the parent holds, as that of the left side does.
+            let [parent, child] = if side == 0 {
+                [&own, &other]
+            } else {
+                [&other, &own]
+            };
+            unseen.push(compose("{} <> {}", &[parent, child]));
         }
         equal.extend((!any).then(|| compose("({})", &[&unseen.joined(" OR ")])));
         any_row(

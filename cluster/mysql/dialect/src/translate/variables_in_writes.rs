@@ -121,6 +121,9 @@ impl Writer<'_> {
             let terms = this.order_of_rows(&update.order_by)?;
             let (order, expected) = this.order_clause(&terms);
             conditions.extend(expected);
+            if update.limit.is_some() {
+                conditions.extend(this.expectations_of_limit(&terms));
+            }
             let count = update.limit.as_ref().map(|limit| this.row_count(limit));
             let sorted = compose(
                 "SELECT {id} AS {id}, * FROM {}{}{} LIMIT {}",

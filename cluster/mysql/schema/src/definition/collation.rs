@@ -146,6 +146,7 @@ impl Table {
                 self.columns[at].stored_binary = Some(is_binary);
             }
             self.columns[at].form = known.form;
+            self.columns[at].keeps_nocase = known.keeps_nocase;
             self.columns[at].counts_spaces =
                 known.counts_spaces && self.should_trim(&self.columns[at]);
             self.columns[at].unconverted.clone_from(&known.unconverted);

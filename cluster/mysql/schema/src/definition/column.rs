@@ -37,6 +37,8 @@ pub struct ColumnDefinition {
     pub stored_binary: Option<bool>,
     /// The engine's column lacks the `COLLATE RTRIM` that a `_bin` collation may ask for (ADR 332).
     pub counts_spaces: bool,
+    /// The engine's column has NOCASE, although its collation contradicts that (ADR 332).
+    pub keeps_nocase: bool,
     /// A date or a datetime whose default in the engine's schema is not in the form of the column.
     pub unconverted: Option<Unconverted>,
     /// How its values are stored.
@@ -100,6 +102,7 @@ impl ColumnDefinition {
             checks: Vec::new(),
             stored_binary: None,
             counts_spaces: false,
+            keeps_nocase: false,
             unconverted: None,
             form: Form::Plain,
             generated: None,

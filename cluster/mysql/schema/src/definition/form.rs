@@ -51,6 +51,11 @@ impl Form {
             .unwrap_or_default()
     }
 
+    /// True for text whose collation tells apart what NOCASE takes for equal.
+    pub fn contradicts_nocase(self) -> bool {
+        matches!(self, Self::Collated(collation) if collation.contradicts_nocase())
+    }
+
     /// True when a value is stored otherwise than in version 1, so that a foreign key cannot join the two.
     pub fn changes_values(self) -> bool {
         matches!(self, Self::Utc | Self::Bytes)
@@ -58,6 +63,11 @@ impl Form {
 }
 
 impl ColumnDefinition {
+    /// True for case-insensitive text that the engine compares by its bytes. Only the indexes of its keys ignore case.
+    pub fn lacks_nocase(&self) -> bool {
+        self.form.contradicts_nocase() && !self.keeps_nocase
+    }
+
     /// Its type for the engine, in quotes.
     pub fn declared(&self) -> String {
         let declared = self.kind.declared();
@@ -105,6 +115,7 @@ impl Table {
             let form = are_current.then(|| self.current_form(&self.columns[at]));
             self.columns[at].form = form.unwrap_or_default();
             self.columns[at].counts_spaces |= !are_current;
+            self.columns[at].keeps_nocase = false;
         }
     }
 }

@@ -63,15 +63,21 @@ impl Table {
 
     /// False for a CHECK that SQLite's own comparisons decide as MySQL does.
     pub fn needs_exact(&self, check: &Check) -> bool {
+        let tokens = check.tokens();
+        let orders = tokens.iter().any(|token| match token {
+            Token::Word(word) => same("BETWEEN", &word.value),
+            other => matches!(other, Token::Lt | Token::LtEq | Token::Gt | Token::GtEq),
+        });
         let is_special = |column: &ColumnDefinition| match column.form {
             Form::Decimal => true,
             Form::Unsigned => matches!(column.kind.word, "bigint" | "bit"),
             _ => {
                 !self.is_binary(column)
+                    || orders && self.trims(column)
                     || self.encoding_of(column) != crate::introducer::Introducer::Utf8
             }
         };
-        check.tokens().iter().any(|token| match token {
+        tokens.iter().any(|token| match token {
             Token::Plus | Token::Minus | Token::Mul | Token::Mod => true,
             Token::Ampersand | Token::Pipe | Token::Caret | Token::Tilde => true,
             Token::Number(digits, _) => digits.len() > DOUBLE_DIGITS,
@@ -125,7 +131,14 @@ impl Table {
         self.set_loose(true);
     }
 
-    /// Makes them exact.
+    /// Gives its columns the engine's collations that earlier releases gave them.
+    pub fn loosen_collations(&mut self) {
+        for column in self.columns.iter_mut().filter(|it| !it.is_of_other_client) {
+            (column.counts_spaces, column.keeps_nocase) = (true, true);
+        }
+    }
+
+    /// Makes its constraints exact.
     pub fn tighten(&mut self) {
         self.set_loose(false);
     }
