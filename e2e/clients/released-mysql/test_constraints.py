@@ -73,6 +73,31 @@ def spaces_count_until_converted(primary, replica):
     assert replica.mysql("INSERT INTO spaced VALUES ('b c')")[0] == 1062
 
 
+def new_columns_wait_for_all_members(primary, replica):
+    create = "CREATE TABLE waiting (s VARCHAR(9), t VARCHAR(9) COLLATE utf8mb4_turkish_ci UNIQUE) COLLATE utf8mb4_bin"
+    assert "FORCE" in primary.mysql(create, "SHOW WARNINGS")[0][2]
+    rows = "INSERT INTO waiting VALUES ('a', 'x', 'a'), ('a ', 'i', 'a ')"
+    assert primary.mysql("ALTER TABLE waiting FORCE", "ALTER TABLE waiting ADD added TEXT", rows) == []
+    delete = "DELETE FROM waiting WHERE s = BINARY 'a' OR added = BINARY 'a'"
+    assert replica.mysql(delete, "SELECT s FROM waiting") == [("a ",)]
+
+
+def an_old_dump_loads(node, dumped):
+    def load(table, *rows, before="SET autocommit = 1"):
+        head = "SET unique_checks = 0, foreign_key_checks = 0, sql_mode = 'NO_AUTO_VALUE_ON_ZERO'"
+        create = dumped[table].replace(f"`{table}`", "`copy`")
+        inserts = [f"INSERT INTO `copy` {it}" for it in rows]
+        statements = [head, "DROP TABLE copy", create, "LOCK TABLES copy WRITE", before, *inserts, "UNLOCK TABLES"]
+        answer = node.mysql(*statements, "SELECT count(*) FROM copy")
+        return answer[0], "loose" in node.mysql("SHOW CREATE TABLE copy")[0][1]
+
+    assert load("old", BROKEN) == ((4,), True)
+    assert load("spaced", "VALUES ('a')", "VALUES ('b'), ('a ')", before="SET autocommit = 0") == ((3,), True)
+    assert load("spaced", "VALUES ('a'), ('b')") == ((2,), False)
+    assert load("spaced", "VALUES ('a'), ('a')") == (1062, False)
+    assert load("spaced", "VALUES ('a'), ('a ')", before="SET unique_checks = 1") == (1062, False)
+
+
 def an_older_listener_computes_in_its_way(primary, replica):
     assert primary.mysql("CREATE TABLE computed (at TIMESTAMP, hour INT AS (HOUR(at)))") == []
     primary.converge()
@@ -164,6 +189,7 @@ def main():
         primary.sqlite("INSERT INTO old VALUES (5, 'z', 9, 0)")
         assert primary.mysql("CREATE TABLE spaced (s VARCHAR(9) UNIQUE) COLLATE utf8mb4_bin") == []
         assert primary.mysql("INSERT INTO spaced VALUES ('b'), ('b ')") == []
+        dumped = {table: primary.mysql(f"SHOW CREATE TABLE {table}")[0][1] for table in ["old", "spaced"]}
         replica.stop()
         primary.stop()
         primary.command.append("--transactions=concurrent")
@@ -172,8 +198,15 @@ def main():
         old_rows_stay_and_are_named(primary)
         primary.converge()
         holds(replica, "old")
-        spaces_count_until_converted(primary, replica)
+        new_columns_wait_for_all_members(primary, replica)
         an_older_listener_computes_in_its_way(primary, replica)
+        replica.stop()
+        replica.start_as(DAEMON)
+        primary.converge()
+        assert replica.mysql("ALTER TABLE waiting FORCE", "INSERT INTO waiting (t) VALUES ('I')") == []
+        assert replica.mysql("SELECT count(*) FROM waiting WHERE s = 'a' AND added = 'a'") == [(1,)]
+        spaces_count_until_converted(primary, replica)
+        an_old_dump_loads(replica, dumped)
         a_prefix_is_locked(primary)
         other_clients_compute_in_utc(primary)
         tables_of_other_clients(primary)
