@@ -3,14 +3,15 @@
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::UNEXPECTED;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::pads;
+use tidegate_mysql_schema::definition::{Table, pads};
+use tidegate_mysql_schema::keys::Key;
 use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::{forms, names};
 
 use super::derivation::Rank;
 use super::order::Sorted;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Bond, Typed};
+use super::typed::{Bond, Origin, Typed};
 use super::value_type::Collation;
 use super::{Translator, Variant, Within};
 
@@ -34,6 +35,20 @@ pub(super) fn stored(column: &Typed) -> Sql {
 pub(super) fn expectation(column: &Typed, mark: &str) -> Typed {
     let sql = compose("typeof({}) <> ''", &[&call("expect", column, mark)]);
     Typed::new(sql, Class::Integer).bound(Bond::Operator)
+}
+
+/// A further, true term that reads what no index of this column holds. Beside a subquery, the engine would rather sort the
+/// rows of a covering index than follow that of the keys.
+fn uncovered_read(table: &Table, origin: &Origin) -> Option<Sql> {
+    let has = |key: &Key, name: &str| key.parts.iter().any(|it| names::same(&it.0, name));
+    let other = table.columns.iter().find(|it| {
+        let mut keys = table.keys.iter();
+        !it.auto_increment && !keys.any(|key| has(key, &origin.column) && has(key, &it.name))
+    })?;
+    Some(compose(
+        " AND typeof({}) <> ''",
+        &[&Sql::column(&origin.alias, &other.name)],
+    ))
 }
 
 impl Translator<'_> {
@@ -172,7 +187,8 @@ impl Translator<'_> {
                     &[&rows, &all.joined(" AND ")],
                 ))
             });
-        Some(tests.collect())
+        let uncovered = uncovered_read(table, origin).unwrap_or_default();
+        Some(tests.map(|test| test + uncovered.clone()).collect())
     }
 
     /// MIN or MAX in a write, which `of` writes.
