@@ -4,7 +4,7 @@ use tidegate_mysql_schema::column_type::Class;
 
 use super::Translator;
 use super::derivation::{Derivation, Rank};
-use super::sql::{Sql, compose};
+use super::sql::{Sql, Trait, compose};
 use super::typed::Typed;
 use super::value_type::{Collation, Family};
 
@@ -41,7 +41,10 @@ impl Translator<'_> {
             _ => "binary".into(),
         };
         let mut made = match function {
-            "coercibility" if value.family() == Family::Bit && value.origin.is_some() => {
+            "coercibility"
+                if value.family() == Family::Bit
+                    && (value.origin.is_some() || value.sql.has(Trait::Query)) =>
+            {
                 Typed::new(Sql::number(Rank::Implicit as u8), Class::Integer)
             }
             "coercibility" if is_mixed => Typed::new(Sql::number(1), Class::Integer),

@@ -290,6 +290,8 @@ impl Translator<'_> {
                 .map(Typed::without_year),
         );
         self.read_documents_among(&mut all, false);
+        let is_text = has_collate(&all);
+        let all = Vec::from_iter(all.into_iter().map(|it| self.beside_collate(it, is_text)));
         let (values, operand) = (&all[..values.len()], &all[values.len()]);
         if !operand.is_repeatable()
             && let Some((operand, values)) = self.against_all(operand, values)?

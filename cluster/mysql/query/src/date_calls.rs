@@ -136,6 +136,7 @@ impl Translator<'_> {
         let parts = Vec::from_iter(kinds.chars().zip(args).map(|(kind, arg)| match kind {
             'd' => self.date_argument(arg),
             't' => self.time_argument(arg),
+            'i' if name.ends_with("week") => super::string_calls::bits_of(arg),
             'i' => arg.count(),
             _ => arg.text(),
         }));

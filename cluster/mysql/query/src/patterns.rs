@@ -8,6 +8,7 @@ use tidegate_mysql_values::strings::Strings;
 
 use super::Translator;
 use super::calls::arguments;
+use super::mixed_collations::has_collate;
 use super::sql::{Sql, compose};
 use super::typed::{Bond, Shape, Typed};
 use super::value_type::Collation;
@@ -26,7 +27,9 @@ impl Translator<'_> {
         let pattern = self.read_beside(&given, pattern)?.with_bits_as_bytes();
         let head = head.map(|head| self.expression(head)).transpose()?;
         let head = head.map(|it| self.read_beside(&given, it)).transpose()?;
-        let given = given.with_bits_as_bytes();
+        let given = self
+            .beside_collate(given, has_collate(std::slice::from_ref(&pattern)))
+            .with_bits_as_bytes();
         let has_no_case = |word: String| !word.contains(|c: char| c.is_ascii_alphabetic());
         let survives_folding =
             escape.is_none_or(|escape| constant_of(escape).is_some_and(has_no_case));

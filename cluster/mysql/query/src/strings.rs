@@ -38,7 +38,14 @@ pub(super) fn unites_strings(name: &str) -> bool {
     (1..4).any(|at| has_say(name, at))
         || matches!(
             name,
-            "concat" | "replace" | "field" | "greatest" | "least" | "ifnull" | "coalesce"
+            "nullif"
+                | "concat"
+                | "replace"
+                | "field"
+                | "greatest"
+                | "least"
+                | "ifnull"
+                | "coalesce"
         )
 }
 

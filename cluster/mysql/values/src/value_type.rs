@@ -262,7 +262,7 @@ impl Type {
         all
     }
 
-    /// Beside a text, a document is one in `utf8mb4_bin`.
+    /// Beside a text, a document is one in `utf8mb4_bin`, and a BIT is a binary string.
     fn beside(&self, other: &Self) -> Self {
         match self.class == Class::Json && self.has_json_functions && other.class == Class::Text {
             true => Self {
@@ -273,6 +273,10 @@ impl Type {
                     ..kind_of(Class::Text)
                 },
                 ..Self::of(Class::Text)
+            },
+            false if self.family() == Family::Bit && other.class == Class::Text => Self {
+                collation: Collation::Binary,
+                ..Self::of(Class::Bytes)
             },
             false => self.clone(),
         }
