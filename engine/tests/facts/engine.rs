@@ -117,12 +117,11 @@ fn an_explicit_cache_size_bounds_what_a_connection_keeps() {
                 c
             })
             .collect();
-        let grown = resident_kib().saturating_sub(before);
-        drop(connections);
-        grown
+        (resident_kib().saturating_sub(before), connections)
     };
-    let bounded = kept(Some("PRAGMA cache_size = -2000"));
-    let default = kept(None);
+    // Those that stay open leave no free memory to the next ones.
+    let (default, _open) = kept(None);
+    let (bounded, _) = kept(Some("PRAGMA cache_size = -2000"));
     assert!(
         default > 2 * bounded,
         "default {default} KiB, bounded {bounded} KiB"
@@ -197,12 +196,13 @@ fn raw(bed: &Bed) -> std::sync::Arc<tc::Connection> {
     .expect("connects")
 }
 
+/// Without the pages of the program, which come and go.
 fn resident_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").expect("Linux");
     let line = status
         .lines()
-        .find_map(|line| line.strip_prefix("VmRSS:"))
-        .expect("a VmRSS line");
+        .find_map(|line| line.strip_prefix("RssAnon:"))
+        .expect("an RssAnon line");
     line.trim()
         .trim_end_matches(" kB")
         .parse()
