@@ -44,6 +44,8 @@ const PERIOD: Duration = Duration::from_millis(50);
 
 /// A pass breaks off when a node restarts or its stream is lost; so many are begun.
 const TRIES_MAX: usize = 3;
+/// The status shows a replica that has just attached within this time.
+const STATUS_AGE_MAX: Duration = Duration::from_secs(2);
 /// Said of a node whose pass gave no verdict.
 const BROKEN_OFF: &str = "no consistency check was completed; try again";
 
@@ -68,7 +70,13 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
             return Ok(Exit::Inconclusive);
         }
         expected = waiting.len();
-        verdicts = wait(&node, &waiting, (asked, deadline), output).await?;
+        let is_lost = |replica: &Value| {
+            // A primary forgets the request with the stream. A replica keeps its own for the next one.
+            started["role"] == "primary"
+                && replica["state"] == "disconnected"
+                && asked.elapsed() > STATUS_AGE_MAX
+        };
+        verdicts = wait(&node, &waiting, (asked, deadline), is_lost, output).await?;
         let is_whole = verdicts.iter().all(|v| v["detail"] != BROKEN_OFF);
         if is_whole || Instant::now() > deadline {
             break;
@@ -142,7 +150,7 @@ async fn repair(node: &Node, deadline: Instant, output: Output) -> Result<Vec<Va
             message: "no replica could be repaired: no diverged replica is attached".into(),
         });
     }
-    wait(node, &waiting, (asked, deadline), output).await
+    wait(node, &waiting, (asked, deadline), |_| false, output).await
 }
 
 /// The nodes that will be compared, and how many passes each had ended before.
@@ -157,12 +165,13 @@ fn passes_before(started: &Value) -> BTreeMap<String, u64> {
         .collect()
 }
 
-/// Watches until each node has ended one more pass. Nodes without a verdict at the deadline
+/// Watches until each node has ended one more pass, or its request is lost. Nodes without a verdict at the deadline
 /// come back as they are.
 async fn wait(
     node: &Node,
     waiting: &BTreeMap<String, u64>,
     (asked_at, deadline): (Instant, Instant),
+    is_lost: impl Fn(&Value) -> bool,
     output: Output,
 ) -> Result<Vec<Value>, Failure> {
     let bar = progress_bar(output);
@@ -191,7 +200,7 @@ async fn wait(
         });
         bar.set_length(before.max(rows).max(1));
         bar.set_position(rows);
-        let done = asked.len() == waiting.len() && asked.iter().all(ended);
+        let done = asked.len() == waiting.len() && asked.iter().all(|r| ended(r) || is_lost(r));
         if done || Instant::now() > deadline {
             bar.finish_and_clear();
             return Ok(asked

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use tidegate_e2e::node::converge;
+use tidegate_e2e::node::{converge, signal};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::plant::Plant;
 use tidegate_e2e::readiness::never_ready_while_diverging;
@@ -151,3 +151,27 @@ async fn planted_while_running(plant: Plant) -> Result<()> {
 /// The node renews its proof each second, and a pass is over soon. Without passes of its own it would
 /// find nothing for an hour. All pairs share this machine, hence the margin.
 const ONE_PASS: Duration = Duration::from_secs(60);
+
+#[tokio::test]
+async fn converge_does_not_wait_for_a_replica_that_left_before_its_pass_began() -> Result<()> {
+    let mut pair = Pair::start(&Plant::garden(), &[]).await?;
+    signal(pair.replica.pid().context("it runs")?, "STOP")?;
+    // The second waits behind the pass of the first.
+    let after = |ms| tokio::time::sleep(Duration::from_millis(ms));
+    let (first, second, killed) = tokio::join!(
+        converge(&pair.primary, &[]),
+        async {
+            after(700).await;
+            converge(&pair.primary, &[]).await
+        },
+        async {
+            after(1400).await;
+            pair.replica.kill()
+        },
+    );
+    killed?;
+    for (code, text) in [first?, second?] {
+        ensure!(code == 2 && text.contains("inconclusive"), "{code}: {text}");
+    }
+    Ok(())
+}
