@@ -60,6 +60,8 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
   CHECK that meets one.
   - An arrow that meets JSON5's escape for a vertical tab or a line break, a hexadecimal number beyond 63 bits, or an
     unpaired surrogate. Use `json_extract`.
+  - An arrow with a computed operand that contains or follows another such arrow, if the operand is `'[1]'`, `1.0` or an index
+    beyond 31 bits. Use `json_extract`.
   - `CAST` to NUMERIC of an integer of more than 308 digits. Cast it to REAL.
   - `timediff` from 24:00 after the 28th of a month. Pass that time to `julianday()`.
   - The modifier `utc` around a change of daylight saving time. SQLite rejects it there at any time.

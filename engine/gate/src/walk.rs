@@ -54,6 +54,11 @@ pub(super) trait Visitor: Sized {
         Ok(())
     }
 
+    /// The target of an ON CONFLICT clause. Who overrides it decides whether it is walked.
+    fn conflict_target(&mut self, target: &mut UpsertIndex) -> Result<()> {
+        parts_of_target(target, self)
+    }
+
     /// What the walk is to tell which WITH tables are visible.
     fn with_tables(&mut self) -> Option<&mut dyn WithTables> {
         None
@@ -266,8 +271,7 @@ pub(super) fn upsert(clause: &mut Option<Box<Upsert>>, v: &mut impl Visitor) -> 
     let mut next = clause.as_deref_mut();
     while let Some(clause) = next {
         if let Some(index) = &mut clause.index {
-            sorted(&mut index.targets, v)?;
-            optional(&mut index.where_clause, v)?;
+            v.conflict_target(index)?;
         }
         if let UpsertDo::Set {
             sets: assigned,
@@ -280,6 +284,12 @@ pub(super) fn upsert(clause: &mut Option<Box<Upsert>>, v: &mut impl Visitor) -> 
         next = clause.next.as_deref_mut();
     }
     Ok(())
+}
+
+/// Walks the columns and the condition of a conflict target.
+pub(super) fn parts_of_target(target: &mut UpsertIndex, v: &mut impl Visitor) -> Result<()> {
+    sorted(&mut target.targets, v)?;
+    optional(&mut target.where_clause, v)
 }
 
 /// Walks an expression that may be absent.

@@ -25,6 +25,9 @@ use crate::walk::{self, Reach};
 /// An index with fewer digits fits 31 bits.
 const LONG_INDEX_DIGITS: usize = 10;
 
+/// The pattern by which a respelling finds an index in brackets, and by which it is known.
+pub(super) const IN_BRACKETS: &str = "'[[]?*]'";
+
 pub(crate) fn is_suspect(expr: &Expr) -> bool {
     matches!(expr, Expr::Binary(_, Operator::ArrowRight | Operator::ArrowRightShift, operand) if !is_harmless(operand))
 }
@@ -45,6 +48,14 @@ pub(crate) fn fix(expr: &mut Expr, place: Place) -> Result<bool> {
     Ok(true)
 }
 
+/// Spells an expression of a conflict target as its index has it. The engine only compares the two.
+pub(super) fn fix_target(expr: &mut Expr, scope: &Scope<'_>) -> Result<bool> {
+    if is_suspect(expr) && is_indexed(expr, scope) {
+        return Ok(false);
+    }
+    fix(expr, Place::Schema)
+}
+
 /// True for a stored arrow that [`fix`] would respell.
 pub(crate) fn is_outdated(expr: &Expr) -> bool {
     is_suspect(expr) && matches!(expr, Expr::Binary(_, _, operand) if can_be_copied(operand))
@@ -55,6 +66,7 @@ pub(crate) fn is_raw(expr: &Expr) -> bool {
     let is_complete = |operand: &Expr| {
         matches!(operand, Expr::Case { when_then_pairs, .. }
             if matches!(&when_then_pairs[..], [(_, index), _] if calls(index, "max")))
+            && walk::any(operand, Reach::Own, tests_for_brackets)
     };
     is_suspect(expr) && matches!(expr, Expr::Binary(_, _, operand) if !is_complete(operand))
 }
@@ -125,14 +137,14 @@ fn complete(document: &Expr, operand: &mut Expr) -> Result<bool> {
     if has_query(operand) {
         let it = format!("({operand})");
         *operand = expr_of(&format!(
-            "CASE WHEN {it} GLOB '[[]?*]' THEN '$' || {it} ELSE {it} END"
+            "CASE WHEN {it} GLOB {IN_BRACKETS} THEN '$' || {it} ELSE {it} END"
         ))?;
         return Ok(true);
     }
     let text = format!("CAST({operand} AS TEXT)");
     let (most, long) = (i32::MAX, "[0-9]".repeat(LONG_INDEX_DIGITS));
     let path = format!(
-        "CASE WHEN {text} GLOB '$*' THEN {text} WHEN {text} GLOB '[[]?*]' THEN '$' || {text} \
+        "CASE WHEN {text} GLOB '$*' THEN {text} WHEN {text} GLOB {IN_BRACKETS} THEN '$' || {text} \
          WHEN {text} GLOB '*\".\"*' THEN '$.\"' || {text} || '\"' ELSE {text} END"
     );
     // Our `json_type` knows whether the digits are an index, which no array reaches.
@@ -149,16 +161,14 @@ fn complete(document: &Expr, operand: &mut Expr) -> Result<bool> {
     Ok(true)
 }
 
-/// With GLOB it is, or contains, the result of this rewrite.
+/// Copies of a respelling would multiply with each level. Statements mend such an arrow, and indexes guard it.
 fn can_be_copied(expr: &Expr) -> bool {
     !walk::any(expr, Reach::Subqueries, |part| {
-        volatility(part).is_some()
-            || matches!(
-                part,
-                Expr::Like {
-                    op: LikeOperator::Glob,
-                    ..
-                }
-            )
+        volatility(part).is_some() || tests_for_brackets(part)
     })
+}
+
+fn tests_for_brackets(expr: &Expr) -> bool {
+    matches!(expr, Expr::Like { op: LikeOperator::Glob, rhs, .. }
+        if matches!(&**rhs, Expr::Literal(Literal::String(pattern)) if pattern == IN_BRACKETS))
 }

@@ -6,7 +6,7 @@
 
 use turso_parser::ast::*;
 
-use super::arrow_operands::is_arrow;
+use super::arrow_operands::{IN_BRACKETS, is_arrow};
 use super::forms::bare;
 use super::parsed::expr_of;
 use super::{local_times, rare_values};
@@ -113,7 +113,7 @@ fn arrow(document: &Expr, operator: Operator, path: &str) -> String {
     )
 }
 
-/// The path that an operand stands for, after [`arrow_operands`](super::arrow_operands) has respelled it.
+/// The path that an operand stands for.
 fn path(operand: &Expr) -> String {
     match bare(operand) {
         Expr::Literal(Literal::String(text)) if text.starts_with("'$") => text.clone(),
@@ -121,7 +121,8 @@ fn path(operand: &Expr) -> String {
         Expr::Literal(Literal::Numeric(index)) => format!("'$[{index}]'"),
         it => format!(
             "CASE WHEN typeof({it}) = 'integer' THEN '$[' || replace({it}, '-', '#-') || ']' \
-             WHEN ({it}) GLOB '$*' THEN {it} ELSE '$.\"' || ({it}) || '\"' END"
+             WHEN ({it}) GLOB '$*' THEN {it} WHEN ({it}) GLOB {IN_BRACKETS} THEN '$' || ({it}) \
+             ELSE '$.\"' || ({it}) || '\"' END"
         ),
     }
 }

@@ -5,7 +5,7 @@
 
 use turso_parser::ast::*;
 
-use super::arrow_operands::{is_arrow, is_outdated, is_suspect};
+use super::arrow_operands::{is_arrow, is_outdated, is_raw, is_suspect};
 use super::exact_indexes::may_be_exact;
 use super::forms::{bare, is_column, is_volatile};
 use super::indexed_json::is_json;
@@ -199,9 +199,11 @@ fn document(arrow: &Expr) -> Option<&Expr> {
     }
 }
 
-/// The column at the start of a chain of arrows.
+/// The column at the start of a chain of arrows that can misread nothing but their document.
 fn root(arrow: &Expr) -> Option<&Expr> {
-    document(arrow).and_then(|it| if is_column(it) { Some(it) } else { root(it) })
+    document(arrow)
+        .filter(|_| !is_raw(arrow))
+        .and_then(|it| if is_column(it) { Some(it) } else { root(it) })
 }
 
 fn columns_of(statement: &Stmt) -> &[ColumnDefinition] {

@@ -169,6 +169,11 @@ impl Visitor for Mender<'_> {
         Ok(())
     }
 
+    /// It is never computed, and was spelled as its index when the trigger was stored.
+    fn conflict_target(&mut self, _: &mut UpsertIndex) -> Result<()> {
+        Ok(())
+    }
+
     fn select(&mut self, select: &mut Select) -> Result<()> {
         scope::select(select, self)
     }

@@ -206,6 +206,7 @@ struct Pass<'f> {
     mends_values: bool,
     /// So are computed modifiers and 24:00. No trigger gets the SELECT of a view for that alone.
     mends_times: bool,
+    is_in_conflict_target: bool,
     /// Bytes of what rewrites have copied.
     copied: usize,
     pairs: pairs::Pairs,
@@ -221,6 +222,7 @@ impl<'f> Pass<'f> {
             mends_values: true,
             mends_times: true,
             mends_documents: place == Place::Statement,
+            is_in_conflict_target: false,
             copied: 0,
             pairs: pairs::Pairs::default(),
         }
@@ -346,7 +348,12 @@ impl Visitor for Pass<'_> {
         self.changed |= Pairs.apply(|| self.pairs.fix(expr))?;
         self.changed |= LikeEscapes.apply(|| Ok(like_escapes::fix(expr)))?;
         self.changed |= Percentiles.apply(|| Ok(percentiles::fix(expr, place)))?;
-        self.changed |= ArrowOperands.apply(|| arrow_operands::fix(expr, place))?;
+        self.changed |= ArrowOperands.apply(|| {
+            match self.is_in_conflict_target && place == Place::Statement {
+                true => arrow_operands::fix_target(expr, scope),
+                false => arrow_operands::fix(expr, place),
+            }
+        })?;
         // A trigger must compile as it is stored, also if such an index is the target of its upsert.
         self.changed |= (self.mends_documents || place == Place::Schema)
             && indexed_forms::follow_exact(expr, scope);
@@ -371,6 +378,13 @@ impl Visitor for Pass<'_> {
             self.changed |= ManyAggregates.apply(|| many_aggregates::fix(expr, scope))?;
         }
         Ok(())
+    }
+
+    fn conflict_target(&mut self, target: &mut UpsertIndex) -> Result<()> {
+        self.is_in_conflict_target = true;
+        let walked = walk::parts_of_target(target, self);
+        self.is_in_conflict_target = false;
+        walked
     }
 
     fn from(&mut self, clause: &mut FromClause, _: Option<&mut Option<Box<Expr>>>) -> Result<()> {

@@ -52,6 +52,43 @@ fn the_schema_reads_computed_operands_as_sqlite_does() {
 }
 
 #[test]
+fn a_unique_index_holds_whatever_computes_the_operand() {
+    let mut pair = Pair::new();
+    for (key, may_refuse) in [
+        ("c0 ->> c1", false),
+        ("c0 ->> iif(c2 GLOB '$*', c1, 0)", false),
+        ("iif(c2 GLOB '$*', c0, 0) -> c1", false),
+        ("c0 ->> iif(c2 GLOB '[[]?*]', 0, c1)", true),
+        ("c0 -> c2 ->> c1", true),
+        ("c0 ->> (json_quote(c1) ->> c2)", true),
+    ] {
+        for (step, is_rare) in [("1", false), ("'[1]'", true), ("'$[4294967295]'", true)] {
+            let insert =
+                |doc| format!("INSERT INTO items (c0, c1, c2) VALUES ('{doc}', {step}, '$')");
+            let upsert = |doc| format!("{} ON CONFLICT ({key}) DO NOTHING", insert(doc));
+            let index = format!("BEGIN\nCREATE UNIQUE INDEX found ON items ({key})");
+            agree(&mut pair, &index);
+            if let Err(error) = pair.ours(&insert("[5,6]"), &[]) {
+                assert!(
+                    may_refuse && is_rare && error.contains("use json_extract()"),
+                    "{key}, {step}: {error}"
+                );
+            } else {
+                pair.theirs(&insert("[5,6]"), &[]).unwrap();
+                let trigger = format!(
+                    "CREATE TRIGGER more AFTER INSERT ON args BEGIN {}; END",
+                    upsert("[8,6]")
+                );
+                let fire = "INSERT INTO args (id) VALUES (1)\nSELECT c0 FROM items ORDER BY id";
+                agree(&mut pair, &[&upsert("[7,6]"), &trigger, fire].join("\n"));
+            }
+            pair.ours("ROLLBACK", &[]).ok();
+            pair.theirs("ROLLBACK", &[]).unwrap();
+        }
+    }
+}
+
+#[test]
 fn an_operator_stays_where_an_index_has_it() {
     let mut pair = Pair::new();
     agree(

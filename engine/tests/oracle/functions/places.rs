@@ -14,12 +14,19 @@ const BATCH_CALLS: usize = 30;
 
 /// Statements that keep a call in the schema, before and after a row is inserted. `@` stands for the call.
 #[rustfmt::skip]
-const STORED: [(&str, &str, &str); 5] = [
+const STORED: [(&str, &str, &str); 6] = [
     ("r", "CREATE VIEW shown AS SELECT @ AS r FROM kept", "SELECT r FROM shown"),
     ("r", "CREATE TRIGGER fill AFTER INSERT ON kept BEGIN UPDATE kept SET r = @; END", "SELECT r FROM kept"),
     ("r AS (@)", "SELECT 1", "SELECT r FROM kept"),
     ("r CHECK (length(quote(@)) % 2)", "SELECT 1", "SELECT id FROM kept"),
     ("r", "CREATE INDEX found ON kept (@)", "SELECT @ FROM kept ORDER BY 1"),
+    ("r", "CREATE UNIQUE INDEX found ON kept (@)", "INSERT INTO kept SELECT * FROM kept WHERE 1 ON CONFLICT (@) DO NOTHING RETURNING id"),
+];
+
+/// Expressions that give the value of the column `@`.
+#[rustfmt::skip]
+const COMPUTED: [&str; 6] = [
+    "@", "@", "@", "iif(id GLOB '1*', @, 0)", "coalesce(@, NULL)", "CASE WHEN id = 2 THEN max(1, id) WHEN id = 1 THEN @ END",
 ];
 
 /// Writes a call, given the SQL of its arguments.
@@ -138,7 +145,10 @@ pub fn in_schema(mut trial: Trial, call: Sql<'_>, chain: &mut Chain<'_>) -> Tria
             .iter()
             .enumerate()
             .map(|(index, arg)| match index == 0 || chain.one_in(3) {
-                true => with_subtype(arg, format!("c{index}")),
+                true => with_subtype(
+                    arg,
+                    chain.pick(&COMPUTED).replace('@', &format!("c{index}")),
+                ),
                 false => literal(arg),
             });
     let call = call(&sources.collect::<Vec<_>>());

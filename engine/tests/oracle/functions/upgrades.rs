@@ -129,6 +129,30 @@ fn a_table_with_a_misread_arrow_is_made_again_unless_its_rows_object() {
 }
 
 #[test]
+fn an_old_index_with_a_computed_operand_takes_upserts_before_and_after_its_rebuild() {
+    const KEY: &str = "d ->> iif(k GLOB 'a*', '[1]', 0)";
+    let dir = tempfile::tempdir().unwrap();
+    let store = Store::open(dir.path()).unwrap();
+    let old = format!(
+        "CREATE TABLE t (d, k)
+        CREATE UNIQUE INDEX found ON t ({KEY})
+        INSERT INTO t VALUES ('[5,6]', 'a'), ('[1]', 'b')"
+    );
+    for sql in old.lines() {
+        store.internal().unwrap().execute(sql, &[]).unwrap();
+    }
+    drop(store);
+    let engine = start(dir.path());
+    let upsert = |row| {
+        format!("INSERT INTO t VALUES ({row}) ON CONFLICT ({KEY}) DO NOTHING\nSELECT d FROM t")
+    };
+    assert_eq!(told(&engine, &upsert("'[1,2]', 'b'")), "[5,6] [1]");
+    assert_eq!(engine.correct_functions().unwrap().rebuilt, ["found"]);
+    assert_eq!(told(&engine, &upsert("'[7,6]', 'a'")), "[5,6] [1]");
+    engine.shutdown();
+}
+
+#[test]
 fn old_rows_with_rare_values_become_right() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).unwrap();
