@@ -126,7 +126,8 @@ fn guard(value: &Expr, mut skipped: Vec<String>) -> Option<Expr> {
     let mut ways = Vec::from_iter(forms.into_iter().map(way_around));
     ways.dedup();
     let message = format!(
-        "the schema cannot compute {value} correctly for this row: {}",
+        "the schema cannot compute {} correctly for this row: {}",
+        quoted(value),
         ways.join("; ")
     );
     let skipped = skipped.join(" THEN NULL WHEN ");
@@ -135,6 +136,16 @@ fn guard(value: &Expr, mut skipped: Vec<String>) -> Option<Expr> {
         literal(&message)
     ))
     .ok()
+}
+
+/// An expression for a message, short enough to leave room for the advice that follows it.
+fn quoted(value: &Expr) -> String {
+    const CHARACTERS_MAX: usize = 120;
+    let text = value.to_string();
+    match text.char_indices().nth(CHARACTERS_MAX) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
+    }
 }
 
 fn way_around(form: &Expr) -> &'static str {
