@@ -156,7 +156,8 @@ const MYSQL: &str = "\
     mysql_decimal_times mysql_decimal_word mysql_decimal_words mysql_diff mysql_differs \
     mysql_divisor mysql_elt mysql_embeds_ipv4 mysql_exact mysql_exact_rules mysql_expect \
     mysql_expect_ascii mysql_expect_number mysql_expect_row mysql_expect_signed \
-    mysql_expect_time mysql_expect_unsigned mysql_expect_whole mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
+    mysql_expect_time mysql_expect_unsigned mysql_expect_whole mysql_expect_zero \
+    mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
     mysql_finite mysql_fit mysql_fixed mysql_forbid mysql_format mysql_from_base64 \
     mysql_from_charset mysql_from_days mysql_from_latin1 mysql_from_unix mysql_from_utc \
     mysql_get_format mysql_hex mysql_hold mysql_hour mysql_in_charset mysql_in_zone mysql_index \

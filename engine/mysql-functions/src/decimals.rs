@@ -53,6 +53,11 @@ pub(super) const DIGITS_MAX: u32 = 81;
 const WORD_DIGITS: u32 = 9;
 const QUOTIENT_DIGITS: u32 = 4;
 
+/// With so many words in front of the point, the cut of a factor reaches the leading places of a product.
+const LONG_PRODUCT_WORDS: u32 = 5;
+const LONG_PRODUCT: &str = "This version of MySQL doesn't yet support 'a DECIMAL product with so many digits on both \
+    sides of the point (ROUND the factors)'";
+
 /// `units × 10^-scale`
 #[derive(Debug, Default)]
 struct Decimal {
@@ -148,7 +153,51 @@ impl Decimal {
     fn divided(self, divisor: &Self) -> Self {
         let scale = quotient_scale(self.scale, divisor.scale);
         let units = self.cut(scale + divisor.scale).units / &divisor.units;
-        Self { units, scale }
+        let quotient = Self { units, scale };
+        let room = DIGITS_MAX.saturating_sub(quotient.whole_words() * WORD_DIGITS);
+        quotient.cut(scale.min(room))
+    }
+
+    /// The words that MySQL's buffer needs in front of the point.
+    fn whole_words(&self) -> u32 {
+        let digits = self.units.magnitude().to_string().len() as u32;
+        digits.saturating_sub(self.scale).div_ceil(WORD_DIGITS)
+    }
+
+    /// True if only zeros follow so many words behind the point.
+    fn ends_within(&self, words: u32) -> bool {
+        let rest = &self.units % power(self.scale.saturating_sub(words * WORD_DIGITS));
+        rest.sign() == Sign::NoSign
+    }
+
+    /// Where the buffer is too small, the servers cut the fractions of the factors, each in its own way.
+    fn times(&self, other: &Self) -> Result<Self, String> {
+        let product = Self {
+            units: &self.units * &other.units,
+            scale: self.scale + other.scale,
+        };
+        let whole = self.whole_words() + other.whole_words();
+        let room = (DIGITS_MAX / WORD_DIGITS).saturating_sub(whole);
+        let mut factors = [self, other].map(|it| (it, it.scale.div_ceil(WORD_DIGITS)));
+        factors.sort_by_key(|(_, words)| *words);
+        let [(short, few), (long, many)] = factors;
+        let excess = (few + many).saturating_sub(room);
+        if excess == 0
+            || product.units.sign() == Sign::NoSign
+            || product.whole_words() * WORD_DIGITS > DIGITS_MAX
+        {
+            return Ok(product);
+        }
+        let is_exact = short.ends_within(few.saturating_sub(excess / 2))
+            && long.ends_within(many.saturating_sub(excess.div_ceil(2)));
+        if is_exact && product.ends_within(room) {
+            let scale = product.scale.min(room * WORD_DIGITS);
+            Ok(product.cut(scale))
+        } else if whole >= LONG_PRODUCT_WORDS {
+            Err(errors::NOT_SUPPORTED_YET.text(LONG_PRODUCT))
+        } else {
+            Ok(product)
+        }
     }
 
     /// ROUND, or TRUNCATE, to `places` behind the point; negative ones are in front of it.
@@ -323,11 +372,7 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
         "greatest" | "least" => a,
         "+" => a.aligned(b, |a, b| a + b).bare_if_zero(signs_differ),
         "-" => a.aligned(b, |a, b| a - b).bare_if_zero(!signs_differ),
-        "*" => Decimal {
-            units: a.units * b.units,
-            scale: a.scale + b.scale,
-        }
-        .bare_if_zero(true),
+        "*" => a.times(&b)?.bare_if_zero(true),
         "/" | "%" if b.units.sign() == Sign::NoSign => return Ok(Value::Null),
         "/" | "%" if a.units.sign() == Sign::NoSign => Decimal::default(),
         "/" => a.divided(&b).bare_if_zero(true),

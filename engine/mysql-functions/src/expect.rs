@@ -61,6 +61,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
         }
         digits => Ok(super::convert::numeric(digits)),
     }),
+    // mysql_expect_zero(product, string among its factors). A column keeps no negative zero, as in MariaDB, which takes
+    // no blank string for a zero.
+    function("mysql_expect_zero", (2, 2), |args| match args {
+        [Value::Real(zero @ 0.0), Value::Text(factor)]
+            if zero.is_sign_negative() && factor.trim_ascii().is_empty() =>
+        {
+            Err(errors::NOT_SUPPORTED_YET.text(NEGATIVE_ZERO))
+        }
+        _ => Ok(args[0].clone()),
+    }),
     // mysql_expect_ascii(string): for a character set that is not converted here.
     function(
         "mysql_expect_ascii",
@@ -71,6 +81,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
         },
     ),
 ];
+
+const NEGATIVE_ZERO: &str = "This version of MySQL doesn't yet support 'storing the negative zero that a blank \
+    string makes (write 0 for the string)'";
 
 const OPEN_SCALE: &str = "This version of MySQL doesn't yet support 'this use of the seconds of a computed string \
     in a write (CAST the string to TIME(6) or DATETIME(6))'";

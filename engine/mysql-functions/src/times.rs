@@ -152,7 +152,14 @@ fn maketime(args: &[Value]) -> Option<String> {
         .filter(|_| number(&args[2]).is_some_and(|given| given > -NANOSECOND && given < 60.0))?;
     let span =
         read_date::span_of(hours?.saturating_abs(), minute.filter(|it| *it >= 0)?, 0)? + micros;
-    Some(Digits::of(args.get(3)).time(if hours? < 0 { -span } else { span }))
+    let time = Digits::of(args.get(3)).time(if hours? < 0 { -span } else { span });
+    // MySQL's largest TIME has no fraction.
+    Some(
+        match time.split_once('.').filter(|_| !is_in_time_range(span)) {
+            Some((whole, nines)) => format!("{whole}.{}", "0".repeat(nines.len())),
+            None => time,
+        },
+    )
 }
 
 /// What is rounded to zero keeps its sign.

@@ -11,7 +11,7 @@ use sqlparser::ast::{
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::{Form, bare};
-use tidegate_mysql_schema::types::{MysqlError, Parameter};
+use tidegate_mysql_schema::types::{MysqlError, Parameter, wire};
 
 use super::Translator;
 use super::aggregates::is_aggregate;
@@ -79,7 +79,8 @@ impl Translator<'_> {
         if let Some(typed) = self.call_by_argument(&name, &args)? {
             return Ok(typed);
         }
-        let typed = self.expressions(args)?;
+        let mut typed = self.expressions(args)?;
+        self.counts_alike(counts_of(&name, &mut typed));
         self.call_of_values(&name, &typed)
     }
 
@@ -185,15 +186,7 @@ impl Translator<'_> {
                     )
                 })
                 .chosen_by(&args[..1]),
-            ("ifnull", [_, _]) | ("coalesce", [_, ..]) => {
-                let parts: Vec<&Typed> = args.iter().collect();
-                let mut made = self.one_of(&parts, |all| match &all[..] {
-                    [only] => only.clone(),
-                    _ => compose("coalesce({})", &[&all.joined(", ")]),
-                });
-                made.is_stored_as_text |= made.class == Json;
-                made
-            }
+            ("ifnull", [_, _]) | ("coalesce", [_, ..]) => self.first_known(args),
             ("nullif", [a, b]) => {
                 let sql = self.null_if(&a.with_closed_scale(), b)?;
                 let mut made = self.one_of(&[a], |value| match a.with_closed_scale().digits() {
@@ -217,6 +210,23 @@ impl Translator<'_> {
             _ => self.by_table(name, args)?,
         };
         Ok(made.over(args))
+    }
+
+    /// COALESCE and IFNULL. Of BIT columns they give the digits, and not the bytes.
+    fn first_known(&mut self, args: &[Typed]) -> Typed {
+        let mut made = self.one_of(&Vec::from_iter(args), |all| match &all[..] {
+            [only] => only.clone(),
+            _ => compose("coalesce({})", &[&all.joined(", ")]),
+        });
+        made.is_stored_as_text |= made.class == Json;
+        if made.kind.wire == wire::BIT
+            && args
+                .iter()
+                .all(|arg| arg.origin.is_some() || arg.class == Class::Null)
+        {
+            made.kind.wire = wire::LONGLONG;
+        }
+        made
     }
 
     fn by_table(&mut self, name: &str, args: &[Typed]) -> Result<Typed, MysqlError> {
@@ -291,6 +301,16 @@ fn is_listed(name: &str) -> bool {
             .collect()
     });
     NAMES.contains(name)
+}
+
+/// The arguments that are integers, of a call that has two.
+fn counts_of<'t>(name: &str, args: &'t mut [Typed]) -> &'t mut [Typed] {
+    let places = match name {
+        "mid" | "insert" => 1..3,
+        "maketime" | "makedate" => 0..2,
+        _ => 0..0,
+    };
+    args.get_mut(places).unwrap_or_default()
 }
 
 /// 1582

@@ -10,7 +10,7 @@ use super::Translator;
 use super::convert::Purpose;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Shape, Typed};
-use super::value_type::Family;
+use super::value_type::{Family, Type};
 
 /// In the place of a count of digits: six if the value has a fraction, and otherwise none.
 pub(super) const AS_NEEDED: u8 = 7;
@@ -118,6 +118,23 @@ impl Translator<'_> {
             .over([value]);
         }
         value.clone()
+    }
+
+    /// A time as the count that MySQL makes of it, where MariaDB drops the fraction. Any other value as it is.
+    pub(super) fn rounded_count(&mut self, value: &Typed) -> Typed {
+        match value.class.is_time() && self.time_digits(value) > 0 {
+            true => self.cast_value(value, Type::of(value.class)),
+            false => value.clone(),
+        }
+    }
+
+    /// Only MySQL counts with `x'…'`, so the counts beside one are read as it does.
+    pub(super) fn counts_alike(&mut self, counts: &mut [Typed]) {
+        if counts.iter().any(|count| count.is_hex) {
+            for count in counts {
+                *count = self.rounded_count(count);
+            }
+        }
     }
 
     /// The digits of a value that is read as a date or a time.

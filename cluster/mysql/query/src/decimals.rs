@@ -151,7 +151,11 @@ impl Translator<'_> {
 
     fn digits_of(&self, a: &Typed, op: &Op, b: &Typed) -> Sql {
         self.applied([a, b], op, Typed::with_all_digits, |x, y| {
-            operation(x, a.least_scale(), sign_of(op), y, b.least_scale())
+            let digits = operation(x, a.least_scale(), sign_of(op), y, b.least_scale());
+            match op {
+                Op::Modulo => digits.marked(Trait::Remainder),
+                _ => digits,
+            }
         })
     }
 

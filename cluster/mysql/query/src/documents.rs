@@ -19,7 +19,14 @@ fn is_foreign(value: &Typed) -> bool {
 }
 
 pub(super) fn is_binary(value: &Typed) -> bool {
-    is_foreign(value) && (value.class == Class::Bytes || value.family() == Family::Bit)
+    value.class == Class::Bytes || value.family() == Family::Bit
+}
+
+/// MySQL takes it for a binary string, unless it has a sign.
+fn is_double_literal(value: &Typed) -> bool {
+    let is_bound = value.sql.as_parameter().is_some() && !matches!(value.shape, Shape::Number(_));
+    value.class == Class::Double
+        && (is_bound || value.sql.as_number().is_some_and(|it| !it.starts_with('-')))
 }
 
 fn binary_string() -> MysqlError {
@@ -100,9 +107,16 @@ impl Translator<'_> {
     /// The result of JSON_OBJECT, whose keys may be bytes.
     pub(super) fn checked_object(&self, object: Sql, args: &[Typed]) -> Result<Sql, MysqlError> {
         let values = || args.iter().skip(1).step_by(2);
-        if !args.iter().step_by(2).any(is_binary) {
+        let keys = || args.iter().step_by(2);
+        // MariaDB prints these in another way.
+        let needs_mysql = values().any(|it| matches!(it.family(), Family::Bit | Family::Float));
+        if needs_mysql && keys().any(is_double_literal) {
+            Err(MysqlError::unsupported(
+                "a key with an exponent beside a FLOAT or a BIT (quote the key)",
+            ))
+        } else if !keys().any(is_binary) {
             Ok(object)
-        } else if values().any(|it| matches!(it.family(), Family::Bit | Family::Float)) {
+        } else if needs_mysql {
             Err(binary_string())
         } else if values().any(|it| it.is_string()) {
             Ok(self.unless_garbled(object))

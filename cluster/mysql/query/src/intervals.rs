@@ -11,6 +11,7 @@ use super::Translator;
 use super::calls::arguments;
 use super::date_arguments::seconds;
 use super::sql::compose;
+use super::string_calls::bits_of;
 use super::typed::Typed;
 
 /// Units of one part.
@@ -103,14 +104,19 @@ impl Translator<'_> {
     }
 
     fn added(&mut self, day: &Typed, amount: &Typed, unit: &str, back: bool) -> Typed {
+        // A result that is a string has MySQL's form, and so needs its count.
+        let count = match day.class.is_time() || day.is_constant() {
+            true => bits_of(amount),
+            false => bits_of(&self.rounded_count(amount)),
+        };
         let by = match (back, SIMPLE.contains(&unit)) {
             (false, _) if unit == "SECOND" => seconds(amount),
             (true, _) if unit == "SECOND" && amount.is_string() && self.has_newest_functions() => {
                 compose("mysql_seconds({}, -1)", &[&seconds(amount)])
             }
             (true, _) if unit == "SECOND" => compose("-{}", &[&amount.number()]),
-            (false, true) => amount.count(),
-            (true, true) => compose("-{}", &[&amount.count()]),
+            (false, true) => count,
+            (true, true) => compose("-{}", &[&count]),
             (false, false) => amount.clone().with_bits_as_bytes().text(),
             (true, false) => compose("'-' || {}", &[&amount.clone().with_bits_as_bytes().text()]),
         };

@@ -146,7 +146,9 @@ impl Translator<'_> {
             .shaped(Shape::Constant)),
             UnaryOperator::Minus => {
                 let inner = self.expression(inner)?;
-                Ok(self.negated(&inner).over([&inner]))
+                let mut made = self.negated(&inner).over([&inner]);
+                made.text_factor = super::arithmetic::text_factor(&inner);
+                Ok(made)
             }
             UnaryOperator::BitwiseNot if self.has_all_functions() => {
                 Ok(wide::complement(&self.expression(inner)?))

@@ -176,15 +176,15 @@ impl Translator<'_> {
         length: Option<&Expr>,
     ) -> Result<Typed, MysqlError> {
         let text = self.expression(expr)?.with_bits_as_bytes();
-        let from = from.map(|from| self.expression(from)).transpose()?;
-        let length = length.map(|length| self.expression(length)).transpose()?;
+        let mut counts = self.expressions(Vec::from_iter(from.into_iter().chain(length)))?;
+        self.counts_alike(&mut counts);
         let strings = Strings::of([&text]);
         let mut sql = compose("mysql_substring({}", &[&strings.argument(&text)]);
-        for part in [&from, &length].into_iter().flatten() {
+        for part in &counts {
             sql += compose(", {}", &[&part.count()]);
         }
         sql += ")";
-        Ok(strings.result(sql).over([&text]).over(&from).over(&length))
+        Ok(strings.result(sql).over([&text]).over(&counts))
     }
 
     fn trim(

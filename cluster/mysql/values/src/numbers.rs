@@ -129,8 +129,10 @@ impl Typed {
     }
 
     /// As it is compared with another exact number: MariaDB drops the digits that a quotient does not print.
+    /// Its remainders can be a zero below zero, so beside one all digits count, as in MySQL.
     pub fn rounded_beside(self, other: &Self) -> Self {
-        match self.form == Form::Decimal && matches!(other.class, Class::Integer | Class::Decimal) {
+        let is_exact = matches!(other.class, Class::Integer | Class::Decimal);
+        match self.form == Form::Decimal && is_exact && !other.sql.has(Trait::Remainder) {
             true => self.exact_if_computed(),
             false => self,
         }

@@ -46,6 +46,8 @@ pub struct Type {
     pub is_parsed_time: bool,
     /// A text that a date function made. As a number it has the digits of all its parts.
     pub holds_time: bool,
+    /// For a product, a quotient or a negation: a parameter among its operands that is a string.
+    pub text_factor: Option<Sql>,
 }
 
 /// How text compares. Among equals in rank, the later one wins.
@@ -122,6 +124,7 @@ impl Type {
             is_rounded: false,
             is_parsed_time: false,
             holds_time: false,
+            text_factor: None,
         }
     }
 

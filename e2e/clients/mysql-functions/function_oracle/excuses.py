@@ -8,11 +8,15 @@ from .judge import LACKS_FORM
 
 NO_TIME = "00:00:00.000000"
 BAD_NUMBER = (1292, 3156)
+MIXED_COLLATIONS = (1267, 1270, 1271)
 BAD_RESULT = (1365, 1690)
 
 
 def excuse(family: ModuleType, found: Difference) -> str | None:
     ours, sql = found.ours, found.call.sql
+    errors = [it.error for it in (found.mariadb, found.mysql) if it.error not in LACKS_FORM]
+    if errors and all(error in MIXED_COLLATIONS for error in errors) and not ours.error:
+        return "as released: the servers refuse to choose between two collations"
     objects = ours.error in BAD_NUMBER or (found.verdict == "warning" and ours.warns)
     may_skip = "NULL" in [*found.call.arguments, *found.row.values()] or re.search(r"^FIELD| (BETWEEN|IN) ", sql)
     is_null = all(not it.error and it.value is None for it in (found.mariadb, found.mysql))

@@ -116,6 +116,15 @@ impl Writer<'_> {
             class if class.is_time() && self.has_offset(typed) => {
                 self.fitted_to_type(column, &self.in_session_zone(typed), manner)?
             }
+            Class::Double
+                if let Some(factor) = &typed.text_factor
+                    && manner.strict
+                    && self.has_newest_functions()
+                    && column_limits::bounds(&column.kind).is_none() =>
+            {
+                let sql = compose("mysql_expect_zero({}, {})", &[&typed.sql, factor]);
+                self.fitted_to_type(column, &Typed::of(sql, typed.ty.clone()), manner)?
+            }
             // In strict mode a YEAR does not drop the rest of a stored date, whose number is out of range.
             _ if manner.strict
                 && column.kind.word == "year"

@@ -4,8 +4,6 @@ from ..calls import Difference
 from ..judge import LACKS_FORM
 from ..values import COLUMNS, listed
 
-MIXED_COLLATIONS = (1267, 1270, 1271)
-
 FORMS = listed("""
     LENGTH({text}); OCTET_LENGTH({text}); BIT_LENGTH({text}); CHAR_LENGTH({text}); CHARACTER_LENGTH({text})
     LOWER({text}); LCASE({text}); UPPER({text}); UCASE({text}); LTRIM({text}); RTRIM({text}); TRIM({text})
@@ -75,8 +73,6 @@ POOLS: dict[str, list[str]] = {
 def excuse(found: Difference) -> str | None:
     ours, theirs = found.ours, [it for it in (found.mariadb, found.mysql) if it.error not in LACKS_FORM]
     arguments = [*found.call.arguments, *found.row.values()]
-    if all(it.error in MIXED_COLLATIONS for it in theirs) and not ours.error:
-        return "as released: the servers refuse to choose between two collations"
     if found.verdict == "warning" and "NULL" in arguments:
         return "which arguments are converted beside a NULL is open"
     seeks_nothing = [found.row.get(first, first) for first in arguments[:1]] == ["''"]
