@@ -83,10 +83,10 @@ def new_columns_wait_for_all_members(primary, replica):
 
 
 def an_old_dump_loads(node, dumped):
-    def load(table, *rows, before="SET autocommit = 1"):
+    def load(table, *rows, before="SET autocommit = 1", verb="INSERT"):
         head = "SET unique_checks = 0, foreign_key_checks = 0, sql_mode = 'NO_AUTO_VALUE_ON_ZERO'"
         create = dumped[table].replace(f"`{table}`", "`copy`")
-        inserts = [f"INSERT INTO `copy` {it}" for it in rows]
+        inserts = [f"{verb} INTO `copy` {it}" for it in rows]
         statements = [head, "DROP TABLE copy", create, "LOCK TABLES copy WRITE", before, *inserts, "UNLOCK TABLES"]
         answer = node.mysql(*statements, "SELECT count(*) FROM copy")
         return answer[0], "loose" in node.mysql("SHOW CREATE TABLE copy")[0][1]
@@ -96,6 +96,28 @@ def an_old_dump_loads(node, dumped):
     assert load("spaced", "VALUES ('a'), ('b')") == ((2,), False)
     assert load("spaced", "VALUES ('a'), ('a')") == (1062, False)
     assert load("spaced", "VALUES ('a'), ('a ')", before="SET unique_checks = 1") == (1062, False)
+    for verb in ["INSERT IGNORE", "REPLACE"]:
+        assert load("old", BROKEN, verb=verb) == ((4,), True)
+        assert load("spaced", "VALUES ('a')", "VALUES ('a ')", verb=verb) == ((2,), True)
+        assert load("spaced", "VALUES ('a'), ('a')", "VALUES ('a ')", verb=verb) == ((1,), False)
+        assert load("spaced", "SELECT 'a' UNION ALL SELECT 'a '", verb=verb) == ((1,), False)
+
+
+def only_a_dump_loosens(node, dumped):
+    create = ["DROP TABLE copy", dumped["spaced"].replace("`spaced`", "`copy`")]
+    first, second = "INSERT INTO copy VALUES ('a')", "INSERT INTO copy VALUES ('a ')"
+    compact = ["SET @saved_cs_client = @@character_set_client", *create, "SET character_set_client = @saved_cs_client"]
+    myloader = ["SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO', unique_checks = 0, autocommit = 0", "START TRANSACTION"]
+    myloader.append("SET foreign_key_checks = 0")
+    for statements, expected in [
+        ([*compact, first], (2,)),
+        ([*compact, "SET sql_notes = 1", first], 1062),
+        ([*myloader, first], (2,)),
+        ([first, *myloader], 1062),
+        ([*myloader, "DELETE FROM spaced", first], 1062),
+    ]:
+        assert node.mysql(*create) == []
+        assert node.mysql(*statements, second, "COMMIT", "SELECT count(*) FROM copy")[0] == expected, statements
 
 
 def an_older_listener_computes_in_its_way(primary, replica):
@@ -108,6 +130,13 @@ def an_older_listener_computes_in_its_way(primary, replica):
         assert answer == [], answer
     assert "hour" in failure(replica, "UPDATE computed SET hour = NULL")
     assert primary.mysql("DROP TABLE computed") == []
+
+
+def a_write_seeks_the_next_text(node):
+    create = "CREATE TABLE chain (s VARCHAR(9), next VARCHAR(9), KEY (s)) COLLATE utf8mb4_bin"
+    following = "SELECT s FROM chain later WHERE later.s > chain.s ORDER BY s LIMIT 1"
+    plan = node.mysql(create, f"EXPLAIN INSERT INTO chain SELECT s, ({following}) FROM chain")
+    assert [row[4] for row in plan if row[2] == "later"] == ["range"], plan
 
 
 def a_prefix_is_locked(node):
@@ -207,6 +236,8 @@ def main():
         assert replica.mysql("SELECT count(*) FROM waiting WHERE s = 'a' AND added = 'a'") == [(1,)]
         spaces_count_until_converted(primary, replica)
         an_old_dump_loads(replica, dumped)
+        only_a_dump_loosens(primary, dumped)
+        a_write_seeks_the_next_text(primary)
         a_prefix_is_locked(primary)
         other_clients_compute_in_utc(primary)
         tables_of_other_clients(primary)

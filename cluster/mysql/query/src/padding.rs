@@ -41,6 +41,11 @@ pub(super) fn expectation(column: &Typed, mark: &str) -> Typed {
 /// rows of a covering index than follow that of the keys.
 fn uncovered_read(table: &Table, origin: &Origin) -> Option<Sql> {
     let has = |key: &Key, name: &str| key.parts.iter().any(|it| names::same(&it.0, name));
+    // Without an index of keys, the read would only make the engine give up the column's own index.
+    let own = table.keys.iter().filter(|key| has(key, &origin.column));
+    own.flat_map(|key| &key.parts)
+        .filter_map(|part| table.find(&part.0)?.form.mark())
+        .find(|mark| forms::has_key(mark))?;
     let other = table.columns.iter().find(|it| {
         let mut keys = table.keys.iter();
         !it.auto_increment && !keys.any(|key| has(key, &origin.column) && has(key, &it.name))

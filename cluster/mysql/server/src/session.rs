@@ -23,6 +23,7 @@ use super::error::{self, ends_transaction};
 use super::handshake::Credential;
 use super::planning::Verb;
 use super::prepared::Prepared;
+use super::restoring::Restoring;
 use super::shared_snapshots::ReadLock;
 use super::takeover::Patience;
 use super::temporary::Claim;
@@ -102,8 +103,7 @@ pub struct Session {
     pub(super) nobody_could: bool,
     /// Which plan of the running statement is tried.
     pub(super) variant: Variant,
-    /// The table that its dump has created last.
-    pub(super) restored: Option<String>,
+    pub(super) restoring: Restoring,
     /// Its row goes to user variables.
     pub(super) is_for_variables: bool,
     /// The client has named ONLY_FULL_GROUP_BY in a SET. As a part of the default it is not enforced: applications
@@ -158,7 +158,7 @@ impl Session {
             empty_page: None,
             nobody_could: false,
             variant: Variant::Usual,
-            restored: None,
+            restoring: Restoring::default(),
             is_for_variables: false,
             enforces_grouping: false,
         }
@@ -255,6 +255,7 @@ impl Session {
         let answer = match SessionCommand::read(statement)? {
             Some(order) => {
                 self.diagnostics.note_command(&order);
+                self.note_for_restoring(&order, statement);
                 Box::pin(self.order(order, given)).await
             }
             None if self.lost.is_some() => Err(lost()),
@@ -277,10 +278,7 @@ impl Session {
                             limit.and_then(|limit| with_select_limit(&statement.shape, limit));
                         let shape = limited.as_ref().unwrap_or(&statement.shape);
                         self.is_for_variables = !statement.into.is_empty();
-                        let mut answer = match self.is_restoring() {
-                            true => Box::pin(self.restore(shape, &values)).await,
-                            false => self.planned(shape, &values).await,
-                        };
+                        let mut answer = self.planned_or_restored(shape, &values).await;
                         self.is_for_variables = false;
                         if let (Some(limit), Ok(Answer::Rows { rows, .. })) = (limit, &mut answer) {
                             limit_listing(shape, limit, rows);
