@@ -112,6 +112,7 @@ def only_a_dump_loosens(node, dumped):
     for statements, expected in [
         ([*compact, first], (2,)),
         ([*compact, "SET sql_notes = 1", first], 1062),
+        (["SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO', foreign_key_checks = 0, sql_notes = 0", first], (2,)),
         ([*myloader, first], (2,)),
         ([first, *myloader], 1062),
         ([*myloader, "DELETE FROM spaced", first], 1062),

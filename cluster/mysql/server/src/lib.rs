@@ -10,6 +10,7 @@
 //! | `session`, `transaction`, `run`, `prepared`, `takeover` | one client's statements, run through the session that all protocols share |
 //! | `reading`, `locks` | the snapshot of a transaction before its first write; locking reads, table locks and named locks |
 //! | `read_lock`, `shared_snapshots` | one moment for the connections of a dump |
+//! | `restoring`, `dump_state` | the load of a dump whose rows need loose constraints |
 //! | `set`, `user_variables` | statements that the session answers itself |
 //! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
 //! | `step`, `outcome`, `written`, `found_rows`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
@@ -25,6 +26,7 @@
 mod connection;
 pub mod counts;
 mod diagnostics;
+mod dump_state;
 mod duplicate;
 mod error;
 mod explain;

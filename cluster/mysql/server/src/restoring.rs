@@ -9,25 +9,11 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::warnings::Level;
 use tidegate_mysql_schema::column_type::quote_name;
 use tidegate_mysql_schema::definition::LOOSE_ATTRIBUTE;
-use tidegate_mysql_wire::literals::{Slot, Statement};
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::SessionCommand;
 use tidegate_mysql_wire::words::{each_word, words};
 
 use super::session::Session;
-
-/// What a session knows of the dump that it may be loading.
-#[derive(Default)]
-pub(super) struct Restoring {
-    /// The table that its last statements have filled, with true if that may become loose.
-    filled: Option<(String, bool)>,
-    /// Its last SET was the one behind each CREATE TABLE, the only sign of `mysqldump --compact`.
-    is_compact: bool,
-    /// The table of that CREATE TABLE.
-    created: Option<String>,
-    /// Its open transaction has run a statement.
-    has_work: bool,
-}
 
 /// An INSERT or a REPLACE.
 struct Rows<'a> {
@@ -76,26 +62,24 @@ fn is_of_row(error: &MysqlError) -> bool {
 
 impl Session {
     /// Looks at a command before it runs.
-    pub(super) fn note_for_restoring(&mut self, command: &SessionCommand, statement: &Statement) {
+    pub(super) fn note_for_restoring(&mut self, command: &SessionCommand) {
         self.restoring.has_work &= self.is_in_transaction();
         let own = &mut self.restoring;
         match command {
-            SessionCommand::Set(_) => {
-                let is_saved =
-                    |it: &Slot| matches!(it, Slot::Variable(name) if name == "@saved_cs_client");
-                own.is_compact = statement.slots.iter().any(is_saved);
+            SessionCommand::Set(all) => {
+                own.is_compact = all.iter().any(|it| it.value.trim() == "@saved_cs_client");
             }
             SessionCommand::Savepoint(_) => (own.has_work, own.filled) = (true, None),
             _ => {}
         }
     }
 
-    /// True under the settings with which `mysqldump` and myloader begin.
+    /// True under the settings with which `mysqldump` and myloader begin. `--no-create-info` leaves `unique_checks` on.
     fn has_dump_settings(&self) -> bool {
         !self.variables.usual().foreign_key_checks
             && self.variables.modes().no_auto_value_on_zero
             && !self.variables.modes().strict
-            && !self.variables.is_on("unique_checks")
+            && !(self.variables.is_on("unique_checks") && self.variables.is_on("sql_notes"))
     }
 
     /// Runs a statement that may be a part of a dump.

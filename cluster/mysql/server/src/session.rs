@@ -19,11 +19,11 @@ use tidegate_mysql_functions::errors;
 use super::MysqlServer;
 use super::diagnostics::Diagnostics;
 use super::diagnostics::EmptyPage;
+use super::dump_state::DumpState;
 use super::error::{self, ends_transaction};
 use super::handshake::Credential;
 use super::planning::Verb;
 use super::prepared::Prepared;
-use super::restoring::Restoring;
 use super::shared_snapshots::ReadLock;
 use super::takeover::Patience;
 use super::temporary::Claim;
@@ -103,7 +103,7 @@ pub struct Session {
     pub(super) nobody_could: bool,
     /// Which plan of the running statement is tried.
     pub(super) variant: Variant,
-    pub(super) restoring: Restoring,
+    pub(super) restoring: DumpState,
     /// Its row goes to user variables.
     pub(super) is_for_variables: bool,
     /// The client has named ONLY_FULL_GROUP_BY in a SET. As a part of the default it is not enforced: applications
@@ -158,7 +158,7 @@ impl Session {
             empty_page: None,
             nobody_could: false,
             variant: Variant::Usual,
-            restoring: Restoring::default(),
+            restoring: DumpState::default(),
             is_for_variables: false,
             enforces_grouping: false,
         }
@@ -255,7 +255,7 @@ impl Session {
         let answer = match SessionCommand::read(statement)? {
             Some(order) => {
                 self.diagnostics.note_command(&order);
-                self.note_for_restoring(&order, statement);
+                self.note_for_restoring(&order);
                 Box::pin(self.order(order, given)).await
             }
             None if self.lost.is_some() => Err(lost()),
