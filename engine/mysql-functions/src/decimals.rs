@@ -53,8 +53,8 @@ pub(super) const DIGITS_MAX: u32 = 81;
 const WORD_DIGITS: u32 = 9;
 const QUOTIENT_DIGITS: u32 = 4;
 
-/// With so many words in front of the point, the cut of a factor reaches the leading places of a product.
-const LONG_PRODUCT_WORDS: u32 = 5;
+/// With so many digits in front of the point, the cut of a factor reaches the leading places of a product.
+const LONG_PRODUCT_DIGITS: u32 = 37;
 const LONG_PRODUCT: &str = "This version of MySQL doesn't yet support 'a DECIMAL product with so many digits on both \
     sides of the point (ROUND the factors)'";
 
@@ -158,10 +158,12 @@ impl Decimal {
         quotient.cut(scale.min(room))
     }
 
-    /// The words that MySQL's buffer needs in front of the point.
+    fn whole_digits(&self) -> u32 {
+        (self.units.magnitude().to_string().len() as u32).saturating_sub(self.scale)
+    }
+
     fn whole_words(&self) -> u32 {
-        let digits = self.units.magnitude().to_string().len() as u32;
-        digits.saturating_sub(self.scale).div_ceil(WORD_DIGITS)
+        self.whole_digits().div_ceil(WORD_DIGITS)
     }
 
     /// True if only zeros follow so many words behind the point.
@@ -170,33 +172,35 @@ impl Decimal {
         rest.sign() == Sign::NoSign
     }
 
-    /// Where the buffer is too small, the servers cut the fractions of the factors, each in its own way.
+    /// True if both factors keep their digits when they are cut for a product with `room` words behind its point.
+    fn multiplies_within(&self, other: &Self, room: u32) -> bool {
+        let mut factors = [self, other].map(|it| (it, it.scale.div_ceil(WORD_DIGITS)));
+        factors.sort_by_key(|(_, words)| *words);
+        let [(short, few), (long, many)] = factors;
+        let excess = (few + many).saturating_sub(room);
+        short.ends_within(few.saturating_sub(excess / 2))
+            && long.ends_within(many.saturating_sub(excess.div_ceil(2)))
+    }
+
+    /// Where the buffer is too small, the servers cut the factors. MySQL finds more room in it than MariaDB.
     fn times(&self, other: &Self) -> Result<Self, String> {
         let product = Self {
             units: &self.units * &other.units,
             scale: self.scale + other.scale,
         };
-        let whole = self.whole_words() + other.whole_words();
-        let room = (DIGITS_MAX / WORD_DIGITS).saturating_sub(whole);
-        let mut factors = [self, other].map(|it| (it, it.scale.div_ceil(WORD_DIGITS)));
-        factors.sort_by_key(|(_, words)| *words);
-        let [(short, few), (long, many)] = factors;
-        let excess = (few + many).saturating_sub(room);
-        if excess == 0
-            || product.units.sign() == Sign::NoSign
-            || product.whole_words() * WORD_DIGITS > DIGITS_MAX
-        {
-            return Ok(product);
-        }
-        let is_exact = short.ends_within(few.saturating_sub(excess / 2))
-            && long.ends_within(many.saturating_sub(excess.div_ceil(2)));
-        if is_exact && product.ends_within(room) {
-            let scale = product.scale.min(room * WORD_DIGITS);
-            Ok(product.cut(scale))
-        } else if whole >= LONG_PRODUCT_WORDS {
-            Err(errors::NOT_SUPPORTED_YET.text(LONG_PRODUCT))
-        } else {
-            Ok(product)
+        let [a, b] = [self, other].map(Self::whole_digits);
+        let whole = (a + b).div_ceil(WORD_DIGITS);
+        let [most, least] = [whole, a.div_ceil(WORD_DIGITS) + b.div_ceil(WORD_DIGITS)]
+            .map(|words| (DIGITS_MAX / WORD_DIGITS).saturating_sub(words));
+        let fits = |room: &u32| self.multiplies_within(other, *room) && product.ends_within(*room);
+        match [least, most].into_iter().find(fits) {
+            Some(room) => Ok(product.cut((self.scale + other.scale).min(room * WORD_DIGITS))),
+            None if (LONG_PRODUCT_DIGITS..=DIGITS_MAX).contains(&(a + b))
+                && product.units.sign() != Sign::NoSign =>
+            {
+                Err(errors::NOT_SUPPORTED_YET.text(LONG_PRODUCT))
+            }
+            None => Ok(product),
         }
     }
 

@@ -90,7 +90,7 @@ impl Translator<'_> {
             _ if is_exact(&a) && is_exact(&b) => self.of_decimals(&a, op, &b),
             (_, Op::Multiply | Op::Divide, _) => {
                 let mut made = self.of_doubles(&a, op, &b);
-                made.text_factor = text_factor(left).or_else(|| text_factor(right));
+                made.numeric_string = left.deciding_string().or_else(|| right.deciding_string());
                 made
             }
             _ => self.of_doubles(&a, op, &b),
@@ -282,14 +282,6 @@ impl Translator<'_> {
             plain(compose("-{}", &[&value.number()]))
         };
         made.with_magnitude(value.whole_digits())
-    }
-}
-
-/// The string that may make this factor zero.
-pub(super) fn text_factor(value: &Typed) -> Option<Sql> {
-    match value.family() == Family::Text && value.sql.as_parameter().is_some() {
-        true => Some(value.sql.clone()),
-        false => value.text_factor.clone(),
     }
 }
 

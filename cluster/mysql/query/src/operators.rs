@@ -147,7 +147,7 @@ impl Translator<'_> {
             UnaryOperator::Minus => {
                 let inner = self.expression(inner)?;
                 let mut made = self.negated(&inner).over([&inner]);
-                made.text_factor = super::arithmetic::text_factor(&inner);
+                made.numeric_string = inner.deciding_string();
                 Ok(made)
             }
             UnaryOperator::BitwiseNot if self.has_all_functions() => {

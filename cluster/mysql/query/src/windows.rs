@@ -68,8 +68,8 @@ impl Translator<'_> {
         };
         Ok(Typed {
             aggregate: false,
-            // MySQL keeps the results in a table, which rounds a quotient.
-            ..if call.may_be_digits() {
+            // MySQL keeps the results in a table, which rounds a quotient and gives a zero its scale.
+            ..if call.needs_digits() {
                 call.exact()
             } else {
                 call

@@ -132,7 +132,19 @@ impl Typed {
         let is_hex =
             |test: &Self| test.is_hex || (test.is_constant() && test.sql.has(Trait::HexNumber));
         self.is_stored_as_text |= self.class.is_time() && tests.iter().any(is_hex);
+        self.numeric_string = tests
+            .first()
+            .filter(|_| self.class.is_time())
+            .and_then(Self::deciding_string);
         self
+    }
+
+    /// The parameter that it is, if that is a string, or else [`Type::numeric_string`].
+    pub fn deciding_string(&self) -> Option<Sql> {
+        match self.family() == Family::Text && self.sql.as_parameter().is_some() {
+            true => Some(self.sql.clone()),
+            false => self.numeric_string.clone(),
+        }
     }
 
     /// As a part of something that holds so tightly.

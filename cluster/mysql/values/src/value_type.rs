@@ -46,8 +46,8 @@ pub struct Type {
     pub is_parsed_time: bool,
     /// A text that a date function made. As a number it has the digits of all its parts.
     pub holds_time: bool,
-    /// For a product, a quotient or a negation: a parameter among its operands that is a string.
-    pub text_factor: Option<Sql>,
+    /// A string parameter that is read as a number: a factor of this double, or the test that chose this time.
+    pub numeric_string: Option<Sql>,
 }
 
 /// How text compares. Among equals in rank, the later one wins.
@@ -124,7 +124,7 @@ impl Type {
             is_rounded: false,
             is_parsed_time: false,
             holds_time: false,
-            text_factor: None,
+            numeric_string: None,
         }
     }
 

@@ -116,13 +116,9 @@ impl Writer<'_> {
             class if class.is_time() && self.has_offset(typed) => {
                 self.fitted_to_type(column, &self.in_session_zone(typed), manner)?
             }
-            Class::Double
-                if let Some(factor) = &typed.text_factor
-                    && manner.strict
-                    && self.has_newest_functions()
-                    && column_limits::bounds(&column.kind).is_none() =>
+            _ if manner.strict
+                && let Some(sql) = self.checked_for_blank(column, typed) =>
             {
-                let sql = compose("mysql_expect_zero({}, {})", &[&typed.sql, factor]);
                 self.fitted_to_type(column, &Typed::of(sql, typed.ty.clone()), manner)?
             }
             // In strict mode a YEAR does not drop the rest of a stored date, whose number is out of range.
@@ -137,6 +133,24 @@ impl Writer<'_> {
         };
         let sql = self.encoded(column, sql, manner.strict);
         Ok(self.for_keys(column, typed, sql))
+    }
+
+    /// In strict mode only MySQL takes a blank string for zero. That fails where this column would then follow MariaDB.
+    fn checked_for_blank(&self, column: &ColumnDefinition, typed: &Typed) -> Option<Sql> {
+        let string = typed
+            .numeric_string
+            .as_ref()
+            .filter(|_| self.has_newest_functions())?;
+        let differs = match (typed.class, column.kind.class()) {
+            (Class::Double, Class::Double) if column_limits::bounds(&column.kind).is_none() => {
+                return Some(compose("mysql_expect_zero({}, {})", &[&typed.sql, string]));
+            }
+            (Class::Time, Class::Date | Class::Moment) | (Class::Date, Class::Time) => true,
+            (Class::Moment, Class::Date) => typed.kind.decimals > 0,
+            (from, to) => from.is_time() && to.is_number(),
+        };
+        let checked = "CASE WHEN typeof(mysql_number({}, 2)) <> '' THEN {} END";
+        differs.then(|| compose(checked, &[string, &typed.sql]))
     }
 
     /// A value converted now, when it is bound, or by a function.
