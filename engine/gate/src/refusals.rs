@@ -167,7 +167,7 @@ pub(crate) const MYSQL_COLUMN: Refusal = Refusal {
 
 pub(crate) const OLDER_MEMBER: Refusal = Refusal {
     reason: "older_member",
-    what: "the first schema object of a kind that version 0.1.0 lacks, while a replica may run that version",
+    what: "the first schema object of a kind that version 0.1.0 or 0.2.0 lacks, while a replica may run that version",
     why: "the replica runs a version without this feature, or has not connected since it was upgraded",
     instead: "upgrade and start it, or remove it with `tidegate forget`",
 };
