@@ -93,8 +93,8 @@ fn place(before: &str, sql: &str, offset: usize) -> String {
     format!(" (line {line}, column {column})")
 }
 
-/// A token is as long as its text, which may be a megabyte.
-fn shorten(token: &str) -> String {
+/// For a message: a token or an expression is as long as its text, which may be a megabyte.
+pub(crate) fn shorten(token: &str) -> String {
     const CHARS_MAX: usize = 60;
     if token.chars().count() <= CHARS_MAX {
         return token.to_owned();

@@ -18,6 +18,7 @@ use crate::generated::unconverted;
 use crate::names::{literal, quote};
 use crate::object_traits::{Guards, Shape};
 use crate::schema_facts::SchemaFacts;
+use crate::syntax::shorten;
 use crate::walk::{self, Reach};
 
 /// An expression with more gets one guard for all: those of nested forms repeat each other.
@@ -127,7 +128,7 @@ fn guard(value: &Expr, mut skipped: Vec<String>) -> Option<Expr> {
     ways.dedup();
     let message = format!(
         "the schema cannot compute {} correctly for this row: {}",
-        quoted(value),
+        shorten(&value.to_string()),
         ways.join("; ")
     );
     let skipped = skipped.join(" THEN NULL WHEN ");
@@ -136,16 +137,6 @@ fn guard(value: &Expr, mut skipped: Vec<String>) -> Option<Expr> {
         literal(&message)
     ))
     .ok()
-}
-
-/// An expression for a message, short enough to leave room for the advice that follows it.
-fn quoted(value: &Expr) -> String {
-    const CHARACTERS_MAX: usize = 120;
-    let text = value.to_string();
-    match text.char_indices().nth(CHARACTERS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
-    }
 }
 
 fn way_around(form: &Expr) -> &'static str {
