@@ -251,6 +251,32 @@ impl std::fmt::Debug for Registered {
     }
 }
 
+/// Outside a database of ours, it shares no schema with other connections.
+impl tc::InternalVirtualTable for Listing {
+    fn name(&self) -> String {
+        self.name.to_owned()
+    }
+
+    fn sql(&self) -> String {
+        Registered(*self, Arc::default()).sql()
+    }
+
+    fn open(
+        &self,
+        connection: Arc<tc::Connection>,
+    ) -> tc::Result<Arc<RwLock<dyn tc::InternalVirtualTableCursor>>> {
+        Registered(*self, Arc::default()).open(connection)
+    }
+
+    fn best_index(
+        &self,
+        constraints: &[ConstraintInfo],
+        order: &[OrderByInfo],
+    ) -> std::result::Result<IndexInfo, ResultCode> {
+        Registered(*self, Arc::default()).best_index(constraints, order)
+    }
+}
+
 impl tc::InternalVirtualTable for Registered {
     fn name(&self) -> String {
         self.0.name.to_owned()
