@@ -7,7 +7,7 @@
 //! A pass always compares everything, because only a whole one is a proof. `--table` asks what it
 //! found in one table: the exit code is then that table's.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
@@ -56,7 +56,8 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
         must_exist(&node, table).await?;
     }
     let deadline = Instant::now() + Duration::from_secs(args.timeout);
-    let (mut verdicts, mut expected) = (Vec::new(), 0);
+    // A replica that has left by the next try keeps its verdict.
+    let (mut verdicts, mut nodes) = (Vec::new(), BTreeSet::new());
     for _ in 0..TRIES_MAX {
         let asked = Instant::now();
         let (_, started) = node.order("converge", &json!({})).await?;
@@ -69,15 +70,16 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
             report(&[], output, started["message"].as_str().unwrap_or(none));
             return Ok(Exit::Inconclusive);
         }
-        expected = waiting.len();
+        nodes.extend(waiting.keys().cloned());
         let is_lost = |replica: &Value| {
             // A primary forgets the request with the stream. A replica keeps its own for the next one.
             started["role"] == "primary"
                 && replica["state"] == "disconnected"
                 && asked.elapsed() > STATUS_AGE_MAX
         };
-        verdicts = wait(&node, &waiting, (asked, deadline), is_lost, output).await?;
-        let is_whole = verdicts.iter().all(|v| v["detail"] != BROKEN_OFF);
+        let newer = wait(&node, &waiting, (asked, deadline), is_lost, output).await?;
+        let is_whole = newer.iter().all(|v| v["detail"] != BROKEN_OFF);
+        merge(&mut verdicts, newer);
         if is_whole || Instant::now() > deadline {
             break;
         }
@@ -85,20 +87,24 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
     if let Some(table) = &args.table {
         verdicts = verdicts.iter().map(|v| of_table(v, table)).collect();
     }
-    let differs = exit_of(&verdicts, expected) == Exit::Failure;
+    let differs = exit_of(&verdicts, nodes.len()) == Exit::Failure;
     if args.repair && differs && !args.dry_run {
         report(&verdicts, output, "");
-        for repaired in repair(&node, deadline, output).await? {
-            match verdicts.iter_mut().find(|v| v["node"] == repaired["node"]) {
-                Some(before) => *before = repaired,
-                None => verdicts.push(repaired),
-            }
-        }
+        merge(&mut verdicts, repair(&node, deadline, output).await?);
     } else if args.dry_run {
         eprintln!("{}", repairs(&verdicts));
     }
     report(&verdicts, output, "");
-    Ok(exit_of(&verdicts, expected))
+    Ok(exit_of(&verdicts, nodes.len()))
+}
+
+fn merge(verdicts: &mut Vec<Value>, newer: Vec<Value>) {
+    for verdict in newer {
+        match verdicts.iter_mut().find(|v| v["node"] == verdict["node"]) {
+            Some(before) => *before = verdict,
+            None => verdicts.push(verdict),
+        }
+    }
 }
 
 /// A name that no table has would be found equal.

@@ -7,7 +7,7 @@ use tidegate_e2e::node::{converge, signal};
 use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::plant::Plant;
 use tidegate_e2e::readiness::never_ready_while_diverging;
-use tidegate_e2e::{Node, Pair};
+use tidegate_e2e::{Node, NodeOptions, Pair};
 use tokio::task::JoinSet;
 
 /// The operator's command names what was planted.
@@ -155,6 +155,14 @@ const ONE_PASS: Duration = Duration::from_secs(60);
 #[tokio::test]
 async fn converge_does_not_wait_for_a_replica_that_left_before_its_pass_began() -> Result<()> {
     let mut pair = Pair::start(&Plant::garden(), &[]).await?;
+    // Its verdict must not stand for both.
+    let dir = tempfile::tempdir()?;
+    let mut equal = Node::start(NodeOptions::replica_of(
+        pair.primary.options(),
+        "n3",
+        dir.path(),
+    )?)?;
+    equal.wait_ready(READY_LIMIT).await?;
     signal(pair.replica.pid().context("it runs")?, "STOP")?;
     // The second waits behind the pass of the first.
     let after = |ms| tokio::time::sleep(Duration::from_millis(ms));
