@@ -22,6 +22,7 @@ pub mod spelling;
 mod state;
 mod table_info;
 pub(crate) mod texts;
+pub(crate) mod trigger_names;
 pub mod triggers;
 
 pub use state::SchemaState;

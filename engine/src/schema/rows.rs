@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 use turso_parser::ast::{AlterTableBody, Stmt};
 
-use super::automatic_indexes;
+use super::{automatic_indexes, trigger_names};
 use crate::adapter::{Connection, Reads};
 use crate::ddl::parse_one;
 use crate::error::Result;
@@ -77,7 +77,9 @@ pub(super) fn follow(
     reached: &BTreeSet<i64>,
 ) -> Result<SchemaRows> {
     let mut rows = read_again(connection, before, reached)?;
-    if automatic_indexes::correct(connection, reached.iter().filter_map(|id| rows.get(*id)))? {
+    let left = || reached.iter().filter_map(|id| rows.get(*id));
+    let has_corrected = automatic_indexes::correct(connection, left())?;
+    if trigger_names::correct(connection, before, left())? || has_corrected {
         rows = read_again(connection, before, reached)?;
     }
     // Otherwise another connection's statement can have come between.

@@ -8,7 +8,8 @@
 //! Databases that version 0.1.0 imported were used as they were, and some statements have damaged
 //! them: [`plan`] tells what is left of a dropped object from one that lives. All changes are one
 //! transaction in the write-ahead log, so a crash leaves the schema as it was or repaired, and repairing
-//! a repaired one changes nothing. The same repair renames [`automatic_indexes`] after their tables.
+//! a repaired one changes nothing. The same repair renames [`automatic_indexes`] after their tables, and
+//! corrects [`trigger_names`].
 //!
 //! Nodes of that version still have the old spelling, and the names are a part of what two nodes
 //! compare. So the spelling of each repaired object is **kept** in `_tidegate_meta`, and the comparison
@@ -17,8 +18,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::automatic_indexes;
 use super::declared::KEPT;
+use super::{automatic_indexes, trigger_names};
 use crate::adapter::{Connection, Database, Reads, table_exists};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
@@ -54,7 +55,10 @@ fn look(path: &Path) -> Result<Option<Database>> {
     let database = Database::open(path)?;
     let mut connection = database.connect()?;
     let old = spelled(&mut connection)?;
-    if old.is_empty() && automatic_indexes::misnamed(&mut connection)?.is_empty() {
+    if old.is_empty()
+        && automatic_indexes::misnamed(&mut connection)?.is_empty()
+        && !trigger_names::need_repair(&mut connection)?
+    {
         return Ok(Some(database));
     }
     match keep(&mut connection, &old) {

@@ -10,6 +10,7 @@
 //! a promotion. Where the stored one differs from it in more than its print, it is that and carries the other.
 
 use super::texts::{self, Texts};
+use super::trigger_names::{living, real_name};
 use crate::adapter::{Connection, Reads};
 use crate::error::{Error, Result};
 use crate::names;
@@ -102,12 +103,19 @@ pub fn replace_dormant(connection: &mut Connection, set: &[Trigger]) -> Result<(
 /// many woke.
 pub fn wake(connection: &mut Connection) -> Result<usize> {
     let dormant = dormant_triggers(connection)?;
-    for trigger in &dormant {
-        texts::run(connection, &trigger.sql)?;
+    // The set of an earlier version can hold a dropped trigger beside its successor.
+    let living = living(
+        dormant
+            .iter()
+            .map(|it| real_name(&it.name, &it.sql))
+            .zip(0..),
+    );
+    for at in &living {
+        texts::run(connection, &dormant[*at].sql)?;
     }
     let sql = format!("DELETE FROM {}", names::DORMANT_TABLE);
     connection.execute(&sql, &[])?;
-    Ok(dormant.len())
+    Ok(living.len())
 }
 
 fn dormant_triggers(source: &mut impl Reads) -> Result<Vec<Trigger>> {

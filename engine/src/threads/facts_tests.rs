@@ -5,14 +5,14 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::facts::Facts;
 use crate::adapter::{Connection, ROWS_READ};
 use crate::error::Result;
-use crate::schema::rows;
+use crate::schema::{rows, trigger_names};
 use crate::statement_gate::{SchemaFacts, SchemaSource, StoredSchema};
 use crate::testing::Pair;
 
 const TABLES: [&str; 6] = ["a", "A", "a_b", "Bc", "\"d e\"", "key"];
 
 /// `$` is a table, and `#` a digit.
-const STATEMENTS: [&str; 24] = [
+const STATEMENTS: [&str; 25] = [
     "CREATE TABLE $ (id INTEGER PRIMARY KEY AUTOINCREMENT, c0 UNIQUE, c1)",
     "CREATE TABLE $ (id TEXT PRIMARY KEY, c0 INT UNIQUE, c1 TEXT REFERENCES $ (c0))",
     "CREATE TABLE $ (id, c0 UNIQUE ON CONFLICT REPLACE, c1 REFERENCES $ DEFERRABLE INITIALLY DEFERRED)",
@@ -30,7 +30,8 @@ const STATEMENTS: [&str; 24] = [
     "DROP VIEW v#",
     "DROP VIEW v#",
     "CREATE TRIGGER G# AFTER INSERT ON $ BEGIN UPDATE $ SET c0 = new.id; END",
-    "DROP TRIGGER g#",
+    "CREATE TRIGGER $ AFTER DELETE ON $ BEGIN SELECT 1; END",
+    "DROP TRIGGER $",
     "DROP TRIGGER g#",
     "BEGIN",
     "ROLLBACK TO s",
@@ -51,6 +52,7 @@ impl SchemaSource for File<'_> {
 fn follow_and_compare(connection: &mut Connection, facts: &mut Facts, script: &str) {
     let [kept, stored] = [connection.schema_rows(), rows::scan(connection)].map(Result::unwrap);
     assert!(kept.backwards().eq(stored.backwards()), "{script}");
+    assert!(!trigger_names::need_repair(connection).unwrap(), "{script}");
     *facts = facts.read_again(connection).unwrap();
     let fresh = SchemaFacts::read(&mut File(connection)).unwrap();
     assert_eq!(facts.of_gate().printed(), fresh.printed(), "{script}");

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 use tidegate_engine::checks::catalogue::{ObjectKind, catalogue};
+use tidegate_engine::schema::triggers;
 use tidegate_engine::testing::{Pair, Primary};
 use tidegate_engine::{ReadView, Store, Value};
 
@@ -148,6 +149,61 @@ fn indexes_that_a_rename_under_an_earlier_version_misnamed_are_repaired() {
         drop(store);
         let index = named(&[("index", "sqlite_autoindex_a_x_1", "a_x")]);
         assert_eq!(objects(dir.path())[..1], index);
+    }
+}
+
+const NAMESAKES: [&str; 6] = [
+    "CREATE TABLE t (a)",
+    "CREATE TABLE log (a)",
+    "CREATE TRIGGER t AFTER INSERT ON t BEGIN INSERT INTO log VALUES (1); END",
+    "ALTER TABLE t RENAME TO u",
+    "DROP TRIGGER t",
+    "CREATE TRIGGER t AFTER INSERT ON u BEGIN INSERT INTO log VALUES (2); END",
+];
+
+fn fired(engine: &mut tidegate_engine::adapter::Connection) -> Vec<Vec<Value>> {
+    engine.execute("INSERT INTO u VALUES (0)", &[]).unwrap();
+    engine.query_all("SELECT a FROM log", &[]).unwrap()
+}
+
+#[test]
+fn a_trigger_with_the_former_name_of_a_table_can_be_dropped() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut pair = Pair::new(dir.path()).unwrap();
+    for sql in &NAMESAKES[..5] {
+        pair.run(sql).unwrap();
+    }
+    assert_eq!(
+        triggers::trigger_set(pair.primary.connection()).unwrap(),
+        []
+    );
+}
+
+#[test]
+fn triggers_that_a_rename_under_an_earlier_version_misnamed_are_repaired() {
+    for (statements, value) in [(&NAMESAKES[..4], 1), (&NAMESAKES[..], 2)] {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let mut engine = store.internal().unwrap();
+        for sql in statements {
+            engine.execute(sql, &[]).unwrap();
+        }
+        let damaged = triggers::trigger_set(&mut engine).unwrap();
+        assert_eq!(
+            damaged[0].name, "u",
+            "the engine needs no correction any more"
+        );
+        drop((engine, store));
+        let store = Store::open(dir.path()).unwrap();
+        let mut engine = store.internal().unwrap();
+        assert_eq!(fired(&mut engine), [[Value::Integer(value)]]);
+        // As on a replica of that primary, which is promoted.
+        triggers::put_to_sleep(&mut engine).unwrap();
+        triggers::replace_dormant(&mut engine, &damaged).unwrap();
+        triggers::wake(&mut engine).unwrap();
+        assert_eq!(fired(&mut engine), vec![[Value::Integer(value)]; 2]);
+        drop((engine, store));
+        assert_eq!(objects(dir.path())[2..], named(&[("trigger", "t", "u")]));
     }
 }
 

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::ddl::{DdlEffect, fold};
 use crate::error::{Error, Result};
 use crate::names;
-use crate::schema::automatic_indexes;
+use crate::schema::{automatic_indexes, trigger_names};
 use crate::sqlite_file::{Pages, SchemaRow, tree};
 
 /// A row of the schema table.
@@ -45,6 +45,7 @@ impl Stored {
                 Ok(DdlEffect::CreateTable(name)) => Some(name),
                 _ => None,
             },
+            ("trigger", Some(sql)) => Some(trigger_names::real_name(&row.name, sql)),
             _ => None,
         };
         let known_as = declared.unwrap_or_else(|| fold(&row.name));
@@ -63,6 +64,7 @@ impl Stored {
     /// True for a row that [`plan`] changes.
     pub fn needs_repair(&self) -> bool {
         self.is_spelled()
+            || self.row.kind == "trigger" && self.known_as != self.row.name
             || self.row.sql.is_none()
                 && automatic_indexes::is_misnamed(&self.row.name, &self.row.table)
     }
@@ -106,20 +108,25 @@ pub(super) fn plan(stored: &[Stored], used: &BTreeSet<u32>) -> Result<Vec<Option
         .filter(|s| s.is_spelled() && !is_left_over(s))
         .map(|s| (s.row.name.as_str(), s.known_as.as_str()))
         .collect();
-    let wanted = |s: &Stored| {
-        if is_left_over(s) || dropped.contains(s.row.table.as_str()) {
+    let triggers = (0..)
+        .zip(stored)
+        .filter(|(_, s)| s.row.kind == "trigger" && !is_left_over(s));
+    let triggers = trigger_names::living(triggers.map(|(at, s)| (s.known_as.clone(), at)));
+    let wanted = |(at, s): (usize, &Stored)| {
+        let is_replaced = s.row.kind == "trigger" && !triggers.contains(&at);
+        if is_replaced || is_left_over(s) || dropped.contains(s.row.table.as_str()) {
             return None;
         }
         let table = renamed.get(s.row.table.as_str());
         let table = table.map_or_else(|| fold(&s.row.table), |name| (*name).to_owned());
         let name = match (s.row.kind.as_str(), &s.row.sql) {
-            ("table", _) => s.known_as.clone(),
+            ("table" | "trigger", _) => s.known_as.clone(),
             ("index", None) => automatic_indexes::name_in(&table, &s.row.name),
             _ => fold(&s.row.name),
         };
         Some(Wanted { name, table })
     };
-    let wanted: Vec<Option<Wanted>> = stored.iter().map(wanted).collect();
+    let wanted: Vec<Option<Wanted>> = stored.iter().enumerate().map(wanted).collect();
     check(stored, &wanted)?;
     Ok(wanted)
 }
