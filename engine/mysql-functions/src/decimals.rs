@@ -224,6 +224,19 @@ impl Decimal {
         Self { units, scale: own }.cut(scale)
     }
 
+    /// FLOOR, or CEIL.
+    fn whole(self, goes_up: bool) -> Self {
+        let step = match (goes_up, self.is_negative()) {
+            (false, true) if !self.ends_within(0) => -1,
+            (true, false) if !self.ends_within(0) => 1,
+            _ => 0,
+        };
+        Self {
+            units: self.cut(0).units + step,
+            scale: 0,
+        }
+    }
+
     fn print(&self) -> String {
         with_point(self.units.to_string(), self.scale)
     }
@@ -246,7 +259,8 @@ fn out_of_range() -> String {
     errors::DATA_OUT_OF_RANGE.text("DECIMAL value is out of range")
 }
 
-fn quotient_scale(dividend: u32, divisor: u32) -> u32 {
+/// The places that a quotient is computed with, for operands of these scales.
+pub fn quotient_scale(dividend: u32, divisor: u32) -> u32 {
     let words = |digits: u32| digits.next_multiple_of(WORD_DIGITS);
     let least = words(dividend + divisor + QUOTIENT_DIGITS);
     least.max(words(dividend) + words(divisor)).min(DIGITS_MAX)
@@ -345,7 +359,7 @@ fn compute(args: &[Value]) -> Outcome {
     let result = small(args)
         .zip(small(&args[3..]))
         .and_then(|(a, b)| match sign {
-            "same" => Some(a),
+            "same" if b.units == 0 => Some(a),
             "+" => a.plus(b),
             "-" => a.minus(b),
             "*" => a.times(b),
@@ -365,12 +379,18 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
     let b = Decimal::of(&right[0], scale_of(&right[1]))?;
     let signs_differ = a.is_negative() != b.is_negative();
     let result = match sign {
+        // Places beyond its scale show an unrounded quotient, which gets its zeros back. `b` is how many places it had.
+        "same" if (scale_of(&left[1]) + 1..scale_of(&right[0])).contains(&a.scale) => {
+            a.cut(scale_of(&right[0]))
+        }
         "same" => a,
         "abs" if !a.is_negative() => a,
         "abs" | "negate" => Decimal {
             units: -a.units,
             scale: a.scale,
         },
+        // A zero without a scale is MySQL's, which takes the last of equal values.
+        "greatest" if a.scale == 0 && a.units.sign() == Sign::NoSign && !b.is_negative() => b,
         "greatest" if a.is_below(&b) => b,
         "least" if b.is_below(&a) => b,
         "greatest" | "least" => a,
@@ -381,16 +401,7 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
         "/" | "%" if a.units.sign() == Sign::NoSign => Decimal::default(),
         "/" => a.divided(&b).bare_if_zero(true),
         "%" => a.aligned(b, |a, b| a % b).bare_if_zero(true),
-        how @ ("floor" | "ceil") => {
-            let has_fraction = (&a.units % power(a.scale)).sign() != Sign::NoSign;
-            let step = match (how, a.is_negative()) {
-                ("floor", true) if has_fraction => -1,
-                ("ceil", false) if has_fraction => 1,
-                _ => 0,
-            };
-            let units = a.cut(0).units + step;
-            Decimal { units, scale: 0 }
-        }
+        "floor" | "ceil" => a.whole(sign == "ceil"),
         "at most" => {
             let places = a.scale.min(scale_of(&right[0]));
             a.shortened(places.into(), true)

@@ -8,6 +8,7 @@
 //! the result has at most 15 digits, so that rounding to the scale corrects it.
 
 use sqlparser::ast::BinaryOperator as Op;
+use tidegate_mysql_functions::quotient_scale;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::Content;
 use tidegate_mysql_values::numbers::operation;
@@ -124,6 +125,12 @@ impl Translator<'_> {
             && [a, b]
                 .iter()
                 .any(|side| side.has_own_scale && !side.sql.has(Trait::Variable));
+        let are_plain = [a, b]
+            .iter()
+            .all(|side| side.digits().is_none() || side.shape == Shape::Constant);
+        made.is_remainder = *op == Op::Modulo && are_plain;
+        made.quotient_scale = (*op == Op::Divide && are_plain)
+            .then(|| quotient_scale(a.scale().into(), b.scale().into()) as u8);
         made.with_magnitude(whole)
     }
 
@@ -151,11 +158,7 @@ impl Translator<'_> {
 
     fn digits_of(&self, a: &Typed, op: &Op, b: &Typed) -> Sql {
         self.applied([a, b], op, Typed::with_all_digits, |x, y| {
-            let digits = operation(x, a.least_scale(), sign_of(op), y, b.least_scale());
-            match op {
-                Op::Modulo => digits.marked(Trait::Remainder),
-                _ => digits,
-            }
+            operation(x, a.least_scale(), sign_of(op), y, b.least_scale())
         })
     }
 

@@ -160,7 +160,8 @@ impl Translator<'_> {
         let condition = self.expression(expr)?;
         if condition.is_string() || matches!(condition.class, Class::Json | Class::Time) {
             // A text is true when the number that it begins with is.
-            let number = Typed::new(self.checked_number(&condition), Class::Double);
+            let mut number = Typed::new(self.checked_number(&condition), Class::Double);
+            number.numeric_string = condition.deciding_string();
             return Ok(self.only_warning(number.over([&condition])));
         }
         Ok(condition)

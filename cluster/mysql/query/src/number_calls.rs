@@ -119,6 +119,19 @@ impl Translator<'_> {
                 .rounded(name, &self.numeric(value), places)
                 .with_decimals(FREE);
         }
+        // MariaDB would pad a zero that has a sign, so a remainder is stored as in MySQL, which adds no places.
+        if value.is_remainder
+            && self.site.is_write
+            && value.scale() > 0
+            && Self::known_places(places) > Some(value.scale().into())
+        {
+            let places = Typed::new(Sql::number(value.scale()), Class::Integer);
+            return self.rounded_number(name, value, &places);
+        }
+        self.rounded_number(name, value, places)
+    }
+
+    fn rounded_number(&self, name: &str, value: &Typed, places: &Typed) -> Typed {
         let (value, known) = (self.numeric(value), Self::known_places(places));
         let scale = match known {
             Some(places) if places <= 30 || value.class != Class::Decimal => {

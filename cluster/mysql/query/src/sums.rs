@@ -49,7 +49,10 @@ impl Translator<'_> {
             None if is_mean || is_small => in_engine(name),
             None => in_engine(name).exact(),
             Some(sum) if is_mean => digits(sum, "/", of("count", arg.with_all_digits())),
-            Some(sum) if self.site.is_write => digits(sum, "same", Sql::number(0)),
+            Some(sum) if self.site.is_write => {
+                let places = arg.quotient_scale.filter(|_| arg.is_derived());
+                digits(sum, "same", Sql::number(places.unwrap_or(0)))
+            }
             Some(sum) => Typed::wide(compose("mysql_wide({})", &[&sum]), scale),
         };
         made.with_magnitude(arg.whole_digits() + if is_mean { 0 } else { COUNT_DIGITS })

@@ -132,7 +132,7 @@ impl Typed {
     /// Its remainders can be a zero below zero, so beside one all digits count, as in MySQL.
     pub fn rounded_beside(self, other: &Self) -> Self {
         let is_exact = matches!(other.class, Class::Integer | Class::Decimal);
-        match self.form == Form::Decimal && is_exact && !other.sql.has(Trait::Remainder) {
+        match self.form == Form::Decimal && is_exact && !other.is_remainder {
             true => self.exact_if_computed(),
             false => self,
         }

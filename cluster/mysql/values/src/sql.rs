@@ -39,8 +39,6 @@ pub enum Trait {
     Wide,
     /// It reads `x'…'` as a number, which MariaDB does not. So a column takes it by MySQL 8's rules.
     HexNumber,
-    /// It has the remainder of a DECIMAL.
-    Remainder,
     /// It reads a DECIMAL user variable.
     Variable,
 }

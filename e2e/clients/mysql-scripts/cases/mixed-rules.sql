@@ -57,3 +57,15 @@ SELECT w * w FROM t
 INSERT INTO r (a) SELECT w * w * w FROM t
 => 1 affected
 =! error 1235
+-- The zeros at the end of a stored DECIMAL
+TRUNCATE r
+=> ok
+INSERT INTO r SELECT GREATEST(0 * d, 0.000), ROUND(d % 0.5, 6), ROUND(d / 7 % 1, 8) FROM t
+=> 1 affected
+INSERT INTO r (a) SELECT SUM(q) FROM (SELECT d / 128 AS q FROM t) AS quotients
+=> 1 affected
+SELECT * FROM r
+=> '0' | '-0.000000' | '-0.35714286'
+=> '-0.019531250' | NULL | NULL
+UPDATE t SET e = CASE WHEN '' THEN m ELSE m END
+=> error 1292
