@@ -203,7 +203,10 @@ impl Translator<'_> {
             }
             _ => whole(own),
         });
-        let y = if matches!(sign, "<<" | ">>") && (b.class == Class::Decimal || b.class.is_time()) {
+        let is_count = b.class == Class::Decimal
+            || b.class.is_time()
+            || (b.class == Class::Double && b.origin.is_some());
+        let y = if matches!(sign, "<<" | ">>") && is_count {
             b.count()
         } else {
             y

@@ -1,4 +1,4 @@
--- Calls in which MariaDB and MySQL 8 differ twice. Each `=!` but error 1235 is the answer of MySQL 8.
+-- Calls in which MariaDB and MySQL 8 differ twice. Each `=!` but error 1235 has MySQL 8's answer where it differs.
 CREATE TABLE t (f BIT(8), s VARCHAR(30), m TIME(1), w DECIMAL(38,10), d DECIMAL(9,2), g FLOAT, e DOUBLE)
 => ok
 INSERT INTO t VALUES (49, '2020-01-02 03:04:05', '00:00:01.5', 1234567890123456789012.0123456789, -2.5, 0.1, 1)
@@ -67,5 +67,13 @@ INSERT INTO r (a) SELECT SUM(q) FROM (SELECT d / 128 AS q FROM t) AS quotients
 SELECT * FROM r
 => '0' | '-0.000000' | '-0.35714286'
 => '-0.019531250' | NULL | NULL
+=! '0.000' | '0.00' | '-0.35714286'
+=! '-0.019531250' | NULL | NULL
 UPDATE t SET e = CASE WHEN '' THEN m ELSE m END
 => error 1292
+-- A shift beyond 64 bits
+UPDATE t SET e = 1e20
+=> 1 affected
+UPDATE t SET d = 1 << e
+=> error 1916
+=! error 1292
