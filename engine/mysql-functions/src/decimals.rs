@@ -53,6 +53,8 @@ pub(super) const DIGITS_MAX: u32 = 81;
 const WORD_DIGITS: u32 = 9;
 const QUOTIENT_DIGITS: u32 = 4;
 
+/// The most places that MySQL keeps of a product.
+const PRODUCT_PLACES: u32 = 31;
 /// With so many digits in front of the point, the cut of a factor reaches the leading places of a product.
 const LONG_PRODUCT_DIGITS: u32 = 37;
 const LONG_PRODUCT: &str = "This version of MySQL doesn't yet support 'a DECIMAL product with so many digits on both \
@@ -194,6 +196,14 @@ impl Decimal {
             .map(|words| (DIGITS_MAX / WORD_DIGITS).saturating_sub(words));
         let fits = |room: &u32| self.multiplies_within(other, *room) && product.ends_within(*room);
         match [least, most].into_iter().find(fits) {
+            Some(room)
+                if room > least
+                    && product.scale > PRODUCT_PLACES
+                    && room * WORD_DIGITS > PRODUCT_PLACES
+                    && a + b >= LONG_PRODUCT_DIGITS =>
+            {
+                Ok(product.cut(PRODUCT_PLACES))
+            }
             Some(room) => Ok(product.cut((self.scale + other.scale).min(room * WORD_DIGITS))),
             None if (LONG_PRODUCT_DIGITS..=DIGITS_MAX).contains(&(a + b))
                 && product.units.sign() != Sign::NoSign =>

@@ -58,7 +58,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     function("mysql_json_contains", (2, 3), |a| {
         with_document(a, |whole| {
-            let wanted = document(&a[1])?;
+            let wanted = document(&a[1])?.beside(&whole);
             let legs = a.get(2).map_or(Ok(Vec::new()), single_path)?;
             let found = whole.along(&legs, true).pop();
             Ok(found.map_or(Value::Null, |json| flag(json.contains(&wanted))))

@@ -105,9 +105,14 @@ impl Translator<'_> {
 
     fn added(&mut self, day: &Typed, amount: &Typed, unit: &str, back: bool) -> Typed {
         // A result that is a string has MySQL's form, and so needs its count.
-        let count = match day.class.is_time() || day.is_constant() {
-            true => bits_of(amount),
-            false => bits_of(&self.rounded_count(amount)),
+        let whole = match day.class.is_time() || day.is_constant() {
+            true => amount.clone(),
+            false => self.rounded_count(amount),
+        };
+        // For these units both servers read an unsigned number as a signed one.
+        let count = match unit {
+            "MICROSECOND" | "MONTH" | "YEAR" => bits_of(&whole),
+            _ => whole.count(),
         };
         let by = match (back, SIMPLE.contains(&unit)) {
             (false, _) if unit == "SECOND" => seconds(amount),

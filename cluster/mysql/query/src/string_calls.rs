@@ -191,6 +191,11 @@ impl Translator<'_> {
     fn field(&self, args: &[Typed]) -> Sql {
         let all = if !args.iter().any(|arg| arg.class.is_number()) {
             self.comparable(args)
+        } else if args.iter().all(|arg| arg.class == Class::Integer)
+            && args.iter().any(|arg| arg.may_be_digits())
+        {
+            // The servers compare the 64 bits, whatever their sign.
+            list(args, |arg| compose("mysql_text({})", &[&bits_of(arg)]))
         } else if args.iter().all(is_exact) && args.iter().any(|arg| arg.may_be_digits()) {
             list(args, |arg| compose("mysql_hex({})", &[&arg.key(DECIMAL)]))
         } else {

@@ -77,3 +77,6 @@ UPDATE t SET e = 1e20
 UPDATE t SET d = 1 << e
 => error 1916
 =! error 1292
+-- Equality of long numbers
+SELECT JSON_OVERLAPS(w, w), JSON_CONTAINS(w, w), FIELD(-1, 2, ~0), FIELD(~1, ~0, ~1), FIELD(5, ~0, 5), ADDDATE(s, ~0) FROM t
+=> '1' | '1' | '2' | '2' | '2' | NULL

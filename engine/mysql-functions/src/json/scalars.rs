@@ -34,12 +34,23 @@ pub(crate) const FUNCTIONS: &[Function] = &[
         })
     }),
     function("mysql_json_overlaps", (2, 2), |a| {
-        with_document(a, |json| Ok(flag(overlaps(json, document(&a[1])?))))
+        with_document(a, |json| {
+            let other = document(&a[1])?.beside(&json);
+            Ok(flag(overlaps(json, other)))
+        })
     }),
     function("mysql_json_value", (8, 8), value),
 ];
 
 impl Json {
+    /// A first argument that is only a number has become a double, so these numbers are read alike.
+    pub(crate) fn beside(mut self, first: &Self) -> Self {
+        if let Self::Number(_) = first {
+            self.read_doubles();
+        }
+        self
+    }
+
     /// Makes a double of each number with a fraction or an exponent, as MySQL's parser does.
     pub(crate) fn read_doubles(&mut self) {
         match self {
