@@ -85,7 +85,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
 const NEGATIVE_ZERO: &str = "This version of MySQL doesn't yet support 'storing the negative zero that a blank \
     string makes (write 0 for the string)'";
 
-const OPEN_SCALE: &str = "This version of MySQL doesn't yet support 'this use of the seconds of a computed string \
+/// The message of error 1235 for digits whose scale would be lost.
+pub const OPEN_SCALE: &str = "This version of MySQL doesn't yet support 'this use of the seconds of a computed string \
     in a write (CAST the string to TIME(6) or DATETIME(6))'";
 
 /// The message of error 1235 for such a character set.

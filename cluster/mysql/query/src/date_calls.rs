@@ -310,7 +310,7 @@ impl Translator<'_> {
         match digits {
             0 => Typed::new(sql, Integer),
             AS_NEEDED if let Some(digits) = self.computed_digits(&[time], 0) => {
-                self.with_open_scale(sql, digits)
+                self.number_of_time(sql, digits)
             }
             AS_NEEDED => Typed::new(compose("mysql_number({})", &[&sql]), Class::Double),
             _ if !self.has_newest_functions() => Typed::new(sql, Decimal).with_decimals(digits),

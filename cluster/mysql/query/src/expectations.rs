@@ -6,7 +6,7 @@
 //! fails, the statement has changed nothing, and the server runs it again as [`Variant::Exact`].
 
 use tidegate_mysql_functions::errors;
-use tidegate_mysql_functions::expect::UNEXPECTED;
+use tidegate_mysql_functions::expect::{OPEN_SCALE, UNEXPECTED};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_mysql_values::moments::may_lack_fraction;
@@ -41,6 +41,9 @@ pub enum Variant {
     ExactDeferring,
     /// [`Self::Usual`] with the columns of release 0.2.0, while a replica runs it.
     PreviousMember,
+    /// [`Self::Exact`] for a write that would lose an open scale. It takes the seconds of computed strings for integers,
+    /// and fails at a fraction.
+    WholeSeconds,
 }
 
 impl Variant {
@@ -53,7 +56,9 @@ impl Variant {
             || says("wrong number of arguments to function mysql_");
         let lacks_forms = is_refused && says(forms::FEATURE);
         let lacks_collations = is_refused && says(forms::COLLATIONS_FEATURE);
+        let loses_scale = is_refused && error.message == OPEN_SCALE;
         match self {
+            Self::Usual | Self::Exact if loses_scale => Some(Self::WholeSeconds),
             Self::Usual if lacks_collations => Some(Self::PreviousMember),
             Self::Usual if is_unexpected => Some(Self::Exact),
             Self::Deferring if is_unexpected => Some(Self::ExactDeferring),
@@ -85,6 +90,7 @@ impl Translator<'_> {
                     | Variant::Deferring
                     | Variant::ExactDeferring
                     | Variant::PreviousMember
+                    | Variant::WholeSeconds
             )
     }
 

@@ -9,6 +9,7 @@ use tidegate_mysql_schema::column_type::Class;
 use super::Translator;
 use super::arithmetic::QUOTIENT_DIGITS;
 use super::date_arguments::AS_NEEDED;
+use super::expectations::Variant;
 use super::sql::{Joined, Sql, compose};
 use super::typed::Typed;
 
@@ -16,6 +17,15 @@ impl Translator<'_> {
     pub(super) fn with_open_scale(&self, digits: Sql, scale: Sql) -> Typed {
         let is_stored = self.site.is_write && !self.site.is_in_condition;
         Typed::new(Sql::of_open_scale(digits, scale, is_stored), Class::Double)
+    }
+
+    /// The same for where an open scale begins. Most times have no fraction, and then nothing has to stay open.
+    pub(super) fn number_of_time(&self, digits: Sql, scale: Sql) -> Typed {
+        if self.statement.asked != Variant::WholeSeconds || self.site.is_in_condition {
+            return self.with_open_scale(digits, scale);
+        }
+        let whole = Sql::of_open_scale(digits, scale, true);
+        Typed::new(compose("CAST({} AS INTEGER)", &[&whole]), Class::Integer)
     }
 
     /// [`Self::numeric`], which in a write leaves the scale of a time open if its digits are.
@@ -26,9 +36,7 @@ impl Translator<'_> {
             && self.time_digits(value) == AS_NEEDED
             && let Some(scale) = self.computed_digits(&[value], 0)
         {
-            return self
-                .with_open_scale(number.as_digits(), scale)
-                .over([value]);
+            return self.number_of_time(number.as_digits(), scale).over([value]);
         }
         number
     }

@@ -93,7 +93,9 @@ impl<'a> Translator<'a> {
                     Variant::PreviousPrimary | Variant::PreviousMember | Variant::Deferring => {
                         Variant::Usual
                     }
-                    Variant::ExactForPreviousPrimary | Variant::ExactDeferring => Variant::Exact,
+                    Variant::ExactForPreviousPrimary
+                    | Variant::ExactDeferring
+                    | Variant::WholeSeconds => Variant::Exact,
                     other => other,
                 },
                 contents: input.contents,
