@@ -282,6 +282,8 @@ pub struct Sum {
     /// Of the terms that fit, which most do. `None` before the first term.
     small: Option<Fixed>,
     rest: Decimal,
+    /// The last term has made it zero.
+    has_cancelled: bool,
 }
 
 impl Sum {
@@ -294,9 +296,11 @@ impl Sum {
             return Ok(Value::Null);
         }
         let small = self.small.get_or_insert_default();
-        match Fixed::of(term, small.scale).and_then(|term| small.plus(term)) {
+        let sum = Fixed::of(term, small.scale).and_then(|term| small.plus(term));
+        self.has_cancelled = sum.is_some_and(|sum| sum.units == 0 && small.units != 0);
+        match sum {
             // Terms that cancel leave no scale.
-            Some(sum) if sum.units == 0 && small.units != 0 => *small = Fixed::default(),
+            Some(_) if self.has_cancelled => *small = Fixed::default(),
             Some(sum) => *small = sum,
             None => {
                 let term = Decimal::of(term, 0)?;
@@ -306,8 +310,11 @@ impl Sum {
         Ok(Value::Null)
     }
 
-    /// The sum; NULL without a term.
+    /// The sum; NULL without a term. Terms that cancel give the integer 0, which has no scale whatever their type.
     pub fn finish(self) -> Value {
+        if self.has_cancelled && self.rest.units.sign() == Sign::NoSign {
+            return Value::Integer(0);
+        }
         self.small.map_or(Value::Null, |small| {
             Value::Text(match self.rest.units.sign() {
                 Sign::NoSign => small.print(),

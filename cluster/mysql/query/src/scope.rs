@@ -63,6 +63,8 @@ pub struct Scope {
     pub aliases_first: bool,
     /// Except for these: in HAVING, the columns of GROUP BY.
     pub grouped: Vec<String>,
+    /// It has a GROUP BY.
+    pub has_group_by: bool,
     /// The arguments of one of its aggregates are being read.
     pub is_in_aggregate: bool,
     /// Its FROM and WHERE are read, so an aggregate may belong to it.

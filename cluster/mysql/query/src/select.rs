@@ -1,7 +1,7 @@
 //! SELECT.
 
 use sqlparser::ast::{
-    Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
+    Distinct, Expr, GroupByExpr, LimitClause, OrderBy, Query, Select, SelectItem,
     SelectItemQualifiedWildcardKind, SetExpr,
 };
 use tidegate_mysql_functions::errors;
@@ -213,7 +213,7 @@ impl Translator<'_> {
             this.scopes.push(Scope {
                 windows: select.named_window.clone(),
                 looked_up: this.looked_up(select),
-
+                has_group_by: !matches!(&select.group_by, GroupByExpr::Expressions(keys, _) if keys.is_empty()),
                 pushed: this.statement.pushed.clone(),
                 sizes,
                 ..Scope::default()
@@ -247,6 +247,7 @@ impl Translator<'_> {
             is_row_by_row,
         } = self.clauses(select, (order, tail.is_some()), &mut from, &mut conditions)?;
         self.fit_to_recursion(&mut outputs)?;
+        self.round_beside_windows(&mut outputs);
         let order = match order.is_empty() && is_row_by_row && (limit.is_some() || !reader.is_query)
         {
             true => self.order_by_relevance(select)?,

@@ -51,11 +51,34 @@ impl Translator<'_> {
             Some(sum) if is_mean => digits(sum, "/", of("count", arg.with_all_digits())),
             Some(sum) if self.site.is_write => {
                 let places = arg.quotient_scale.filter(|_| arg.is_derived());
-                digits(sum, "same", Sql::number(places.unwrap_or(0)))
+                let scaled = digits(sum.clone(), "same", Sql::number(places.unwrap_or(0)));
+                match !is_window && arg.is_repeatable() {
+                    true => self.bare_if_cancelled(&sum, scaled),
+                    false => scaled,
+                }
             }
             Some(sum) => Typed::wide(compose("mysql_wide({})", &[&sum]), scale),
         };
         made.with_magnitude(arg.whole_digits() + if is_mean { 0 } else { COUNT_DIGITS })
+    }
+
+    /// A text column gets `0` for terms that cancel. Groups keep their scale, as where MySQL sums them in a table.
+    fn bare_if_cancelled(&self, sum: &Sql, scaled: Typed) -> Typed {
+        if self.scopes.last().is_none_or(|scope| scope.has_group_by) {
+            return scaled;
+        }
+        let choice = "CASE typeof({}) WHEN 'integer' THEN '0' ELSE {} END";
+        let digits = compose(choice, &[sum, &scaled.as_digits()]);
+        Typed::of_digits(digits.marked(Trait::Wide), scaled.scale())
+    }
+
+    /// MySQL passes the rows of a query with a window through a table, which rounds each quotient to its scale.
+    pub(super) fn round_beside_windows(&self, outputs: &mut [(String, Typed)]) {
+        if self.site.is_write && outputs.iter().any(|(_, it)| it.sql.has(Trait::Window)) {
+            for (_, typed) in outputs.iter_mut().filter(|(_, it)| it.digits().is_some()) {
+                *typed = typed.clone().exact_if_computed();
+            }
+        }
     }
 
     /// The engine runs no aggregate of ours over a window, so it sums each nine digits as an integer.
