@@ -1,0 +1,51 @@
+-- The places that a write stores of sums that cancel, and of quotients beside a window.
+CREATE TABLE t (k INT, n INT, d DECIMAL(6,2), w DECIMAL(30,4))
+=> ok
+INSERT INTO t VALUES (1, 1, 1.5, 12345678901234567890.1234), (2, -1, -1.5, 1), (3, 0, 0, NULL)
+=> 3 affected
+CREATE TABLE r (id INT, s TEXT, d DECIMAL(40,8))
+=> ok
+INSERT INTO r SELECT 1, SUM(d), SUM(d) FROM t WHERE k < 3
+=> 1 affected
+INSERT INTO r SELECT 2, SUM(d), SUM(w) FROM t
+=> 1 affected
+INSERT INTO r SELECT 3, SUM(DISTINCT n / 3), SUM(d) + 1 FROM t WHERE k < 3
+=> 1 affected
+INSERT INTO r SELECT 4, SUM(q), SUM(q) FROM (SELECT DISTINCT n / 3 AS q FROM t WHERE k < 3) AS x
+=> 1 affected
+INSERT INTO r SELECT 5, SUM(d), SUM(d) FROM t WHERE k < 3 GROUP BY k > 0
+=> 1 affected
+INSERT INTO r SELECT 6, CONCAT(SUM(d)), AVG(d) FROM t WHERE k < 3
+=> 1 affected
+INSERT INTO r SELECT 7, SUM(d), SUM(d) FROM t WHERE k > 3
+=> 1 affected
+INSERT INTO r SELECT 10 + ROW_NUMBER() OVER (ORDER BY k), n / 3, w / 7 FROM t
+=> 3 affected
+INSERT INTO r SELECT 20 + k, k / SUM(k) OVER (), k / SUM(k) OVER () FROM t
+=> 3 affected
+INSERT INTO r SELECT 30 + k, SUM(d) OVER (ORDER BY k), SUM(w) OVER (ORDER BY k) FROM t
+=> 3 affected
+INSERT INTO r SELECT 40 + k, s, s FROM (SELECT k, AVG(w) OVER (ORDER BY k) AS s FROM t) AS x
+=> 3 affected
+SELECT * FROM r ORDER BY id
+=> '1' | '0' | '0.00000000'
+=> '2' | '0.00' | '12345678901234567891.12340000'
+=> '3' | '0' | '1.00000000'
+=> '4' | '0' | '0.00000000'
+=> '5' | '0.00' | '0.00000000'
+=> '6' | '0.00' | '0.00000000'
+=> '7' | NULL | NULL
+=> '11' | '0.3333' | '1763668414462081127.16048571'
+=> '12' | '-0.3333' | '0.14285714'
+=> '13' | '0.0000' | NULL
+=> '21' | '0.1667' | '0.16670000'
+=> '22' | '0.3333' | '0.33330000'
+=> '23' | '0.5000' | '0.50000000'
+=> '31' | '1.50' | '12345678901234567890.12340000'
+=> '32' | '0.00' | '12345678901234567891.12340000'
+=> '33' | '0.00' | '12345678901234567891.12340000'
+=> '41' | '12345678901234567890.12340000' | '12345678901234567890.12340000'
+=> '42' | '6172839450617283945.56170000' | '6172839450617283945.56170000'
+=> '43' | '6172839450617283945.56170000' | '6172839450617283945.56170000'
+SELECT SUM(d), AVG(d), SUM(d) = 0 FROM t WHERE k < 3
+=> '0.00' | '0.000000' | '1'
