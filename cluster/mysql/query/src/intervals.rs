@@ -105,9 +105,12 @@ impl Translator<'_> {
 
     fn added(&mut self, day: &Typed, amount: &Typed, unit: &str, back: bool) -> Typed {
         // A result that is a string has MySQL's form, and so needs its count.
-        let whole = match day.class.is_time() || day.is_constant() {
-            true => amount.clone(),
-            false => self.rounded_count(amount),
+        let has_mysqls_form = amount.class.is_time()
+            && !day.class.is_time()
+            && (!day.is_constant() || (1..6).contains(&self.time_digits(day)));
+        let whole = match has_mysqls_form {
+            true => self.rounded_count(amount),
+            false => amount.clone(),
         };
         // For these units both servers read an unsigned number as a signed one.
         let count = match unit {

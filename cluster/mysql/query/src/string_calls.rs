@@ -45,7 +45,9 @@ impl Translator<'_> {
             ("strcmp", [a, b]) if let Some([a, b]) = self.padded_keys([a, b], true) => integer(
                 compose("mysql_strcmp(mysql_hex({}), mysql_hex({}))", &[&a, &b]),
             ),
-            ("strcmp", [_, _]) => integer(compose("mysql_strcmp({})", &[&self.comparable(args)])),
+            ("strcmp", [_, _]) => {
+                integer(compose("mysql_strcmp({})", &[&self.comparable(args, args)]))
+            }
             ("field", [_, _, ..]) => integer(self.field(args)),
             ("interval", [_, _, ..]) => {
                 let are_exact = args.iter().all(is_exact);
@@ -170,10 +172,10 @@ impl Translator<'_> {
     }
 
     /// A list of texts that compare without case as these strings do by their collation.
-    fn comparable(&self, args: &[Typed]) -> Sql {
+    fn comparable(&self, args: &[Typed], deciding: &[Typed]) -> Sql {
         let (strings, collation) = (
-            Strings::of(args),
-            self.collation_between(&Vec::from_iter(args)),
+            Strings::of(deciding),
+            self.collation_between(&Vec::from_iter(deciding)),
         );
         list(args, |arg| match collation {
             Collation::Unicode(weights) => {
@@ -190,7 +192,9 @@ impl Translator<'_> {
     /// One number among the arguments makes numbers of all.
     fn field(&self, args: &[Typed]) -> Sql {
         let all = if !args.iter().any(|arg| arg.class.is_number()) {
-            self.comparable(args)
+            // MariaDB refuses to choose between two collations. MySQL takes that of the first argument.
+            let has_conflict = Strings::of(args).derivation.conflict.is_some();
+            self.comparable(args, if has_conflict { &args[..1] } else { args })
         } else if args.iter().all(|arg| arg.class == Class::Integer)
             && args.iter().any(|arg| arg.may_be_digits())
         {

@@ -83,3 +83,13 @@ UPDATE t SET d = 1 << e
 -- Equality of long numbers
 SELECT JSON_OVERLAPS(w, w), JSON_CONTAINS(w, w), FIELD(-1, 2, ~0), FIELD(~1, ~0, ~1), FIELD(5, ~0, 5), ADDDATE(s, ~0) FROM t
 => '1' | '1' | '2' | '2' | '2' | NULL
+CREATE TABLE mixed (g VARCHAR(9) COLLATE utf8mb4_general_ci, t VARCHAR(9), m TIME(6))
+=> ok
+INSERT INTO mixed VALUES ('a ', 'A', '00:00:01.5')
+=> 1 affected
+SELECT FIELD(g, 'b', t) FROM mixed
+=> error 1270
+=! '2'
+SELECT ADDDATE('2020-01-02 03:04:05.678', m) FROM mixed
+=> '2020-01-03 03:04:05.678'
+=! '2020-01-04 03:04:05.678000'
