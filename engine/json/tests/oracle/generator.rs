@@ -119,6 +119,9 @@ impl Call {
     }
 }
 
+/// For some generated documents, the rows of SQLite's `json_tree` do not end.
+const ROWS_MAX: usize = 100_000;
+
 /// Runs a statement in SQLite.
 pub fn ask(sqlite: &rusqlite::Connection, sql: &str, params: &[Given]) -> Outcome {
     let params = params.iter().map(|param| match param.clone() {
@@ -143,6 +146,7 @@ pub fn ask(sqlite: &rusqlite::Connection, sql: &str, params: &[Given]) -> Outcom
         };
         statement
             .query_map(rusqlite::params_from_iter(params), row)?
+            .take(ROWS_MAX)
             .collect()
     });
     rows.map_err(|error| error.to_string())
