@@ -79,7 +79,9 @@ impl Session {
         !self.variables.usual().foreign_key_checks
             && self.variables.modes().no_auto_value_on_zero
             && !self.variables.modes().strict
-            && !(self.variables.is_on("unique_checks") && self.variables.is_on("sql_notes"))
+            && ["unique_checks", "sql_notes"]
+                .iter()
+                .any(|name| !self.variables.is_on(name))
     }
 
     /// Runs a statement that may be a part of a dump.
