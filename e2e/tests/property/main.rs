@@ -74,6 +74,22 @@ fn whatever_is_damaged_in_an_archive_is_named_and_nothing_comes_back_that_was_no
 
 #[test]
 fn heads_that_were_changed_or_forged_are_refused_in_a_sentence() {
+    // Without a fixed threshold, glibc keeps a freed head in the arena of each thread that has read it. The peak of
+    // memory then depends on the scheduler.
+    const THRESHOLD: &str = "MALLOC_MMAP_THRESHOLD_";
+    if std::env::var_os(THRESHOLD).is_none() {
+        let mut again = std::process::Command::new(std::env::current_exe().unwrap());
+        again.args([
+            "--exact",
+            "heads_that_were_changed_or_forged_are_refused_in_a_sentence",
+            "--nocapture",
+        ]);
+        let output = again.env(THRESHOLD, "131072").output().unwrap();
+        let printed = String::from_utf8_lossy(&output.stdout);
+        println!("{printed}{}", String::from_utf8_lossy(&output.stderr));
+        assert!(output.status.success() && printed.contains("heads refused"));
+        return;
+    }
     let (refused, good) = archived::forged::run(seeds(1).0).expect("PROPERTY_SEED says it again");
     println!("{refused} heads refused, {good} as good as before");
     assert!(refused > good);
