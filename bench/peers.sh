@@ -1,22 +1,17 @@
 #!/usr/bin/env bash
-# Writes, reads on a replica and lag of replicated databases of others, interleaved on this machine. Writes bench/PEERS.md.
-# Each lane acknowledges a row when two machines would have it on their disks. Wants what Debian calls
-# postgresql and go-dqlite, and root, because PostgreSQL runs as its own user. hiqlite is built here, once.
-# Usage: bench/peers.sh TARGET, the folder with the built tidegate and tidegate-bench.
+# Writes, reads on a replica and lag beside hiqlite and dqlite, interleaved. Writes the last section of bench/PEERS.md.
+# Each lane acknowledges a row when two machines would have it on their disks. Needs Debian's go-dqlite; hiqlite is built here.
+# Usage: bench/peers.sh TARGET BUILD: the folder with the built tidegate and tidegate-bench, and their commit and kind.
 set -euo pipefail
 target=$(realpath "${1:?the folder with tidegate and tidegate-bench}")
+build=${2:?the commit and kind of the build}
 cd "$(dirname "$0")"
 rounds=${ROUNDS:-3} seconds=${SECONDS_EACH:-3}
-postgres=$(echo /usr/lib/postgresql/*/bin)
 work=$(mktemp -d)
-chmod 755 "$work"
 started=()
 
 finish() {
     ((${#started[@]} == 0)) || kill "${started[@]}" 2>/dev/null || true
-    for data in "$work"/postgres/*/; do
-        as_postgres pg_ctl -D "$data" -m immediate stop >/dev/null 2>&1 || true
-    done
     wait
     rm -rf "$work"
 }
@@ -24,10 +19,6 @@ trap finish EXIT
 
 free_port() {
     ../e2e/harness/ports.py
-}
-
-as_postgres() {
-    (cd "$work" && runuser -u postgres -- "$postgres/$1" "${@:2}")
 }
 
 # serve ID ROLE CLIENT PEER HEALTH …
@@ -58,42 +49,6 @@ tidegate_figures() {
     echo "reads $(load "$replica" read 16)"
     "$target/tidegate-bench" lag --primary "$door" --replica "$replica" --seconds 1 |
         python3 -c 'import json, sys; print("lag %.2f" % (json.load(sys.stdin)["acknowledged_to_applied"]["p50_us"] / 1e3))'
-}
-
-start_postgres() {
-    install -d -o postgres "$work/postgres"
-    port=$(free_port)
-    local options="-c listen_addresses=127.0.0.1 -c unix_socket_directories=$work/postgres"
-    standby=$(free_port)
-    as_postgres initdb -A trust -D "$work/postgres/one" >"$work/initdb.log"
-    as_postgres pg_ctl -w -D "$work/postgres/one" -l "$work/postgres/one.log" -o "$options -p $port" start >/dev/null
-    as_postgres pg_basebackup -h 127.0.0.1 -p "$port" -R -D "$work/postgres/two"
-    as_postgres pg_ctl -w -D "$work/postgres/two" -l "$work/postgres/two.log" -o "$options -p $standby" start >/dev/null
-    ask() { as_postgres psql -h 127.0.0.1 -p "$port" -qAt -c "$1" postgres; }
-    ask "ALTER SYSTEM SET synchronous_standby_names = '*'"
-    ask "SELECT pg_reload_conf()" >/dev/null
-    until [[ $(ask "SELECT sync_state FROM pg_stat_replication") == sync ]]; do sleep 0.1; done
-    ask "CREATE TABLE rows (id bigserial PRIMARY KEY, run int, name text, score float8, body text)"
-    echo "INSERT INTO rows (run, name, score, body) VALUES (1, 'item-1', 0.25, repeat('0123456789abcdef', 7));" \
-        >"$work/insert.sql"
-    ask "INSERT INTO rows (run, name, score, body) SELECT 0, 'item-1', 0.25, repeat('0123456789abcdef', 7) FROM generate_series(1, 10000)"
-    printf '%s\n' '\set id random(1, 10000)' 'SELECT id, name, score, body FROM rows WHERE id = :id \gset' >"$work/read.sql"
-}
-
-# pgbench PORT SHAPE CLIENTS
-pgbench() {
-    as_postgres pgbench -h 127.0.0.1 -p "$1" -n -M prepared -f "$work/$2.sql" -c "$3" -j 2 -T "$seconds" postgres \
-        2>/dev/null | sed -n 's/^tps = \([0-9]*\).*/\1/p'
-}
-
-postgres_figures() {
-    for count in "${clients[@]}"; do echo "writes-$count $(pgbench "$port" insert "$count")"; done
-    echo "reads $(pgbench "$standby" read 16)"
-    for _ in {1..21}; do
-        ask "$(<"$work/insert.sql")"
-        ask "SELECT round(1000 * extract(epoch FROM replay_lag - flush_lag), 2) FROM pg_stat_replication"
-    done >"$work/lags"
-    echo "lag $(median "$work/lags")"
 }
 
 hiqlite_figures() {
@@ -132,10 +87,9 @@ row() {
     echo
 }
 
-lanes=(tidegate postgres hiqlite dqlite) clients=(1 16 64)
+lanes=(tidegate hiqlite dqlite) clients=(1 16 64)
 cargo build --locked --release --manifest-path hiqlite/Cargo.toml --target-dir "$target/hiqlite"
 start_tidegate
-start_postgres
 for ((round = 0; round < rounds; round++)); do
     for lane in "${lanes[@]}"; do
         "${lane}_figures" | while read -r figure value; do
@@ -145,19 +99,20 @@ for ((round = 0; round < rounds; round++)); do
     done
 done
 
-cat >PEERS.md <<END
-# Comparison with other replicated databases
+sed -i '/^## hiqlite and dqlite$/,$d' PEERS.md
+cat >>PEERS.md <<END
+## hiqlite and dqlite
 
-Written by \`bench/peers.sh\`: rows of some 200 bytes, the median of $rounds interleaved rounds on one machine with $(nproc) cores
-($(sed -n '/^model name/{s/.*: //p;q}' /proc/cpuinfo)), whose disk all copies share. A row is acknowledged when a second copy has it on disk.
+Build: $build. Medians of $rounds alternating rounds.
+Written by \`bench/peers.sh\`. Each of Tidegate's clients has its own range of keys.
 
-| | Tidegate, \`--ack 1\` | PostgreSQL, a synchronous standby | hiqlite, three nodes | dqlite, three nodes |
-|---|--:|--:|--:|--:|
+| | Tidegate, \`--ack 1\` | hiqlite, three nodes | dqlite, three nodes |
+|---|--:|--:|--:|
 $(for count in "${clients[@]}"; do row "writes-$count" "INSERTs/s, $count at a time"; done)
 $(row reads "SELECTs/s by key on a replica, 16 at a time")
 $(row lag "from acknowledgement until a replica shows the row, ms")
 
 - hiqlite runs with \`LogSync::Immediate\`. It is a library: its clients cross no socket.
-- PostgreSQL's delay is its own \`replay_lag - flush_lag\`. The others include the read that sees the row.
+- The delays include the read that sees the row.
 - dqlite's benchmark queries only its leader.
 END

@@ -170,6 +170,9 @@ impl Crowd {
 
     /// One run, whose rows are not counted yet.
     pub async fn drive(&mut self, plan: Plan) -> Result<Measurement> {
+        if let (Shape::Append, Some(connection)) = (plan.shape, self.connections.first_mut()) {
+            shape::begin_appending(connection, plan.run).await?;
+        }
         let started = Instant::now();
         let measured_from = started + Duration::from_secs_f64(plan.warmup_seconds);
         let times = Times {

@@ -48,6 +48,9 @@ enum Command {
         /// Length of the measured part.
         #[arg(long, default_value_t = 5.0)]
         seconds: f64,
+        /// Seconds of load before that.
+        #[arg(long, default_value_t = 0.5)]
+        warmup: f64,
         /// Requests per second over all clients (open loop).
         #[arg(long)]
         rate: Option<f64>,
@@ -135,6 +138,7 @@ async fn main() -> Result<()> {
             shape,
             clients,
             seconds,
+            warmup,
             rate,
             run,
         } => {
@@ -143,7 +147,7 @@ async fn main() -> Result<()> {
                 shape,
                 clients,
                 seconds,
-                warmup_seconds: 0.5,
+                warmup_seconds: warmup,
                 rate,
                 run,
             };

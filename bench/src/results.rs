@@ -80,7 +80,7 @@ fn markdown(results: &Results) -> Result<String> {
 
 fn shape_table(out: &mut String, results: &Results, shape: Shape) -> Result<()> {
     let title = match shape {
-        Shape::Insert => "One durable INSERT per request",
+        Shape::Insert | Shape::Append => "One durable INSERT per request",
         Shape::Read => "One SELECT by key per request",
         Shape::Read10 => "Ten SELECTs by key per request",
         Shape::Mixed => "One INSERT per four SELECTs",

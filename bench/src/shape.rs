@@ -18,7 +18,7 @@ const ITEMS_PER_STATEMENT: u64 = 500;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Shape {
-    /// One durable INSERT of about 170 bytes.
+    /// One durable INSERT of about 170 bytes. Each client has its own range of keys.
     Insert,
     /// One SELECT by key.
     Read,
@@ -28,6 +28,8 @@ pub enum Shape {
     Mixed,
     /// A request that runs no SQL: what the server's HTTP costs by itself.
     Empty,
+    /// The same row as `insert`, under the next key, which the server chooses.
+    Append,
 }
 
 /// A request ready to be sent, and what its answer must hold.
@@ -46,14 +48,16 @@ impl Shape {
     /// Request number `number` of client `client` in run `run`.
     pub fn request(self, run: u64, client: u64, number: u64) -> Prepared {
         let draw = scramble(run ^ client << 40 ^ number);
+        let id = first_id(run) | client << 36 | number;
         match self {
-            Self::Insert => insert(run, client, number),
+            Self::Append => insert(run, None, number),
+            Self::Insert => insert(run, Some(id), number),
             Self::Read => read(&[draw % ITEMS]),
             Self::Read10 => {
                 let keys: Vec<_> = (0..10).map(|i| scramble(draw + i) % ITEMS).collect();
                 read(&keys)
             }
-            Self::Mixed if draw.is_multiple_of(5) => insert(run, client, number),
+            Self::Mixed if draw.is_multiple_of(5) => insert(run, Some(id), number),
             Self::Mixed => read(&[draw / 5 % ITEMS]),
             Self::Empty => Prepared {
                 path: "/v3",
@@ -136,18 +140,39 @@ pub async fn stored_rows(connection: &mut Connection, run: u64) -> Result<u64> {
     Ok(u64::try_from(count).unwrap_or(0))
 }
 
+/// Makes the keys that the server chooses next fall into the range of a run, where [`stored_rows`] counts them.
+pub async fn begin_appending(connection: &mut Connection, run: u64) -> Result<()> {
+    let first = first_id(run);
+    let last = connection
+        .scalar("SELECT coalesce(max(id), -1) FROM bench_rows")
+        .await?;
+    ensure!(
+        last < Some(first.cast_signed()),
+        "run {run} cannot append: it or a later run has rows already"
+    );
+    connection
+        .scalar(&format!(
+            "INSERT INTO bench_rows VALUES ({first}, -1, '', 0, '')"
+        ))
+        .await?;
+    Ok(())
+}
+
 fn first_id(run: u64) -> u64 {
     (run % 4_096) << 48
 }
 
-fn insert(run: u64, client: u64, number: u64) -> Prepared {
-    let id = first_id(run) | client << 36 | number;
+fn insert(run: u64, id: Option<u64>, number: u64) -> Prepared {
+    let key = match id {
+        Some(id) => format!(r#"{{"type":"integer","value":"{id}"}}"#),
+        None => r#"{"type":"null"}"#.to_owned(),
+    };
     let args = format!(
-        "{{\"type\":\"integer\",\"value\":\"{id}\"}},{{\"type\":\"integer\",\"value\":\"{run}\"}},\
+        "{key},{{\"type\":\"integer\",\"value\":\"{run}\"}},\
          {{\"type\":\"text\",\"value\":\"{}\"}},{{\"type\":\"float\",\"value\":{number}.25}},\
          {{\"type\":\"text\",\"value\":\"{}\"}}",
         name_of(number),
-        filler(id)
+        filler(id.unwrap_or(number))
     );
     let sql = "INSERT INTO bench_rows (id, run, name, score, body) VALUES (?, ?, ?, ?, ?)";
     Prepared {
@@ -210,7 +235,13 @@ mod tests {
 
     #[test]
     fn requests_are_valid_json_of_the_protocol() {
-        for shape in [Shape::Insert, Shape::Read, Shape::Read10, Shape::Mixed] {
+        for shape in [
+            Shape::Insert,
+            Shape::Append,
+            Shape::Read,
+            Shape::Read10,
+            Shape::Mixed,
+        ] {
             for number in 0..20 {
                 let body = shape.request(3, 2, number).body.unwrap();
                 let body: serde_json::Value = serde_json::from_slice(&body).unwrap();

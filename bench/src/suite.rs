@@ -111,7 +111,7 @@ impl Part {
     /// have one build.
     pub(crate) fn of(shape: Shape) -> Self {
         match shape {
-            Shape::Insert | Shape::Read | Shape::Empty => Self::Throughput,
+            Shape::Insert | Shape::Append | Shape::Read | Shape::Empty => Self::Throughput,
             Shape::Read10 | Shape::Mixed => Self::Mixed,
         }
     }

@@ -1,0 +1,184 @@
+"""Writes the sections of RESULTS.md and PEERS.md, and the plot, from the stored samples."""
+
+import re
+import textwrap
+from collections.abc import Iterator
+from pathlib import Path
+from statistics import median
+from typing import TypedDict
+
+from workloads import BULK, CLIENTS, KEYS, MEMORY_MIB, OLTP, PARTS, WARMUP_SECONDS
+
+FLOOR_MS = 2
+PLOT = "plots/postgres.svg"
+IMAGE = f"![Synchronous INSERTs per second beside PostgreSQL]({PLOT})"
+SIDES = {"ours": ("Tidegate, ack = 1", "#1f77b4"), "theirs": ("PostgreSQL, a synchronous standby", "#999")}
+
+
+class Part(TypedDict):
+    build: str
+    rounds: int
+    seconds: int
+    # A comparison has two figures, whose names end in "ours" and in "theirs", the baseline.
+    samples: dict[str, list[float]]
+
+
+def number(value: float) -> str:
+    return f"{value:,.0f}" if value >= 100 else f"{value:.1f}" if value >= 10 else f"{value:.2f}"
+
+
+def line(*cells: str) -> str:
+    return "| " + " | ".join(cells) + " |"
+
+
+def verdict(value: float, target: str) -> str:
+    if not target:
+        return ""
+    bound = float(target.split()[1].replace(",", ""))
+    return "met" if (value >= bound if target[0] == "≥" else value <= bound) else "**missed**"
+
+
+def rows(name: str, samples: dict[str, list[float]]) -> Iterator[str]:
+    figures = {figure: max(its) if figure == "peak" else median(its) for figure, its in samples.items()}
+    size = f"{figures.get('rows', 0):,.0f} rows"
+
+    def alone(title: str, figure: str, target: str = "") -> str:
+        return line(title, number(figures[figure]), "", "", target, verdict(figures[figure], target))
+
+    def beside(title: str, figure: str, target: str, floor: float = 0) -> str:
+        ours, theirs = (figures[f"{figure} {side}"] for side in SIDES)
+        ratio = max(ours, floor) / max(theirs, floor)
+        return line(title, number(ours), number(theirs), number(ratio), f"{target} ×", verdict(ratio, target))
+
+    match name:
+        case "postgres":
+            for shape, keys in KEYS.items():
+                for clients, target in zip(CLIENTS, ("≥ 0.9", "≥ 1.1", "≥ 1.2"), strict=True):
+                    title = f"INSERTs/s with `ack = 1` beside PostgreSQL, {keys}, {clients} at a time"
+                    yield beside(title, f"{shape} {clients}", target)
+        case "replicas":
+            for ack in 0, 1:
+                title = f"Four replicas beside one, `ack = {ack}`: CPU µs for a row"
+                yield beside(f"{title} on the primary", f"primary {ack}", "≤ 1.25")
+                yield beside("The same on all nodes", f"all {ack}", "≤ 4")
+        case "lag":
+            yield alone("Acknowledged to applied with `ack = 0`, 16 clients, p50 in ms", "p50", "≤ 2")
+        case "ready":
+            yield alone("A new replica of 500 rows until it is ready, s", "seconds", "≤ 0.4")
+        case "bulk":
+            for statement, sql in BULK.items():
+                yield beside(f"`{sql}` on {size} beside SQLite, CPU ms", statement, "≤ 5", FLOOR_MS)
+        case "update":
+            yield alone(f"An indexed UPDATE of a hundredth of {size}, MB written until its reply", "acknowledged", "≤ 25")
+            yield alone("The same until the reply to the next write", "settled")
+        case "sysbench":
+            for workload, target in zip(OLTP, ("≥ 1", "≥ 0.6"), strict=True):
+                yield beside(f"sysbench `{workload}` beside MariaDB, 8 threads, transactions/s", workload, target)
+        case "select":
+            yield beside("sysbench `oltp_point_select` beside release 0.1.0 (fcfe799), CPU µs", "cpu", "≤ 1.1")
+        case "growth":
+            for step in "A new replica", "UPDATE", *BULK:
+                yield beside(f"{step} with {size} beside a tenth as many, CPU ms of both nodes", step, "≤ 10")
+        case "instructions":
+            yield alone("Instructions to read and apply a batch of one row", "workers", "≤ 200,000")
+            yield alone("Further instructions for it in both nodes' threads for sockets and timers", "runtime")
+    if "peak" in figures:
+        yield alone(f"Peak memory of any of those nodes with `--memory {MEMORY_MIB}MiB`, MiB", "peak", f"≤ {MEMORY_MIB}")
+
+
+def method(part: Part) -> str:
+    return f"Build: {part['build']}. Medians of {part['rounds']} alternating rounds, with loads of {part['seconds']} s."
+
+
+def results(parts: dict[str, Part]) -> str:
+    tables: dict[str, list[str]] = {}
+    for name in PARTS:
+        if name in parts:
+            tables.setdefault(method(parts[name]), []).extend(rows(name, parts[name]["samples"]))
+    blocks = [
+        textwrap.fill(
+            "`bench/speed/speed.py` writes this section, and keeps each round in `bench/speed.json`. In a ratio to "
+            f"SQLite, a time under {FLOOR_MS} ms counts as {FLOOR_MS} ms. [PEERS.md](PEERS.md#postgresql) describes the "
+            "comparison with PostgreSQL, and [LIMITS.md](LIMITS.md) says where the time goes.",
+            120,
+        )
+    ]
+    for heading, lines in tables.items():
+        head = "| | Measured | Baseline | Ratio | Target | |\n|---|--:|--:|--:|--:|---|"
+        blocks += [heading, "\n".join([head, *lines])]
+    return "\n\n".join([*blocks, IMAGE] if "postgres" in parts else blocks)
+
+
+def peers(part: Part) -> str:
+    samples = part["samples"]
+    titles = {
+        f"{shape} {clients}": f"INSERTs/s, {keys}, {clients} at a time"
+        for shape, keys in KEYS.items()
+        for clients in CLIENTS
+    }
+    titles["read 16"] = "SELECTs/s by key on a replica, 16 at a time"
+    titles["lag"] = "from acknowledgement until a replica shows the row, ms"
+    table = "\n".join(
+        line(title, *(number(median(samples[f"{figure} {side}"])) for side in SIDES)) for figure, title in titles.items()
+    )
+    return f"""{method(part)}
+Written by `bench/speed/speed.py`. The first {WARMUP_SECONDS} s of a load are not counted.
+
+| | Tidegate, `--ack 1` | PostgreSQL {samples["version"][0]:.0f}, a synchronous standby |
+|---|--:|--:|
+{table}
+
+{IMAGE}
+
+- The server chooses appended keys, so concurrent rows share a page. With a range for each client they do not.
+- PostgreSQL has its default settings, and pgbench sends prepared statements. Tidegate's clients send JSON over HTTP.
+- PostgreSQL's delay is its own `replay_lag - flush_lag`. Tidegate's includes the read that sees the row."""
+
+
+def plot(samples: dict[str, list[float]]) -> str:
+    """A bar for each median, with a line from the slowest round to the fastest."""
+    scale = 450 / max(max(its) for figure, its in samples.items() if figure.split()[0] in KEYS)
+    shapes = [
+        f'<rect x="{x}" y="36" width="12" height="12" fill="{color}"/><text x="{x + 18}" y="46">{label}</text>'
+        for x, (label, color) in zip((12, 160), SIDES.values(), strict=True)
+    ]
+    shapes.append('<path d="M420 42h20" stroke="#222"/><text x="446" y="46">slowest to fastest round</text>')
+    y = 56
+    for shape, keys in KEYS.items():
+        shapes.append(f'<text x="12" y="{y + 20}" font-weight="bold">{keys.capitalize()}</text>')
+        y += 30
+        for clients in CLIENTS:
+            shapes.append(f'<text x="100" y="{y + 19}" text-anchor="end">{clients} at a time</text>')
+            for side, (_, color) in SIDES.items():
+                rates = samples[f"{shape} {clients} {side}"]
+                left, right = 110 + min(rates) * scale, 110 + max(rates) * scale
+                shapes.append(
+                    f'<rect x="110" y="{y}" width="{median(rates) * scale:.1f}" height="14" fill="{color}"/>'
+                    f'<path d="M{left:.1f} {y + 7}H{right:.1f}" stroke="#222"/>'
+                    f'<text x="{right + 6:.1f}" y="{y + 11}" fill="#555">{median(rates):,.0f}</text>'
+                )
+                y += 16
+            y += 10
+    return (
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 630 {y + 4}" font-family="sans-serif" font-size="12">'
+        '<rect width="100%" height="100%" fill="white"/>'
+        '<text x="12" y="22" font-size="15" font-weight="bold">Synchronously replicated INSERTs per second</text>\n'
+        + "\n".join(shapes)
+        + "</svg>\n"
+    )
+
+
+def replace_section(page: Path, heading: str, body: str) -> None:
+    """A page that lacks the section gets it at its end."""
+    text = page.read_text() if page.exists() else ""
+    section = f"## {heading}\n\n{body}\n"
+    text, found = re.subn(rf"(?ms)^## {re.escape(heading)}\n.*?(?=\n## |\Z)", lambda _: section, text)
+    page.write_text(text if found else f"{text}\n{section}")
+
+
+def write_pages(parts: dict[str, Part], directory: Path) -> None:
+    replace_section(directory / "RESULTS.md", "Replication, bulk changes and sysbench", results(parts))
+    if "postgres" in parts:
+        replace_section(directory / "PEERS.md", "PostgreSQL", peers(parts["postgres"]))
+        (directory / PLOT).parent.mkdir(exist_ok=True)
+        (directory / PLOT).write_text(plot(parts["postgres"]["samples"]))
