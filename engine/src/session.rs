@@ -5,7 +5,7 @@
 //! connections: whether foreign keys are enforced, and what `last_insert_rowid()`,
 //! `changes()` and `total_changes()` answer. Dropping it rolls an open transaction back.
 //!
-//! Methods are `async` and only wait; SQL never runs on the caller's thread. Dropping the
+//! Methods are `async`; only short statements run on the caller's thread. Dropping the
 //! future of a statement that is still running stops it.
 
 mod locks;

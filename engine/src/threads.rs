@@ -27,6 +27,7 @@ mod key_order;
 pub(crate) mod keys;
 pub(crate) mod known;
 mod legacy_rename;
+pub(crate) mod loan;
 pub(crate) mod members;
 mod named;
 mod passing;

@@ -1,8 +1,10 @@
 //! A session's side of its interactive transaction: beginning it, and sending it statements.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use tokio::sync::oneshot;
+use tokio::task::coop::consume_budget;
 
 use super::Session;
 use crate::activity::Phase;
@@ -12,7 +14,9 @@ use crate::locking::{Isolation, LOCK_NOWAIT, OnLocked, locks_of_read};
 use crate::result::{Params, ResultSet};
 use crate::statement_gate::{BeginKind, Kind};
 use crate::threads::cancel::{Cancel, CancelOnDrop};
+use crate::threads::inline_reads;
 use crate::threads::shared::Role;
+use crate::threads::statement::{Reply, RunLimits};
 use crate::threads::step::{Request, RunStep, Step, StepReply};
 use crate::threads::transaction_pool;
 
@@ -81,6 +85,10 @@ impl Session {
         }
         let reply = loop {
             let cancel = self.new_cancel();
+            if let Some(reply) = self.read_here(sql, &mut params, want_rows, &cancel) {
+                consume_budget().await;
+                break reply;
+            }
             let reply = self
                 .send_step(sql, params, want_rows, cancel.clone())
                 .await?;
@@ -113,6 +121,35 @@ impl Session {
             return Err(error);
         }
         outcome
+    }
+
+    /// Runs a short read in the snapshot that the transaction has lent.
+    fn read_here(
+        &mut self,
+        sql: &str,
+        params: &mut Params,
+        want_rows: bool,
+        cancel: &Arc<Cancel>,
+    ) -> Option<StepReply> {
+        let (shared, loan) = (self.shared(), self.transaction.as_ref()?.loan());
+        let limits = RunLimits {
+            time_max: shared.statement_time(inline_reads::TIME_MAX),
+            result_bytes_max: shared.options.result_bytes_max,
+        };
+        let result = loan.read(
+            (sql, params, want_rows),
+            cancel,
+            limits,
+            shared.options.reads_here,
+        )?;
+        shared.counters.short_reads.fetch_add(1, Ordering::Relaxed);
+        self.result_memory = cancel.take_memory();
+        let values = self.values;
+        Some(StepReply {
+            outcome: Ok(Reply { result, values }),
+            open: true,
+            committed: None,
+        })
     }
 
     async fn send_step(

@@ -125,9 +125,7 @@ impl Facts {
             return statement_gate::inspect_with_outline(sql, &self.facts, limits)
                 .map(|inspected| Arc::new(Known::of_text(inspected, sql)));
         }
-        let known = self.lock().texts.get(sql).cloned();
-        if let Some(known) = known {
-            known.note_again(|inspected| statement_gate::is_light(inspected, &self.facts));
+        if let Some(known) = self.remembered(sql) {
             return Ok(known);
         }
         let inspected = statement_gate::inspect_with_outline(sql, &self.facts, limits)?;
@@ -139,6 +137,13 @@ impl Facts {
         remembered.bytes += sql.len();
         remembered.texts.insert(sql.to_owned(), known.clone());
         Ok(known)
+    }
+
+    /// The same for a statement that was inspected before.
+    pub(crate) fn remembered(&self, sql: &str) -> Option<Arc<Known>> {
+        let known = self.lock().texts.get(sql).cloned()?;
+        known.note_again(|inspected| statement_gate::is_light(inspected, &self.facts));
+        Some(known)
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Remembered> {

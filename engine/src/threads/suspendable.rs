@@ -35,6 +35,7 @@ use crate::threads::access::Pin;
 use crate::threads::cancel::Cancel;
 use crate::threads::journal::{Effect, Entry, Journal, Recorded, Written, digest_of};
 use crate::threads::known::Known;
+use crate::threads::loan::Loan;
 use crate::threads::replay::Replay;
 use crate::threads::shared::Shared;
 use crate::threads::statement::Reply;
@@ -124,6 +125,18 @@ impl<'a> Suspendable<'a> {
         (self.journal.is_suspended, self.is_partial) = (false, false);
         self.transaction.roll_back();
         self.transaction.let_go();
+    }
+
+    /// Lends its snapshot to its session, if it may. Nothing can run or end it before [`Self::take_back`].
+    pub(crate) fn lend(&mut self, loan: &Loan, steps_served: u64) {
+        let until = (self.journal.began).checked_add(self.shared.options.transaction_time_max);
+        *loan.lock() = self.transaction.lend(steps_served, until);
+    }
+
+    pub(crate) fn take_back(&mut self, loan: &Loan) {
+        if let Some(lent) = loan.lock().take() {
+            self.transaction.take_back(lent);
+        }
     }
 
     pub(crate) fn into_connection(self) -> Connection {

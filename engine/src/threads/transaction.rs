@@ -44,6 +44,7 @@ use crate::threads::ids;
 use crate::threads::jobs::{LendJob, WriteLock, WriterJob};
 use crate::threads::keys;
 use crate::threads::known::Known;
+use crate::threads::loan::{Lendable, Lent};
 use crate::threads::rebuilds::{Rebuild, Wish};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{self, Reply, RunLimits, Statement};
@@ -58,7 +59,7 @@ const GUARD: &str = "\"_tidegate_guard\"";
 /// One open transaction.
 pub(crate) struct Transaction<'a> {
     shared: &'a Arc<Shared>,
-    connection: Connection,
+    connection: Lendable,
     /// Its number in the register.
     id: u64,
     foreign_keys: bool,
@@ -87,8 +88,10 @@ struct State {
     is_whole: bool,
     /// It may hold a part of a schema statement.
     is_doomed: bool,
-    /// Its facts were compared with the schema under the write lock.
+    /// Its facts were compared with the schema under the write lock, or in a snapshot that it cannot leave.
     has_checked_facts: bool,
+    /// See [`Lent::failure`].
+    failure: Option<Error>,
     rebuild: Rebuild,
 }
 
@@ -116,7 +119,7 @@ impl<'a> Transaction<'a> {
     ) -> Self {
         Self {
             shared,
-            connection,
+            connection: Lendable(Some(Box::new(connection))),
             id,
             foreign_keys,
             facts: shared.facts.get(),
@@ -317,7 +320,25 @@ impl<'a> Transaction<'a> {
 
     /// Gives back the connection.
     pub(crate) fn into_connection(self) -> Connection {
-        self.connection
+        *self.connection.0.expect("it was taken back")
+    }
+
+    /// Lends the snapshot of one that only reads. Those of others stay, because their reads go into a journal.
+    pub(crate) fn lend(&mut self, steps_served: u64, until: Option<Instant>) -> Option<Lent> {
+        let may_lend = self.state.read_only && self.state.has_checked_facts && self.stands();
+        Some(Lent {
+            connection: self.connection.0.take_if(|_| may_lend)?,
+            facts: self.facts.clone(),
+            steps_served,
+            until,
+            last_read: Instant::now(),
+            failure: None,
+        })
+    }
+
+    /// Ends that loan.
+    pub(crate) fn take_back(&mut self, lent: Lent) {
+        (self.connection.0, self.state.failure) = (Some(lent.connection), lent.failure);
     }
 
     fn inspect_text(&mut self, sql: &str) -> Result<Arc<Known>> {
@@ -379,7 +400,7 @@ impl<'a> Transaction<'a> {
             if !are_current {
                 self.facts = Arc::new(self.facts.read_again(&mut self.connection)?);
             }
-            self.state.has_checked_facts = self.is_writing();
+            self.state.has_checked_facts = self.is_writing() || self.state.read_only;
         }
         Ok(self.facts.clone())
     }
@@ -505,12 +526,17 @@ impl<'a> Transaction<'a> {
             self.note_begun()?;
             self.shared.transactions.set_holds_snapshot(self.id, true);
             self.state.reading = Some(Reading { head, _pass: pass });
+            if self.state.read_only {
+                // So that it can be lent for the next read.
+                self.facts()?;
+            }
         }
         if self.is_writing() && statement.sql().contains(statement_gate::search::FUNCTION) {
             let facts = self.facts.of_gate();
             keys::undone_on_error(&mut self.connection, |c| search::queue::shorten(c, facts))?;
         }
-        match statement::run_waiting(&mut self.connection, statement, limits) {
+        let run = || statement::run_waiting(&mut self.connection, statement, limits);
+        match self.state.failure.take().map_or_else(run, Err) {
             Err(error) if error.is_schema_change() && !self.is_writing() => {
                 self.roll_back();
                 Err(Error::TransactionGone {

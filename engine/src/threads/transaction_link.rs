@@ -9,6 +9,7 @@ use crate::activity::LocalTransaction;
 use crate::error::{Error, Result};
 use crate::locking::manager::Holder;
 use crate::threads::journal::Journal;
+use crate::threads::loan::Loan;
 use crate::threads::step::Step;
 
 /// A session's end of its transaction. Dropping it rolls back.
@@ -28,6 +29,7 @@ pub(crate) struct Link {
     suspended: Mutex<Option<Box<Start>>>,
     /// Why it ended without having been asked to, if it did.
     ended: Mutex<Option<Error>>,
+    pub(crate) loan: Loan,
 }
 
 /// A transaction that is not on a thread. Dropping it ends the transaction.
@@ -61,6 +63,7 @@ pub(crate) fn pair(
         steps: sender,
         suspended: Mutex::new(None),
         ended: Mutex::new(None),
+        loan: Loan::default(),
     });
     let inbox = Inbox {
         holder,
@@ -89,11 +92,17 @@ impl OpenTransaction {
     pub(crate) fn send(&self, step: Step) -> Result<Option<Box<Start>>> {
         let mut suspended = self.link.lock_suspended();
         let Some(mut start) = suspended.take() else {
+            self.link.loan.note_step();
             let sent = self.link.steps.send(step);
             return sent.map(|()| None).map_err(|_| self.why_ended());
         };
         start.next = Some(step);
         Ok(Some(start))
+    }
+
+    /// Its snapshot, while its thread lends that.
+    pub(crate) fn loan(&self) -> &Loan {
+        &self.link.loan
     }
 
     /// Looks at its journal, if it is suspended.
@@ -135,7 +144,7 @@ impl Link {
     pub(crate) fn end(&self, step: Step, why: Error) {
         let mut suspended = self.lock_suspended();
         let Some(start) = suspended.take() else {
-            self.steps.send(step).ok();
+            self.tell(step);
             return;
         };
         self.note_end(why);
@@ -150,6 +159,7 @@ impl Link {
 
     /// Sends a step that means nothing to a suspended transaction.
     pub(crate) fn tell(&self, step: Step) {
+        self.loan.note_step();
         self.steps.send(step).ok();
     }
 

@@ -38,6 +38,7 @@ pub(crate) fn serve(
         shared,
         inbox,
         since: Instant::now(),
+        steps_served: 0,
         transaction: Suspendable::new(shared, inbox.holder, transaction, journal),
     };
     let mut goes_on = next.take().is_none_or(|step| life.serve(step));
@@ -56,13 +57,14 @@ struct Life<'a> {
     inbox: &'a Inbox,
     /// When it came to this thread.
     since: Instant,
+    steps_served: u64,
     transaction: Suspendable<'a>,
 }
 
 impl Life<'_> {
     /// Waits for one step and serves it, or suspends the transaction. False when it has ended.
     fn serve_one(&mut self) -> bool {
-        let waits = Instant::now();
+        let mut waits = Instant::now();
         loop {
             let idle_left = self.idle_limit().saturating_sub(waits.elapsed());
             let mut limit = idle_left.min(self.time_left());
@@ -74,7 +76,11 @@ impl Life<'_> {
                 writer::expire(self.shared);
                 writer::answer_probes(self.shared);
             }
-            match self.inbox.steps.recv_timeout(limit) {
+            let received = self.inbox.steps.recv_timeout(limit);
+            if let Some(lent) = &*self.inbox.link.loan.lock() {
+                waits = lent.last_read;
+            }
+            match received {
                 Ok(Step::Wanted) => {}
                 Ok(step) => return self.serve(step),
                 Err(RecvTimeoutError::Disconnected) => return self.give_up(Error::Closed),
@@ -106,6 +112,8 @@ impl Life<'_> {
     }
 
     fn serve(&mut self, step: Step) -> bool {
+        self.transaction.take_back(&self.inbox.link.loan);
+        self.steps_served += 1;
         let has_no_snapshot =
             self.transaction.is_writing() || self.transaction.journal().is_suspended;
         match step {
@@ -144,6 +152,8 @@ impl Life<'_> {
             // The locks are free, and the register right, before the client hears of it.
             self.transaction.end();
             self.inbox.finish();
+        } else if self.shared.options.reads_here > 0 {
+            (self.transaction).lend(&self.inbox.link.loan, self.steps_served);
         }
         let reply = StepReply {
             outcome,
@@ -156,6 +166,7 @@ impl Life<'_> {
 
     /// Rolls back without having been asked to, and leaves word why.
     fn give_up(&mut self, why: Error) -> bool {
+        self.transaction.take_back(&self.inbox.link.loan);
         self.transaction.end();
         self.inbox.link.note_end(why);
         false

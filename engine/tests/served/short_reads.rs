@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use tidegate_engine::{Params, Value};
+use tidegate_engine::{Error, Params, Session, Value};
 
 use crate::limits::endless_reads;
-use crate::support::{Node, eventually, integer, ok, promptly};
+use crate::support::{Node, eventually, integer, ok, promptly, run};
 
 const BY_KEY: &str = "SELECT a FROM t WHERE id = 7";
 const ALL: &str = "SELECT a FROM t WHERE a = -1";
@@ -100,4 +100,109 @@ async fn reads_that_are_stopped_to_wait_their_turn_all_get_their_answers() {
     for (sum, expected) in promptly("all", clients.join_all()).await {
         assert_eq!(sum, expected);
     }
+}
+
+/// Repeats a read until it has run inline: a busy machine can make any single run too slow for that.
+async fn read_inline(node: &Node, session: &mut Session, sql: &str, params: Params) -> Value {
+    let before = node.engine.stats().short_reads;
+    let repeated = async {
+        loop {
+            let read = session.execute(sql, params.clone(), true).await.unwrap();
+            if node.engine.stats().short_reads > before {
+                return read.rows[0][0].clone();
+            }
+        }
+    };
+    promptly("an inline read", repeated).await
+}
+
+async fn lent_snapshot(node: &Node) -> Session {
+    let mut session = node.session();
+    ok(&mut session, "BEGIN READONLY").await;
+    read_inline(node, &mut session, "SELECT 1", Params::default()).await;
+    session
+}
+
+#[tokio::test]
+async fn a_snapshot_is_read_inline_and_outlasts_a_read_that_turns_out_long() {
+    let node = node_with_rows(30_000).await;
+    let (mut writer, mut reader) = (node.session(), lent_snapshot(&node).await);
+    ok(&mut writer, "UPDATE t SET a = -1 WHERE id = 7").await;
+    ok(&mut writer, "CREATE TABLE other(a)").await;
+    for _ in 0..3 {
+        let seven = Params::positional([Value::from(7_i64)]);
+        let scan = reader
+            .execute("SELECT id FROM t WHERE a = ?", seven, true)
+            .await;
+        assert_eq!(scan.unwrap().rows, [[Value::Integer(7)]]);
+        let seen = read_inline(&node, &mut reader, BY_KEY, Params::default()).await;
+        assert_eq!(seen, Value::Integer(7));
+    }
+    ok(&mut reader, "COMMIT").await;
+    assert_eq!(integer(&mut reader, BY_KEY).await, -1);
+}
+
+#[tokio::test]
+async fn an_inline_read_in_a_snapshot_fails_as_on_its_thread() {
+    let node = Node::start_with(|options| options.result_bytes_max = 1_000);
+    for (sql, bad) in [
+        ("SELECT ? -> '$'", "{bad".to_owned()),
+        ("SELECT ?", "x".repeat(2_000)),
+    ] {
+        let text = |text: &str| Params::positional([Value::from(text)]);
+        let mut ends = Vec::new();
+        for is_known in [false, true] {
+            let mut reader = lent_snapshot(&node).await;
+            if is_known {
+                read_inline(&node, &mut reader, sql, text("1")).await;
+            }
+            let error = reader.execute(sql, text(&bad), true).await.unwrap_err();
+            ends.push((error.to_string(), reader.is_autocommit()));
+        }
+        assert_eq!(ends[0], ends[1]);
+    }
+}
+
+#[tokio::test]
+async fn a_checkpoint_ends_a_snapshot_that_is_read_inline_without_a_pause() {
+    let node = Node::start_with(|options| {
+        options.wal_checkpoint_bytes = 1 << 20;
+        options.wal_bytes_max = 2 << 20;
+        options.checkpoint_drain_max = Duration::from_millis(20);
+    });
+    let mut writer = node.session();
+    ok(&mut writer, "CREATE TABLE t(a)").await;
+    let mut reader = lent_snapshot(&node).await;
+    let reading = tokio::spawn(async move {
+        loop {
+            match run(&mut reader, "SELECT a FROM t").await {
+                Ok(read) => assert!(read.rows.is_empty()),
+                Err(error) => return error,
+            }
+        }
+    });
+    ok(&mut writer, "INSERT INTO t VALUES (zeroblob(3000000))").await;
+    let error = promptly("its end", reading).await.unwrap();
+    assert!(error.to_string().contains("checkpoint"), "{error}");
+    eventually("the log is emptied", || node.engine.stats().wal_bytes == 0).await;
+}
+
+#[tokio::test]
+async fn a_lent_snapshot_ends_when_it_is_idle_and_not_while_it_is_read() {
+    const IDLE_MAX: Duration = Duration::from_secs(2);
+    let node = Node::start_with(|options| options.transaction_idle_max = IDLE_MAX);
+    let (mut busy, mut idle) = (lent_snapshot(&node).await, lent_snapshot(&node).await);
+    promptly("the end of the idle one", async {
+        while node.engine.stats().open_reads > 1 {
+            ok(&mut busy, "SELECT 1").await;
+            tokio::time::sleep(IDLE_MAX / 100).await;
+        }
+    })
+    .await;
+    ok(&mut busy, "COMMIT").await;
+    let gone = run(&mut idle, "SELECT 1").await;
+    assert!(
+        matches!(gone, Err(Error::TransactionTimeout(_))),
+        "{gone:?}"
+    );
 }
