@@ -307,6 +307,7 @@ impl Connection {
         };
         let running = self.session.begin_statement(text, statement);
         let mut answer = tokio::select! {
+            biased;
             answer = self.session.answer(statement, given) => answer,
             () = gone => return Err(Broken::Gone),
         };

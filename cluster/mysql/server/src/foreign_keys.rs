@@ -20,8 +20,7 @@ impl Session {
             .filter(|_| !self.has_engine_transaction())
         {
             Some(on) => {
-                self.run(&format!("PRAGMA foreign_keys = {}", u8::from(on)))
-                    .await
+                Box::pin(self.run(&format!("PRAGMA foreign_keys = {}", u8::from(on)))).await
             }
             None => Ok(()),
         }

@@ -49,6 +49,9 @@ pub(super) enum Verb {
 
 impl Verb {
     pub(super) fn of(shape: &str) -> Self {
+        if shape.starts_with("SELECT ") {
+            return Self::Reads;
+        }
         let words = words(shape, 2);
         let is = |at: usize, any: &[&str]| {
             let word = words.get(at);
@@ -288,9 +291,11 @@ impl Session {
         shape: &str,
         given: &[Value],
     ) -> Arc<Translation> {
-        let plain = self
-            .plan_of(self.key_of(shape, given), definitions, given)
-            .await;
+        let key = self.key_of(shape, given);
+        let plain = match self.server.plans.find(&key, definitions) {
+            Some(found) => found,
+            None => Box::pin(self.new_plan(key, definitions, given)).await,
+        };
         let answers = time_contents::answers(&plain.questions, given);
         if answers.is_empty() {
             return plain;
@@ -301,7 +306,10 @@ impl Session {
                 key.contents[at] = content;
             }
         }
-        self.plan_of(key, definitions, given).await
+        match self.server.plans.find(&key, definitions) {
+            Some(found) => found,
+            None => Box::pin(self.new_plan(key, definitions, given)).await,
+        }
     }
 
     fn key_of(&self, shape: &str, given: &[Value]) -> Key {
@@ -342,16 +350,13 @@ impl Session {
         }
     }
 
-    async fn plan_of(
+    async fn new_plan(
         &mut self,
         key: Key,
         definitions: &Arc<Definitions>,
         given: &[Value],
     ) -> Arc<Translation> {
         let shape = key.shape.as_str();
-        if let Some(found) = self.server.plans.find(&key, definitions) {
-            return found;
-        }
         let lookups = Lookups::of(given);
         if is_show(shape) && shape.len() <= INLINE_BYTES_MAX {
             self.variables

@@ -161,7 +161,7 @@ impl Session {
         values: Vec<Value>,
     ) -> Result<ResultSet, MysqlError> {
         if let Some(snapshot) = self.shared_snapshot().cloned() {
-            return self.read_shared(&snapshot, sql, values).await;
+            return Box::pin(self.read_shared(&snapshot, sql, values)).await;
         }
         let mut outcome = None;
         if self.has_engine_transaction() {
@@ -172,7 +172,7 @@ impl Session {
         let result = match outcome {
             Some(outcome) => outcome?,
             None if self.has_fixed_snapshot() => return Err(changed()),
-            None => self.read_in_new_snapshot(sql, values.clone()).await?,
+            None => Box::pin(self.read_in_new_snapshot(sql, values.clone())).await?,
         };
         if let Some(reading) = &mut self.transaction.reading {
             reading.remember(sql, values, &result);

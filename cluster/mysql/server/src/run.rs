@@ -38,8 +38,6 @@ const CONCURRENT_TRIES: usize = 3;
 /// What holds several steps together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Frame {
-    /// Nothing: there is one, or all of them read.
-    None,
     Transaction,
     /// A transaction that waits only for the holders of its rows.
     Concurrent,
@@ -58,7 +56,7 @@ impl Session {
         given: &[Value],
     ) -> Result<Answer, MysqlError> {
         if let Some(pieces) = pieces(shape, given.len()) {
-            return self.in_pieces(schema, &pieces, given).await;
+            return Box::pin(self.in_pieces(schema, &pieces, given)).await;
         }
         let mut plan = self.plan_for(&schema.definitions, shape, given).await;
         let verb = Verb::of(shape);
@@ -98,7 +96,7 @@ impl Session {
                     answer.inspect(|_| self.add_skipped_rows(&plan, shape, given))
                 }
                 Plan::Temporary(change) => {
-                    self.change_temporary(change, (schema, shape, given)).await
+                    Box::pin(self.change_temporary(change, (schema, shape, given))).await
                 }
             };
         }
@@ -233,7 +231,8 @@ impl Session {
         given: &[Value],
         read_at: Option<u64>,
     ) -> Result<Answer, MysqlError> {
-        let outcome = self.try_to_take((made, given), None, read_at).await?;
+        // A future is copied once for each caller that holds it unboxed, and with it those of all its rare branches.
+        let outcome = Box::pin(self.try_to_take((made, given), None, read_at)).await?;
         Ok(self.answer_of(outcome))
     }
 
@@ -261,11 +260,12 @@ impl Session {
         let ran = self.framed(part, anew, &mut outcome).await;
         self.is_half_way = false;
         // What was set for the others is set back, whatever became of them.
-        let set_back = self
-            .steps(part, Place::After, &mut Outcome::default())
-            .await;
+        let set_back = match steps_in(part.0, Place::After).next() {
+            Some(_) => Box::pin(self.steps(part, Place::After, &mut Outcome::default())).await,
+            None => Ok(()),
+        };
         let locked = match was_locked && !self.is_locked {
-            true => self.lock_again().await,
+            true => Box::pin(self.lock_again()).await,
             false => Ok(()),
         };
         ran.and(set_back).and(locked)?;
@@ -280,7 +280,9 @@ impl Session {
         anew: Option<&str>,
         outcome: &mut Outcome,
     ) -> Result<(), MysqlError> {
-        self.steps(part, Place::Before, outcome).await?;
+        if steps_in(part.0, Place::Before).next().is_some() {
+            self.steps(part, Place::Before, outcome).await?;
+        }
         let inside = Vec::from_iter(steps_in(part.0, Place::Inside));
         let is_compound = inside.len() > 1 && inside.iter().any(|step| writes(step));
         if anew.is_none()
@@ -293,7 +295,7 @@ impl Session {
             return Ok(());
         }
         let frame = match anew.is_some() || is_compound {
-            false => Frame::None,
+            false => return self.steps(part, Place::Inside, outcome).await,
             true if !self.is_in_transaction() => Frame::Transaction,
             true => Frame::Savepoint,
         };
@@ -375,7 +377,6 @@ impl Session {
 
     async fn open_frame(&mut self, frame: Frame) -> Result<(), MysqlError> {
         match frame {
-            Frame::None => Ok(()),
             Frame::Transaction => self.begin_frame().await,
             Frame::Concurrent => self.begin_concurrent_frame().await,
             Frame::Savepoint => self.run(&format!("SAVEPOINT {SAVEPOINT}")).await,
@@ -384,7 +385,6 @@ impl Session {
 
     async fn close_frame(&mut self, frame: Frame, keeps: bool) -> Result<(), MysqlError> {
         match (frame, keeps) {
-            (Frame::None, _) => Ok(()),
             (Frame::Transaction | Frame::Concurrent, keeps) => {
                 let ended = self.end(keeps).await;
                 if ended.is_err() {

@@ -294,7 +294,7 @@ impl Session {
             }
         };
         if answer.as_ref().is_err_and(ends_transaction) {
-            self.lose().await;
+            Box::pin(self.lose()).await;
         }
         let answer = self.assign(statement, answer)?;
         match &answer {
@@ -382,7 +382,7 @@ impl Session {
             SessionCommand::ReadLock => Box::pin(self.take_read_lock()).await?,
             SessionCommand::Unlock => Box::pin(self.unlock_tables()).await?,
             SessionCommand::Use(name) => self.choose(&name)?,
-            SessionCommand::Set(assignments) => self.set(assignments, given).await?,
+            SessionCommand::Set(assignments) => Box::pin(self.set(assignments, given)).await?,
             SessionCommand::Ask(items) => return self.ask(&items),
             SessionCommand::Warnings {
                 only_errors,
@@ -509,7 +509,7 @@ impl Session {
         let mut patience = Patience::default();
         loop {
             match self.execute(sql, values.to_vec(), false).await {
-                Err(_) if self.may_try_again(&mut patience).await => {}
+                Err(_) if Box::pin(self.may_try_again(&mut patience)).await => {}
                 ran => return ran.map(drop),
             }
         }

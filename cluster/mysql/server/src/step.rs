@@ -43,9 +43,9 @@ impl Session {
                         && self.reads_repeatably()
                         && self.has_engine_transaction() =>
                 {
-                    self.run("ROLLBACK").await?;
+                    Box::pin(self.run("ROLLBACK")).await?;
                 }
-                Err(_) if self.may_try_again(&mut patience).await => {}
+                Err(_) if Box::pin(self.may_try_again(&mut patience)).await => {}
                 ran => break (ran, early),
             }
         };

@@ -59,7 +59,7 @@ impl Session {
                 Err(error) => error,
             };
             self.nobody_could = ends_with_takeover(&error);
-            if !self.may_try_again(&mut patience).await {
+            if !Box::pin(self.may_try_again(&mut patience)).await {
                 return Err(self.refusal(&error));
             }
         }

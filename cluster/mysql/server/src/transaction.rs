@@ -177,7 +177,7 @@ impl Session {
     pub(super) async fn begin_implicitly(&mut self) -> Result<(), MysqlError> {
         match self.variables.usual().autocommit || self.is_in_transaction() {
             true => Ok(()),
-            false => self.start(None, false).await,
+            false => Box::pin(self.start(None, false)).await,
         }
     }
 
@@ -294,7 +294,7 @@ impl Session {
     pub(super) async fn commit_open(&mut self) -> Result<(), MysqlError> {
         // One that was told begins again; any other expects a commit.
         self.lost.take_if(|lost| *lost == Lost::Told);
-        self.end(true).await
+        Box::pin(self.end(true)).await
     }
 
     /// Ends the transaction, if one is open.
