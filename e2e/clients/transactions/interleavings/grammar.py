@@ -118,6 +118,9 @@ class Grammar:
         if self.happens(self.readers):
             begin, roles = random.choice(MYSQL_READING if self.mode.is_mysql else HRANA_READING), {Role.READ}
         body = [self.statement(session, roles) for _ in range(random.randint(1, self.longest))]
+        if roles == {Role.READ}:
+            # Only a text that comes again is read inline.
+            body += body[:2]
         if self.happens(self.last_reads):
             # It shows what a replay has made of the transaction.
             body.append(self.statement(session, {Role.READ}))
