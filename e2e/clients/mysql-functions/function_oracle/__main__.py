@@ -11,16 +11,20 @@ from .calls import PLACES, Answer, Call, Difference, Row
 from .client import Client
 from .excuses import excuse
 from .families import FAMILIES, calls_of, rows_of
-from .judge import FAILURES, verdict
+from .judge import FAILURES, is_given, verdict
 from .recorded import record
 
 
 def compare(call: Call, place: str, row: Row, clients: list[Client]) -> Difference | None:
     ours, mariadb = (client.answer(call, place) for client in clients[:2])
-    if verdict(call, place, ours, [mariadb]) == "same":
+    released = clients[3] if ours.error and len(clients) > 3 else None
+    if not released and verdict(call, place, ours, [mariadb]) == "same":
         return None
     mysql = clients[2].answer(call, place)
     kind = verdict(call, place, ours, [mariadb, mysql])
+    has_value = not (mariadb.error and mysql.error)
+    if released and has_value and is_given(call, released.answer(call, place), [mariadb, mysql]):
+        kind = "regressed"
     read = {name: row[name] for name in call.columns()}
     return None if kind == "same" else Difference(call, place, kind, read, ours, mariadb, mysql)
 
@@ -30,7 +34,7 @@ def shown(answer: Answer) -> str:
 
 
 def run(options: argparse.Namespace) -> Counter[str]:
-    clients = [Client(port) for port in (options.tidegate, options.mariadb, options.mysql)]
+    clients = [Client(port) for port in (options.tidegate, options.mariadb, options.mysql, options.released) if port]
     counts: Counter[str] = Counter()
     reported: Counter[str] = Counter()
     seed, end = options.seed, time.monotonic() + options.seconds
@@ -41,7 +45,7 @@ def run(options: argparse.Namespace) -> Counter[str]:
         for family, call in calls_of(seed, options.family, options.form):
             for place in PLACES:
                 found = compare(call, place, rows[0], clients)
-                reason = found and excuse(family, found)
+                reason = found and found.verdict != "regressed" and excuse(family, found)
                 counts[f"excused: {reason}" if reason else found.verdict if found else "same"] += 1
                 if not found or reason:
                     continue
@@ -60,6 +64,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     for server in "tidegate", "mariadb", "mysql":
         parser.add_argument(f"--{server}", type=int, metavar="PORT", required=server != "tidegate")
+    parser.add_argument("--released", type=int, metavar="PORT", help="an earlier release, whose right answers bind")
     parser.add_argument("--record", action="store_true", help="write answers.jsonl")
     parser.add_argument("--seconds", type=float, default=0, help="the default runs one seed")
     parser.add_argument("--seed", type=int, default=1)
