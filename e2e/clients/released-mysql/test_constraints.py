@@ -134,10 +134,16 @@ def an_older_listener_computes_in_its_way(primary, replica):
 
 
 def a_write_seeks_the_next_text(node):
-    create = "CREATE TABLE chain (s VARCHAR(9), next VARCHAR(9), KEY (s)) COLLATE utf8mb4_bin"
     following = "SELECT s FROM chain later WHERE later.s > chain.s ORDER BY s LIMIT 1"
-    plan = node.mysql(create, f"EXPLAIN INSERT INTO chain SELECT s, ({following}) FROM chain")
-    assert [row[4] for row in plan if row[2] == "later"] == ["range"], plan
+    groups = "SELECT s, count(*) FROM chain GROUP BY s ORDER BY {} LIMIT 1"
+    for collation in ["utf8mb4_bin", "utf8mb4_general_ci"]:
+        create = f"CREATE TABLE chain (s VARCHAR(9), next VARCHAR(9), KEY (s)) COLLATE {collation}"
+        assert node.mysql("DROP TABLE IF EXISTS chain", create) == []
+        plan = node.mysql(f"EXPLAIN INSERT INTO chain SELECT s, ({following}) FROM chain")
+        assert [row[4] for row in plan if row[2] == "later"] == ["range"], plan
+        for order, unwanted in [("s", "filesort"), ("count(*), s", "mysql_next")]:
+            plan = node.mysql(f"EXPLAIN INSERT INTO chain {groups.format(order)}")
+            assert "chain" in str(plan) and unwanted not in str(plan), plan
 
 
 def a_prefix_is_locked(node):

@@ -3,15 +3,14 @@
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_functions::expect::UNEXPECTED;
 use tidegate_mysql_schema::column_type::Class;
-use tidegate_mysql_schema::definition::{Table, pads};
-use tidegate_mysql_schema::keys::Key;
+use tidegate_mysql_schema::definition::pads;
 use tidegate_mysql_values::strings::Strings;
 use tidegate_sql::{forms, names};
 
 use super::derivation::Rank;
 use super::order::Sorted;
 use super::sql::{Joined, Sql, Trait, compose};
-use super::typed::{Bond, Origin, Typed};
+use super::typed::{Bond, Typed};
 use super::value_type::Collation;
 use super::{Translator, Variant, Within};
 
@@ -35,25 +34,6 @@ pub(super) fn stored(column: &Typed) -> Sql {
 pub(super) fn expectation(column: &Typed, mark: &str) -> Typed {
     let sql = compose("typeof({}) <> ''", &[&call("expect", column, mark)]);
     Typed::new(sql, Class::Integer).bound(Bond::Operator)
-}
-
-/// A further, true term that reads what no index of this column holds. Beside a subquery, the engine would rather sort the
-/// rows of a covering index than follow that of the keys.
-fn uncovered_read(table: &Table, origin: &Origin) -> Option<Sql> {
-    let has = |key: &Key, name: &str| key.parts.iter().any(|it| names::same(&it.0, name));
-    // Without an index of keys, the read would only make the engine give up the column's own index.
-    let own = table.keys.iter().filter(|key| has(key, &origin.column));
-    own.flat_map(|key| &key.parts)
-        .filter_map(|part| table.find(&part.0)?.form.mark())
-        .find(|mark| forms::has_key(mark))?;
-    let other = table.columns.iter().find(|it| {
-        let mut keys = table.keys.iter();
-        !it.auto_increment && !keys.any(|key| has(key, &origin.column) && has(key, &it.name))
-    })?;
-    Some(compose(
-        " AND typeof({}) <> ''",
-        &[&Sql::column(&origin.alias, &other.name)],
-    ))
 }
 
 impl Translator<'_> {
@@ -134,7 +114,9 @@ impl Translator<'_> {
 
     /// For an order with a LIMIT, which may end at `'a'` and never read `'a\t'`: conditions that fail at such a row.
     pub fn expectations_of_limit(&self, order: &[Sorted]) -> Vec<Typed> {
-        let ascending = order.iter().filter(|(_, is_descending)| !is_descending);
+        // To sort by an aggregate takes all rows, each of which meets its `expectation`.
+        let indexed = order.iter().take_while(|(value, _)| !value.aggregate);
+        let ascending = indexed.filter(|(_, is_descending)| !is_descending);
         let tests = ascending.filter_map(|(column, _)| self.continuations(column));
         let forbid = |test| {
             let error = names::literal(&errors::NOT_SUPPORTED_YET.text(UNEXPECTED));
@@ -192,8 +174,7 @@ impl Translator<'_> {
                     &[&rows, &all.joined(" AND ")],
                 ))
             });
-        let uncovered = uncovered_read(table, origin).unwrap_or_default();
-        Some(tests.map(|test| test + uncovered.clone()).collect())
+        Some(tests.collect())
     }
 
     /// MIN or MAX in a write, which `of` writes.

@@ -28,6 +28,7 @@ pub(super) fn apply(core: &mut OneSelect, order_by: &[SortedColumn], scope: &Sco
         match bound(term, scope) {
             Some((part, true)) => equal.push(part),
             Some((part, false)) => bounded.push(part),
+            None if is_assertion(term) => {}
             None => others.push(term),
         }
     }
@@ -69,6 +70,11 @@ pub(super) fn apply(core: &mut OneSelect, order_by: &[SortedColumn], scope: &Sco
     });
     *indexed = (serving.min()).map(|(.., name)| Indexed::IndexedBy(Name::exact(name.clone())));
     indexed.is_some()
+}
+
+/// A condition that is true or fails selects no rows, whatever it reads.
+fn is_assertion(term: &Expr) -> bool {
+    matches!(unbracketed(term), Expr::FunctionCall { name, .. } if name.as_str() == "mysql_forbid")
 }
 
 /// A column or its key.
