@@ -3,6 +3,7 @@
 //! Numbers stay the text that they were, so none loses a digit.
 
 mod edit;
+pub(crate) mod lenient;
 pub(crate) mod path;
 pub(crate) mod scalars;
 pub(crate) mod search;

@@ -2,6 +2,10 @@
 
 use super::binary::utf8;
 use super::convert::{bytes, integer, print_double, text};
+use super::json::lenient::{
+    WILDCARD, is_foreign, is_foreign_scalar, is_no_path, or_null, unless_garbled,
+    warns_of_wildcard, within,
+};
 use super::json::path::{self, Cell, Leg};
 use super::json::search::search;
 use super::json::{DEPTH_MAX, Json, quote};
@@ -34,7 +38,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_json_valid", (1, 1), |a| {
         unless_null(a, |a| Ok(flag(document(&a[0]).is_ok())))
     }),
-    function("mysql_json_extract", (2, MANY), extract),
+    function("mysql_json_extract", (2, MANY), |a| {
+        or_null(a, extract(a), |before| {
+            before.iter().skip(1).any(is_no_path)
+        })
+    }),
     function("mysql_json_unquote", (1, 1), |a| {
         unless_null(a, |a| {
             let text = utf8(&a[0])?;
@@ -57,39 +65,19 @@ pub(super) const FUNCTIONS: &[Function] = &[
         })
     }),
     function("mysql_json_contains", (2, 3), |a| {
-        with_document(a, |whole| {
-            let wanted = document(&a[1])?.beside(&whole);
-            let legs = a.get(2).map_or(Ok(Vec::new()), single_path)?;
-            let found = whole.along(&legs, true).pop();
-            Ok(found.map_or(Value::Null, |json| flag(json.contains(&wanted))))
-        })
+        or_null(a, contains(a), |_| false)
     }),
     function("mysql_json_contains_path", (3, MANY), |a| {
-        with_document(a, |json| {
-            let wants_all = wants_all(&a[1])?;
-            for legs in &a[2..] {
-                if json.along(&path(legs)?, true).is_empty() == wants_all {
-                    return Ok(flag(!wants_all));
-                }
-            }
-            Ok(flag(wants_all))
+        or_null(a, contains_path(a), |before| {
+            before.get(1).is_some_and(|it| wants_all(it).is_err())
+                || before.iter().skip(2).any(is_no_path)
         })
     }),
     function("mysql_json_length", (1, 2), |a| {
-        with_document(a, |json| {
-            let legs = a.get(1).map_or(Ok(Vec::new()), path)?;
-            let length = match &json.along(&legs, true)[..] {
-                [] => return Ok(Value::Null),
-                all if legs.iter().any(Leg::is_wildcard) => all.len(),
-                [Json::Array(all)] => all.len(),
-                [Json::Object(pairs)] => pairs.len(),
-                _ => 1,
-            };
-            Ok(Value::Integer(length as i64))
-        })
+        or_null(a, length(a), |_| false)
     }),
     function("mysql_json_depth", (1, 1), |a| {
-        one(a, |json| Value::Integer(json.depth() as i64))
+        with_document(a, |json| Ok(Value::Integer(json.depth() as i64)))
     }),
     function("mysql_json_pretty", (1, 1), |a| {
         with_document(a, |json| {
@@ -100,32 +88,20 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     function("mysql_json_search", (4, MANY), search),
     function("mysql_json_keys", (1, 2), |a| {
-        one(a, |json| match json {
-            Json::Object(pairs) => {
-                let keys = pairs.iter().map(|(key, _)| Json::Text(key.clone()));
-                Value::Text(Json::Array(keys.collect()).to_string())
-            }
-            _ => Value::Null,
-        })
+        or_null(a, keys(a), |_| false)
     }),
     function("mysql_json_type", (1, 1), |a| {
-        one(a, |json| Value::from(json.kind()))
+        with_document(a, |json| match json {
+            Json::Number(digits) if is_foreign(&a[0]) && !digits.contains('.') => {
+                Ok("INTEGER".into())
+            }
+            other => Ok(other.kind().into()),
+        })
     }),
     // mysql_json_set(document, how, path, value, is_json, …): 1 inserts, 2 replaces, 3 does both.
     function("mysql_json_set", (5, MANY), set),
     function("mysql_json_remove", (2, MANY), |a| {
-        with_document(a, |mut json| {
-            for legs in &a[1..] {
-                match &single_path(legs)?[..] {
-                    [] => {
-                        return Err(errors::JSON_VACUOUS_PATH
-                            .text("The path expression '$' is not allowed in this context."));
-                    }
-                    legs => json.remove(legs),
-                }
-            }
-            printed(&json)
-        })
+        or_null(a, remove(a), |before| before.len() > 1)
     }),
     // These two take (document, path, value, is_json, …).
     function("mysql_json_append", (4, MANY), append),
@@ -156,7 +132,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     // mysql_joined(rows, separator, directions, offset, count): GROUP_CONCAT with ORDER BY, DISTINCT or LIMIT.
     function("mysql_joined", (3, 5), joined),
-    function("mysql_json_merge_patch", (2, MANY), merge_patch),
+    function("mysql_json_merge_patch", (2, MANY), |a| match a.len() {
+        2 => or_null(a, merge_patch(a), <[_]>::is_empty),
+        _ => merge_patch(a),
+    }),
     function("mysql_json_merge", (2, MANY), |a| {
         until_null(|| {
             let mut json = document(&a[0])?;
@@ -182,12 +161,9 @@ pub(crate) fn document(value: &Value) -> Result<Json, String> {
 
 /// Runs on the first argument.
 pub(crate) fn with_document(args: &[Value], run: impl FnOnce(Json) -> Outcome) -> Outcome {
-    until_null(|| {
-        let mut json = document(&args[0])?;
-        if let Json::Number(_) = json {
-            json.read_doubles();
-        }
-        run(json)
+    until_null(|| match document(&args[0])? {
+        json if is_foreign(&args[0]) => run(json),
+        json => run(json.alone()),
     })
 }
 
@@ -225,8 +201,7 @@ pub(crate) fn path(value: &Value) -> Result<Vec<Leg>, String> {
 fn single_path(value: &Value) -> Result<Vec<Leg>, String> {
     let legs = path(value)?;
     if legs.iter().any(Leg::is_wildcard) {
-        return Err(errors::INVALID_JSON_PATH_WILDCARD
-            .text("This JSON path may not contain *, ** or a range."));
+        return Err(errors::INVALID_JSON_PATH_WILDCARD.text(WILDCARD));
     }
     Ok(legs)
 }
@@ -241,10 +216,62 @@ pub(crate) fn wants_all(value: &Value) -> Result<bool, String> {
     }
 }
 
-fn one(args: &[Value], of: impl FnOnce(&Json) -> Value) -> Outcome {
+fn contains(args: &[Value]) -> Outcome {
+    with_document(args, |whole| {
+        let whole = whole.alone();
+        let wanted = document(&args[1])?.beside(&whole);
+        let legs = within(&args[0], args.get(2).map_or(Ok(Vec::new()), path)?);
+        if warns_of_wildcard(&legs) {
+            return Ok(Value::Null);
+        }
+        Ok(match whole.along(&legs, true).pop() {
+            None if !is_foreign(&args[0]) => Value::Null,
+            found => flag(found.is_some_and(|json| json.contains(&wanted))),
+        })
+    })
+}
+
+fn contains_path(args: &[Value]) -> Outcome {
     with_document(args, |json| {
-        let legs = args.get(1).map_or(Ok(Vec::new()), single_path)?;
-        Ok(json.along(&legs, false).pop().map_or(Value::Null, of))
+        let wants_all = wants_all(&args[1])?;
+        if is_foreign(&args[0]) {
+            args[2..].iter().try_for_each(|legs| path(legs).map(drop))?;
+        }
+        for legs in &args[2..] {
+            if json.along(&within(&args[0], path(legs)?), true).is_empty() == wants_all {
+                return Ok(flag(!wants_all));
+            }
+        }
+        Ok(flag(wants_all))
+    })
+}
+
+fn length(args: &[Value]) -> Outcome {
+    with_document(args, |json| {
+        let legs = within(&args[0], args.get(1).map_or(Ok(Vec::new()), path)?);
+        let length = match &json.along(&legs, true)[..] {
+            _ if is_foreign(&args[0]) && warns_of_wildcard(&legs) => return Ok(Value::Null),
+            [] => return Ok(Value::Null),
+            all if legs.iter().any(Leg::is_wildcard) => all.len(),
+            [Json::Array(all)] => all.len(),
+            [Json::Object(pairs)] => pairs.len(),
+            _ => 1,
+        };
+        Ok(Value::Integer(length as i64))
+    })
+}
+
+fn keys(args: &[Value]) -> Outcome {
+    with_document(args, |json| {
+        let legs = args.get(1).map_or(Ok(Vec::new()), path)?;
+        Ok(match json.along(&legs, false).pop() {
+            _ if warns_of_wildcard(&legs) => Value::Null,
+            Some(Json::Object(pairs)) => {
+                let keys = pairs.iter().map(|(key, _)| Json::Text(key.clone()));
+                Value::Text(Json::Array(keys.collect()).to_string())
+            }
+            _ => Value::Null,
+        })
     })
 }
 
@@ -253,7 +280,7 @@ fn extract(args: &[Value]) -> Outcome {
     with_document(args, |json| {
         let (mut text, mut is_array) = (String::new(), args.len() > 2);
         for legs in &args[1..] {
-            let legs = path(legs)?;
+            let legs = within(&args[0], path(legs)?);
             is_array |= legs.iter().any(Leg::is_wildcard);
             for found in json.along(&legs, true) {
                 if text.len() > TEXT_MAX {
@@ -333,19 +360,29 @@ fn changed(
             let from_end = legs
                 .iter()
                 .any(|leg| matches!(leg, Leg::Cell(Cell::FromEnd(_))));
-            apply(
-                &mut json,
-                &legs,
-                placed(value, mark, from_end || legs.is_empty())?,
-            )?;
+            let new = match is_foreign(original) {
+                true => made(value, mark)?,
+                false => placed(value, mark, from_end || legs.is_empty())?,
+            };
+            apply(&mut json, &legs, new)?;
         }
-        printed(&json)
+        unless_garbled(original, printed(&json)?)
     })
 }
 
 fn set(args: &[Value]) -> Outcome {
     let how = integer(&args[1]).unwrap_or(3);
     changed(&args[0], &args[2..], |json, legs, new| {
+        let legs = &match legs {
+            _ if matches!(json, Json::Array(_)) => legs.to_vec(),
+            // MariaDB's JSON_SET alone replaces a scalar there.
+            [parent @ .., Leg::Cell(Cell::FromEnd(_))]
+                if how == 3 && is_foreign_scalar(&args[0]) =>
+            {
+                within(&args[0], parent.to_vec())
+            }
+            _ => within(&args[0], legs.to_vec()),
+        };
         match json.at(legs) {
             Some(old) if how & 2 != 0 => *old = new,
             None if how & 1 != 0 => json.add(legs, new),
@@ -357,10 +394,27 @@ fn set(args: &[Value]) -> Outcome {
 
 fn append(args: &[Value]) -> Outcome {
     changed(&args[0], &args[1..], |json, legs, new| {
-        if let Some(array) = json.at(legs) {
-            array.insert(Cell::FromStart(usize::MAX), new);
+        match json.at(&within(&args[0], legs.to_vec())) {
+            Some(array) => array.insert(Cell::FromStart(usize::MAX), new),
+            None if is_foreign_scalar(&args[0]) => return Err(IS_NULL.into()),
+            None => {}
         }
         Ok(())
+    })
+}
+
+fn remove(args: &[Value]) -> Outcome {
+    with_document(args, |mut json| {
+        for legs in &args[1..] {
+            match &single_path(legs)?[..] {
+                [] => {
+                    return Err(errors::JSON_VACUOUS_PATH
+                        .text("The path expression '$' is not allowed in this context."));
+                }
+                legs => json.remove(legs),
+            }
+        }
+        printed(&json)
     })
 }
 

@@ -61,6 +61,7 @@ impl Translator<'_> {
         match to.family() {
             _ if value.is_document() && to.class.is_number() => match purpose {
                 Purpose::Compare(_) => value.json_compared(),
+                Purpose::Store => self.convert(&value.json_stored_as(to.class), to, purpose),
                 _ => self.convert(&value.json_as(to.class), to, purpose),
             },
             _ if is_stored && value.is_stored_as_text && value.class.is_time() => {

@@ -76,7 +76,8 @@ impl Translator<'_> {
         purpose: Purpose<'_>,
     ) -> Sql {
         // MariaDB reads a number as a day, but does not make these documents.
-        let how = u8::from(is_day) * (1 + u8::from(value.cast_from.is_some()));
+        let is_made = value.cast_from.is_some() && !value.is_extracted() && !value.is_of_foreign();
+        let how = u8::from(is_day) * (1 + u8::from(is_made));
         let read = |document: &Sql| compose("mysql_json_time({}, {})", &[document, &how]);
         let may_be_one = match value.cast_from {
             Some(Class::Time) => !is_day,

@@ -1,14 +1,14 @@
 //! Values other than JSON and text where a function takes a document.
 //!
-//! MySQL refuses them all, and MariaDB reads their text. They are accepted where MariaDB's answer follows from MySQL's
-//! rules, which it does not for a path into a scalar.
+//! MySQL refuses them all, and MariaDB reads their text. They are passed as bytes, for which the functions follow
+//! MariaDB. Those that release 0.2.0 lacks take no such scalar with a path.
 
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
-use super::sql::{Joined, Sql, compose};
+use super::sql::{Sql, compose};
 use super::typed::{Shape, Typed};
 use super::value_type::Family;
 
@@ -50,24 +50,24 @@ impl Translator<'_> {
         name: &str,
         args: &[Typed],
     ) -> Result<Option<Typed>, MysqlError> {
-        // How many of the first arguments are documents, and how many of those cannot be scalars.
-        let (documents, containers) = match (name.strip_prefix("json_"), args.len()) {
+        // How many of the first arguments are documents.
+        let documents = match (name.strip_prefix("json_"), args.len()) {
             (None | Some("array" | "object" | "valid" | "quote"), _) | (_, 0) => return Ok(None),
-            (_, 1) => (1, 0),
-            (Some("contains" | "overlaps"), count) => (2, usize::from(count > 2)),
-            (Some("merge_patch"), count) => (count, count),
-            (Some("merge" | "merge_preserve"), count) => (count, 1),
-            _ => (1, 1),
+            (Some("contains" | "overlaps"), 2..) => 2,
+            (Some("merge" | "merge_patch" | "merge_preserve"), count) => count,
+            _ => 1,
         };
-        if !args[..documents].iter().any(is_foreign) {
+        let adds_bytes =
+            documents == 1 && is_binary(&args[0]) && args.iter().skip(2).any(is_binary);
+        if !adds_bytes && !args[..documents].iter().any(is_foreign) {
             return Ok(None);
         }
-        if args[..documents].iter().any(|arg| {
-            arg.family() == Family::Bit || (name == "json_type" && arg.class == Class::Double)
-        }) {
+        let is_bit = |arg: &Typed| arg.family() == Family::Bit;
+        if args[documents..].iter().any(is_bit) {
             return Err(wrong_type(name));
         }
-        if let ("json_pretty", [number]) = (name, args)
+        let mut args = Vec::from_iter(args.iter().cloned().map(Typed::with_bits_as_bytes));
+        if let ("json_pretty", [number]) = (name, &args[..])
             && number.class.is_number()
         {
             return Ok(Some(Typed::new(
@@ -75,24 +75,21 @@ impl Translator<'_> {
                 Class::Text,
             )));
         }
-        let mut args = args.to_vec();
-        for arg in &mut args[..containers] {
-            *arg = self.container(name, arg)?;
-        }
-        let seeks_foreign = name == "json_contains" && args.len() == 3 && is_foreign(&args[1]);
-        if seeks_foreign && self.has_newest_functions() {
-            args[0].sql = compose("mysql_json_container({})", &[&args[0].sql]);
+        args[0] = match name {
+            "json_merge" | "json_merge_preserve" | "json_search" | "json_array_insert" => {
+                self.container(name, &args[0])?
+            }
+            _ => Typed::new(args[0].blob(), Class::Text).over([&args[0]]),
+        };
+        for value in &mut args[documents..] {
+            // MariaDB prints fewer digits than MySQL.
+            if value.family() == Family::Float {
+                *value = Typed::new(value.text(), Class::Json).over([&*value]);
+            }
         }
         let mut made = self.plain_call(name, &args)?;
         made.is_stored_as_text = true;
-        if seeks_foreign {
-            // MariaDB gives 0 for a missing path.
-            let given = Vec::from_iter(args.iter().map(|arg| arg.operand() + " IS NOT NULL"));
-            made.sql = compose(
-                "coalesce({}, CASE WHEN {} THEN 0 END)",
-                &[&made.sql, &given.joined(" AND ")],
-            );
-        }
+        made.cast_from = Some(Class::Bytes);
         Ok(Some(made))
     }
 

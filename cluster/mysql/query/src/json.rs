@@ -9,6 +9,7 @@ use tidegate_mysql_schema::column_limits::fit_for;
 use tidegate_mysql_schema::column_type::{Class, ColumnType};
 use tidegate_mysql_schema::definition::{ColumnDefinition, Form, bare};
 use tidegate_mysql_schema::types::{MysqlError, wire};
+use tidegate_mysql_values::json::EXTRACTED;
 
 use super::Translator;
 use super::calls::{arguments, wrong_count};
@@ -76,6 +77,9 @@ impl Translator<'_> {
     pub(super) fn note_for_json(&self, expr: &Expr, ty: &mut Type) {
         ty.is_truth = is_predicate(expr);
         ty.has_json_functions = self.has_newest_functions();
+        let extracts = matches!(expr, Expr::Function(call) if bare(&call.name).eq_ignore_ascii_case("json_extract"));
+        let own = ty.cast_from.filter(|it| *it != EXTRACTED);
+        ty.cast_from = own.or(extracts.then_some(EXTRACTED));
     }
 
     /// The JSON functions that look at the types of their arguments; `None` for another.

@@ -14,6 +14,9 @@ const TRUTH: u8 = 2;
 const OPAQUE: u8 = 3;
 const FLOAT: u8 = 4;
 
+/// The `cast_from` of the result of JSON_EXTRACT, which was made of no value.
+pub const EXTRACTED: Class = Class::Null;
+
 impl Typed {
     fn with_mark(&self) -> (Sql, u8) {
         match self.family() {
@@ -144,6 +147,26 @@ impl Typed {
         )
     }
 
+    /// True for the result of JSON_EXTRACT.
+    pub fn is_extracted(&self) -> bool {
+        self.cast_from == Some(EXTRACTED)
+    }
+
+    /// True for a function of a number or of bytes as a document, which only MariaDB computes.
+    pub fn is_of_foreign(&self) -> bool {
+        self.is_stored_as_text && self.cast_from == Some(Class::Bytes)
+    }
+
+    /// [`Self::json_as`] for a column, to which MariaDB gives the text of a document.
+    pub fn json_stored_as(&self, class: Class) -> Self {
+        if self.is_of_foreign() {
+            return Self::new(self.operand(), Class::Text).over([self]);
+        }
+        let mut plain = self.clone();
+        plain.cast_from.take_if(|it| *it == EXTRACTED);
+        plain.json_as(class)
+    }
+
     /// What a document is on its way to a number of this class; any other value as it is.
     pub fn json_as(&self, class: Class) -> Self {
         let (template, class) = match class {
@@ -158,7 +181,13 @@ impl Typed {
                 Class::Text,
             ),
             Class::Integer => ("mysql_json_number({}, 1)", Class::Text),
+            // As in MariaDB, an extracted `null`, array or object is 0 without a warning.
+            Class::Decimal if self.is_extracted() => ("mysql_json_number({}, 2)", Class::Text),
             Class::Decimal => ("mysql_json_number({}, 0)", Class::Text),
+            _ if self.is_extracted() => (
+                "(mysql_number(mysql_json_number({}, 2)) * 1.0)",
+                Class::Double,
+            ),
             _ => ("mysql_json_number({})", Class::Double),
         };
         Self::new(compose(template, &[&self.sql]), class).over([self])

@@ -51,10 +51,8 @@ UPDATE t SET v = w IN (9223372036854775807, '7 up')
 -- JSON
 SELECT JSON_REPLACE(4, '$[last]', 2)
 => '4'
-=! error 3146
 SELECT JSON_EXTRACT(e, '$[last]') FROM t
 => NULL
-=! error 3146
 SELECT JSON_CONTAINS('[1]', 1), JSON_CONTAINS('{"a": [1]}', 1, '$.a'), JSON_CONTAINS('{}', 1, '$.a'), JSON_TYPE(1)
 => '1' | '1' | '0' | 'INTEGER'
 SELECT JSON_KEYS('{}', '$[last]'), 'H' BETWEEN ' ' AND j, JSON_EXTRACT('true', '$') < '{}' FROM t
@@ -74,7 +72,7 @@ UPDATE t SET v = JSON_VALUE(NULL, '$**')
 =! error 3143
 UPDATE t SET v = JSON_EXTRACT('1', '$**', NULL)
 => error 4042
-=! error 3143
+=! error 3141
 UPDATE t SET v = JSON_EXTRACT(j, '$') >= y
 => error 1292
 =! error 3156

@@ -35,6 +35,7 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     }),
     function("mysql_json_overlaps", (2, 2), |a| {
         with_document(a, |json| {
+            let json = json.alone();
             let other = document(&a[1])?.beside(&json);
             Ok(flag(overlaps(json, other)))
         })
@@ -43,6 +44,14 @@ pub(crate) const FUNCTIONS: &[Function] = &[
 ];
 
 impl Json {
+    /// A document that is only a number is read as MySQL does.
+    pub(crate) fn alone(mut self) -> Self {
+        if let Self::Number(_) = self {
+            self.read_doubles();
+        }
+        self
+    }
+
     /// A first argument that is only a number has become a double, so these numbers are read alike.
     pub(crate) fn beside(mut self, first: &Self) -> Self {
         if let Self::Number(_) = first {
