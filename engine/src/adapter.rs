@@ -11,7 +11,9 @@
 //! A [`Connection`] has one user at a time (`&mut`), which also keeps the engine's rule that
 //! a connection runs one writing statement at a time.
 
+mod added_columns;
 mod altered;
+pub(crate) mod cache_loan;
 pub(crate) mod colliding;
 mod corrected;
 mod covering;
@@ -434,6 +436,16 @@ impl Connection {
         self.cache.clear();
         self.inner
             .set_capture_data_changes_info(Some(setting.inner.clone()));
+    }
+
+    /// Runs `work` with capture off, which must log its changes in another way. Nothing that it prepares is kept.
+    pub(crate) fn without_capture<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        let setting = self.capture_setting().expect("a capturing connection");
+        self.cache.clear();
+        self.inner.set_capture_data_changes_info(None);
+        let done = work(self);
+        self.set_capture_setting(&setting);
+        done
     }
 
     /// Rows changed by the last statement.

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::error::{Error, Result};
-use crate::memory;
 use crate::memory::usage::{ThreadUsage, resident_bytes};
+use crate::memory::{self, Reservation};
 
 /// The kernel is asked this often. In this time a thread can fill a few megabytes.
 const INTERVAL: Duration = Duration::from_millis(1);
@@ -181,6 +181,22 @@ pub(crate) fn may_allocate(bytes: usize) -> bool {
         !run.is_out_of_memory
     };
     with_run(fits).unwrap_or(true)
+}
+
+/// True while this thread runs a client's statement.
+pub(crate) fn is_running() -> bool {
+    with_run(|_| ()).is_some()
+}
+
+/// Up to so much memory that the statement could do without. It counts as the statement's own, several times if that
+/// builds values, so there is none where it might get the statement stopped.
+pub(crate) fn spare_memory(bytes_max: usize) -> Option<Reservation> {
+    let limit = memory::limit().unwrap_or(usize::MAX);
+    let is_modest = with_run(|run| run.large_bytes == 0 && run.growth <= 2)?;
+    if bytes_max == 0 || !is_modest || resident_bytes() > limit / 4 {
+        return None;
+    }
+    Reservation::for_write(bytes_max.min(limit / 16))
 }
 
 fn with_run<T>(work: impl FnOnce(&mut Run) -> T) -> Option<T> {

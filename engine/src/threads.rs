@@ -4,6 +4,7 @@ pub(crate) mod access;
 mod acks;
 pub(crate) mod cancel;
 pub(crate) mod checkpoint;
+pub(crate) mod clearing;
 pub(crate) mod commit;
 mod commit_group;
 mod counts;

@@ -42,6 +42,8 @@ STEPS = [
     ['CREATE TABLE "a,""b" (rowid, oid)', "INSERT INTO \"a,\"\"b\" VALUES ('x', 'y')", "DELETE FROM notes"],
     ["DROP TABLE tags"],
     ["CREATE TABLE tags (other)", "INSERT INTO tags VALUES (1)"],
+    ["INSERT INTO tags SELECT value FROM generate_series(1, 1000)"],
+    ["UPDATE tags SET other = 0 WHERE rowid = 5", "DELETE FROM Tags", "INSERT INTO tags VALUES ('after clearing')"],
 ]
 ACCOUNTS = 12_000
 

@@ -81,13 +81,20 @@ async fn fill_and_recover(dir: &Path, names: &[&str], filler: Filler) -> Result<
     nodes.iter_mut().try_for_each(Node::spawn)?;
     ensure!(settle(nodes).await? == rows);
 
-    let said = try_write(nodes, "DELETE FROM dropped").await?.err();
+    let said = try_write(nodes, "DELETE FROM dropped WHERE true")
+        .await?
+        .err();
     let said = said.unwrap_or_default();
     ensure!(said.contains("in smaller steps"), "{said:?}");
     for step in 1..=2 {
         write(nodes, &format!("DELETE FROM t WHERE rowid <= {step} * 300")).await?;
         settle(nodes).await?;
         take_the_rest()?;
+    }
+    // Either frees a table's pages without writing them.
+    if nodes.len() == 2 {
+        write(nodes, "DELETE FROM dropped").await?;
+        settle(nodes).await?;
     }
     write(nodes, "DROP TABLE dropped").await?;
     write(nodes, "CREATE TABLE dropped (a)").await?;

@@ -41,6 +41,8 @@ pub struct Generator {
 
 impl Generator {
     pub fn new(seed: u64) -> Self {
+        // Its tables are small.
+        tidegate_engine::testing::clear_tables_from(2);
         Self {
             rng: Rng::new(seed),
             named: 0,
@@ -72,7 +74,8 @@ impl Generator {
             28..36 => self.upsert(schema),
             36..42 => self.replace(schema),
             42..62 => self.update(schema),
-            62..71 => self.delete(schema),
+            62..69 => self.delete(schema),
+            69..71 => format!("DELETE FROM {}", quote(&self.table(schema).name)),
             71..74 => self.insert_select(schema),
             74..86 => self.transaction_control(in_transaction),
             86..98 => self.schema_change(schema),

@@ -112,12 +112,13 @@ fn every_copy_ends_equal_whatever_was_run() {
     }
     println!(
         "{rounds} rounds, {} statements, the oracle ran {:.1} %, {} of {} comparisons with it differ, \
-         {} former primaries rejoined",
+         {} former primaries rejoined, {} tables were cleared",
         tally.asked,
         tally.share() * 100.0,
         tally.differing,
         tally.comparisons,
-        tally.rejoined
+        tally.rejoined,
+        tally.cleared
     );
     for (reason, count) in &tally.left_out {
         println!("  {count:6}  {reason}");
@@ -127,6 +128,7 @@ fn every_copy_ends_equal_whatever_was_run() {
         rounds < ROUNDS_DEFAULT || tally.rejoined > 0,
         "none rejoined"
     );
+    assert!(rounds < ROUNDS_DEFAULT || tally.cleared > 0, "none cleared");
     assert!(
         tally.share() >= ORACLE_SHARE_MIN,
         "too little reached the oracle"

@@ -31,6 +31,8 @@ pub struct Tally {
     pub differing: u64,
     /// Rounds whose former primary rejoined without a snapshot.
     pub rejoined: u64,
+    /// Tables that were cleared with one record.
+    pub cleared: u64,
 }
 
 /// See the module's head.
@@ -47,6 +49,7 @@ impl Tally {
         self.comparisons += other.comparisons;
         self.differing += other.differing;
         self.rejoined += other.rejoined;
+        self.cleared += other.cleared;
         for (reason, count) in other.left_out {
             *self.left_out.entry(reason).or_default() += count;
         }

@@ -155,6 +155,8 @@ impl Round {
         ] {
             must_be_equal(name, primary.store(), store)?;
         }
+        let cleared = "SELECT id FROM _tidegate_ddl WHERE sql LIKE 'DELETE %'";
+        self.oracle.tally.cleared = later.store.reader()?.query_all(cleared, &[])?.len() as u64;
         if primary.uncaptured_writes() > 0 {
             bail!("{} writes were not captured", primary.uncaptured_writes());
         }
@@ -195,7 +197,7 @@ impl Round {
                 let former = Replica::open(&former)?;
                 must_be_equal("the former primary", promoted.store(), &former.store)?;
             }
-            // It has changed the schema.
+            // It has changed the schema, or cleared a table.
             Err(Error::SnapshotRequired(why)) => self.told.push(format!("-- {why}")),
             Err(error) => bail!("the former primary: {error}"),
         }

@@ -25,7 +25,7 @@ use turso_core as tc;
 use super::data_file::Hooks;
 use super::held_frames::HeldFrames;
 use super::translate::contain;
-use super::{Connection, Database, covering, recording, spared};
+use super::{Connection, Database, cache_loan, covering, recording, spared};
 use crate::error::Result;
 use crate::reserve::Reserve;
 
@@ -236,6 +236,7 @@ impl tc::File for LogFile {
         c: tc::Completion,
     ) -> tc::Result<tc::Completion> {
         self.log.hooks.note_frames(pos, &buffers);
+        cache_loan::note_frames();
         let length: usize = buffers.iter().map(|buffer| buffer.len()).sum();
         let written = match self.log.held.hold(&self.file, pos, &buffers) {
             true => {

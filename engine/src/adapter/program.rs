@@ -86,6 +86,15 @@ impl Connection {
         Ok(program)
     }
 
+    /// True when a statement empties whole trees, and writes nothing else. Prepares and keeps it.
+    pub(crate) fn only_clears_trees(&mut self, sql: &str) -> Result<bool> {
+        let statement = self.take_statement(sql)?;
+        let has = |names| has_instruction(statement.get_program(), names);
+        let only_clears = has(&["ClearBtree"][..]) && !has(&["OpenWrite", "Program"]);
+        self.cache.put(sql, statement);
+        Ok(only_clears)
+    }
+
     /// The unique indexes of a table.
     pub(crate) fn unique_indexes(&self, table: &str) -> Vec<UniqueIndex> {
         let schema = self.inner.current_schema();

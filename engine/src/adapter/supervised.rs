@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 
 use turso_core as tc;
 
-use super::{Bindings, Connection};
+use super::{Bindings, Connection, cache_loan};
 use crate::error::Result;
 use crate::statement_gate::inner_queries;
 use crate::supervision;
@@ -124,7 +124,10 @@ pub(super) fn note_read(bytes: &[u8]) {
 fn ask_every(connection: &tc::Connection, instructions: usize) {
     let instructions = instructions as u64;
     if connection.progress_ops() != instructions {
-        let handler = Box::new(supervision::should_stop);
+        let handler = Box::new(|| {
+            cache_loan::adjust();
+            supervision::should_stop()
+        });
         connection.set_progress_handler(instructions, Some(handler));
     }
 }

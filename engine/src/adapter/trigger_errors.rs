@@ -12,7 +12,7 @@ use turso_parser::ast::ResolveType;
 
 use super::program::calls_programs;
 use super::statements::first_word;
-use super::{Connection, held, partial_keys, reindex};
+use super::{Connection, added_columns, held, partial_keys, reindex};
 
 impl Connection {
     /// Prepares a statement that fails when one of its triggers does.
@@ -30,6 +30,9 @@ impl Connection {
         }
         let statement = other.unwrap_or(statement);
         let program = statement.get_program();
+        if let Some(edited) = added_columns::without_scan(sql, program) {
+            return Ok(self.with_program(&statement, edited));
+        }
         if program.resolve_type != ResolveType::Ignore || !calls_programs(program) {
             return Ok(statement);
         }
@@ -43,8 +46,16 @@ impl Connection {
             resolve_type: ResolveType::Abort,
             ..tc::PreparedProgram::clone(statement.get_program().prepared())
         };
+        self.with_program(statement, marked)
+    }
+
+    fn with_program(
+        &self,
+        statement: &tc::Statement,
+        program: tc::PreparedProgram,
+    ) -> tc::Statement {
         tc::Statement::new(
-            Arc::new(marked).bind(Arc::clone(&self.inner)),
+            Arc::new(program).bind(Arc::clone(&self.inner)),
             Arc::clone(statement.get_pager()),
             statement.get_query_mode(),
             0,

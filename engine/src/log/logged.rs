@@ -38,6 +38,11 @@ use crate::stored_text::print;
 /// The savepoint in which a CREATE TABLE AS is tried. Clients cannot name it.
 const SHAPE_SAVEPOINT: &str = "\"_tidegate_shape\"";
 
+/// How the logged statement of a cleared table begins. Its quoted name follows.
+pub(crate) const CLEARED: &str = "DELETE FROM ";
+/// A table with fewer rows is not cleared, but has each of them deleted and logged.
+pub(crate) const CLEARED_ROWS_MIN: u32 = 1_000;
+
 /// What an open transaction owes the log. Made right after BEGIN, used up by [`Self::seal`].
 #[derive(Debug, Clone)]
 pub struct Ledger {
@@ -74,6 +79,11 @@ impl Sealed {
                 let kind = row.integer(0)?;
                 added += i64::from(kind == INSERT_RECORD) - i64::from(kind == DELETE_RECORD);
             }
+            Ok(())
+        })?;
+        let sql = format!("SELECT sql FROM {} WHERE id > ?", names::DDL_TABLE);
+        connection.query(&sql, &[self.before.to_sql().into()], |row| {
+            added -= i64::from(rows_cleared_by(row.text(0)?));
             Ok(())
         })?;
         Ok(added < 0)
@@ -199,6 +209,14 @@ pub fn log_ddl(connection: &mut Connection, sql: &str) -> Result<Seq> {
         )));
     }
     Ok(at)
+}
+
+/// The least number of rows that a logged statement has deleted by clearing their table.
+pub(crate) fn rows_cleared_by(sql: &str) -> u32 {
+    match sql.starts_with(CLEARED) {
+        true => CLEARED_ROWS_MIN,
+        false => 0,
+    }
 }
 
 /// Moves the head by touching the tick row.

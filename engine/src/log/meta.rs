@@ -42,7 +42,7 @@ pub enum Level {
     First = 0,
     /// The schema features of version 0.2.0.
     SchemaFeatures = 1,
-    /// The corrected functions of version 0.3.0.
+    /// The corrected functions of version 0.3.0, and its cleared tables.
     CorrectedFunctions = 2,
 }
 

@@ -61,13 +61,15 @@ impl ReadView<'_> {
         Ok(keys.into_touched())
     }
 
-    /// The folded names of the tables that were created, altered, renamed or dropped after `from`.
+    /// The folded names of the tables that were created, altered, renamed, cleared or dropped after `from`.
     pub fn redefined(&mut self, from: Seq) -> Result<BTreeSet<String>> {
         let sql = format!("SELECT sql FROM {} WHERE id > ?", names::DDL_TABLE);
         let mut tables = BTreeSet::new();
         self.query(&sql, &[from.to_sql().into()], |row| {
             match parse_one(row.text(0)?)? {
-                Stmt::CreateTable { tbl_name, .. } | Stmt::DropTable { tbl_name, .. } => {
+                Stmt::CreateTable { tbl_name, .. }
+                | Stmt::DropTable { tbl_name, .. }
+                | Stmt::Delete { tbl_name, .. } => {
                     tables.insert(fold(tbl_name.name.as_str()));
                 }
                 Stmt::AlterTable(alter) => {

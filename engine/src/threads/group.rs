@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::activity::Phase;
-use crate::adapter::Connection;
+use crate::adapter::{Connection, cache_loan};
 use crate::bulk;
 use crate::change::Seq;
 use crate::error::{Error, Result};
@@ -160,14 +160,20 @@ impl Groups {
             Ok(connection) => connection,
             Err(error) => return (Ended::Failed(error), 0, Vec::new()),
         };
-        let mut attempt = Attempt {
-            shared: &self.shared,
-            connection: &mut connection,
-            careful,
-            outcomes: Vec::with_capacity(jobs.len()),
+        // Schema statements have their own way with many pages: see `bulk`.
+        let loan_max = match is_ddl(&jobs[0]) {
+            true => 0,
+            false => self.shared.options.transaction_bytes_max / 2,
         };
-        let ended = attempt.run(jobs, late);
-        let outcomes = attempt.outcomes;
+        let (ended, outcomes) = connection.with_cache_loan(loan_max, |connection| {
+            let mut attempt = Attempt {
+                shared: &self.shared,
+                connection,
+                careful,
+                outcomes: Vec::with_capacity(jobs.len()),
+            };
+            (attempt.run(jobs, late), attempt.outcomes)
+        });
         if matches!(ended, Ended::Committed(_)) && is_ddl(&jobs[0]) {
             self.shared.refresh_facts(&mut connection);
         }
@@ -234,7 +240,7 @@ impl Attempt<'_> {
                     return Ended::Killed(self.outcomes.len(), error);
                 }
             }
-            if started.elapsed() > self.shared.options.group_time_max {
+            if started.elapsed() > self.shared.options.group_time_max || cache_loan::is_taken() {
                 break;
             }
             if let Some(late) = late.as_mut().filter(|_| self.outcomes.len() == jobs.len()) {

@@ -39,6 +39,8 @@ pub(crate) struct Known {
     pub(super) naming: OnceLock<Naming>,
     /// How it changes a WITHOUT ROWID table in key order.
     pub(super) keyed: OnceLock<Option<KeyedWrite>>,
+    /// The table whose rows it deletes without a condition.
+    pub(super) emptied: OnceLock<Option<String>>,
     /// Its text switches foreign keys on or off for itself.
     pub(super) foreign_keys: Option<bool>,
     /// Whether a warning is an error, if its text asks for a [report](crate::mysql_report).
@@ -84,6 +86,7 @@ impl Known {
             access: Default::default(),
             insert: OnceLock::new(),
             keyed: OnceLock::new(),
+            emptied: OnceLock::new(),
             naming: OnceLock::new(),
             foreign_keys: None,
             is_strict: None,

@@ -16,7 +16,7 @@ use crate::threads::named::{Asking, Naming, Needs};
 use crate::threads::shared::Shared;
 use crate::threads::statement::{Reply, RunLimits, Statement};
 use crate::threads::touched::Touched;
-use crate::threads::{ids, keys, write};
+use crate::threads::{clearing, ids, keys, write};
 
 /// Runs the statement of a job as [`write::run`] does, unless a lock stands in its way.
 pub(crate) fn run(
@@ -34,7 +34,7 @@ pub(crate) fn run(
     };
     if matches!(&known.kind, Kind::Write(info) if !shared.locks.may_concern(job.owner, &info.table))
     {
-        return write::run(connection, ledger, gate, &job.statement, limits);
+        return clearing::run(connection, ledger, gate, &job.statement, limits);
     }
     let blocked = |claim: Claim| {
         (job.statement.cancel).note_blocked(claim, job.statement.params.clone());
@@ -74,7 +74,7 @@ pub(crate) fn run(
         check_named(asking(shared, connection, job, limits).before(naming, Mode::Exclusive)?)?;
     }
     if !is_of_rows || !access.written.iter().any(has_locked_rows) {
-        let run = || write::run(connection, ledger, gate, statement, limits);
+        let run = || clearing::run(connection, ledger, gate, statement, limits);
         return Recording::with_ids_from(first_id).play(run);
     }
     let (mut mark, before) = (logged::head(connection)?, ledger.clone());

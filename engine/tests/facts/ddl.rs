@@ -231,3 +231,40 @@ fn dropping_a_table_logs_no_deletes_of_its_rows() {
     assert!(changes.iter().all(|l| !l.contains(" t ")), "{changes:?}");
     assert!(head(&mut c) > before);
 }
+
+/// Fact 12b.
+#[test]
+fn a_new_not_null_column_is_checked_in_a_loop_over_all_rows() {
+    let bed = Bed::new();
+    run(&mut bed.plain(), "CREATE TABLE t(x)");
+    run(
+        &mut bed.plain(),
+        "INSERT INTO t SELECT value FROM generate_series(1, 5000)",
+    );
+    let add = |column: &str| format!("ALTER TABLE t ADD COLUMN {column}");
+    for (n, mut c) in [bed.plain(), bed.capturing()].into_iter().enumerate() {
+        let program = rows(&mut c, &format!("EXPLAIN {}", add("a NOT NULL DEFAULT 0")));
+        let mut names = Vec::from_iter(program.iter().map(|row| row[1].as_text().unwrap()));
+        names.retain(|name| !name.starts_with("Column"));
+        let start = [
+            "Init", "OpenRead", "Rewind", "RowId", "NotNull", "Halt", "Next",
+        ];
+        assert!(names.starts_with(&start), "{names:?}");
+        // The adapter ends that loop after one row, unless rows can differ.
+        for (name, default) in [("a", "0"), ("b", "-1.5"), ("c", "'Next'"), ("d", "x'00'")] {
+            let sql = add(&format!("{name}{n} NOT NULL DEFAULT {default}"));
+            assert!(c.instructions_of(&sql).unwrap() < 1000, "{sql}");
+            let count = format!("SELECT count(*) FROM t WHERE {name}{n} = {default}");
+            assert_eq!(integers(&mut c, &count), [5000]);
+        }
+        for rest in [
+            "",
+            "DEFAULT NULL",
+            "DEFAULT (random())",
+            "DEFAULT 5000 CHECK (e > x)",
+            "AS (nullif(x, 5000))",
+        ] {
+            fails(&mut c, &add(&format!("e NOT NULL {rest}")));
+        }
+    }
+}

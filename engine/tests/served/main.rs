@@ -9,6 +9,7 @@ mod groups;
 mod idempotency;
 mod interleavings;
 mod kill;
+mod large_writes;
 mod lease;
 mod limits;
 mod locks;

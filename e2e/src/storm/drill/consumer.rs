@@ -1,4 +1,4 @@
-//! A consumer of the change feed that keeps a copy of the ledger, and resumes on any node.
+//! A consumer of the change feed that keeps the keys of a table, and resumes on any node.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -25,12 +25,12 @@ struct Copy {
 }
 
 impl Consumer {
-    /// The ledger as of the last position.
+    /// The table as of the last position.
     pub fn keys(&self) -> Keys {
         self.lock().keys.clone()
     }
 
-    pub async fn follow(self, targets: Targets, seed: u64) {
+    pub async fn follow(self, table: &str, targets: Targets, seed: u64) {
         let mut rng = Rng::new(seed);
         let http = reqwest::Client::builder()
             .no_proxy()
@@ -43,15 +43,17 @@ impl Consumer {
                 .map(|client| client.url())
                 .collect();
             if let Some(url) = rng.choose(&urls) {
-                tokio::time::timeout(STAY, self.read(&http, url)).await.ok();
+                tokio::time::timeout(STAY, self.read(&http, url, table))
+                    .await
+                    .ok();
             }
             tokio::time::sleep(PAUSE).await;
         }
     }
 
-    async fn read(&self, http: &reqwest::Client, url: &str) -> Result<()> {
+    async fn read(&self, http: &reqwest::Client, url: &str, table: &str) -> Result<()> {
         let since = self.lock().position.clone().unwrap_or("start".to_owned());
-        let request = http.get(format!("{url}/v1/changes?tables=ledger&since={since}"));
+        let request = http.get(format!("{url}/v1/changes?tables={table}&since={since}"));
         let mut response = request.send().await?.error_for_status()?;
         let (mut text, mut unit) = (String::new(), Vec::new());
         while let Some(chunk) = response.chunk().await? {

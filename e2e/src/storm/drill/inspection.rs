@@ -59,6 +59,7 @@ impl Drill {
                 format!("the feed's consumer has {has} rows of {live}"),
             );
         }
+        self.check_staging().await?;
         for node in self.site.with_rows() {
             for what in self.over_mysql(Some(&node), receipts::violations).await? {
                 self.checker
@@ -139,6 +140,22 @@ impl Drill {
                 .await
                 .map(drop),
         }
+    }
+
+    /// The feed's consumer of the table that is cleared must come to hold its rows.
+    async fn check_staging(&mut self) -> Result<()> {
+        let deadline = Instant::now() + ARCHIVING_MAX;
+        while Instant::now() < deadline {
+            let rows = self.execute("SELECT id FROM staging").await?;
+            let live: Keys = rows.iter().filter_map(|row| row[0].as_i64()).collect();
+            if live == self.load.staging_consumer.keys() {
+                return Ok(());
+            }
+            tokio::time::sleep(PERIOD).await;
+        }
+        let what = "the feed's consumer of a cleared table has other rows".to_owned();
+        self.checker.violated(Rule::CommittedState, what);
+        Ok(())
     }
 
     /// Runs a statement that may run twice on the primary.

@@ -18,6 +18,7 @@ use crate::workload::bank::{self, ACCOUNTS, Transfer};
 
 /// The pause between two writes. The drill looks for faults of order, not of load.
 const PERIOD: Duration = Duration::from_millis(70);
+const STAGING_PERIOD: Duration = Duration::from_secs(3);
 const MYSQL_PATIENCE: Duration = Duration::from_secs(3);
 /// How a transfer over MySQL begins: mostly in the mode of its node.
 const BEGINNINGS: [&[&str]; 6] = [
@@ -33,6 +34,7 @@ const BEGINNINGS: [&[&str]; 6] = [
 pub(super) struct Load {
     pub writes: Arc<History<Write>>,
     pub consumer: Consumer,
+    pub staging_consumer: Consumer,
     targets: Targets,
     /// Each write holds it for reading.
     turn: Arc<RwLock<()>>,
@@ -44,6 +46,7 @@ pub(super) fn setup() -> Vec<String> {
         "CREATE TABLE ledger (id INTEGER PRIMARY KEY)",
         // With a corrected function, which every start, snapshot and restore looks after.
         "CREATE INDEX ledger_json ON ledger (json_array(id))",
+        "CREATE TABLE staging (id INTEGER PRIMARY KEY, v UNIQUE)",
         "CREATE TABLE spare AS SELECT value AS id, random() / 7.0 AS v FROM generate_series(1, 50)",
     ];
     // Last, so that whatever holds this row holds all tables.
@@ -60,6 +63,7 @@ impl Load {
         Self {
             writes: Arc::new(History::new(began)),
             consumer: Consumer::default(),
+            staging_consumer: Consumer::default(),
             targets,
             turn: Arc::default(),
         }
@@ -69,7 +73,14 @@ impl Load {
     pub fn start(&self, seed: u64) {
         let (writes, targets, turn) =
             (self.writes.clone(), self.targets.clone(), self.turn.clone());
-        tokio::spawn(self.consumer.clone().follow(targets.clone(), seed));
+        tokio::spawn(
+            self.consumer
+                .clone()
+                .follow("ledger", targets.clone(), seed),
+        );
+        let consumer = self.staging_consumer.clone();
+        tokio::spawn(consumer.follow("staging", targets.clone(), !seed));
+        tokio::spawn(fill_and_clear(targets.clone(), turn.clone(), seed));
         tokio::spawn(async move {
             let mut rng = Rng::new(seed);
             for key in 1.. {
@@ -108,6 +119,25 @@ impl Load {
     /// Waits for the writes that are under way. No other begins until the result is dropped.
     pub async fn hold(&self) -> OwnedRwLockWriteGuard<()> {
         self.turn.clone().write_owned().await
+    }
+}
+
+/// Gives `staging` enough rows to be cleared with one record, and clears it, by turns. Either may fail.
+async fn fill_and_clear(targets: Targets, turn: Arc<RwLock<()>>, seed: u64) {
+    let mut rng = Rng::new(seed);
+    for round in 0_u64.. {
+        tokio::time::sleep(STAGING_PERIOD).await;
+        let _turn = turn.read().await;
+        let sql = match round % 2 {
+            0 => format!(
+                "INSERT OR IGNORE INTO staging SELECT {round} + value, value FROM generate_series(1, 1000)"
+            ),
+            _ => "DELETE FROM staging".to_owned(),
+        };
+        let clients: Vec<_> = targets.borrow().values().cloned().collect();
+        if let Some(client) = rng.choose(&clients) {
+            client.execute(&sql, &[]).await;
+        }
     }
 }
 
