@@ -166,6 +166,11 @@ impl<'c> Apply<'c> {
         }
         if self.plan.has_ddl {
             self.run_statements()?;
+            for item in &self.items {
+                if let LogItem::Ddl(ddl) = item {
+                    touched += u64::from(crate::log::logged::rows_cleared_by(&ddl.sql));
+                }
+            }
         }
         Ok(touched)
     }
