@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use turso_core as tc;
 
-use super::Connection;
 use crate::memory::Reservation;
 use crate::supervision;
 
@@ -34,31 +33,23 @@ struct Loan {
     memory: Option<Reservation>,
 }
 
-impl Connection {
-    /// Runs a whole transaction, whose statements may borrow up to `bytes_max`.
-    pub(crate) fn with_cache_loan<T>(
-        &mut self,
-        bytes_max: u64,
-        transaction: impl FnOnce(&mut Self) -> T,
-    ) -> T {
-        HAS_SPILLED.set(false);
-        LOAN.set(Some(Loan {
-            pager: self.inner.get_pager(),
-            page_bytes: self.page_bytes() as usize,
-            usual_pages: (self.cache_bytes() / self.page_bytes()) as usize,
-            bytes_max: bytes_max.min(BYTES_MAX) as usize,
-            pages: 0,
-            memory: None,
-        }));
-        let done = transaction(self);
-        if let Some(mut loan) = LOAN.take()
-            && loan.pages > 0
-            && (self.is_broken() || !loan.resize(0))
-        {
-            self.spoil();
-        }
-        done
-    }
+/// From now on this thread's statements may enlarge a cache of `usual_bytes` by up to `bytes_max`.
+pub(super) fn offer(pager: Arc<tc::Pager>, page_bytes: u64, usual_bytes: u64, bytes_max: u64) {
+    HAS_SPILLED.set(false);
+    LOAN.set(Some(Loan {
+        pager,
+        page_bytes: page_bytes as usize,
+        usual_pages: (usual_bytes / page_bytes) as usize,
+        bytes_max: bytes_max.min(BYTES_MAX) as usize,
+        pages: 0,
+        memory: None,
+    }));
+}
+
+/// Ends the offer. False if the cache stays larger than usual. That of a broken connection is not touched.
+pub(super) fn end(is_broken: bool) -> bool {
+    LOAN.take()
+        .is_none_or(|mut loan| loan.pages == 0 || (!is_broken && loan.resize(0)))
 }
 
 /// True once this thread's transaction has borrowed. No further statement should run in it: supervision would not

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use turso_core as tc;
 
 use super::translate::contain;
-use super::{Connection, Watermark};
+use super::{Connection, Watermark, cache_loan};
 use crate::error::{Error, Result};
 
 impl Connection {
@@ -31,6 +31,21 @@ impl Connection {
         if let Err(error) = contain(|| self.inner.get_pager().change_page_cache_size(pages)) {
             self.note(error);
         }
+    }
+
+    /// Runs a whole transaction, whose statements may borrow up to `bytes_max` of cache.
+    pub(crate) fn with_cache_loan<T>(
+        &mut self,
+        bytes_max: u64,
+        transaction: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let pager = self.inner.get_pager();
+        cache_loan::offer(pager, self.page_bytes(), self.cache_bytes(), bytes_max);
+        let done = transaction(self);
+        if !cache_loan::end(self.is_broken()) {
+            self.spoil();
+        }
+        done
     }
 
     /// Size of the database as this connection sees it.
