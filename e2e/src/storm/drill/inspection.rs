@@ -147,7 +147,10 @@ impl Drill {
         let deadline = Instant::now() + ARCHIVING_MAX;
         while Instant::now() < deadline {
             let rows = self.execute("SELECT id FROM staging").await?;
-            let live: Keys = rows.iter().filter_map(|row| row[0].as_i64()).collect();
+            let live: Keys = rows
+                .iter()
+                .filter_map(|row| crate::client::as_integer(&row[0]))
+                .collect();
             if live == self.load.staging_consumer.keys() {
                 return Ok(());
             }
