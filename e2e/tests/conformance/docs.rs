@@ -53,17 +53,19 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
 
 - The LIMIT of a recursive WITH table cannot have a subquery.
 - `printf` fails for a number with more than 1,000 decimals or 1,000,000 characters.
+- `unistr` fails for a surrogate or a number beyond U+10FFFF, which UTF-8 cannot hold.
 - A call of an unknown function, or of one of SQLite's with a wrong number of arguments, fails when its view, trigger or
   table is created.
 - A write of one of these rare values fails with `the schema cannot compute` if an index has the expression, unless the table
   had such a row when the index was created ([why](adr/0320-rare-values-in-stored-expressions.md)). So does ADD COLUMN with a
   CHECK that meets one.
-  - An arrow that meets JSON5's escape for a vertical tab or a line break, a hexadecimal number beyond 63 bits, or an
-    unpaired surrogate. Use `json_extract`.
+  - An arrow that meets JSON5's escape for a vertical tab or a line break, a hexadecimal number beyond 63 bits, an
+    unpaired surrogate, or a label with NUL. Use `json_extract`.
   - An arrow with a computed operand that contains or follows another such arrow, if the operand is `'[1]'`, `1.0` or an index
     beyond 31 bits. Use `json_extract`.
   - `CAST` to NUMERIC of an integer of more than 308 digits. Cast it to REAL.
   - `timediff` from 24:00 after the 28th of a month. Pass that time to `julianday()`.
+  - Months added to a time that has a zone and no date, such as `00:00+02:00`. Store the date too.
   - The modifier `utc` around a change of daylight saving time. SQLite rejects it there at any time.
 - An UPDATE that searches a partial index by an expression also computes it for rows that leave the index, which can fail with
   `malformed JSON`. Find the rows by another key, or add `NOT INDEXED`.

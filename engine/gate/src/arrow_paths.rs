@@ -1,15 +1,15 @@
 //! `document ->> '[1]'` in a table's definition or an index.
 //!
 //! The engine takes the operand for a label, and no workaround applies to such an expression when it is computed. So it
-//! is stored as the path `'$[1]'`, which every release reads as SQLite does. Other operands, and a computed format of
-//! `strftime`, are respelled as in a trigger.
+//! is stored as the path `'$[1]'`, which every release reads as SQLite does. Other operands, a computed format of
+//! `strftime` and LIKE with a computed ESCAPE are respelled as in a trigger.
 
 use turso_parser::ast::*;
 
 use super::calls::is_in_brackets;
 use super::place::Place;
 use super::walk::{self, Reach};
-use super::workarounds::{arguments, arrow_operands};
+use super::workarounds::{arguments, arrow_operands, like_escapes};
 use crate::error::Result;
 
 /// True for an arrow with such an operand.
@@ -45,6 +45,7 @@ pub(crate) fn settle(statement: &mut Stmt) -> Result<bool> {
         forget_sources(statement);
         walk::try_each_mut(statement, Reach::Own, |expr| {
             has_changed |= arrow_operands::fix(expr, Place::Schema)? | arguments::fix_format(expr);
+            has_changed |= like_escapes::fix(expr);
             Ok(())
         })?;
     }

@@ -62,6 +62,8 @@ pub const LONG_ARROW: &str = "_tidegate_long_arrow";
 pub const JOIN: &str = "_tidegate_join";
 /// `or_infinity(x)`: `CAST(x AS NUMERIC)`, where an integer beyond the range of reals is infinite.
 pub const OR_INFINITY: &str = "_tidegate_or_infinity";
+/// `dated(time, modifier)`: the time on 2000-01-01, if it has a zone but no date and the modifier adds months.
+pub const DATED: &str = "_tidegate_dated";
 /// `fail(message)`: undoes the statement with this error.
 pub const FAIL: &str = "_tidegate_fail";
 /// `may_be_misread(document)`: false if it has neither an escape nor a hexadecimal number.

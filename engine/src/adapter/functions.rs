@@ -9,11 +9,12 @@ use std::sync::Arc;
 use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
 use tidegate_sql::builtins::{
-    AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, OF_MAX, OF_MIN, OR_INFINITY, PAIR, PREFIX_END,
+    AS_NUMBER, AS_TEXT, COMPILE_OPTIONS, DATED, OF_MAX, OF_MIN, OR_INFINITY, PAIR, PREFIX_END,
     PREFIX_START,
 };
 use turso_core as tc;
 
+use super::replacement::text;
 use super::{colliding, recording};
 use crate::collation::Collation;
 
@@ -29,7 +30,8 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
             options = options.extension_function(function);
         }
     }
-    let scalars: [(&str, usize, Compute); 8] = [
+    let scalars: [(&str, usize, Compute); 9] = [
+        (DATED, 2, |args| dated(&args[0], &args[1])),
         (OR_INFINITY, 1, |args| or_infinity(&args[0])),
         (PAIR, 2, |args| Pair::pack(&args[0], &args[1])),
         (AS_NUMBER, 1, |args| as_number(&args[0])),
@@ -253,6 +255,19 @@ fn or_infinity(value: &tc::Value) -> tc::Value {
         number => number,
     }
     .unwrap_or_else(|_| value.clone())
+}
+
+fn dated(time: &tc::Value, modifier: &tc::Value) -> tc::Value {
+    let adds_months = |it: String| !it.starts_with('s') && it.contains("month");
+    if matches!(time, tc::Value::Text(_) | tc::Value::Blob(_))
+        && let written = text(time)
+        && written.get(2..3) == Some(":")
+        && written.contains('+')
+        && adds_months(text(modifier).to_ascii_lowercase())
+    {
+        return tc::Value::from_text(format!("2000-01-01 {written}"));
+    }
+    time.clone()
 }
 
 fn as_text(value: &tc::Value) -> tc::Value {

@@ -24,7 +24,7 @@ const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
 pub(super) const MISREAD_OPERAND: &str = "-> '[n]'";
 
 /// Stands among them for an expression that the engine gets wrong for rare values (ADR 320).
-pub(super) const RARE_FORM: &str = "->, CAST and timediff";
+pub(super) const RARE_FORM: &str = "->, CAST and date functions";
 
 /// Names of functions, in lower case.
 pub(super) type Called = BTreeSet<String>;

@@ -168,6 +168,9 @@ SELECT k, percentile(v + 1, 50) FROM t GROUP BY k;
 -- ## Arguments
 SELECT strftime(1e100, 0);
 
+-- ## BareTimes
+SELECT date('00:00+02:00', '+4 months');
+
 -- ## HugeIntegers
 SELECT CAST(printf('%.400c', '7') AS NUMERIC);
 

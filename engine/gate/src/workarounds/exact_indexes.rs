@@ -9,7 +9,7 @@ use turso_parser::ast::*;
 use super::arrow_operands::{IN_BRACKETS, is_arrow};
 use super::forms::bare;
 use super::parsed::expr_of;
-use super::{local_times, rare_values};
+use super::{bare_times, local_times, rare_values};
 use crate::names::quote;
 use crate::object_traits::Guards;
 use crate::schema_facts::{SchemaFacts, key};
@@ -85,19 +85,23 @@ pub(super) fn exact_form(expr: &Expr) -> Option<Expr> {
         }
         _ if rare_values::may_cast_huge(expr) && is_short() => changed(rare_values::spare_cast),
         _ if rare_values::is_time_difference(expr) => changed(rare_values::mend_time_difference),
-        _ if local_times::is_suspect(expr) => changed(local_times::hide_modifiers),
+        _ if local_times::is_suspect(expr) => changed(|it| {
+            bare_times::spare(it);
+            local_times::hide_modifiers(it);
+        }),
+        _ if bare_times::is_suspect(expr) && is_short() => changed(bare_times::spare),
         _ => None,
     }
 }
 
-/// True for the exact form of an arrow or a CAST, and for little else.
+/// True for the exact form of an arrow, a CAST or a date function, and for little else.
 pub(super) fn may_be_exact(expr: &Expr) -> bool {
     match expr {
         Expr::Case {
             base: Some(base), ..
         } => calls(base, "typeof"),
         Expr::Cast { expr: operand, .. } => rare_values::is_spared(operand),
-        _ => false,
+        _ => bare_times::is_spared(expr),
     }
 }
 

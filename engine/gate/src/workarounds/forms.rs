@@ -3,6 +3,7 @@
 use tidegate_sql::volatility::Volatility;
 use turso_parser::ast::*;
 
+use crate::calls::is_among;
 use crate::names;
 use crate::types::is_numeric;
 use crate::walk::{self, Reach, Tree};
@@ -85,6 +86,17 @@ pub(super) fn volatility(expr: &Expr) -> Option<Volatility> {
     match expr {
         Expr::FunctionCall { name, .. } => Volatility::of(name.as_str()),
         _ => None,
+    }
+}
+
+/// Which argument of a date function is the time that the modifiers follow.
+pub(super) fn place_of_time(expr: &Expr) -> Option<usize> {
+    let Expr::FunctionCall { name, .. } = expr else {
+        return None;
+    };
+    match name.as_str() {
+        name if is_among("date datetime julianday time unixepoch", name) => Some(0),
+        name => names::same(name, "strftime").then_some(1),
     }
 }
 

@@ -74,6 +74,7 @@ pub(super) fn is_indexed(expr: &Expr, scope: &Scope<'_>) -> bool {
 /// Gives a rare form its exact one, if an index has only that.
 pub(super) fn follow_exact(expr: &mut Expr, scope: &Scope<'_>) -> bool {
     if scope.facts.has_exact_forms
+        && !super::local_times::is_suspect(expr)
         && let Some(exact) = exact_form(expr).filter(may_be_exact)
         && is_indexed(&exact, scope)
         && !is_indexed(expr, scope)

@@ -11,7 +11,7 @@ pub(super) fn is_suspect(expr: &Expr) -> bool {
 }
 
 /// Rewrites an expression.
-pub(super) fn fix(expr: &mut Expr) -> bool {
+pub(crate) fn fix(expr: &mut Expr) -> bool {
     let (true, Expr::Like { rhs, .. }) = (is_suspect(expr), expr) else {
         return false;
     };

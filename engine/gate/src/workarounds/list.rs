@@ -102,6 +102,8 @@ workarounds! {
     ArrowDocuments,
     /// A JSON aggregate misprints rare strings of JSONB. Our `json()` prints its result.
     AggregatedBlobs,
+    /// Months are added to a time without a date before its zone is applied. The time gets its date.
+    BareTimes,
     /// An integer of more than 308 digits is NULL as NUMERIC. It is then cast to REAL.
     HugeIntegers,
     /// A table function's column beside a correlated aggregate keeps every row. The column gets parentheses.

@@ -9,12 +9,11 @@ use std::sync::LazyLock;
 use chrono::{DateTime, Local};
 use turso_parser::ast::*;
 
-use super::forms::{bare, is_volatile};
+use super::forms::{bare, is_volatile, place_of_time};
 use super::indexed_forms::is_indexed;
 use super::parsed::expr_of;
 use super::scope::Scope;
 use crate::builtins::IN_ZONE;
-use crate::calls::is_among;
 use crate::error::Result;
 use crate::names;
 use crate::walk::{self, Reach};
@@ -173,13 +172,11 @@ fn shifted(call: &Expr, before: Range<usize>) -> Result<Option<Expr>> {
 
 /// For each modifier that passes the test: the places of the time value and the modifiers before it.
 fn modifiers(expr: &Expr, test: fn(&Expr) -> bool) -> Vec<Range<usize>> {
-    let (true, Expr::FunctionCall { name, args, .. }) = (*OFFSET_CHANGES, expr) else {
+    let (true, Expr::FunctionCall { args, .. }) = (*OFFSET_CHANGES, expr) else {
         return Vec::new();
     };
-    let start = match name.as_str() {
-        name if is_among("date datetime julianday time unixepoch", name) => 0,
-        name if names::same(name, "strftime") => 1,
-        _ => return Vec::new(),
+    let Some(start) = place_of_time(expr) else {
+        return Vec::new();
     };
     let is_utc_already = args.get(start).is_some_and(|it| is_string(it, "'now'"));
     let places = start + 1 + usize::from(is_utc_already)..args.len();

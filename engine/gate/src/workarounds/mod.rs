@@ -19,6 +19,7 @@ pub(super) mod aggregates;
 pub(super) mod aliases;
 pub(super) mod arguments;
 pub(super) mod arrow_operands;
+mod bare_times;
 mod blobs;
 mod colliding_rows;
 mod column_names;
@@ -45,7 +46,7 @@ mod keys;
 pub(super) mod latest;
 mod left_joins;
 mod lent_tables;
-mod like_escapes;
+pub(super) mod like_escapes;
 mod list;
 pub(super) mod local_times;
 pub(super) mod many_aggregates;
@@ -362,6 +363,7 @@ impl Visitor for Pass<'_> {
             self.changed |=
                 ArrowDocuments.apply(|| Ok(arrow_operands::fix_document(expr, scope)))?;
             self.changed |= AggregatedBlobs.apply(|| Ok(blobs::fix_aggregate(expr)))?;
+            self.changed |= BareTimes.apply(|| Ok(bare_times::fix(expr, scope)))?;
             self.changed |= Arguments.apply(|| Ok(local_times::fix_hard(expr, scope)))?;
             self.changed |= HugeIntegers.apply(|| Ok(rare_values::fix_cast(expr, scope)))?;
         }

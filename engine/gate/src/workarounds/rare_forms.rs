@@ -2,13 +2,14 @@
 
 use turso_parser::ast::*;
 
-use super::{arrow_operands, blobs, local_times, rare_values};
+use super::{arrow_operands, bare_times, blobs, local_times, rare_values};
 use crate::walk::{self, Reach, Tree};
 
 pub(crate) fn is_rare_form(expr: &Expr) -> bool {
     arrow_operands::is_arrow(expr)
         || rare_values::may_cast_huge(expr)
         || rare_values::is_time_difference(expr)
+        || bare_times::is_suspect(expr)
         || local_times::is_suspect(expr)
         || blobs::aggregates_blobs(expr)
 }
@@ -19,6 +20,7 @@ pub(crate) fn has_rare_form(tree: &impl Tree) -> bool {
 
 /// Gives an expression its right form, after its parts.
 pub(crate) fn mend(expr: &mut Expr) {
+    bare_times::mend(expr);
     if arrow_operands::is_arrow(expr) {
         arrow_operands::call_ours(expr);
     } else if rare_values::may_cast_huge(expr) {

@@ -56,6 +56,7 @@ impl Suspects {
             || super::indexed_json::is_suspect(expr)
             || super::arguments::has_computed_format(expr)
             || super::rare_values::is_time_difference(expr)
+            || super::bare_times::is_suspect(expr)
             || super::local_times::is_suspect(expr);
         self.has_window |= is_window(expr);
         self.may_lose_rows |= no_hash_join::is_suspect(expr);

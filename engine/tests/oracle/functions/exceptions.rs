@@ -35,12 +35,14 @@ impl Case<'_> {
         let says = |words| self.ours.as_ref().is_err_and(|error| error.contains(words));
         let is_impure = says("non-deterministic") || says("invalid expression in CREATE INDEX");
         let is_rare_word = |text: &str| ["inf", "INF", "qnan", "SNaN"].iter().any(|word| text.contains(word));
-        let is_rare_json = |text: &str| ["\\v", "0x8000", "0xffff", "\\\n", "\\ud"].iter().any(|it| text.contains(it));
-        let is_rare = || self.has_arrow() && self.has_text(is_rare_json) || self.counts_a_day_twice();
+        let is_rare_json = |text: &str| ["\\v", "0x8000", "0xffff", "\\\n", "\\ud", "\\u0000"].iter().any(|it| text.contains(it));
+        let is_rare = || self.has_arrow() && self.has_text(is_rare_json) || self.counts_a_day_twice()
+            || self.is(DATES) && self.has_text(|it| it.find(':') == Some(2) && it.contains('+')) && self.has_text(|it| it.contains("month"));
         first([
             (says("the schema cannot compute") && is_rare(), "refused: a rare value in an index"),
             (says("refused: aggregate_window"), "refused: by the gate"),
             (is_impure && self.has_text(|text| text == "utc" || text == "localtime"), "refused: a time zone in the schema"),
+            (says("invalid Unicode escape") && self.has_text(|it| it.contains("\\U0011") || it.contains("\\ud8")), "refused: unistr of what is no character"),
             (says("printf() formats"), "refused: more than 1000 decimals"),
             (says("refused: window_subquery"), "refused: a subquery in the argument of a window function"),
             (says("malformed") && self.has_arrow() && self.has_text(is_rare_word), "refused: inf or qnan before an arrow"),

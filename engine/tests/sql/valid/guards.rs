@@ -7,7 +7,13 @@ use super::Twins;
 const REFUSED: &str = "the schema cannot compute";
 
 /// An expression, a value for which the engine is right, and one for which it is not.
-const FORMS: [(&str, &str, &str); 7] = [
+const FORMS: [(&str, &str, &str); 9] = [
+    ("date(d, '+4 months')", "'2023-02-31'", "'00:00+02:00'"),
+    (
+        "strftime('%F', d, 'sub' || 'sec', 4 || ' MONTH')",
+        "2460000.5",
+        "'01:00 +02:00'",
+    ),
     ("d -> 0", r#"'["\n", "\v"]'"#, r#"'["\v"]'"#),
     ("d -> 0 ->> 0", "'[[0x10]]'", r#"'[["a\ud800b"]]'"#),
     ("trim(d) ->> 0", "'[1]'", "'[0xffffffffffffffff]'"),

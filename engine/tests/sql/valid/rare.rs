@@ -147,3 +147,40 @@ fn the_end_of_a_month_is_the_start_of_the_next() {
         [[month.clone(), month]]
     );
 }
+
+#[test]
+fn the_zone_of_a_time_alone_is_applied_before_months_are_added() {
+    Twins::with(
+        "CREATE TABLE t(a, m, b DEFAULT (date('00:00+02:00', '4 months')), c); CREATE VIEW v AS SELECT date(a, m) FROM t;
+         CREATE TRIGGER g AFTER INSERT ON t BEGIN UPDATE t SET c = datetime(a, m, '+2 months'); END",
+    )
+    .same(
+        "INSERT INTO t(a, m) SELECT * FROM (VALUES ('00:00+02:00'), ('23:00-02:00'), ('2023-02-31'), (2460000), (NULL)), \
+           (VALUES ('+4 months'), ('start of month'), ('auto'), ('-1.5 years'), (NULL))
+         SELECT * FROM t
+         SELECT * FROM v
+         SELECT date((SELECT a), (SELECT '+4 months')), date(a, (4 + random() * 0) || ' months') FROM t
+         SELECT date(min(a), min(m)), date(a, '4 months') FROM t GROUP BY date(a, '4 months')
+         CREATE TABLE u AS SELECT date(a, m) FROM t
+         INSERT INTO u SELECT date(a, m) FROM t RETURNING date('00:00+02:00', '4 months')
+         SELECT * FROM u",
+    );
+}
+
+#[test]
+fn the_schema_may_have_a_computed_escape() {
+    let like = "a LIKE 'x!%' ESCAPE e";
+    Twins::with(&format!(
+        "CREATE TABLE t(a, e, g AS ({like}), CHECK (({like}) IS g)); INSERT INTO t VALUES ('x%', '!'), ('x%', '#')"
+    ))
+    .same(&format!(
+        "CREATE INDEX i ON t({like})
+         CREATE UNIQUE INDEX j ON t(a) WHERE {like}
+         CREATE INDEX k ON t(g)
+         INSERT INTO t VALUES ('x!y', '#'), ('x%', '!') ON CONFLICT (a) WHERE {like} DO NOTHING
+         UPDATE t SET a = a || 'z' WHERE e = '#'
+         SELECT * FROM t WHERE {like}
+         SELECT sql FROM sqlite_schema
+         PRAGMA integrity_check"
+    ));
+}
