@@ -70,7 +70,7 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
 - An UPDATE that searches a partial index by an expression also computes it for rows that leave the index, which can fail with
   `malformed JSON`. Find the rows by another key, or add `NOT INDEXED`.
 - An upsert or INSERT OR IGNORE into a STRICT table fails for a value of the wrong type, also in a row whose id exists.
-  SQLite may skip that test.
+  SQLite may skip that test. The error undoes the whole statement, also under OR FAIL.
 - A file with a column of a type such as `INT[]` cannot be imported; load its dump instead. `restore --file` may write that
   type as `INT ARRAY`.
 - Under OR IGNORE, a failed constraint or a datatype mismatch in a trigger that another trigger fires has the code

@@ -175,17 +175,29 @@ impl Twins {
                 same("column names", &our_names.collect(), names)?;
                 EQUAL
             }
-            (Err(ours), Err(theirs)) => compare_errors(ours, theirs)?,
-            (Err(ours), Ok(_))
+            (Err(ours), theirs)
                 if ours.code() == "SQLITE_CONSTRAINT_DATATYPE"
-                    && sql.contains("'x'")
-                    && (sql.contains(" ON CONFLICT") || sql.contains("OR IGNORE")) =>
+                    && !theirs
+                        .as_ref()
+                        .is_err_and(|it| it.to_string().starts_with("cannot store"))
+                    && self.may_skip_type(at, sql) =>
             {
                 return Ok(UNSTORED_TYPE);
             }
+            (Err(ours), Err(theirs)) => compare_errors(ours, theirs)?,
             _ => return Err(differs("only one fails", ours.err(), theirs.err())),
         };
         self.compare_state(at, sql, ours, ended)
+    }
+
+    /// True when the statement or a trigger has a text for a number, and a clause that can skip its row.
+    fn may_skip_type(&self, at: usize, sql: &str) -> bool {
+        let triggers = "SELECT sql FROM sqlite_schema WHERE type = 'trigger'";
+        let triggers = ask_sqlite(&self.sqlite[at], triggers).expect("triggers").1;
+        let bodies = triggers.iter().filter_map(|row| row[0].as_text());
+        let may_skip = |it: &str| it.contains(" ON CONFLICT") || it.contains("OR IGNORE");
+        let mut statements = bodies.flat_map(|it| it.split(';')).chain([sql]);
+        statements.any(|it| it.contains("'x'") && (may_skip(it) || sql.contains("OR IGNORE")))
     }
 
     /// After a statement that has `ended` alike on both.
