@@ -32,7 +32,7 @@ const TIME_FUNCTIONS: [&str; 7] = [
     "timediff",
 ];
 /// The name of the constraint that keeps those arguments out, which clients see when it fails.
-const NO_CLOCK: &str = "non-deterministic use of a date function in a generated column";
+pub(super) const NO_CLOCK: &str = "non-deterministic use of a date function in a generated column";
 
 /// The first generated column that a statement declares.
 pub fn generated_column(statement: &Stmt) -> Option<&str> {

@@ -14,7 +14,7 @@ use super::rare_forms::{has_rare_form, is_rare_form, mend};
 use super::rare_values::{is_time_difference, may_cast_huge};
 use crate::builtins::{FAIL, MAY_BE_MISREAD};
 use crate::calls::is_among;
-use crate::generated::unconverted;
+use crate::generated::{NO_CLOCK, unconverted};
 use crate::names::{literal, quote};
 use crate::object_traits::{Guards, Shape};
 use crate::schema_facts::SchemaFacts;
@@ -89,16 +89,25 @@ impl SchemaFacts {
         let (Stmt::AlterTable(alter), [column]) = (statement, columns_of(statement)) else {
             return Vec::new();
         };
-        let constraints = || column.constraints.iter().map(|it| &it.constraint);
-        let is_checked = constraints().any(|it| matches!(it, ColumnConstraint::Check { .. }));
-        let guards = constraints().filter_map(|it| match it {
-            ColumnConstraint::Check { expr, .. } => guard(expr, Vec::new()),
-            ColumnConstraint::Generated { expr, .. } if is_checked => {
-                let type_name = column.col_type.as_ref().map_or("", |it| &it.name);
-                guard(unconverted(expr, type_name), Vec::new())
-            }
-            _ => None,
+        // The CHECK against the clock reads only the arguments of the value.
+        let is_checked = column.constraints.iter().any(|it| {
+            matches!(it.constraint, ColumnConstraint::Check { .. })
+                && it
+                    .name
+                    .as_ref()
+                    .is_none_or(|name| name.as_str() != NO_CLOCK)
         });
+        let guards = column
+            .constraints
+            .iter()
+            .filter_map(|it| match &it.constraint {
+                ColumnConstraint::Check { expr, .. } => guard(expr, Vec::new()),
+                ColumnConstraint::Generated { expr, .. } if is_checked => {
+                    let type_name = column.col_type.as_ref().map_or("", |it| &it.name);
+                    guard(unconverted(expr, type_name), Vec::new())
+                }
+                _ => None,
+            });
         let table = quote(alter.name.name.as_str());
         guards
             .map(|it| format!("SELECT count({it}) FROM {table} NOT INDEXED"))
