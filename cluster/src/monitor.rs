@@ -33,8 +33,10 @@ pub async fn run(
     let mut ready: Option<bool> = None;
     let mut warned = Vec::new();
     let (mut present, mut role) = (status.subscribe(), Role::Unknown);
+    let (mut slot, mut is_open) = (health.engine.clone(), false);
     loop {
         tokio::select! {
+            _ = slot.opened(), if !is_open => {}
             _ = tick.tick() => {}
             // What was tested before says nothing of a new role.
             _ = present.wait_for(|status| status.role != role) => {}
@@ -42,7 +44,9 @@ pub async fn run(
             () = stopping.cancelled() => return Ok(()),
         }
         role = status.borrow().role;
-        if let Some(engine) = health.engine.get() {
+        let engine = slot.get();
+        is_open = engine.is_some();
+        if let Some(engine) = engine {
             let (reader, writer) = (engine.clone(), engine.clone());
             read.start(|| tokio::spawn(test_read(reader)));
             if role == Role::Primary {

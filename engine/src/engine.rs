@@ -247,6 +247,15 @@ impl Engine {
         Ok(())
     }
 
+    /// The same right after this applier has committed, which knows whether the schema moved.
+    pub fn note_applied_by(&self, applier: &mut Applier, head: Head) -> Result<()> {
+        if applier.connection().last_schema_version() != self.shared.facts.get().version() {
+            return self.note_applied(head);
+        }
+        self.shared.publish_head(head);
+        Ok(())
+    }
+
     /// Checkpoints when it is due; with `idle` also what little there is. On a replica the
     /// applying thread calls it between two batches; a primary's writer does it by itself.
     pub fn maintain(&self, idle: bool) {

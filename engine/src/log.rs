@@ -43,15 +43,30 @@ pub(crate) const DELETE_RECORD: i64 = -1;
 
 /// Reads the items in (from, to]. The caller holds a transaction whose head is `to`.
 pub fn read_slice(connection: &mut Connection, from: Seq, to: Seq) -> Result<Vec<LogItem>> {
+    read_on(connection, (from, to), false).map(|(items, _)| items)
+}
+
+/// The same for a caller that may have read up to `from` under this schema. Also tells whether the stretch is *plain*:
+/// it has then, and only this node's own transactions have written rows since. Such a stretch is in the capture table alone.
+pub(crate) fn read_on(
+    connection: &mut Connection,
+    (from, to): (Seq, Seq),
+    has_same_schema: bool,
+) -> Result<(Vec<LogItem>, bool)> {
     if from >= to {
-        return Ok(Vec::new());
+        return Ok((Vec::new(), false));
     }
-    check_version(connection)?;
+    if !has_same_schema {
+        check_version(connection)?;
+    }
     let mut slice = Slice::default();
-    slice.read_captured(connection, from, to)?;
-    slice.read_statements(connection, from)?;
-    slice.read_packed(connection, from)?;
-    Ok(slice.into_items(from, to))
+    let is_own = slice.read_captured(connection, from, to)?;
+    let is_plain = has_same_schema && is_own && slice.statements.is_empty();
+    if !is_plain {
+        slice.read_statements(connection, from)?;
+        slice.read_packed(connection, from)?;
+    }
+    Ok((slice.into_items(from, to), is_plain))
 }
 
 /// Fails unless the capture table is of the version this code understands.
@@ -89,10 +104,11 @@ struct Keys {
 }
 
 impl Slice {
-    fn read_captured(&mut self, connection: &mut Connection, from: Seq, to: Seq) -> Result<()> {
+    /// False if a batch of rows was applied here: that leaves a commit record behind a gap, or behind no change.
+    fn read_captured(&mut self, connection: &mut Connection, from: Seq, to: Seq) -> Result<bool> {
         let sql = "SELECT change_id, change_type, table_name, id FROM turso_cdc \
                    WHERE change_id > ? ORDER BY change_id";
-        let mut last = from;
+        let (mut last, mut is_own, mut was_commit) = (from, true, true);
         let mut captured = Captured::default();
         self.segments.push(Keys::default());
         connection.query(sql, &[from.to_sql().into()], |row| {
@@ -102,11 +118,16 @@ impl Slice {
                     "position {seq} follows {last} in a log that ends at {to}"
                 )));
             }
-            last = seq;
-            self.take_captured(row, seq, &mut captured)
+            let is_commit = row.integer(1)? == COMMIT_RECORD;
+            is_own &= seq == last.next() && !(is_commit && was_commit);
+            (last, was_commit) = (seq, is_commit);
+            match is_commit {
+                true => Ok(()),
+                false => self.take_captured(row, seq, &mut captured),
+            }
         })?;
         if last == to {
-            Ok(())
+            Ok(is_own)
         } else {
             Err(Error::Corrupt(format!(
                 "the log ends at {last} instead of {to}"
@@ -115,9 +136,6 @@ impl Slice {
     }
 
     fn take_captured(&mut self, row: &Row<'_>, seq: Seq, captured: &mut Captured) -> Result<()> {
-        if row.integer(1)? == COMMIT_RECORD {
-            return Ok(());
-        }
         let name = row.text(2)?;
         let key = row.integer(3)?;
         let segment = self.segments.last_mut().expect("one segment at least");

@@ -7,6 +7,8 @@
 //! view, and only then talks to the network. So no view and no write-ahead log is ever held
 //! up by a slow follower; while the window is full nothing is read at all.
 //!
+//! Several sources share their small batches (`ring`), and most acknowledgements never reach the thread (`account`).
+//!
 //! A step of a pass always goes out right behind the batch that ends at its position, or
 //! alone when the follower already has that position.
 //!
@@ -15,7 +17,7 @@
 //! so that reading a large batch is not taken for silence.
 
 use std::ops::ControlFlow;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::adapter::Connection;
@@ -29,13 +31,15 @@ use tonic::Status;
 
 use crate::error::{Error, Result};
 use crate::history::SnapshotReason;
-use crate::lag::HeadTrail;
-use crate::proof::PassReport;
+use crate::proof::asking::Question;
 use crate::settings::Settings;
+use crate::source::account::Account;
 use crate::source::feeding::Feeding;
 use crate::source::followers::{Attached, Command};
+use crate::source::ring::{Dated, Ring};
 use crate::wire::{self, FromFollower, Greeting};
 
+mod account;
 pub mod acknowledging;
 pub mod caller;
 pub mod feeding;
@@ -45,6 +49,7 @@ pub(crate) mod peer;
 pub mod progress;
 pub mod rejoining;
 pub mod retention;
+mod ring;
 pub mod service;
 pub mod slots;
 pub mod transfer;
@@ -53,8 +58,10 @@ pub mod window;
 
 /// How many views in a row may be spoiled by changes of the schema before the stream ends.
 const SCHEMA_RETRIES_MAX: u32 = 20;
-/// So long commits are gathered. A batch costs both sides as much as some dozens of rows in it, and the follower an fsync.
-const GATHER_MAX: Duration = Duration::from_millis(3);
+/// So long commits are gathered, for each follower of the node. A batch costs both sides as much as some dozens of rows
+/// in it, and the follower an fsync.
+const GATHER: Duration = Duration::from_millis(1);
+const GATHER_MAX: Duration = Duration::from_millis(4);
 
 /// What the follower's side of the stream delivers.
 pub type Inbound = mpsc::Receiver<Result<FromFollower>>;
@@ -70,15 +77,14 @@ pub struct Source<'a> {
     inbound: Inbound,
     outbound: Outbound,
     head: watch::Receiver<Head>,
-    /// The head when the stream began: up to it the trail knows no commit times.
-    goal: Seq,
-    feeding: Feeding,
-    trail: HeadTrail,
+    account: Arc<Account>,
+    ring: Arc<Mutex<Ring>>,
     known: FinalsKnown,
 }
 
 enum Event {
     Head,
+    Room,
     Heard(Result<FromFollower>),
     Command(Command),
     Timer,
@@ -98,24 +104,20 @@ impl<'a> Source<'a> {
         let (inbound, outbound) = channels;
         let head = engine.head();
         let goal = head.borrow().seq;
+        let feeding = Feeding::new(settings, applied, Instant::now());
+        let ring = lock(&attached.followers.ring).of(&engine);
         Self {
             head,
-            goal,
+            account: Arc::new(Account::new(feeding, &attached, goal)),
+            ring,
             engine,
             settings,
             runtime,
             attached,
             inbound,
             outbound,
-            feeding: Feeding::new(settings, applied, Instant::now()),
-            trail: HeadTrail::default(),
             known: FinalsKnown::default(),
         }
-    }
-
-    /// See [`Feeding::pipeline`].
-    pub(crate) fn pipeline(&mut self) {
-        self.feeding.pipeline();
     }
 
     /// Feeds the follower until the stream ends. The error is the reason; `Ok` means that the
@@ -147,28 +149,38 @@ impl<'a> Source<'a> {
                 return Ok(());
             }
             while let Ok(heard) = self.inbound.try_recv() {
-                self.heard(heard?)?;
+                self.account.lock().enter(heard?)?;
             }
-            self.look_at_clock()?;
+            self.account.lock().look_at_clock()?;
         }
     }
 
-    /// Commits that come faster than the follower applies them share a batch, unless their answers wait for it.
-    fn gather(&self, since: Instant) {
-        let progress = self.feeding.progress();
-        if self.engine.options().ack == 0 && progress.applied() < progress.sent() {
-            std::thread::sleep(GATHER_MAX.saturating_sub(since.elapsed()));
+    /// Commits that come faster than the followers apply them share a batch, unless their answers wait for it.
+    fn gather(&self, shipped: Instant) {
+        if self.engine.options().ack > 0 && self.attached.counts() {
+            return;
         }
+        let progress = *self.account.lock().feeding.progress();
+        let sources = Arc::strong_count(&self.ring);
+        let since = match lock(&self.ring).end().filter(|_| sources > 1) {
+            Some((end, since)) if end == progress.sent() => since,
+            None if progress.applied() < progress.sent() => shipped,
+            _ => return,
+        };
+        let time = GATHER.saturating_mul(u32::try_from(sources).unwrap_or(u32::MAX));
+        std::thread::sleep(time.min(GATHER_MAX).saturating_sub(since.elapsed()));
     }
 
     /// Waits for the next event, outside of any view.
     fn wait(&mut self) -> Event {
         let now = Instant::now();
         let mut wake_at = now + self.settings.heartbeat_interval;
-        if let Some(at) = self.feeding.wake_at() {
+        let entries = self.account.lock();
+        if let Some(at) = entries.feeding.wake_at() {
             wake_at = wake_at.min(at);
         }
-        let has_room = self.feeding.has_room();
+        let has_room = entries.feeding.has_room();
+        drop(entries);
         let (head, inbound) = (&mut self.head, &mut self.inbound);
         let attached = &mut self.attached;
         self.runtime.block_on(async {
@@ -177,6 +189,7 @@ impl<'a> Source<'a> {
                 () = attached.cancel.cancelled() => Event::Closed,
                 heard = inbound.recv() => heard.map_or(Event::Closed, Event::Heard),
                 Some(command) = attached.commands.recv() => Event::Command(command),
+                () = self.account.room.notified() => Event::Room,
                 moved = head.changed(), if has_room => match moved {
                     Ok(()) => Event::Head,
                     Err(_) => Event::Closed,
@@ -189,48 +202,26 @@ impl<'a> Source<'a> {
     fn handle(&mut self, event: Event) -> Result<ControlFlow<()>> {
         match event {
             Event::Closed => return Ok(ControlFlow::Break(())),
-            Event::Heard(heard) => self.heard(heard?)?,
-            Event::Command(Command::Pass) => self.feeding.want_pass(false),
+            Event::Heard(heard) => self.account.lock().enter(heard?)?,
+            Event::Command(Command::Pass) => self.account.lock().feeding.want_pass(false),
             Event::Command(Command::Repair) => {
                 self.send(wire::repair_order("requested at the source"))?;
             }
-            Event::Head | Event::Timer => {}
+            Event::Head | Event::Room | Event::Timer => {}
         }
         Ok(ControlFlow::Continue(()))
     }
 
-    fn heard(&mut self, heard: FromFollower) -> Result<()> {
-        let ended = self.feeding.heard(heard, Instant::now())?;
-        self.note_report(ended);
-        self.publish();
-        Ok(())
-    }
-
-    fn look_at_clock(&mut self) -> Result<()> {
-        if let Some(ended) = self.feeding.look_at_clock(Instant::now())? {
-            self.note_report(Some(ended));
-            self.publish();
-        }
-        Ok(())
-    }
-
-    /// A pass ended.
-    fn note_report(&mut self, ended: Option<PassReport>) {
-        if let Some(report) = ended {
-            self.attached.publish(|status| status.note_report(report));
-        }
-    }
-
     /// Uses the time in which the follower compares a range. Nothing may be due meanwhile.
     fn look_ahead(&mut self, connection: &mut Connection) {
-        let Some(step) = self.feeding.ahead() else {
+        let Some(step) = self.account.lock().feeding.ahead() else {
             return;
         };
         let gate = self.engine.store().gate().clone();
         if let Ok(mut view) = ReadView::begin(connection, &gate)
-            && view.head() == self.feeding.progress().sent()
+            && view.head() == self.sent()
         {
-            self.feeding.look_ahead(&mut view, step);
+            self.account.lock().feeding.look_ahead(&mut view, step);
         }
     }
 
@@ -249,50 +240,87 @@ impl<'a> Source<'a> {
     /// Reads and sends what is due: a batch, a step of a pass, or both of one view.
     fn ship_one_view(&mut self, connection: &mut Connection) -> Result<bool> {
         let head = *self.head.borrow_and_update();
-        self.note_head(head);
-        if let Some(message) = self.feeding.farewell() {
+        let mut entries = self.account.lock();
+        entries.note_head(head);
+        let farewell = entries.feeding.farewell();
+        let due = entries.feeding.view_due(head.seq, Instant::now());
+        drop(entries);
+        if let Some(message) = farewell {
             self.send(message)?;
         }
-        let now = Instant::now();
-        let Some(due) = self.feeding.view_due(head.seq, now) else {
+        let Some(due) = due else {
             return Ok(false);
         };
-        if due.step && self.feeding.is_between_passes() {
-            // Without writes it keeps its cached pages, and a pass has to read the file.
-            *connection = self.engine.store().reader()?;
+        let (batches, question) = self.read(connection, head, due.step)?;
+        for batch in batches {
+            self.send_batch(&batch)?;
         }
-        let gate = self.engine.store().gate().clone();
-        let mut view = ReadView::begin(connection, &gate)?;
-        let batch = self.read_batch(&mut view, head)?;
-        let sent = self.feeding.progress().sent();
-        let reached = batch.as_ref().map_or(sent, |batch| batch.to);
-        let question = match due.step {
-            true => self.feeding.question(&mut view, reached, now),
-            false => None,
-        };
-        drop(view);
-        if let Some(batch) = batch {
-            self.send_batch(&batch, head)?;
+        if self.sent() < head.seq {
+            // The ring ended earlier.
+            self.head.mark_changed();
         }
-        let message = question.and_then(|question| self.feeding.ask(question, Instant::now()));
+        let message = question.and_then(|it| self.account.lock().feeding.ask(it, Instant::now()));
         let asked = message.map(|message| self.send(message)).transpose()?;
-        self.publish();
+        self.account.lock().publish(None);
         Ok(asked.is_some())
     }
 
-    fn read_batch(&mut self, view: &mut ReadView<'_>, head: Head) -> Result<Option<Batch>> {
-        let from = self.feeding.progress().sent();
-        if view.head() <= from {
-            return Ok(None);
+    /// The batches that follow what was sent, and the step of a pass that belongs behind them.
+    fn read(
+        &mut self,
+        connection: &mut Connection,
+        head: Head,
+        has_step: bool,
+    ) -> Result<(Vec<Arc<Dated>>, Option<Question>)> {
+        let (from, now) = (self.sent(), Instant::now());
+        let room = self.account.lock().feeding.room();
+        if has_step && self.account.lock().feeding.is_between_passes() {
+            // Without writes it keeps its cached pages, and a pass has to read the file.
+            *connection = self.engine.store().reader()?;
         }
+        // Before the view: a checkpoint waits for views, and whoever has the ring may wait for the checkpoint.
+        let mut ring = (Arc::strong_count(&self.ring) > 1).then(|| lock(&self.ring));
+        let mut batches = Vec::new();
+        if let (Some(ring), false) = (&ring, has_step) {
+            batches = ring.lend(from, &mut self.known, room);
+            if !batches.is_empty() {
+                return Ok((batches, None));
+            }
+        }
+        let mut view = ReadView::begin(connection, self.engine.store().gate())?;
         let limits = BatchLimits {
             bytes_max: self.settings.batch_bytes_max,
             memory_max: self.settings.spool_memory_bytes,
             committed_ms: committed_ms(view.head(), head),
             ..BatchLimits::default()
         };
+        if let Some(ring) = &mut ring {
+            ring.extend(&mut view, self.engine.store().dir(), &limits);
+            batches = ring.lend(from, &mut self.known, room);
+        }
+        drop(ring);
+        if batches.is_empty() && view.head() > from {
+            let batch = self.read_batch(&mut view, from, &limits)?;
+            batches.extend(batch.map(|batch| Dated::new(batch, &limits)));
+        }
+        let reached = batches.last().map_or(from, |it| it.batch.to);
+        let question = has_step.then(|| {
+            self.account
+                .lock()
+                .feeding
+                .question(&mut view, reached, now)
+        });
+        Ok((batches, question.flatten()))
+    }
+
+    fn read_batch(
+        &mut self,
+        view: &mut ReadView<'_>,
+        from: Seq,
+        limits: &BatchLimits,
+    ) -> Result<Option<Batch>> {
         let dir = self.engine.store().dir();
-        match view.read_batch(from, &mut self.known, dir, &limits) {
+        match view.read_batch(from, &mut self.known, dir, limits) {
             Ok(batch) => Ok(batch),
             Err(EngineError::SnapshotRequired(text)) => {
                 let reason = if from < *self.engine.floor().borrow() {
@@ -307,16 +335,25 @@ impl<'a> Source<'a> {
         }
     }
 
-    fn send_batch(&mut self, batch: &Batch, head: Head) -> Result<()> {
-        let committed_ms = clock::unsigned(committed_ms(batch.to, head));
+    fn send_batch(
+        &mut self,
+        Dated {
+            batch,
+            committed_ms,
+        }: &Dated,
+    ) -> Result<()> {
         let mut offset = 0;
-        while let Some((place, bytes)) = self.feeding.next_part(batch, offset, committed_ms)? {
+        loop {
+            let mut entries = self.account.lock();
+            let Some((place, bytes)) = entries.feeding.next_part(batch, offset, *committed_ms)?
+            else {
+                return Ok(());
+            };
             offset += bytes.len() as u64;
+            entries.bytes_sent += bytes.len() as u64;
+            drop(entries);
             self.send(wire::batch_part(&place, bytes.into()))?;
         }
-        self.attached
-            .publish(|status| status.bytes_sent += batch.spool.len());
-        Ok(())
     }
 
     /// Hands a message to the network. Waits while it is slow, up to the send deadline.
@@ -343,29 +380,13 @@ impl<'a> Source<'a> {
         })
     }
 
-    fn note_head(&mut self, head: Head) {
-        self.trail
-            .note(head.seq, clock::unsigned(head.committed_ms));
-        self.trail.forget(self.feeding.progress().applied());
+    fn sent(&self) -> Seq {
+        self.account.lock().feeding.progress().sent()
     }
+}
 
-    fn publish(&self) {
-        let feeding = &self.feeding;
-        let applied = feeding.progress().applied();
-        let mut lag_ms = self.trail.lag_ms(applied, clock::unsigned(clock::now_ms()));
-        if applied < self.goal
-            && let Some(since) = self.attached.behind_since
-        {
-            let absent = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-            lag_ms = lag_ms.max(absent);
-        }
-        self.attached.publish(|status| {
-            feeding.show(status);
-            status.lag_ms = lag_ms;
-            status.lag_commits = self.trail.commits_after(applied);
-            status.lag_taken = Instant::now();
-        });
-    }
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// When the end of a batch was committed. A view may be newer than the head that was watched,

@@ -179,6 +179,13 @@ impl Connection {
         contain(|| self.inner.with_schema_mut(forget))
     }
 
+    /// False for a table whose INSERTs leave `sqlite_sequence` alone.
+    pub(crate) fn may_have_sequence(&self, table: &str) -> bool {
+        let schema = self.inner.current_schema();
+        let table = schema.get_btree_table(tc::NamespaceId::ROOT, table);
+        table.is_none_or(|table| table.has_autoincrement)
+    }
+
     /// Indexes of a table, those of its constraints included.
     pub(crate) fn index_count(&self, table: &str) -> usize {
         let schema = self.inner.current_schema();

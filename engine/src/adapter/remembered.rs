@@ -11,7 +11,7 @@ use tidegate_sql::schema_rows::SchemaRows;
 use super::Connection;
 use super::statements::first_word;
 use super::translate::contain;
-use crate::error::{Error, Result};
+use crate::error::Result;
 
 pub(super) struct Remembered {
     version: i64,
@@ -19,12 +19,6 @@ pub(super) struct Remembered {
 }
 
 impl Connection {
-    /// The version of the schema as this connection sees it.
-    pub(crate) fn schema_version(&mut self) -> Result<i64> {
-        let version = self.query_integer("PRAGMA schema_version", &[])?;
-        version.ok_or_else(|| Error::Corrupt("no schema_version".into()))
-    }
-
     /// Reads the schema from the file again, for all connections.
     pub(crate) fn reload_schema(&mut self) -> Result<()> {
         self.clear_statements();
@@ -40,10 +34,9 @@ impl Connection {
 
     /// Before each statement: a transaction can also end outside of one.
     pub(super) fn check_own_schema(&mut self) {
-        let now = || i64::from(self.inner.current_schema().schema_version);
         if self
             .own_schema
-            .is_some_and(|own| !self.inner.is_in_write_tx() || now() < own)
+            .is_some_and(|own| !self.inner.is_in_write_tx() || self.last_schema_version() < own)
         {
             self.end_own_schema(false);
         }
@@ -60,6 +53,18 @@ impl Connection {
     fn end_own_schema(&mut self, is_committed: bool) {
         self.own_schema = None;
         self.schemas.end(&self.inner, is_committed);
+    }
+
+    /// The version of the schema under which this connection's last statement ran.
+    pub(crate) fn last_schema_version(&self) -> i64 {
+        self.inner.current_schema().schema_version.into()
+    }
+
+    /// True when something is kept for that version.
+    pub(crate) fn remembers_schema(&self) -> bool {
+        self.remembered
+            .as_ref()
+            .is_some_and(|it| it.version == self.last_schema_version())
     }
 
     /// What `read` finds, which looks at nothing but the schema. One such thing is kept at a time.

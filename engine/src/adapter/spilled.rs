@@ -48,12 +48,6 @@ impl Connection {
         done
     }
 
-    /// Size of the database as this connection sees it.
-    pub(crate) fn database_bytes(&mut self) -> Result<u64> {
-        let pages = self.query_integer("PRAGMA page_count", &[])?;
-        Ok(pages.unwrap_or(0).unsigned_abs() * self.page_bytes())
-    }
-
     /// Bytes that the open transaction has written to the log. A page may be among them more than once.
     pub(crate) fn spilled_bytes(&mut self, begun: Watermark) -> Result<u64> {
         let frames = self.watermark()?.max_frame.saturating_sub(begun.max_frame);

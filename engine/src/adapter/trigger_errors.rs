@@ -12,7 +12,7 @@ use turso_parser::ast::ResolveType;
 
 use super::program::calls_programs;
 use super::statements::first_word;
-use super::{Connection, added_columns, held, partial_keys, reindex};
+use super::{Connection, added_columns, held, log_rows, partial_keys, reindex};
 
 impl Connection {
     /// Prepares a statement that fails when one of its triggers does.
@@ -20,6 +20,7 @@ impl Connection {
         let is_reindex = first_word(sql).eq_ignore_ascii_case("REINDEX");
         let statement = match is_reindex {
             true => reindex::prepare(&self.inner, sql)?,
+            false if sql == log_rows::INSERT_LOG_ROW => log_rows::prepare(&self.inner)?,
             false => self.inner.prepare(sql)?,
         };
         let was_any_held = held::was_any_held();

@@ -92,11 +92,21 @@ impl Applier {
 
     /// Applies one batch, durably and wholly, or not at all.
     pub fn apply(&mut self, batch: &mut Spool) -> Result<Applied> {
+        Ok(self.apply_run(&[batch])?[0])
+    }
+
+    /// Applies the first of these batches, and in the same transaction as many small ones as follow it and succeed.
+    /// After an error none is applied.
+    pub fn apply_run(&mut self, batches: &[&Spool]) -> Result<Vec<Applied>> {
         self.commit()?;
-        if let Some(need) = self.fitting(batch)? {
+        let small = self.cache_budget.count_small(&self.connection, batches);
+        if small == 0
+            && let Some(first) = batches.first()
+            && let Some(need) = self.fitting(first)?
+        {
             self.cache_budget.make(&mut self.connection, need);
         }
-        let applied = self.run(batch);
+        let applied = self.run(&batches[..small.max(1).min(batches.len())]);
         self.cache_budget.give_back(&mut self.connection);
         applied
     }
@@ -107,7 +117,7 @@ impl Applier {
     pub fn apply_shared(&mut self, batch: &mut Spool) -> Result<Applied> {
         let Some(mut need) = self.fitting(batch)? else {
             self.commit()?;
-            return self.run(batch);
+            return Ok(self.run(&[batch])?[0]);
         };
         let all = self.shared.map(|before| before.and(need));
         if let Some(all) = all.filter(|all| self.cache_budget.fits(*all)) {
@@ -120,7 +130,7 @@ impl Applier {
         self.shared = Some(need);
         self.cache_budget.make(&mut self.connection, need);
         let begun = self.connection.watermark()?;
-        let applied = self.run(batch)?;
+        let applied = self.run(&[batch])?[0];
         // It needed more than it seemed to. COMMIT reads back what has left the memory.
         if self.connection.watermark()? != begun {
             self.commit()?;
@@ -152,25 +162,56 @@ impl Applier {
         Ok(need.filter(|need| self.cache_budget.fits(*need)))
     }
 
-    fn run(&mut self, batch: &Spool) -> Result<Applied> {
-        let (mut reader, header) = BatchReader::open(batch)?;
+    fn run(&mut self, batches: &[&Spool]) -> Result<Vec<Applied>> {
+        let mut applied = Vec::with_capacity(batches.len());
+        match self.run_together(batches, &mut applied) {
+            Ok(()) => Ok(applied),
+            Err(error @ (Error::Io(_) | Error::Fatal(_) | Error::Panicked(_))) => Err(error),
+            // A later batch is at fault. It is reported when it comes first.
+            Err(_) if (1..batches.len()).contains(&applied.len()) => {
+                self.run(&batches[..applied.len()])
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// After an error, `applied` has those that were rolled back without being at fault.
+    fn run_together(&mut self, batches: &[&Spool], applied: &mut Vec<Applied>) -> Result<()> {
         let position = self.position;
         let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
-        // Outside of the transaction, where they are kept for the next batch.
-        Objects::of(&mut self.connection)?;
+        if !self.connection.remembers_schema() {
+            // Outside of the transaction, where they are kept for the next batch.
+            Objects::of(&mut self.connection)?;
+        }
         let mut work = |connection: &mut Connection| {
-            if header.from != position || read_head(connection)? != position {
-                return Err(Error::Diverging(format!(
-                    "the batch starts at {} but this copy is at {position}",
-                    header.from
-                )));
+            let (is_in_place, mut at) = (read_head(connection)? == position, position);
+            for batch in batches {
+                let (mut reader, header) = BatchReader::open(batch)?;
+                if header.from != at || !is_in_place {
+                    return Err(Error::Diverging(format!(
+                        "the batch starts at {} but this copy is at {at}",
+                        header.from
+                    )));
+                }
+                let counts = Apply::new(connection, header)?.run(&mut reader)?;
+                let is_deletion = |_: &mut Connection| Ok(counts.is_deletion());
+                (self.database).admit(
+                    connection,
+                    Claim::Batch,
+                    batch.filed_bytes(),
+                    is_deletion,
+                )?;
+                applied.push(Applied {
+                    from: at,
+                    to: header.to,
+                    rows: counts.rows,
+                    committed_ms: header.committed_ms,
+                });
+                at = header.to;
             }
-            let counts = Apply::new(connection, header)?.run(&mut reader)?;
-            let is_deletion = |_: &mut Connection| Ok(counts.is_deletion());
-            (self.database).admit(connection, Claim::Batch, batch.filed_bytes(), is_deletion)?;
-            Ok(counts.rows)
+            Ok(at)
         };
-        let rows = match self.shared {
+        let to = match self.shared {
             Some(_) => work(&mut self.connection)?,
             None => in_transaction(
                 &mut self.connection,
@@ -180,19 +221,13 @@ impl Applier {
             )?,
         };
         let head = read_head(&mut self.connection)?;
-        if head != header.to {
+        if head != to {
             return Err(Error::Fatal(format!(
-                "after applying up to {} the log ends at {head}",
-                header.to
+                "after applying up to {to} the log ends at {head}"
             )));
         }
-        self.position = header.to;
-        Ok(Applied {
-            from: header.from,
-            to: header.to,
-            rows,
-            committed_ms: header.committed_ms,
-        })
+        self.position = to;
+        Ok(())
     }
 }
 

@@ -14,7 +14,7 @@
 use std::path::Path;
 
 use crate::adapter::Connection;
-use crate::batch::finals::{Finals, FinalsKnown};
+use crate::batch::finals::FinalsKnown;
 use crate::batch::plan;
 use crate::batch::rows::{Density, Stretch, json_list, stretches};
 use crate::batch::spool::{SPOOL_MEMORY_DEFAULT, Spool};
@@ -25,8 +25,6 @@ use crate::log;
 use crate::log::meta;
 use crate::log::tail;
 use crate::log::view::ReadView;
-use crate::names;
-use crate::schema::TableShape;
 use crate::schema::objects::Objects;
 use crate::value::Value;
 
@@ -94,9 +92,11 @@ impl ReadView<'_> {
         limits: &BatchLimits,
     ) -> Result<Batch> {
         let to = self.head();
-        let (batch, finals) = self.with(|connection| {
+        let (batch, next) = self.with(|connection| {
             check_from(connection, from, to)?;
-            let mut items = log::read_slice(connection, from, to)?;
+            let schema = connection.schema_version()?;
+            let has_same_schema = known.read_at == Some((from, schema));
+            let (mut items, is_plain) = log::read_on(connection, (from, to), has_same_schema)?;
             tail::add_keys(&mut items, (from, to), more)?;
             check_keys(&items, limits)?;
             let header = Header {
@@ -105,10 +105,16 @@ impl ReadView<'_> {
                 committed_ms: limits.committed_ms,
             };
             let spool = Spool::new(spool_dir, limits.memory_max);
-            let writer = BatchWriter::begin(spool, header)?;
-            write_batch(connection, writer, &items, known, limits)
+            let mut writer = BatchWriter::begin(spool, header)?;
+            write_changes(connection, &mut writer, &items, limits)?;
+            let mut next = known.write_changed(connection, &mut writer, is_plain)?;
+            next.read_at = Some((to, schema));
+            let batch = writer.finish()?;
+            // Not rows alone make it long, and the receiver counts all.
+            check_bytes(batch.spool.len(), limits)?;
+            Ok((batch, next))
         })?;
-        known.note(&finals);
+        *known = next;
         Ok(batch)
     }
 }
@@ -142,34 +148,19 @@ fn check_keys(items: &[LogItem], limits: &BatchLimits) -> Result<()> {
     Ok(())
 }
 
-fn write_batch(
+fn write_changes(
     connection: &mut Connection,
-    mut writer: BatchWriter,
+    writer: &mut BatchWriter,
     items: &[LogItem],
-    known: &FinalsKnown,
     limits: &BatchLimits,
-) -> Result<(Batch, Finals)> {
+) -> Result<()> {
     for item in items {
         writer.item(item)?;
     }
     for (table, keys) in plan::plan(items)?.puts {
-        write_rows(connection, &mut writer, &table, &keys, limits)?;
+        write_rows(connection, writer, &table, &keys, limits)?;
     }
-    let finals = Finals::read(connection)?;
-    let changed = known.changed(&finals);
-    if changed.sequences {
-        writer.sequences(&finals.sequences)?;
-    }
-    if changed.header {
-        writer.pragmas(finals.header)?;
-    }
-    if changed.triggers {
-        writer.triggers(&finals.triggers)?;
-    }
-    let batch = writer.finish()?;
-    // Not rows alone make it long, and the receiver counts all.
-    check_bytes(batch.spool.len(), limits)?;
-    Ok((batch, finals))
+    Ok(())
 }
 
 fn write_rows(
@@ -179,77 +170,42 @@ fn write_rows(
     keys: &[i64],
     limits: &BatchLimits,
 ) -> Result<()> {
-    let shape = Objects::of(connection)?.shape(table)?.ok_or_else(|| {
+    let table = Objects::of(connection)?.statements(table)?.ok_or_else(|| {
         Error::Corrupt(format!("the log names table {table}, which does not exist"))
     })?;
-    writer.table(&shape.name, &shape.columns)?;
+    writer.table(&table.shape.name, &table.shape.columns)?;
     let mut rows = RowWriter {
-        by_range: range_query(&shape),
-        by_list: list_query(&shape),
         connection,
         writer,
         limits,
     };
-    for stretch in stretches(keys, READ_RANGE) {
+    let density = Density {
+        keys_min: READ_RANGE.keys_min.min(keys.len()),
+        ..READ_RANGE
+    };
+    for stretch in stretches(keys, density) {
         match stretch {
-            Stretch::Range(keys) => rows.write_range(keys)?,
-            Stretch::Scattered(keys) => rows.write_scattered(keys)?,
+            Stretch::Range(keys) => {
+                let ends = [keys[0].into(), keys[keys.len() - 1].into()];
+                rows.write(&table.by_range, &ends, keys)?;
+            }
+            Stretch::Scattered(keys) => {
+                for keys in keys.chunks(LIST_KEYS) {
+                    rows.write(&table.by_list, &[json_list(keys).into()], keys)?;
+                }
+            }
         }
     }
     Ok(())
-}
-
-/// Both queries walk the row ids in ascending order without being told to, which
-/// [`RowWriter::write`] checks: an ORDER BY would make the engine sort whole rows.
-pub(crate) fn range_query(shape: &TableShape) -> String {
-    let rowid = names::quote(&shape.rowid_alias);
-    format!(
-        "SELECT {rowid}, {} FROM {} NOT INDEXED WHERE {rowid} BETWEEN ? AND ?",
-        shape.column_list(),
-        shape.quoted_name(),
-    )
-}
-
-/// Rows by a JSON list of ascending row ids: row id and stored columns, in the list's order.
-pub(crate) fn list_query(shape: &TableShape) -> String {
-    let mut columns = format!("r.{}", names::quote(&shape.rowid_alias));
-    for column in &shape.columns {
-        columns.push_str(", r.");
-        columns.push_str(&names::quote(column));
-    }
-    format!(
-        "SELECT {columns} FROM json_each(?) AS k CROSS JOIN {} AS r ON r.{} = k.value",
-        shape.quoted_name(),
-        names::quote(&shape.rowid_alias),
-    )
 }
 
 struct RowWriter<'a> {
     connection: &'a mut Connection,
     writer: &'a mut BatchWriter,
     limits: &'a BatchLimits,
-    by_range: String,
-    by_list: String,
 }
 
 impl RowWriter<'_> {
-    fn write_range(&mut self, keys: &[i64]) -> Result<()> {
-        let ends = [keys[0].into(), keys[keys.len() - 1].into()];
-        let sql = std::mem::take(&mut self.by_range);
-        self.write(&sql, &ends, keys)?;
-        self.by_range = sql;
-        Ok(())
-    }
-
-    fn write_scattered(&mut self, keys: &[i64]) -> Result<()> {
-        let sql = std::mem::take(&mut self.by_list);
-        for keys in keys.chunks(LIST_KEYS) {
-            self.write(&sql, &[json_list(keys).into()], keys)?;
-        }
-        self.by_list = sql;
-        Ok(())
-    }
-
     /// Writes those of the rows found that are among the keys.
     fn write(&mut self, sql: &str, params: &[Value], keys: &[i64]) -> Result<()> {
         let mut wanted = keys.iter().copied().peekable();

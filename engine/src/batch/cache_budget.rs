@@ -33,6 +33,11 @@ pub(super) struct CacheBudget {
 impl Need {
     /// `None` where nobody can tell: a schema statement may write a whole table again.
     pub fn of(connection: &mut Connection, batch: &Spool) -> Result<Option<Self>> {
+        let database = connection.database_bytes()?;
+        Self::within(database, connection, batch)
+    }
+
+    fn within(database: u64, connection: &Connection, batch: &Spool) -> Result<Option<Self>> {
         let (mut reader, _) = BatchReader::open(batch)?;
         let (mut pages, mut trees_max) = (0, 1);
         while let Record::Item(item) = reader.read()? {
@@ -46,11 +51,10 @@ impl Need {
                 trees_max = trees_max.max(1 + indexes);
             }
         }
-        let page_count = connection.query_integer("PRAGMA page_count", &[])?;
         Ok(Some(Self {
             // A page that overflows shares with its neighbours, and a new one may stay half empty.
             touched: 3 * pages * connection.page_bytes(),
-            database: page_count.unwrap_or(0).unsigned_abs() * connection.page_bytes(),
+            database,
             added: 2 * trees_max * batch.len(),
         }))
     }
@@ -82,6 +86,17 @@ impl CacheBudget {
     /// How much there is now.
     pub fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// How many of these batches, from the first, have no schema statement and fit into the usual cache together.
+    pub fn count_small(&self, connection: &Connection, batches: &[&Spool]) -> usize {
+        let mut all = Need::default();
+        let needs = batches.iter().map_while(|batch| {
+            let batch = Some(batch).filter(|it| it.len() <= self.usual)?;
+            all = all.and(Need::within(u64::MAX, connection, batch).ok()??);
+            (all.bytes() <= self.usual).then_some(())
+        });
+        needs.count()
     }
 
     /// True when so much may be made.

@@ -12,6 +12,8 @@
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::adapter::Connection;
+use crate::batch::BatchWriter;
+use crate::change::Seq;
 use crate::codec;
 use crate::error::{Error, Result};
 use crate::names;
@@ -54,6 +56,8 @@ pub struct FinalsKnown {
     sequences: Option<u128>,
     header: Option<HeaderValues>,
     triggers: Option<u128>,
+    /// The position and the version of the schema at which they were read.
+    pub(super) read_at: Option<(Seq, i64)>,
 }
 
 /// Which final values a batch must carry.
@@ -70,11 +74,10 @@ pub struct Changed {
 impl Finals {
     /// Reads all of them; inside a transaction they belong together.
     pub fn read(connection: &mut Connection) -> Result<Self> {
-        let live = Objects::of(connection)?.live_triggers.clone();
         Ok(Self {
             sequences: read_sequences(connection)?,
             header: read_header(connection)?,
-            triggers: triggers::set_beside(connection, live)?,
+            triggers: read_triggers(connection)?,
         })
     }
 }
@@ -94,7 +97,49 @@ impl FinalsKnown {
         self.sequences = Some(hash_sequences(&finals.sequences));
         self.header = Some(finals.header);
         self.triggers = Some(hash_triggers(&finals.triggers));
+        self.read_at = None;
     }
+
+    /// True when this receiver has all that `other` has.
+    pub fn includes(&self, other: &Self) -> bool {
+        let values = |it: &Self| (it.sequences, it.header, it.triggers);
+        other.header.is_none() || values(self) == values(other)
+    }
+
+    /// Adds what the receiver lacks to a batch, and gives what it has then.
+    pub(super) fn write_changed(
+        &self,
+        connection: &mut Connection,
+        writer: &mut BatchWriter,
+        has_same_triggers: bool,
+    ) -> Result<Self> {
+        let (sequences, header) = (read_sequences(connection)?, read_header(connection)?);
+        let mut next = Self {
+            sequences: Some(hash_sequences(&sequences)),
+            header: Some(header),
+            triggers: self.triggers,
+            read_at: None,
+        };
+        if next.sequences != self.sequences {
+            writer.sequences(&sequences)?;
+        }
+        if next.header != self.header {
+            writer.pragmas(header)?;
+        }
+        if !has_same_triggers {
+            let triggers = read_triggers(connection)?;
+            next.triggers = Some(hash_triggers(&triggers));
+            if next.triggers != self.triggers {
+                writer.triggers(&triggers)?;
+            }
+        }
+        Ok(next)
+    }
+}
+
+fn read_triggers(connection: &mut Connection) -> Result<Vec<Trigger>> {
+    let live = Objects::of(connection)?.live_triggers.clone();
+    triggers::set_beside(connection, live)
 }
 
 /// The user's sequences, by name.
@@ -149,13 +194,9 @@ fn named<'s>(sorted: &'s [Sequence], name: &str) -> &'s [Sequence] {
 
 /// `user_version` and `application_id`.
 pub fn read_header(connection: &mut Connection) -> Result<HeaderValues> {
-    let mut read = |pragma: &str| -> Result<i64> {
-        let value = connection.query_integer(pragma, &[])?;
-        value.ok_or_else(|| Error::Corrupt(format!("no value from {pragma}")))
-    };
     Ok(HeaderValues {
-        user_version: read("PRAGMA user_version")?,
-        application_id: read("PRAGMA application_id")?,
+        user_version: connection.user_version()?,
+        application_id: connection.application_id()?,
     })
 }
 

@@ -10,7 +10,6 @@
 use std::collections::HashMap;
 
 use crate::adapter::Connection;
-use crate::batch::batch_reader::{list_query, range_query};
 use crate::batch::plan::Plan;
 use crate::batch::rows::{self, json_list};
 use crate::batch::spool::Spool;
@@ -20,6 +19,7 @@ use crate::error::Result;
 use crate::names;
 use crate::schema::TableShape;
 use crate::schema::objects::Objects;
+use crate::schema::row_statements::{list_query, range_query};
 use crate::value::{Value, ValueRef};
 
 /// Fewer keys of rows that may be here are not worth a second reading.

@@ -7,11 +7,13 @@
 //! lists are the exception, because a list costs half a millisecond by itself.
 
 use std::iter::Peekable;
+use std::sync::Arc;
 
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::names;
 use crate::schema::TableShape;
+use crate::schema::row_statements::{RowStatements, highest_key_query};
 use crate::value::{Value, ValueRef};
 
 /// A list of keys is worth its start from this many on.
@@ -23,10 +25,6 @@ const DELETE_RANGE: Density = Density {
     gap_max: 1,
     keys_min: 8,
 };
-/// Rows of one INSERT.
-const PUT_ROWS_MAX: usize = 16;
-/// Values of one INSERT: tables of many columns take fewer rows.
-const PUT_VALUES_MAX: usize = 1024;
 /// Bytes that wait for one INSERT; a row larger than that goes alone.
 const PUT_BYTES_MAX: usize = 256 << 10;
 
@@ -50,14 +48,11 @@ pub(crate) struct Density {
 
 /// Rows on their way into a table, which go in together.
 pub(crate) struct Puts {
-    table: String,
+    table: Arc<RowStatements>,
     /// Touched keys that no row has come for yet.
     keys: std::vec::IntoIter<i64>,
     /// Those of them whose rows are right already.
     settled: Peekable<std::vec::IntoIter<i64>>,
-    insert_one: String,
-    insert_many: String,
-    rows_max: usize,
     /// Row id and columns, one row after the other.
     waiting: Vec<Value>,
     waiting_bytes: usize,
@@ -66,17 +61,13 @@ pub(crate) struct Puts {
 
 impl Puts {
     /// Rows for these keys, ascending, and no others. Those of `settled` are not put.
-    pub fn new(shape: &TableShape, keys: Vec<i64>, settled: Vec<i64>) -> Self {
-        let width = shape.columns.len() + 1;
-        let rows_max = (PUT_VALUES_MAX / width).clamp(1, PUT_ROWS_MAX);
+    pub fn new(table: Arc<RowStatements>, keys: Vec<i64>, settled: Vec<i64>) -> Self {
+        let width = table.shape.columns.len() + 1;
         Self {
-            table: shape.name.clone(),
+            waiting: Vec::with_capacity(width * table.rows_max.min(keys.len())),
+            table,
             keys: keys.into_iter(),
             settled: settled.into_iter().peekable(),
-            insert_one: insert(shape, 1),
-            insert_many: insert(shape, rows_max),
-            rows_max,
-            waiting: Vec::with_capacity(width * rows_max),
             waiting_bytes: 0,
             width,
         }
@@ -93,7 +84,7 @@ impl Puts {
         if !self.keys.any(|key| key == rowid) {
             return Err(Error::Diverging(format!(
                 "row {rowid} of table {}, which the log does not name",
-                self.table
+                self.table.shape.name
             )));
         }
         if self.settled.next_if_eq(&rowid).is_some() {
@@ -102,12 +93,15 @@ impl Puts {
         self.waiting.push(Value::Integer(rowid));
         for value in values {
             let value = value.to_value().ok_or_else(|| {
-                Error::Format(format!("text that is not UTF-8 in table {}", self.table))
+                Error::Format(format!(
+                    "text that is not UTF-8 in table {}",
+                    self.table.shape.name
+                ))
             })?;
             self.waiting_bytes += value.size_bytes();
             self.waiting.push(value);
         }
-        let is_full = self.waiting.len() == self.width * self.rows_max;
+        let is_full = self.waiting.len() == self.width * self.table.rows_max;
         if is_full || self.waiting_bytes > PUT_BYTES_MAX {
             self.flush(connection)?;
         }
@@ -116,15 +110,15 @@ impl Puts {
 
     /// Puts what waits. Whatever is in the way should not be there, also where a key is declared ON CONFLICT REPLACE.
     pub fn flush(&mut self, connection: &mut Connection) -> Result<()> {
-        let all = self.waiting.len() == self.width * self.rows_max;
+        let all = self.waiting.len() == self.width * self.table.rows_max;
         let (sql, width) = match all {
-            true => (&self.insert_many, self.waiting.len()),
-            false => (&self.insert_one, self.width),
+            true => (&self.table.insert_many, self.waiting.len()),
+            false => (&self.table.insert_one, self.width),
         };
         for rows in self.waiting.chunks_exact(width) {
             let expected = (rows.len() / self.width) as i64;
             let values = rows.iter().map(Value::as_ref);
-            run_on(connection, sql, values, expected, &self.table)?;
+            run_on(connection, sql, values, expected, &self.table.shape.name)?;
         }
         self.waiting.clear();
         self.waiting_bytes = 0;
@@ -135,16 +129,21 @@ impl Puts {
 /// Deletes the rows of these ascending keys, where they exist.
 pub(crate) fn delete_rows(
     connection: &mut Connection,
-    shape: &TableShape,
+    table: &RowStatements,
     keys: &[i64],
 ) -> Result<()> {
-    let (table, rowid) = (shape.quoted_name(), names::quote(&shape.rowid_alias));
-    let Some(highest) = highest_key(connection, shape)? else {
+    let Some(highest) = connection.query_integer(&table.highest_key, &[])? else {
         return Ok(());
     };
     // Keys beyond the last row are new ones: a bulk load deletes nothing.
     let present = keys.partition_point(|key| *key <= highest);
-    let delete = |condition: &str| format!("DELETE FROM {table} WHERE {rowid} {condition}");
+    let delete = |condition: &str| {
+        let (table, rowid) = (
+            table.shape.quoted_name(),
+            names::quote(&table.shape.rowid_alias),
+        );
+        format!("DELETE FROM {table} WHERE {rowid} {condition}")
+    };
     for stretch in stretches(&keys[..present], DELETE_RANGE) {
         match stretch {
             Stretch::Range(keys) => {
@@ -172,8 +171,7 @@ pub(crate) fn delete_rows(
 
 /// The row id of a table's last row.
 pub(crate) fn highest_key(connection: &mut Connection, shape: &TableShape) -> Result<Option<i64>> {
-    let (table, rowid) = (shape.quoted_name(), names::quote(&shape.rowid_alias));
-    connection.query_integer(&format!("SELECT max({rowid}) FROM {table}"), &[])
+    connection.query_integer(&highest_key_query(shape), &[])
 }
 
 /// Cuts ascending keys into ranges and what lies scattered between them, in order.
@@ -251,17 +249,6 @@ pub(crate) fn run_on<'p>(
             "a statement for {expected} rows of table {table} changed {changed}"
         ))),
     }
-}
-
-fn insert(shape: &TableShape, rows: usize) -> String {
-    let row = format!("(?{})", ", ?".repeat(shape.columns.len()));
-    format!(
-        "INSERT OR ABORT INTO {}({}, {}) VALUES {}",
-        shape.quoted_name(),
-        names::quote(&shape.rowid_alias),
-        shape.column_list(),
-        vec![row.as_str(); rows].join(", ")
-    )
 }
 
 #[cfg(test)]

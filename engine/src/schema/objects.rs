@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
+use parking_lot::Mutex;
+use rustc_hash::FxHashMap;
 use tidegate_sql::schema_rows::{SchemaRow, SchemaRows};
 
 use super::TableShape;
+use super::row_statements::RowStatements;
 use super::triggers::{self, Trigger};
 use crate::adapter::Connection;
 use crate::error::Result;
@@ -12,6 +15,8 @@ use crate::error::Result;
 /// Of one version of the schema.
 pub(crate) struct Objects {
     rows: SchemaRows,
+    /// By the names under which they were asked for.
+    statements: Mutex<FxHashMap<String, Arc<RowStatements>>>,
     /// Those that would fire, in creation order.
     pub live_triggers: Vec<Trigger>,
 }
@@ -35,9 +40,21 @@ impl Objects {
             .transpose()
     }
 
+    /// The same with the statements for its rows.
+    pub fn statements(&self, name: &str) -> Result<Option<Arc<RowStatements>>> {
+        let mut kept = self.statements.lock();
+        if !kept.contains_key(name)
+            && let Some(shape) = self.shape(name)?
+        {
+            kept.insert(name.to_owned(), Arc::new(RowStatements::of(shape)));
+        }
+        Ok(kept.get(name).cloned())
+    }
+
     fn read(connection: &mut Connection) -> Result<Self> {
         Ok(Self {
             rows: connection.schema_rows()?,
+            statements: Mutex::default(),
             live_triggers: triggers::live_triggers(connection)?,
         })
     }

@@ -31,7 +31,6 @@ use std::path::{Path, PathBuf};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use crate::adapter::Connection;
-use crate::batch::batch_reader::list_query;
 use crate::batch::finals;
 use crate::batch::plan;
 use crate::batch::rows::json_list;
@@ -42,6 +41,7 @@ use crate::log::meta;
 use crate::log::view::ReadView;
 use crate::log::{self, COMMIT_RECORD};
 use crate::names;
+use crate::schema::row_statements::list_query;
 use crate::schema::triggers;
 use crate::schema::{TableShape, table_shape};
 use crate::value::ValueRef;

@@ -1,7 +1,7 @@
 //! What must never pass in silence: whatever shows that a copy is not what it should be.
 
 use tidegate_engine::testing::Replica;
-use tidegate_engine::{Error, Seq, Spool, Store};
+use tidegate_engine::{Error, ReadView, Seq, Spool, Store};
 
 use crate::Bench;
 
@@ -184,4 +184,32 @@ fn a_trigger_that_came_alive_on_a_replica_is_put_to_sleep_before_the_first_apply
     replica.follow(&primary.store).unwrap();
     let differences = tidegate_engine::testing::differences(&primary.store, &replica.store);
     assert_eq!(differences.unwrap(), Vec::<String>::new());
+}
+
+#[test]
+fn a_run_of_batches_ends_before_the_one_that_fails() {
+    let mut bench = Bench::with(SETUP);
+    tamper(
+        &bench.pair.replica.store,
+        "INSERT INTO t VALUES (50, 'planted')",
+    );
+    let (mut from, mut known) = (bench.pair.replica.applier.position(), Default::default());
+    let batches = ["c", "d", "planted", "e"].map(|value| {
+        bench.run(&format!("INSERT INTO t(v) VALUES ('{value}')"));
+        let store = &bench.pair.primary.store;
+        let mut reader = store.reader().unwrap();
+        let mut view = ReadView::begin(&mut reader, store.gate()).unwrap();
+        let batch = view.read_batch(from, &mut known, store.dir(), &Default::default());
+        from = view.head();
+        batch.unwrap().unwrap()
+    });
+    let spools = batches.each_ref().map(|batch| &batch.spool);
+    let Replica { applier, store, .. } = &mut bench.pair.replica;
+    assert_eq!(applier.apply_run(&spools).unwrap().len(), 2);
+    let error = applier.apply_run(&spools[2..]).unwrap_err();
+    assert!(matches!(error, Error::Diverging(_)), "{error}");
+    assert_eq!(applier.position(), batches[1].to);
+    tamper(store, "DELETE FROM t WHERE id = 50");
+    assert_eq!(applier.apply_run(&spools[2..]).unwrap().len(), 2);
+    bench.equal();
 }

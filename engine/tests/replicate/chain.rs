@@ -179,3 +179,13 @@ fn an_adopted_file_cannot_be_fed_from_the_beginning() {
     let error = replica.follow(&primary.store).unwrap_err();
     assert_eq!(error.code(), "TIDEGATE_NOT_READY", "{error}");
 }
+
+#[test]
+fn a_copy_keeps_no_counter_of_its_log_and_capture_needs_none() {
+    let bench = Bench::with(SETUP);
+    let at = bench.pair.replica.applier.position();
+    let mut second = bench.pair.replica.promote("second").unwrap();
+    assert_eq!(opening_of(&mut second), (2, at.next()));
+    let counters = second.rows("SELECT seq FROM sqlite_sequence WHERE name = 'turso_cdc'");
+    assert!(counters.unwrap().is_empty());
+}

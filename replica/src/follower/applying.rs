@@ -1,6 +1,7 @@
 //! The thread that owns a replica's only writing connection.
 //!
-//! Work comes in the order of the stream: batches, and comparisons that belong between them.
+//! Work comes in the order of the stream: batches, and comparisons that belong between them. Small batches that
+//! wait together share a transaction.
 //! The first batch that cannot be applied is the last: nothing behind it is looked at, and
 //! nothing is ever skipped.
 
@@ -142,19 +143,26 @@ struct Worker {
 
 impl Worker {
     fn run(mut self, mut queue: mpsc::Receiver<Work>) {
-        while let Some(work) = queue.blocking_recv() {
+        let mut next = None;
+        while let Some(work) = next.take().or_else(|| queue.blocking_recv()) {
             match work {
-                Work::Batch(received) => match self.apply(received) {
-                    Ok(applied) => {
-                        self.tell(Event::Applied(applied));
-                        self.engine.maintain(false);
+                Work::Batch(received) => {
+                    let mut run = vec![received];
+                    for _ in 0..queue.len() {
+                        match queue.try_recv() {
+                            Ok(Work::Batch(received)) => run.push(received),
+                            other => {
+                                next = other.ok();
+                                break;
+                            }
+                        }
                     }
-                    Err(error) => {
+                    if let Err(error) = self.apply_all(run) {
                         tracing::error!(%error, "a batch cannot be applied; the stream stops here");
                         self.tell(Event::Failed(error));
                         break;
                     }
-                },
+                }
                 Work::Idle => self.engine.maintain(true),
                 Work::Compare(stream, comparison) => self.compare(stream, comparison),
                 Work::Barrier(reached) => {
@@ -165,7 +173,16 @@ impl Worker {
         self.comparer.stop();
     }
 
-    fn apply(&mut self, mut received: Received) -> Result<Applied, EngineError> {
+    fn apply_all(&mut self, mut run: Vec<Received>) -> Result<(), EngineError> {
+        while !run.is_empty() {
+            self.apply(&mut run)?;
+            self.engine.maintain(false);
+        }
+        Ok(())
+    }
+
+    /// Takes the batches of one transaction from the front.
+    fn apply(&mut self, run: &mut Vec<Received>) -> Result<(), EngineError> {
         if let Some(why) = self.engine.fatal().borrow().clone() {
             // The log may be the only durable copy of what was acknowledged.
             return Err(EngineError::Fatal(why));
@@ -173,24 +190,30 @@ impl Worker {
         // A node that waits for this node's word would be told of rows that no restart finds.
         self.engine.check_files()?;
         let begun = Instant::now();
-        let applied = self.applier.apply(&mut received.spool)?;
-        if applied.to != received.to {
+        let spools = Vec::from_iter(run.iter().map(|received| &received.spool));
+        let all = self.applier.apply_run(&spools)?;
+        if let Some((applied, received)) = all.iter().zip(&*run).find(|(a, r)| a.to != r.to) {
             return Err(EngineError::Diverging(format!(
                 "a batch announced as ending at {} ends at {}",
                 received.to, applied.to
             )));
         }
-        self.engine.note_applied(Head {
-            seq: applied.to,
-            committed_ms: applied.committed_ms,
-        })?;
-        Ok(Applied {
-            to: applied.to,
-            committed_ms: received.committed_ms,
-            rows: applied.rows,
-            bytes: received.spool.len(),
-            took: begun.elapsed(),
-        })
+        let last = all.last().expect("the first batch at least");
+        let head = Head {
+            seq: last.to,
+            committed_ms: last.committed_ms,
+        };
+        self.engine.note_applied_by(&mut self.applier, head)?;
+        for (applied, received) in all.iter().zip(run.drain(..all.len())) {
+            self.tell(Event::Applied(Applied {
+                to: applied.to,
+                committed_ms: received.committed_ms,
+                rows: applied.rows,
+                bytes: received.spool.len(),
+                took: begun.elapsed(),
+            }));
+        }
+        Ok(())
     }
 
     fn compare(&self, stream: u64, comparison: Comparison) {

@@ -175,9 +175,12 @@ impl Sink<'_> {
         let interval = self.follower.settings().heartbeat_interval;
         let mut ticks = tokio::time::interval(interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let work = self.applying.work.clone();
         loop {
+            if let Some(Err(refused)) = self.pending.take().map(|it| work.try_send(it)) {
+                self.pending = Some(refused.into_inner());
+            }
             self.publish();
-            let work = self.applying.work.clone();
             tokio::select! {
                 biased;
                 () = stop.cancelled() => return Ok(()),
@@ -281,10 +284,15 @@ impl Sink<'_> {
     }
 
     fn on_applied(&mut self, applied: Applied) -> Result<(), Ended> {
+        let had_caught_up = self.following.has_caught_up();
         self.following.note_applied(applied.to);
         self.busy = Some(Instant::now());
         self.follower.note_applied(applied);
-        self.say(wire::ack(self.following.received(), applied.to))
+        self.say(wire::ack(self.following.received(), applied.to))?;
+        match had_caught_up {
+            true => Ok(()),
+            false => self.ask_if_due(Instant::now()),
+        }
     }
 
     /// Enters the result into the book and answers the source.
@@ -342,6 +350,10 @@ impl Sink<'_> {
             u64::try_from(stream_ms).unwrap_or(u64::MAX),
         ))?;
         self.use_idle_time(now);
+        self.ask_if_due(now)
+    }
+
+    fn ask_if_due(&mut self, now: Instant) -> Result<(), Ended> {
         let settings = self.follower.settings();
         let proof = self.follower.prover().proof();
         match self.following.pass_to_ask(proof, &settings, now) {

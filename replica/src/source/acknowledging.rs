@@ -52,6 +52,12 @@ impl Followers {
         }
     }
 
+    pub(super) fn counts(&self, node: &NodeId) -> bool {
+        let counted = self.lock_counted();
+        let all = self.status.borrow();
+        all.get(node).is_some_and(|it| counts(it, counted.as_ref()))
+    }
+
     fn lock_counted(&self) -> MutexGuard<'_, Option<BTreeSet<u64>>> {
         self.counted.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -66,10 +72,12 @@ fn note(engine: &Engine, followers: &Followers) {
 
 /// The position of each replica that counts.
 fn held(all: &BTreeMap<NodeId, FollowerStatus>, counted: Option<&BTreeSet<u64>>) -> Vec<Seq> {
-    let counts =
-        |status: &FollowerStatus| counted.is_none_or(|members| members.contains(&status.member));
-    let attached = all.values().filter(|s| s.is_attached() && counts(s));
+    let attached = all.values().filter(|status| counts(status, counted));
     attached.map(|status| status.applied).collect()
+}
+
+fn counts(status: &FollowerStatus, counted: Option<&BTreeSet<u64>>) -> bool {
+    status.is_attached() && counted.is_none_or(|members| members.contains(&status.member))
 }
 
 impl FollowerStatus {

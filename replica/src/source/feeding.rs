@@ -143,6 +143,11 @@ impl Feeding {
         self.window.has_room()
     }
 
+    /// How many more small batches may be sent.
+    pub(super) fn room(&self) -> usize {
+        self.window.room()
+    }
+
     /// Writes down what others may know. The log is held from where the follower durably is.
     pub fn show(&self, status: &mut FollowerStatus) {
         status.heard = self.heard_last;

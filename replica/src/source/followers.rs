@@ -22,6 +22,7 @@ use crate::ids::{BootId, NodeId};
 use crate::proof::counts::Passes;
 use crate::proof::{PassProgress, PassReport};
 use crate::source::retention::Held;
+use crate::source::ring;
 use crate::wire::Hello;
 
 /// Why a node cannot have a slot.
@@ -106,6 +107,8 @@ pub struct Followers {
     base_backup: watch::Sender<Option<String>>,
     /// Members whose acknowledgements count; `None` for everybody's. See `acknowledging`.
     pub(crate) counted: Mutex<Option<BTreeSet<u64>>>,
+    /// The batches that their sources share.
+    pub(super) ring: Mutex<ring::Current>,
     /// The sessions that followers forward to this node.
     pub(crate) sessions: TaskTracker,
     /// Those take no more calls.
@@ -121,15 +124,22 @@ struct Stream {
 
 /// A stream's place in the register. Given up when dropped.
 pub struct Attached<'a> {
-    followers: &'a Followers,
-    node: NodeId,
-    number: u64,
+    pub(super) followers: &'a Followers,
+    place: Place,
     /// Since when it has lacked something, as far as an earlier stream told.
     pub behind_since: Option<Instant>,
     /// Cancelled when a newer stream of the same node takes over.
     pub cancel: CancellationToken,
     /// What others want from the stream.
     pub commands: mpsc::Receiver<Command>,
+}
+
+/// The entry of one stream in the register.
+#[derive(Clone)]
+pub(super) struct Place {
+    register: watch::Sender<BTreeMap<NodeId, FollowerStatus>>,
+    node: NodeId,
+    number: u64,
 }
 
 impl Default for Followers {
@@ -150,6 +160,7 @@ impl Followers {
             feed_uses: watch::Sender::new(0),
             base_backup: watch::Sender::new(None),
             counted: Mutex::new(None),
+            ring: Mutex::default(),
             sessions: TaskTracker::new(),
             dismissed: CancellationToken::new(),
         }
@@ -269,8 +280,11 @@ impl Followers {
         }
         Ok(Attached {
             followers: self,
-            node: node.clone(),
-            number,
+            place: Place {
+                register: self.status.clone(),
+                node: node.clone(),
+                number,
+            },
             behind_since,
             cancel,
             commands,
@@ -363,12 +377,12 @@ impl FollowerStatus {
     }
 }
 
-impl Attached<'_> {
-    /// Publishes a change of this follower. Does nothing once a newer stream has taken over.
+impl Place {
+    /// Does nothing once the stream has ended, or a newer one has taken over.
     pub fn publish(&self, change: impl FnOnce(&mut FollowerStatus)) {
-        self.followers.status.send_if_modified(|all| {
+        self.register.send_if_modified(|all| {
             let status = all.get_mut(&self.node);
-            let status = status.filter(|status| status.connects == self.number);
+            let status = status.filter(|status| status.connected && status.connects == self.number);
             match status {
                 Some(status) => {
                     change(status);
@@ -377,6 +391,22 @@ impl Attached<'_> {
                 None => false,
             }
         });
+    }
+}
+
+impl Attached<'_> {
+    /// Publishes a change of this follower. Does nothing once a newer stream has taken over.
+    pub fn publish(&self, change: impl FnOnce(&mut FollowerStatus)) {
+        self.place.publish(change);
+    }
+
+    pub(super) fn place(&self) -> Place {
+        self.place.clone()
+    }
+
+    /// True while its acknowledgements count.
+    pub(super) fn counts(&self) -> bool {
+        self.followers.counts(&self.place.node)
     }
 
     /// Why the stream ends.
@@ -394,10 +424,10 @@ impl Drop for Attached<'_> {
         });
         let mut streams = self.followers.lock();
         if streams
-            .get(&self.node)
-            .is_some_and(|stream| stream.number == self.number)
+            .get(&self.place.node)
+            .is_some_and(|stream| stream.number == self.place.number)
         {
-            streams.remove(&self.node);
+            streams.remove(&self.place.node);
         }
     }
 }
@@ -509,7 +539,7 @@ mod tests {
         }
         let status = followers.status();
         assert_eq!(status.borrow().len(), FOLLOWERS_MAX);
-        assert!(status.borrow().contains_key(&kept.node));
+        assert!(status.borrow().contains_key(&kept.place.node));
         assert!(!status.borrow().contains_key(&node("n0")));
     }
 

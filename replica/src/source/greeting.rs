@@ -4,8 +4,8 @@
 //! each interval that this node is alive. The handshake is decided on the thread, because it
 //! reads the database.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use tidegate_engine::adapter::Connection;
 use tidegate_engine::meta::Level;
@@ -21,6 +21,7 @@ use tonic::{Status, Streaming};
 use crate::error::{Error, Result};
 use crate::history::{Admission, Refusal, SnapshotReason, SourceFacts, Standing, admit};
 use crate::ids::ClusterId;
+use crate::source::account::Account;
 use crate::source::caller::Caller;
 use crate::source::followers::Attached;
 use crate::source::peer::{Met, NodeFacts, Peer};
@@ -32,6 +33,15 @@ use crate::wire::{Accepted, FromFollower, Greeting, Hello, Refused, SourceClock}
 /// Messages of a follower that wait for the source's thread. When they are full the stream is
 /// not read: the follower feels it.
 const INBOUND_MAX: usize = 64;
+
+/// What the task that reads a stream shares with the others.
+#[derive(Default)]
+struct Hearing {
+    /// The follower's clock as it was heard last.
+    stream_ms: AtomicU64,
+    /// Once the follower is accepted.
+    account: OnceLock<Arc<Account>>,
+}
 
 /// A stream that was just opened.
 pub struct Incoming {
@@ -69,12 +79,12 @@ impl Incoming {
         let (sender, inbound) = mpsc::channel(INBOUND_MAX);
         let stop = self.stop.clone();
         self.watch_engine();
-        let heard_ms = Arc::new(AtomicU64::new(0));
-        if let Err(error) = self.spawn(hello, build, inbound, heard_ms.clone()) {
+        let hearing = Arc::new(Hearing::default());
+        if let Err(error) = self.spawn(hello, build, inbound, hearing.clone()) {
             tracing::error!(%error, "cannot start a thread for a replica");
             return;
         }
-        let pump = pump(self.messages, sender, heard_ms);
+        let pump = pump(self.messages, sender, hearing);
         tokio::select! {
             () = stop.cancelled() => {}
             () = pump => {}
@@ -118,14 +128,14 @@ impl Incoming {
         hello: Hello,
         build: slots::Build,
         inbound: Inbound,
-        heard_ms: Arc<AtomicU64>,
+        hearing: Arc<Hearing>,
     ) -> Result<()> {
         let serving = Serving {
             peer: self.peer.clone(),
             engine: self.engine.clone(),
             outbound: self.outbound.clone(),
             stop: self.stop.clone(),
-            heard_ms,
+            hearing,
             build,
             runtime: Handle::current(),
         };
@@ -138,14 +148,13 @@ impl Incoming {
     }
 }
 
-/// Reads the stream until it ends or says something wrong. `heard_ms` is the follower's clock as
-/// it was heard last.
+/// Reads the stream until it ends or says something wrong.
 async fn pump(
     mut messages: Streaming<pb::FollowerMessage>,
     sender: mpsc::Sender<Result<FromFollower>>,
-    heard_ms: Arc<AtomicU64>,
+    hearing: Arc<Hearing>,
 ) {
-    loop {
+    for before in 0.. {
         let heard = match messages.message().await {
             Ok(Some(message)) => FromFollower::decode(message),
             Ok(None) => return,
@@ -154,8 +163,15 @@ async fn pump(
         if let Ok(FromFollower::Progress { stream_ms, .. }) = &heard
             && let Some(ms) = stream_ms
         {
-            heard_ms.store(*ms, Ordering::Release);
+            hearing.stream_ms.store(*ms, Ordering::Release);
         }
+        let left = heard.and_then(|heard| match hearing.account.get() {
+            Some(account) => account.offer(heard, before),
+            None => Ok(Some(heard)),
+        });
+        let Some(heard) = left.transpose() else {
+            continue;
+        };
         let is_last = heard.is_err();
         if sender.send(heard).await.is_err() || is_last {
             return;
@@ -169,7 +185,7 @@ struct Serving {
     engine: Arc<Engine>,
     outbound: Outbound,
     stop: CancellationToken,
-    heard_ms: Arc<AtomicU64>,
+    hearing: Arc<Hearing>,
     /// What the follower's release supports.
     build: slots::Build,
     runtime: Handle,
@@ -196,13 +212,13 @@ impl Serving {
             head: self.engine.head(),
             floor: self.engine.floor(),
             facts: self.peer.facts.clone(),
-            heard_ms: self.heard_ms.clone(),
+            hearing: self.hearing.clone(),
         };
         let interval = self.peer.settings.heartbeat_interval;
         self.runtime
             .spawn(beating.run(interval, attached.cancel.clone()));
         tracing::info!(node = %hello.node, %applied, "a replica's stream started");
-        let mut source = Source::new(
+        let source = Source::new(
             self.engine.clone(),
             self.peer.settings,
             self.runtime.clone(),
@@ -211,8 +227,9 @@ impl Serving {
             applied,
         );
         if self.build.level > Level::First {
-            source.pipeline();
+            source.account.lock().feeding.pipeline();
         }
+        self.hearing.account.set(source.account.clone()).ok();
         source.run(&mut connection)
     }
 
@@ -352,7 +369,7 @@ struct Beating {
     head: watch::Receiver<tidegate_engine::Head>,
     floor: watch::Receiver<Seq>,
     facts: watch::Receiver<NodeFacts>,
-    heard_ms: Arc<AtomicU64>,
+    hearing: Arc<Hearing>,
 }
 
 impl Beating {
@@ -379,7 +396,7 @@ impl Beating {
 
     fn clock(&self) -> SourceClock {
         // Before the head is read, so that the head is no older.
-        let answers_ms = Some(self.heard_ms.load(Ordering::Acquire));
+        let answers_ms = Some(self.hearing.stream_ms.load(Ordering::Acquire));
         let head = *self.head.borrow();
         SourceClock {
             head: head.seq,

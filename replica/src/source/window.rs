@@ -52,6 +52,11 @@ impl Window {
         self.under_way.len() < self.limits.batches_max && self.bytes < self.limits.bytes_max
     }
 
+    /// How many more small batches may be sent.
+    pub(super) fn room(&self) -> usize {
+        self.limits.batches_max.saturating_sub(self.under_way.len())
+    }
+
     /// A batch that ends at `to` was sent.
     pub fn sent(&mut self, to: Seq, bytes: u64) {
         self.under_way.push_back((to, bytes));

@@ -14,7 +14,7 @@
 
 use std::sync::Arc;
 
-use crate::adapter::Connection;
+use crate::adapter::{Connection, INSERT_LOG_ROW};
 use crate::batch::finals::{self, HeaderValues, Sequence};
 use crate::batch::in_place::{self, Settled};
 use crate::batch::plan::{self, Plan};
@@ -28,8 +28,8 @@ use crate::error::{Error, Result};
 use crate::log::tail;
 use crate::log::{COMMIT_RECORD, INSERT_RECORD};
 use crate::names;
-use crate::schema::TableShape;
 use crate::schema::objects::Objects;
+use crate::schema::row_statements::RowStatements;
 use crate::schema::texts::Change;
 use crate::schema::triggers::{self, Trigger};
 use crate::value::Value;
@@ -84,7 +84,8 @@ pub(super) struct Apply<'c> {
     plan: Plan,
     puts: Option<Puts>,
     settled: Settled,
-    sequences_before: Vec<Sequence>,
+    /// `None` if neither its rows nor its statements can move one.
+    sequences_before: Option<Vec<Sequence>>,
     /// What this copy alone has touched since the batch's start, if it is to be given up.
     pub(super) tail: Option<Touched>,
 }
@@ -99,13 +100,12 @@ impl<'c> Apply<'c> {
             plan: Plan::default(),
             puts: None,
             settled: Settled::new(),
-            sequences_before: Vec::new(),
+            sequences_before: None,
             tail: None,
         })
     }
 
     pub(super) fn run(mut self, reader: &mut BatchReader<'_>) -> Result<Counts> {
-        self.sequences_before = finals::read_sequences(self.connection)?;
         let mut last = Final::default();
         let (mut in_log, mut keys) = (true, 0);
         let batch = reader.spool();
@@ -152,6 +152,10 @@ impl<'c> Apply<'c> {
         if let Some(tail) = &self.tail {
             tail::check_covered(tail, &self.plan.deletes)?;
         }
+        let mut tables = self.plan.puts.keys();
+        if self.plan.has_ddl || tables.any(|table| self.connection.may_have_sequence(table)) {
+            self.sequences_before = Some(finals::read_sequences(self.connection)?);
+        }
         if !self.plan.has_ddl {
             self.settled = in_place::settle(self.connection, batch, &self.plan)?;
         }
@@ -161,8 +165,8 @@ impl<'c> Apply<'c> {
             if let Some(settled) = self.settled.get(&table) {
                 keys.retain(|key| settled.binary_search(key).is_err());
             }
-            let shape = self.shape(&table)?;
-            rows::delete_rows(self.connection, &shape, &keys)?;
+            let table = self.table(&table)?;
+            rows::delete_rows(self.connection, &table, &keys)?;
         }
         if self.plan.has_ddl {
             self.run_statements()?;
@@ -194,11 +198,11 @@ impl<'c> Apply<'c> {
     }
 
     fn begin_table(&mut self, name: &str, columns: &[&str]) -> Result<()> {
-        let shape = self.shape(name)?;
-        if shape.columns != columns {
+        let table = self.table(name)?;
+        if table.shape.columns != columns {
             return Err(Error::Diverging(format!(
                 "table {name} has columns {:?} here and {columns:?} in the batch",
-                shape.columns
+                table.shape.columns
             )));
         }
         let keys = self.plan.puts.remove(&crate::ddl::fold(name));
@@ -207,7 +211,7 @@ impl<'c> Apply<'c> {
         })?;
         self.flush()?;
         let settled = self.settled.remove(&crate::ddl::fold(name));
-        self.puts = Some(Puts::new(&shape, keys, settled.unwrap_or_default()));
+        self.puts = Some(Puts::new(table, keys, settled.unwrap_or_default()));
         Ok(())
     }
 
@@ -221,9 +225,9 @@ impl<'c> Apply<'c> {
     /// Sequences are set even when the batch has none: a put moves them, where on the source
     /// an UPDATE of the key did not.
     fn set_finals(&mut self, last: Final) -> Result<()> {
-        let before = std::mem::take(&mut self.sequences_before);
-        let sequences = last.sequences.unwrap_or(before);
-        finals::write_sequences(self.connection, &sequences)?;
+        if let Some(sequences) = last.sequences.or(self.sequences_before.take()) {
+            finals::write_sequences(self.connection, &sequences)?;
+        }
         if let Some(header) = last.header {
             finals::write_header(self.connection, header)?;
         }
@@ -269,9 +273,6 @@ impl<'c> Apply<'c> {
     /// A row of the engine's own log, as the primary has it.
     fn store_captured(&mut self, seq: Seq, change: i64, touched: [Value; 2]) -> Result<()> {
         let [table, key] = touched;
-        let sql = "INSERT INTO turso_cdc\
-                   (change_id, change_time, change_txn_id, change_type, table_name, id) \
-                   VALUES (?, ?, ?, ?, ?, ?)";
         let time = self.header.committed_ms / 1000;
         let transaction = self.header.from.next().to_sql();
         let row = [
@@ -282,7 +283,7 @@ impl<'c> Apply<'c> {
             table,
             key,
         ];
-        self.store_row(sql, &row)
+        self.store_row(INSERT_LOG_ROW, &row)
     }
 
     fn store_row(&mut self, sql: &str, row: &[Value]) -> Result<()> {
@@ -290,9 +291,8 @@ impl<'c> Apply<'c> {
         Ok(())
     }
 
-    fn shape(&self, table: &str) -> Result<TableShape> {
-        let shape = self.objects.shape(table)?;
-        shape.ok_or_else(|| {
+    fn table(&self, table: &str) -> Result<Arc<RowStatements>> {
+        self.objects.statements(table)?.ok_or_else(|| {
             Error::Diverging(format!("the batch names table {table}, which is not here"))
         })
     }
