@@ -355,6 +355,8 @@ impl Visitor for Pass<'_> {
                 false => arrow_operands::fix(expr, place),
             }
         })?;
+        // Before indexes are looked for, which have this spelling.
+        self.changed |= self.mends_values && Arguments.apply(|| Ok(arguments::fix_format(expr)))?;
         // A trigger must compile as it is stored, also if such an index is the target of its upsert.
         self.changed |= (self.mends_documents || place == Place::Schema)
             && indexed_forms::follow_exact(expr, scope);
@@ -372,8 +374,7 @@ impl Visitor for Pass<'_> {
                 Arguments.apply(|| Ok(rare_values::fix_time_difference(expr, scope)))?;
             self.changed |= Arguments.apply(|| local_times::fix_computed(expr, scope))?;
         }
-        self.changed |= self.mends_values
-            && Arguments.apply(|| Ok(arguments::fix_format(expr) | local_times::fix(expr)?))?;
+        self.changed |= self.mends_values && Arguments.apply(|| local_times::fix(expr))?;
         self.changed |=
             TableFunctionColumns.apply(|| Ok(table_functions::fix_compared(expr, scope)))?;
         if self.has_many_aggregates {

@@ -10,7 +10,7 @@ const REFUSED: &str = "the schema cannot compute";
 const FORMS: [(&str, &str, &str); 9] = [
     ("date(d, '+4 months')", "'2023-02-31'", "'00:00+02:00'"),
     (
-        "strftime('%F', d, 'sub' || 'sec', 4 || ' MONTH')",
+        "strftime(upper('%f'), d, 'sub' || 'sec', 4 || ' MONTH')",
         "2460000.5",
         "'01:00 +02:00'",
     ),
