@@ -76,6 +76,13 @@ impl Health {
                 seq: head.seq.get(),
                 committed_ms: head.committed_ms,
             };
+            if let Some(primary) = status
+                .primary_head
+                .as_mut()
+                .filter(|it| it.seq < status.head.seq)
+            {
+                *primary = status.head;
+            }
             status.log_floor = engine.floor().borrow().get();
             if let Some(why) = engine.lost_files() {
                 replication_status::of_lost_files(&mut status, &why);

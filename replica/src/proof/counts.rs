@@ -23,7 +23,7 @@ pub struct Passes {
 /// What a follower has taken in.
 #[derive(Debug, Clone)]
 pub struct Taken {
-    /// Batches applied, each in one transaction.
+    /// Batches applied.
     pub batches: u64,
     /// Rows of those batches.
     pub rows: u64,

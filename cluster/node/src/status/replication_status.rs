@@ -30,6 +30,8 @@ use crate::status::{
 const PERIOD: Duration = Duration::from_millis(100);
 /// The same for replicas that say nothing.
 const AWAY_PERIOD: Duration = Duration::from_secs(1);
+/// A replica's positions are shown no more often: each change of the status wakes many tasks.
+const POSITIONS_PERIOD: Duration = Duration::from_millis(10);
 
 /// Bounds of readiness in time.
 #[derive(Debug, Clone, Copy)]
@@ -341,6 +343,15 @@ pub async fn watch_follower(
             () = tokio::time::sleep(PERIOD) => {}
             () = stopping.cancelled() => return Ok(()),
         }
+        let is_news = |it: &FollowerState| {
+            snapshot.phase != Phase::Following
+                || it.phase != snapshot.phase
+                || it.proof != snapshot.proof
+        };
+        let pause = POSITIONS_PERIOD.saturating_sub(now.elapsed());
+        tokio::time::timeout(pause, state.wait_for(is_news))
+            .await
+            .ok();
     }
 }
 
