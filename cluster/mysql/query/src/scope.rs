@@ -222,17 +222,29 @@ impl Source {
 }
 
 impl Scope {
+    /// The result column of this name. One that was given the name comes before a table's column that has it.
+    fn alias(&self, name: &str) -> Option<&Typed> {
+        let is_field = |typed: &Typed| {
+            self.sources.iter().any(|source| {
+                let mut fields = source
+                    .fields
+                    .iter()
+                    .filter(|it| names::same(&it.name, name));
+                fields.any(|field| source.typed(field).sql == typed.sql)
+            })
+        };
+        let named = self
+            .aliases
+            .iter()
+            .filter(|it| self.uses_aliases && names::same(&it.0, name));
+        named
+            .map(|it| &it.1)
+            .reduce(|first, next| if is_field(first) { next } else { first })
+    }
+
     /// A name without a table.
     pub fn find(&self, name: &str, clause: Within) -> Result<Option<Typed>, MysqlError> {
-        let alias = || {
-            let found = self
-                .aliases
-                .iter()
-                .find(|(alias, _)| names::same(alias, name));
-            found
-                .filter(|_| self.uses_aliases)
-                .map(|(_, typed)| typed.clone())
-        };
+        let alias = || self.alias(name).cloned();
         if self.aliases_first
             && !self.is_in_aggregate
             && !self.grouped.iter().any(|column| names::same(column, name))

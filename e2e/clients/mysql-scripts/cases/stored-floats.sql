@@ -27,3 +27,6 @@ INSERT INTO t VALUES (4, 1e9, -1e9, -1, 0, -2e0)
 => 1 affected
 SELECT a, b, c, e + 0 FROM t WHERE n = 4
 => '999999.99' | '-99999.99' | '0' | '127'
+CREATE TABLE spelled (a DOUBLE PRECISION(6,2), b REAL(5,1))
+INSERT INTO spelled VALUES (1.239, 1.29)
+SELECT * FROM spelled
