@@ -157,15 +157,17 @@ impl<'a> Source<'a> {
 
     /// Commits that come faster than the followers apply them share a batch, unless their answers wait for it.
     fn gather(&self, shipped: Instant) {
-        if self.engine.options().ack > 0 && self.attached.counts() {
+        let progress = *self.account.lock().feeding.progress();
+        // A forwarded write waits for its own replica, whatever `ack` is.
+        let is_idle = progress.applied() == progress.sent();
+        if is_idle || self.engine.options().ack > 0 && self.attached.counts() {
             return;
         }
-        let progress = *self.account.lock().feeding.progress();
         let sources = Arc::strong_count(&self.ring);
         let since = match lock(&self.ring).end().filter(|_| sources > 1) {
             Some((end, since)) if end == progress.sent() => since,
-            None if progress.applied() < progress.sent() => shipped,
-            _ => return,
+            Some(_) => return,
+            None => shipped,
         };
         let time = GATHER.saturating_mul(u32::try_from(sources).unwrap_or(u32::MAX));
         std::thread::sleep(time.min(GATHER_MAX).saturating_sub(since.elapsed()));
