@@ -91,4 +91,7 @@ SELECT g % 2 AS g, COUNT(*) FROM t GROUP BY g
 => '0' | '1'
 => '1' | '2'
 SELECT n, 7 AS n FROM (SELECT 3 AS n) d HAVING n = 7
+=> '3' | '7'
 SELECT n, -n AS n FROM (SELECT 3 AS n UNION SELECT 4) d ORDER BY n
+=> '4' | '-4'
+=> '3' | '-3'

@@ -28,5 +28,8 @@ INSERT INTO t VALUES (4, 1e9, -1e9, -1, 0, -2e0)
 SELECT a, b, c, e + 0 FROM t WHERE n = 4
 => '999999.99' | '-99999.99' | '0' | '127'
 CREATE TABLE spelled (a DOUBLE PRECISION(6,2), b REAL(5,1))
+=> ok
 INSERT INTO spelled VALUES (1.239, 1.29)
+=> 1 affected
 SELECT * FROM spelled
+=> '1.24' | '1.3'
