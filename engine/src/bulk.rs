@@ -11,6 +11,7 @@ use crate::adapter::{Connection, Watermark, table_exists};
 use crate::change::Seq;
 use crate::ddl::{fold, parse_one};
 use crate::error::Result;
+use crate::log::logged::CLEARED;
 use crate::log::view::read_head;
 use crate::names;
 use crate::value::ValueRef;
@@ -100,7 +101,10 @@ pub(crate) fn fit_commit(
     if connection.spilled_bytes(begun)? <= bytes_max {
         return Ok(None);
     }
-    let sql = format!("SELECT count(*) FROM {} WHERE id > ?", names::DDL_TABLE);
+    let sql = format!(
+        "SELECT count(*) FROM {} WHERE id > ? AND sql NOT GLOB '{CLEARED}*'",
+        names::DDL_TABLE
+    );
     let statements = connection.query_integer(&sql, &[before.to_sql().into()])?;
     let rows = read_head(connection)?.get().saturating_sub(before.get());
     if statements > Some(0) && rows <= bytes_max / ROW_BYTES_MIN {

@@ -11,6 +11,7 @@ use crate::batch::spool::Spool;
 use crate::batch::{BatchReader, Record};
 use crate::change::LogItem;
 use crate::error::Result;
+use crate::log::logged::CLEARED;
 
 /// What batches may bring into memory, in bytes.
 #[derive(Debug, Clone, Copy, Default)]
@@ -41,8 +42,10 @@ impl Need {
         let (mut reader, _) = BatchReader::open(batch)?;
         let (mut pages, mut trees_max) = (0, 1);
         while let Record::Item(item) = reader.read()? {
-            let LogItem::Interval(interval) = item else {
-                return Ok(None);
+            let interval = match item {
+                LogItem::Interval(interval) => interval,
+                LogItem::Ddl(ddl) if ddl.sql.starts_with(CLEARED) => continue,
+                LogItem::Ddl(_) => return Ok(None),
             };
             for (table, keys) in &interval.touched {
                 // An entry of an index leaves one page and goes into another.

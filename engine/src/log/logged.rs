@@ -212,7 +212,7 @@ pub fn log_ddl(connection: &mut Connection, sql: &str) -> Result<Seq> {
 }
 
 /// The least number of rows that a logged statement has deleted by clearing their table.
-pub(crate) fn rows_cleared_by(sql: &str) -> u32 {
+fn rows_cleared_by(sql: &str) -> u32 {
     match sql.starts_with(CLEARED) {
         true => CLEARED_ROWS_MIN,
         false => 0,

@@ -25,6 +25,7 @@ use crate::change::{LogItem, Seq, Touched};
 use crate::codec;
 use crate::ddl::parse_one;
 use crate::error::{Error, Result};
+use crate::log::logged::CLEARED;
 use crate::log::tail;
 use crate::log::{COMMIT_RECORD, INSERT_RECORD};
 use crate::names;
@@ -169,32 +170,32 @@ impl<'c> Apply<'c> {
             rows::delete_rows(self.connection, &table, &keys)?;
         }
         if self.plan.has_ddl {
-            self.run_statements()?;
-            for item in &self.items {
-                if let LogItem::Ddl(ddl) = item {
-                    touched += u64::from(crate::log::logged::rows_cleared_by(&ddl.sql));
-                }
-            }
+            touched += self.run_statements()?;
         }
         Ok(touched)
     }
 
-    /// Prepared statements do not outlive a change of what they refer to.
-    fn run_statements(&mut self) -> Result<()> {
+    /// Prepared statements do not outlive a change of what they refer to. Gives the number of rows in cleared tables.
+    fn run_statements(&mut self) -> Result<u64> {
+        let mut cleared = 0;
         self.connection.clear_statements();
         for item in &self.items {
             if let LogItem::Ddl(ddl) = item {
                 let statement = parse_one(&ddl.sql)?;
                 let change = Change::before(self.connection, &ddl.sql, &statement)?;
                 // Any error rolls the whole batch back.
-                self.connection
+                let rows = self
+                    .connection
                     .without_journal(|c| rows::run(c, &ddl.sql, std::iter::empty()))?;
                 change.note(self.connection)?;
+                if ddl.sql.starts_with(CLEARED) {
+                    cleared += rows.unsigned_abs();
+                }
             }
         }
         self.connection.clear_statements();
         self.objects = Objects::of(self.connection)?;
-        Ok(())
+        Ok(cleared)
     }
 
     fn begin_table(&mut self, name: &str, columns: &[&str]) -> Result<()> {
