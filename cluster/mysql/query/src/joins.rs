@@ -1,14 +1,14 @@
 //! Joins, and the columns that they show.
 
 use sqlparser::ast::{
-    GroupByExpr, Join, JoinConstraint, JoinOperator, LimitClause, Query, SetExpr, TableFactor,
-    TableWithJoins,
+    Join, JoinConstraint, JoinOperator, LimitClause, Query, SetExpr, TableFactor, TableWithJoins,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::types::{MysqlError, flags};
 use tidegate_sql::names;
 
+use super::finding::has_group_by;
 use super::rows::{as_operand, column_of};
 use super::scope::{Field, Place, Source};
 use super::select::field;
@@ -311,11 +311,9 @@ fn has_one_row_at_most(query: &Query, is_aggregated: bool) -> bool {
     let SetExpr::Select(select) = query.body.as_ref() else {
         return false;
     };
-    let has_groups =
-        !matches!(&select.group_by, GroupByExpr::Expressions(terms, _) if terms.is_empty());
     match select.from.as_slice() {
         [] => true,
-        _ if is_aggregated && !has_groups => true,
+        _ if is_aggregated && !has_group_by(select) => true,
         [
             TableWithJoins {
                 relation: TableFactor::Derived { subquery, .. },

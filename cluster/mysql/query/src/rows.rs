@@ -1,6 +1,6 @@
 //! Comparisons of rows: `(a, b) = (1, 2)`, `ROW(a, b) < (SELECT …)`, `(a, b) IN (…)`.
 
-use sqlparser::ast::{Expr, FunctionArguments, GroupByExpr, LimitClause, Query, SetExpr};
+use sqlparser::ast::{Expr, FunctionArguments, LimitClause, Query, SetExpr};
 use tidegate_mysql_functions::expect::SEVERAL_ROWS;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
@@ -8,6 +8,7 @@ use tidegate_mysql_schema::types::MysqlError;
 
 use super::Translator;
 use super::calls::arguments;
+use super::finding::has_group_by;
 use super::sets::{column_at, numbered};
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Output, Typed, not_as_wide};
@@ -211,11 +212,9 @@ fn may_have_several_rows(query: &Query, outputs: &[Output]) -> bool {
         _ if limit.and_then(Translator::constant_number) == Some(1) => false,
         SetExpr::Query(inner) => may_have_several_rows(inner, outputs),
         SetExpr::Select(select) => {
-            let has_groups =
-                !matches!(&select.group_by, GroupByExpr::Expressions(terms, _) if terms.is_empty());
             let aggregates =
                 (outputs.iter()).any(|(_, typed)| typed.aggregate && !typed.sql.has(Trait::Window));
-            !select.from.is_empty() && (has_groups || !aggregates)
+            !select.from.is_empty() && (has_group_by(select) || !aggregates)
         }
         _ => true,
     }

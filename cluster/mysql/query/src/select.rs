@@ -1,7 +1,7 @@
 //! SELECT.
 
 use sqlparser::ast::{
-    Distinct, Expr, GroupByExpr, LimitClause, OrderBy, Query, Select, SelectItem,
+    Distinct, Expr, LimitClause, OrderBy, Query, Select, SelectItem,
     SelectItemQualifiedWildcardKind, SetExpr,
 };
 use tidegate_mysql_functions::errors;
@@ -15,6 +15,7 @@ use tidegate_sql::names;
 use super::budget::STRUCTURE;
 use super::deferring::{held, is_computed, settled_rows};
 use super::distinct::distinct_rows;
+use super::finding::has_group_by;
 use super::found_rows::{counts_all, drop_limit};
 use super::groups::Clauses;
 use super::order::Sorted;
@@ -213,7 +214,7 @@ impl Translator<'_> {
             this.scopes.push(Scope {
                 windows: select.named_window.clone(),
                 looked_up: this.looked_up(select),
-                has_group_by: !matches!(&select.group_by, GroupByExpr::Expressions(keys, _) if keys.is_empty()),
+                has_group_by: has_group_by(select),
                 pushed: this.statement.pushed.clone(),
                 sizes,
                 ..Scope::default()

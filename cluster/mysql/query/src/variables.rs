@@ -6,9 +6,9 @@
 //! something from row to row.
 
 use sqlparser::ast::{
-    BinaryOperator, Expr, GroupByExpr, JoinConstraint, JoinOperator, LimitClause, OrderByKind,
-    Query, Select, SelectItem, SetExpr, TableAlias, TableFactor, TableWithJoins, Value as Literal,
-    Visit, WildcardAdditionalOptions,
+    BinaryOperator, Expr, JoinConstraint, JoinOperator, LimitClause, OrderByKind, Query, Select,
+    SelectItem, SetExpr, TableAlias, TableFactor, TableWithJoins, Value as Literal, Visit,
+    WildcardAdditionalOptions,
 };
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::Form;
@@ -18,7 +18,7 @@ use tidegate_mysql_schema::types::{MysqlError, Parameter};
 use tidegate_sql::names;
 
 use super::Translator;
-use super::finding::any_expression;
+use super::finding::{any_expression, has_group_by};
 use super::scope::Variables;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Shape, Typed};
@@ -264,15 +264,13 @@ fn arrange(query: &mut Query, initial: &mut Vec<(usize, Expr)>) -> Result<(), My
         return Err(refusal("in WHERE, GROUP BY or HAVING"));
     }
     select.projection.iter().try_for_each(check_subqueries)?;
-    let has_groups =
-        !matches!(&select.group_by, GroupByExpr::Expressions(terms, _) if terms.is_empty());
     let has_window = |item: &SelectItem| {
         any_expression(item, &|expr, queries| {
             queries == 0 && matches!(expr, Expr::Function(call) if call.over.is_some())
         })
     };
     if is_listed
-        && (has_groups
+        && (has_group_by(select)
             || select.having.is_some()
             || select.distinct.is_some()
             || select.projection.iter().any(has_window))
