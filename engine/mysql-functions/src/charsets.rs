@@ -13,7 +13,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_in_charset", (2, 2), |a| with_charset(a, narrowed)),
     // mysql_to_charset(text, charset): its bytes.
     function("mysql_to_charset", (2, 2), |a| with_charset(a, encoded)),
-    // mysql_from_charset(bytes, charset, 'mark' | 'cut' | 'null' | 'refuse'): the last says what becomes of an invalid string.
+    // mysql_from_charset(bytes, charset, 'mark' | 'cut' | 'null' | 'refuse' | 'fail'): the last says what becomes of an invalid string.
     function("mysql_from_charset", (3, 3), |a| unless_null(a, decoded)),
     // mysql_only_ascii(text, error)
     function("mysql_only_ascii", (2, 2), |a| {
@@ -126,6 +126,10 @@ fn decoded(args: &[Value]) -> Outcome {
     };
     if args[2].as_text() == Some("refuse") {
         return Err(unknown(charset));
+    }
+    if args[2].as_text() == Some("fail") {
+        let message = format!("Cannot convert string '{marked:.20}' from binary to {charset}");
+        return Err(errors::CANNOT_CONVERT_STRING.text(&message));
     }
     warnings::warn(errors::INVALID_CHARACTER_STRING, || {
         format!(

@@ -270,7 +270,7 @@ fn out_of_range() -> String {
 }
 
 /// The places that a quotient is computed with, for operands of these scales.
-pub fn quotient_scale(dividend: u32, divisor: u32) -> u32 {
+fn quotient_scale(dividend: u32, divisor: u32) -> u32 {
     let words = |digits: u32| digits.next_multiple_of(WORD_DIGITS);
     let least = words(dividend + divisor + QUOTIENT_DIGITS);
     least.max(words(dividend) + words(divisor)).min(DIGITS_MAX)
@@ -290,8 +290,14 @@ impl Sum {
     /// Its name.
     pub const NAME: &str = "mysql_sum";
 
-    /// Adds a term; NULL is none. A number that no DECIMAL holds is an error.
+    /// Adds a term; NULL is none. A number that no DECIMAL holds is an error. After a term such as `0.33333~4`, the
+    /// sum so far is rounded to that many places.
     pub fn add(&mut self, term: &Value) -> Outcome {
+        if let Some((digits, places)) = term.as_text().and_then(|it| it.split_once('~')) {
+            self.add(&digits.into())?;
+            self.round(places.parse().unwrap_or(0).min(DIGITS_MAX));
+            return Ok(Value::Null);
+        }
         if *term == Value::Null {
             return Ok(Value::Null);
         }
@@ -308,6 +314,18 @@ impl Sum {
             }
         }
         Ok(Value::Null)
+    }
+
+    fn round(&mut self, places: u32) {
+        let small = self.small.get_or_insert_default();
+        match small.rounded(places) {
+            Some(rounded) if self.rest.units.sign() == Sign::NoSign => *small = rounded,
+            _ => {
+                let (small, rest) = (std::mem::take(small), std::mem::take(&mut self.rest));
+                let sum = rest.aligned(small.into(), |a, b| a + b);
+                self.rest = sum.shortened(places.into(), true);
+            }
+        }
     }
 
     /// The sum; NULL without a term. Terms that cancel give the integer 0, which has no scale whatever their type.
@@ -376,7 +394,7 @@ fn compute(args: &[Value]) -> Outcome {
     let result = small(args)
         .zip(small(&args[3..]))
         .and_then(|(a, b)| match sign {
-            "same" if b.units == 0 => Some(a),
+            "same" => Some(a),
             "+" => a.plus(b),
             "-" => a.minus(b),
             "*" => a.times(b),
@@ -396,10 +414,6 @@ fn general(left: &[Value], sign: &str, right: &[Value]) -> Outcome {
     let b = Decimal::of(&right[0], scale_of(&right[1]))?;
     let signs_differ = a.is_negative() != b.is_negative();
     let result = match sign {
-        // Places beyond its scale show an unrounded quotient, which gets its zeros back. `b` is how many places it had.
-        "same" if (scale_of(&left[1]) + 1..scale_of(&right[0])).contains(&a.scale) => {
-            a.cut(scale_of(&right[0]))
-        }
         "same" => a,
         "abs" if !a.is_negative() => a,
         "abs" | "negate" => Decimal {

@@ -70,7 +70,7 @@ pub mod zones;
 
 use tidegate_sql::value;
 
-pub use decimals::{Sum, quotient_scale};
+pub use decimals::Sum;
 pub use definition::{Function, MANY, Outcome};
 use definition::{TEXT_MAX, function, too_large, unless_null};
 pub use words::indexed_words;

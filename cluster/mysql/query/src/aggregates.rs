@@ -136,7 +136,7 @@ impl Translator<'_> {
         };
         Ok(Typed {
             aggregate: true,
-            ..made
+            ..self.tabled_aggregate(name, made)
         })
     }
 

@@ -56,10 +56,17 @@ impl Translator<'_> {
     /// `left op right`, with the type that MySQL gives the result.
     pub(super) fn arithmetic(&self, left: &Typed, op: &Op, right: &Typed) -> Typed {
         // As in MariaDB, an ENUM or a SET is an integer here.
-        let [a, b] = [left, right].map(|side| match side.family() {
+        let mut sides = [left, right].map(|side| match side.family() {
+            Family::Members if self.may_store_odd_zero(left, op, right) => Typed::new(
+                self.numeric(side).sql.marked(Trait::HexNumber),
+                Class::Double,
+            )
+            .over([side]),
             Family::Members => Typed::new(side.number(), Class::Integer).over([side]),
             _ => self.open_numeric(side),
         });
+        self.table_beside_aggregates(&mut sides);
+        let [a, b] = sides;
         if let Some((sides, scale)) = self.opened(&[&a, &b], Some(op)) {
             return self.reopened(self.arithmetic(&sides[0], op, &sides[1]), scale);
         }
@@ -95,6 +102,18 @@ impl Translator<'_> {
             }
             _ => self.of_doubles(&a, op, &b),
         }
+    }
+
+    /// True where MariaDB can store a zero with places or a sign. An ENUM or a SET is then a double, as in MySQL.
+    fn may_store_odd_zero(&self, left: &Typed, op: &Op, right: &Typed) -> bool {
+        let [a, b] = [left, right].map(|side| self.numeric(side));
+        self.site.is_write
+            && !self.site.is_in_condition
+            && match op {
+                Op::Divide => b.class != Class::Double && b.whole_digits() >= precision::INT_DIGITS,
+                Op::Modulo => a.class == Class::Decimal || b.class == Class::Decimal,
+                _ => false,
+            }
     }
 
     /// By the engine's operator.

@@ -80,6 +80,7 @@ impl Translator<'_> {
             return Ok(typed);
         }
         let mut typed = self.expressions(args)?;
+        self.table_beside_aggregates(&mut typed);
         self.counts_alike(counts_of(&name, &mut typed));
         self.call_of_values(&name, &typed)
     }
@@ -143,6 +144,8 @@ impl Translator<'_> {
         let texts = (has_collate(args) && unites_strings(name))
             .then(|| Vec::from_iter(args.iter().map(|it| self.beside_collate(it.clone(), true))));
         let args = texts.as_deref().unwrap_or(args);
+        let checked = self.beside_conflict(name, args);
+        let args = checked.as_deref().unwrap_or(args);
         let converted = bits_as_bytes(name, args);
         let args = converted.as_deref().unwrap_or(args);
         let Some((strings, args)) = string_arguments(name, args) else {
@@ -185,7 +188,7 @@ impl Translator<'_> {
                         &[&truth(test), &both[0], &both[1]],
                     )
                 })
-                .chosen_by(&args[..1]),
+                .chosen_by(&args[..1], &[yes, no]),
             ("ifnull", [_, _]) | ("coalesce", [_, ..]) => self.first_known(args),
             ("nullif", [a, b]) => {
                 let sql = self.null_if(&a.with_closed_scale(), b)?;

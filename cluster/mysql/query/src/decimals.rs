@@ -8,7 +8,6 @@
 //! the result has at most 15 digits, so that rounding to the scale corrects it.
 
 use sqlparser::ast::BinaryOperator as Op;
-use tidegate_mysql_functions::quotient_scale;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::Content;
 use tidegate_mysql_values::numbers::operation;
@@ -129,8 +128,6 @@ impl Translator<'_> {
             .iter()
             .all(|side| side.digits().is_none() || side.shape == Shape::Constant);
         made.is_remainder = *op == Op::Modulo && are_plain;
-        made.quotient_scale = (*op == Op::Divide && are_plain)
-            .then(|| quotient_scale(a.scale().into(), b.scale().into()) as u8);
         made.with_magnitude(whole)
     }
 

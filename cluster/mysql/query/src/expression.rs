@@ -433,7 +433,7 @@ impl Translator<'_> {
         };
         Ok(self
             .one_of(&parts, write)
-            .chosen_by(if operand.is_none() { &tests } else { &[] })
+            .chosen_by(if operand.is_none() { &tests } else { &[] }, &parts)
             .over(&operand)
             .over(&tests)
             .over(&results))

@@ -16,10 +16,11 @@ use tidegate_sql::names;
 
 use super::calls::arguments;
 use super::order::{Sorted, output_at};
-use super::scope::Groups;
+use super::scope::{GroupPlan, Groups};
 use super::select::where_clause;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Output, Shape, Typed};
+use super::work_tables::may_merge_rows;
 use super::{Scoped, Translator, Within};
 
 /// What follows from the select list, GROUP BY, HAVING and ORDER BY.
@@ -65,6 +66,13 @@ impl Translator<'_> {
         let mut keys = Vec::from_iter(keys);
         let (mut having, mut order) = self.having_and_order(select, order_by, &terms, &outputs)?;
         self.check_grouping(&terms, !terms.is_empty(), "HAVING or ORDER BY")?;
+        let merges_rows = may_merge_rows(select, &terms, &outputs);
+        if !is_rollup && self.follows_plan(select, &outputs, having.as_ref(), [&terms, &order]) {
+            self.see_aliases(&[]);
+            outputs = self.projection(&select.projection)?;
+            self.see_aliases(&outputs);
+            (having, order) = self.having_and_order(select, order_by, &terms, &outputs)?;
+        }
         let needs_groups = self.scope().needs_groups;
         if needs_groups {
             outputs =
@@ -89,6 +97,7 @@ impl Translator<'_> {
         }
         let is_grouped = !keys.is_empty() || outputs.iter().any(|(_, typed)| typed.aggregate);
         conditions.extend(having.take_if(|having| !is_grouped && !having.aggregate));
+        self.table_outputs(select, &mut outputs, merges_rows);
         Ok(Clauses {
             is_row_by_row: !is_grouped
                 && !needs_groups
@@ -102,6 +111,24 @@ impl Translator<'_> {
             having,
             order,
         })
+    }
+
+    /// Notes MySQL's plan where it can show in a value. True if the clauses have to be bound again for it.
+    fn follows_plan(
+        &mut self,
+        select: &Select,
+        outputs: &[Output],
+        having: Option<&Typed>,
+        [terms, order]: [&[Sorted]; 2],
+    ) -> bool {
+        let values = outputs.iter().map(|(_, it)| it).chain(having);
+        let shows = |it: &Typed| {
+            it.sql.has(Trait::Quotient) || (self.site.is_write && it.digits().is_some())
+        };
+        if !terms.is_empty() && values.chain(order.iter().map(|(it, _)| it)).any(shows) {
+            self.scope().group_plan = self.plan_groups(select, outputs, [terms, order]);
+        }
+        self.group_plan() != GroupPlan::InOrder
     }
 
     fn see_aliases(&mut self, outputs: &[Output]) {
@@ -212,7 +239,7 @@ impl Translator<'_> {
             let values = groups.values.iter().enumerate().map(|(at, typed)| {
                 let value = match (kept..rolled).contains(&at) {
                     true => Sql::null(),
-                    false => typed.collated(),
+                    false => digits_of(typed).map_or_else(|| typed.collated(), Sql::clone),
                 };
                 compose(", {} AS \"_{}\"", &[&value, &at])
             });
@@ -363,9 +390,18 @@ fn group_clause(keys: &[Sql]) -> Sql {
     }
 }
 
+/// What the subquery of the groups selects for an aggregate that has more places than its type.
+fn digits_of(value: &Typed) -> Option<&Sql> {
+    value.quotient_digits().filter(|_| value.aggregate)
+}
+
 fn value_at(groups: &Groups, at: usize) -> Typed {
+    let column = Sql::column(&groups.alias, &format!("_{at}"));
     Typed {
-        sql: Sql::column(&groups.alias, &format!("_{at}")),
+        sql: match digits_of(&groups.values[at]) {
+            Some(_) => Sql::of_quotient(column),
+            None => column,
+        },
         shape: Shape::Made,
         bond: Bond::Whole,
         aggregate: false,

@@ -76,6 +76,7 @@ mod views;
 mod wide;
 mod windows;
 mod with;
+mod work_tables;
 
 pub use tidegate_mysql_values::{derivation, precision, sql, typed, value_type};
 

@@ -26,6 +26,8 @@ pub struct Field {
     pub merged: bool,
     /// See [`Typed::is_deferred`].
     pub is_deferred: bool,
+    /// See [`Typed::gives_digits`].
+    pub gives_digits: bool,
     /// What stands for it, where its table is not in the engine's FROM.
     pub value: Option<Sql>,
     /// Set once it is read, for a column that is only computed then.
@@ -65,6 +67,8 @@ pub struct Scope {
     pub grouped: Vec<String>,
     /// It has a GROUP BY.
     pub has_group_by: bool,
+    /// How MySQL would make those groups, where that shows in a value.
+    pub group_plan: GroupPlan,
     /// The arguments of one of its aggregates are being read.
     pub is_in_aggregate: bool,
     /// Its FROM and WHERE are read, so an aggregate may belong to it.
@@ -99,6 +103,18 @@ pub struct Scope {
     pub pushed: Option<std::sync::Arc<Pushed>>,
     /// In ON DUPLICATE KEY UPDATE.
     pub new_row: Option<NewRow>,
+}
+
+/// How MySQL makes groups.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum GroupPlan {
+    /// One after the other, of sorted rows.
+    #[default]
+    InOrder,
+    /// The same, and then a temporary table takes them for another order.
+    ThenTable,
+    /// Each row updates its group in a temporary table.
+    InTable,
 }
 
 /// A WHERE, and a subquery in FROM as it sees it.
@@ -163,6 +179,7 @@ impl Field {
             decoding: None,
             merged: false,
             is_deferred: false,
+            gives_digits: false,
             value: None,
             demand: None,
         }
@@ -203,6 +220,9 @@ impl Source {
             .clone()
             .unwrap_or_else(|| Sql::column(&alias, &field.name));
         sql = settled(sql, field.is_deferred);
+        if field.gives_digits {
+            sql = Sql::of_quotient(sql);
+        }
         if let Some(around) = &field.decoding {
             sql = Sql::decoded(around, sql);
         }

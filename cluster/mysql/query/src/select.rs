@@ -126,10 +126,11 @@ impl Translator<'_> {
         &mut self,
         query: &Query,
     ) -> Result<(Sql, Vec<Output>, bool), MysqlError> {
-        let selects_digits = is_plain_select(query) && self.keeps_scales();
+        let is_select = matches!(*query.body, SetExpr::Select(_));
+        let selects_digits = is_select && self.keeps_scales();
         let reader = Reader {
             takes_digits: selects_digits,
-            is_stored: !is_plain_select(query),
+            is_stored: !is_select,
             ..Reader::QUERY
         };
         let (sql, outputs) =
@@ -248,7 +249,6 @@ impl Translator<'_> {
             is_row_by_row,
         } = self.clauses(select, (order, tail.is_some()), &mut from, &mut conditions)?;
         self.fit_to_recursion(&mut outputs)?;
-        self.round_beside_windows(&mut outputs);
         let order = match order.is_empty() && is_row_by_row && (limit.is_some() || !reader.is_query)
         {
             true => self.order_by_relevance(select)?,
@@ -279,6 +279,15 @@ impl Translator<'_> {
         let values = outputs.iter().map(|(_, typed)| &typed.sql);
         conditions.extend(self.for_each_outer_row(values.chain([&order])));
         let is_merged = match tail {
+            // In the subqueries of a write, MySQL merges only views.
+            Some(_)
+                if reader.is_from
+                    && self.site.is_write
+                    && self.site.depth > 0
+                    && self.query.view.is_none() =>
+            {
+                false
+            }
             Some(_) => is_row_by_row && limit.is_none() && !from.is_empty(),
             None => !self.query.is_recursive,
         };
@@ -286,6 +295,11 @@ impl Translator<'_> {
             is_stored: reader.is_stored && !is_merged,
             ..reader
         };
+        if is_merged && reader.is_from && self.site.is_write && !self.query.is_recursive {
+            for (_, typed) in &mut outputs {
+                typed.gives_digits = typed.quotient_digits().is_some();
+            }
+        }
         let may_go_unused = reader.is_from || (limit.is_some() && !order.is_empty());
         if self.defers()
             && may_go_unused
@@ -374,7 +388,8 @@ impl Translator<'_> {
         let is_wrapped = !further.is_empty();
         let items = outputs.iter().enumerate().map(|(at, (name, typed))| {
             let sql = match typed.class {
-                Class::Decimal if reader.takes_digits => match typed.digits() {
+                Class::Decimal if reader.takes_digits || typed.gives_digits => match typed.digits()
+                {
                     Some(digits)
                         if reader.is_query
                             || typed.has_own_scale
@@ -562,6 +577,7 @@ pub(super) fn field((name, typed): Output) -> Field {
     };
     Field {
         is_deferred: typed.is_deferred,
+        gives_digits: typed.gives_digits,
         ..Field::new(&name, ty)
     }
 }

@@ -8,6 +8,7 @@ use tidegate_mysql_values::numbers::operation;
 use super::Translator;
 use super::arithmetic::{FREE, QUOTIENT_DIGITS};
 use super::precision::{COUNT_DIGITS, INT_DIGITS};
+use super::scope::GroupPlan;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
 
@@ -33,15 +34,27 @@ impl Translator<'_> {
             |name| Typed::new(of(name, arg.number()), Class::Decimal).with_decimals(scale.min(30));
         // The engine's sum of integers is exact, and these overflow it only after billions of rows.
         let is_small = arg.class == Class::Integer && arg.whole_digits() <= INT_DIGITS;
+        let is_in_table = self.group_plan() == GroupPlan::InTable
+            && self.has_newest_functions()
+            && !arg.has_own_scale;
+        let least_scale = if is_in_table {
+            arg.scale()
+        } else {
+            arg.least_scale()
+        };
         let sum = match is_window {
             _ if !self.has_all_functions() => None,
             _ if is_small => is_mean.then(|| in_engine("sum").sql),
             true => self.sum_of_window(&arg, of),
+            false if is_in_table && let Some(digits) = arg.quotient_digits() => Some(of(
+                "mysql_sum",
+                compose("({}) || '~{}'", &[digits, &arg.scale()]),
+            )),
             false => Some(of("mysql_sum", arg.with_all_digits())),
         };
         let digits = |sum, sign, by| {
             Typed::of_digits(
-                operation(&sum, arg.least_scale(), sign, &by, 0).marked(Trait::Wide),
+                operation(&sum, least_scale, sign, &by, 0).marked(Trait::Wide),
                 scale.min(30),
             )
         };
@@ -50,8 +63,7 @@ impl Translator<'_> {
             None => in_engine(name).exact(),
             Some(sum) if is_mean => digits(sum, "/", of("count", arg.with_all_digits())),
             Some(sum) if self.site.is_write => {
-                let places = arg.quotient_scale.filter(|_| arg.is_derived());
-                let scaled = digits(sum.clone(), "same", Sql::number(places.unwrap_or(0)));
+                let scaled = digits(sum.clone(), "same", Sql::number(0));
                 match !is_window && arg.is_repeatable() {
                     true => self.bare_if_cancelled(&sum, scaled),
                     false => scaled,
@@ -70,15 +82,6 @@ impl Translator<'_> {
         let choice = "CASE typeof({}) WHEN 'integer' THEN '0' ELSE {} END";
         let digits = compose(choice, &[sum, &scaled.as_digits()]);
         Typed::of_digits(digits.marked(Trait::Wide), scaled.scale())
-    }
-
-    /// MySQL passes the rows of a query with a window through a table, which rounds each quotient to its scale.
-    pub(super) fn round_beside_windows(&self, outputs: &mut [(String, Typed)]) {
-        if self.site.is_write && outputs.iter().any(|(_, it)| it.sql.has(Trait::Window)) {
-            for (_, typed) in outputs.iter_mut().filter(|(_, it)| it.digits().is_some()) {
-                *typed = typed.clone().exact_if_computed();
-            }
-        }
     }
 
     /// The engine runs no aggregate of ours over a window, so it sums each nine digits as an integer.

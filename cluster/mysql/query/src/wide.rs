@@ -206,10 +206,14 @@ impl Translator<'_> {
         let is_count = b.class == Class::Decimal
             || b.class.is_time()
             || (b.class == Class::Double && b.origin.is_some());
-        let y = if matches!(sign, "<<" | ">>") && is_count {
-            b.count()
-        } else {
-            y
+        // These are read as in MySQL, which rounds a count's seconds. MariaDB drops their fraction.
+        let rounds = matches!(a.class, Class::Text | Class::Double | Class::Json) || a.is_hex;
+        let y = match sign {
+            "<<" | ">>" if rounds && b.class == Class::Time && self.has_newest_functions() => {
+                compose("mysql_as_number(mysql_time({}, 0))", &[&b.sql])
+            }
+            "<<" | ">>" if is_count => b.count(),
+            _ => y,
         };
         Some(Typed::unsigned(integer_operation(&x, sign, &y)).with_sign(true))
     }

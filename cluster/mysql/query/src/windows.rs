@@ -70,7 +70,7 @@ impl Translator<'_> {
             aggregate: false,
             // MySQL keeps the results in a table, which rounds a quotient and gives a zero its scale.
             ..if call.needs_digits() {
-                call.exact()
+                self.tabled(call)
             } else {
                 call
             }

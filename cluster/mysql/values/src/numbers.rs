@@ -41,6 +41,11 @@ impl Typed {
             .filter(|_| self.class == Class::Decimal)
     }
 
+    /// Those digits, if a division has a part in them.
+    pub fn quotient_digits(&self) -> Option<&Sql> {
+        (self.digits()).filter(|it| it.has(Trait::Quotient) && self.may_be_digits())
+    }
+
     /// As a number or as a text, whichever has all digits.
     pub fn with_all_digits(&self) -> Sql {
         match self.digits() {
@@ -178,10 +183,14 @@ pub fn unary(how: &str, value: &Typed) -> Sql {
 
 /// The digits of `a sign b`.
 pub fn operation(a: &Sql, scale_a: u8, sign: &str, b: &Sql, scale_b: u8) -> Sql {
-    compose(
+    let digits = compose(
         "mysql_decimal({}, {}, '{}', {}, {})",
         &[&a, &scale_a, &sign, &b, &scale_b],
-    )
+    );
+    match sign {
+        "/" => digits.marked(Trait::Quotient),
+        _ => digits,
+    }
 }
 
 /// An operand of such an operation. A DECIMAL is rounded away from zero.

@@ -37,10 +37,12 @@ pub enum Trait {
     Fraction,
     /// It computes with a number that may have more digits than a double.
     Wide,
-    /// It reads `x'…'` as a number, which MariaDB does not. So a column takes it by MySQL 8's rules.
+    /// It reads `x'…'` as a number or an ENUM as a double, which MariaDB does not. So a column takes it by MySQL 8's rules.
     HexNumber,
     /// It reads a DECIMAL user variable.
     Variable,
+    /// It divides exact numbers, which gives more places than the type has.
+    Quotient,
 }
 
 /// A column of something in FROM.
@@ -177,6 +179,11 @@ impl Sql {
         };
         let parts = vec![Self::fixed(call), digits, Self::fixed(")")];
         Self::node(Meaning::Digits, String::new(), parts, 0)
+    }
+
+    /// The same for the digits of a quotient.
+    pub fn of_quotient(digits: Self) -> Self {
+        Self::of_digits(digits.marked(Trait::Wide).marked(Trait::Quotient))
     }
 
     /// A double for a DECIMAL whose scale is computed. One that `is_stored` fails unless that scale is zero.

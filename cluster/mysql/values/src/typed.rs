@@ -70,6 +70,8 @@ pub struct Typed {
     pub aggregate: bool,
     /// For a column of a result: its warning is raised where it is read.
     pub is_deferred: bool,
+    /// For a quotient that a subquery in FROM selects: the column holds its [digits](Self::digits).
+    pub gives_digits: bool,
     /// For a column.
     pub origin: Option<Origin>,
     /// What a string is known to hold.
@@ -94,6 +96,7 @@ impl Typed {
             bond: Bond::Whole,
             aggregate: false,
             is_deferred: false,
+            gives_digits: false,
             origin: None,
             content: None,
         }
@@ -128,10 +131,18 @@ impl Typed {
     }
 
     /// The result of IF or CASE with these tests. Only MySQL takes `x'…'` for true, and it stores a chosen time as text.
-    pub fn chosen_by(mut self, tests: &[Self]) -> Self {
+    /// Among its `choices`, a FLOAT stays one beside a BIGINT.
+    pub fn chosen_by(mut self, tests: &[Self], choices: &[&Self]) -> Self {
         let is_hex =
             |test: &Self| test.is_hex || (test.is_constant() && test.sql.has(Trait::HexNumber));
         self.is_stored_as_text |= self.class.is_time() && tests.iter().any(is_hex);
+        let keeps_float = |it: &&Self| matches!(it.kind.wire, wire::FLOAT | wire::LONGLONG);
+        if self.class == Class::Double
+            && tests.iter().any(is_hex)
+            && choices.iter().all(keeps_float)
+        {
+            self.kind.wire = wire::FLOAT;
+        }
         self.numeric_string = tests
             .first()
             .filter(|_| self.class.is_time())

@@ -32,8 +32,6 @@ pub struct Type {
     pub has_own_scale: bool,
     /// A DECIMAL that `%` made of plain numbers.
     pub is_remainder: bool,
-    /// For a quotient of plain numbers: the places that it is computed with.
-    pub quotient_scale: Option<u8>,
     /// Of a column that is part of an index.
     pub is_in_key: bool,
     /// The result of a test, which is `true` or `false` in JSON.
@@ -121,7 +119,6 @@ impl Type {
             magnitude: None,
             has_own_scale: false,
             is_remainder: false,
-            quotient_scale: None,
             is_in_key: false,
             is_truth: false,
             has_json_functions: false,

@@ -30,6 +30,8 @@ FORMS = listed("""
     (SELECT {SUM|MAX}(x) FROM (SELECT {ALL|DISTINCT} {each} AS x FROM g) AS d)
     (SELECT {SUM|MIN}(x) FROM (SELECT {each} AS x FROM g {UNION|UNION ALL} SELECT {each} FROM g) AS d)
     (SELECT MAX(x) FROM (SELECT {SUM|AVG}({column}) AS x FROM g GROUP BY g.id % 2) AS d)
+    (SELECT {SUM|AVG|MIN|MAX}({quotient}) {|* 3} FROM g GROUP BY {group} ORDER BY MIN(g.id) LIMIT 1)
+    (SELECT {ALL|DISTINCT} {of_group} FROM g WHERE g.id + 0 = 2 {|GROUP BY g.id|GROUP BY g.c_tiny})
 """)
 
 EXACT_COLUMNS = listed("c_tiny; c_int; c_uint; c_big; c_ubig; c_price; c_price; c_sum; c_sum; c_wide")
@@ -39,6 +41,9 @@ POOLS: dict[str, list[str]] = {
     "term": ["({exact} {+|-|*|*|/|%} {exact})"],
     "column": [f"g.{name}" for name in EXACT_COLUMNS],
     "each": listed("{column}; {column} {+|-|*|/} {column}; {column} {+|*|/} {3|1001|0.07}"),
+    "quotient": listed("{column} / {column}; {column} / {3|32|1001|0.07}"),
+    "group": listed("g.id; g.id % 2; g.c_tiny; g.c_year"),
+    "of_group": listed("{quotient}; {2|-7|0.1} / {3|4}; {SUM|AVG|MAX}({quotient}); AVG({column}); SUM({column}) / 3"),
     "frame": listed("PARTITION BY g.id % 2; ORDER BY g.id; ORDER BY g.id ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING"),
 }
 
