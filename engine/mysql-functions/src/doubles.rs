@@ -20,7 +20,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         unless_null(a, |a| {
             let whole = print_double(real(&a[0]));
             Ok(Value::Text(match whole.len() > TEXT_BYTES_MAX {
-                true => format!("{:e}", real(&a[0])),
+                true => with_exponent(real(&a[0])),
                 false => whole,
             }))
         })
@@ -32,6 +32,14 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 const TEXT_BYTES_MAX: usize = 22;
+
+/// With as many digits as fit.
+fn with_exponent(double: f64) -> String {
+    let shorter = (0..16).rev().map(|places| format!("{double:.places$e}"));
+    let mut all = std::iter::once(format!("{double:e}")).chain(shorter);
+    all.find(|it| it.len() <= TEXT_BYTES_MAX && !it.contains("0e"))
+        .unwrap_or_default()
+}
 
 fn real(value: &Value) -> f64 {
     number(value).unwrap_or_default()

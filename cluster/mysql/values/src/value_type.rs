@@ -324,9 +324,9 @@ impl Type {
         }
         if class == C::Double
             && self.kind.wire != other.kind.wire
-            && ![self, other]
-                .iter()
-                .any(|part| part.class == C::Integer && part.kind.length < 10)
+            && ![self, other].iter().any(|part| {
+                matches!(part.family(), Family::Integer | Family::Year) && part.kind.length < 10
+            })
         {
             kind.wire = wire::DOUBLE;
         }
