@@ -20,7 +20,7 @@ use super::scope::{GroupPlan, Groups};
 use super::select::where_clause;
 use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::{Bond, Output, Shape, Typed};
-use super::work_tables::may_merge_rows;
+use super::work_tables::{may_merge_rows, overflow_check};
 use super::{Scoped, Translator, Within};
 
 /// What follows from the select list, GROUP BY, HAVING and ORDER BY.
@@ -98,6 +98,9 @@ impl Translator<'_> {
         let is_grouped = !keys.is_empty() || outputs.iter().any(|(_, typed)| typed.aggregate);
         conditions.extend(having.take_if(|having| !is_grouped && !having.aggregate));
         self.table_outputs(select, &mut outputs, merges_rows);
+        if self.site.is_write && !order.is_empty() {
+            order.extend(outputs.iter().filter_map(|(_, it)| overflow_check(it)));
+        }
         Ok(Clauses {
             is_row_by_row: !is_grouped
                 && !needs_groups

@@ -4,6 +4,7 @@
 //! chooses it by the statement and the keys. Where it also weighs costs, this takes the plan that keeps all places.
 
 use sqlparser::ast::{BinaryOperator, Distinct, Expr, FunctionArguments, Select, SelectItem};
+use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::definition::bare;
 use tidegate_mysql_schema::keys::{Key, KeyKind};
 use tidegate_sql::names;
@@ -27,11 +28,8 @@ impl Translator<'_> {
             let sql = compose("({})", &[&value.sql]);
             return Typed { sql, ..value };
         }
-        let may_overflow = value.whole_digits() + value.scale() > COLUMN_DIGITS;
         match value.digits() {
-            Some(digits)
-                if may_overflow && value.may_be_digits() && self.has_newest_functions() =>
-            {
+            Some(digits) if may_overflow(&value) && self.has_newest_functions() => {
                 let cast = "mysql_decimal_cast({}, {}, {})";
                 let sql = compose(cast, &[digits, &COLUMN_DIGITS, &value.scale()]);
                 Typed { sql, ..value }.bound(Bond::Whole)
@@ -195,6 +193,17 @@ pub(super) fn may_merge_rows(select: &Select, terms: &[Sorted], outputs: &[Outpu
     let is_selected = |(term, _): &Sorted| outputs.iter().any(|(_, it)| it.sql == term.sql);
     select.distinct == Some(Distinct::Distinct)
         && (terms.is_empty() || !terms.iter().all(is_selected))
+}
+
+/// A term that changes no order. It has a window's result computed also for the rows that a LIMIT drops.
+pub(super) fn overflow_check(value: &Typed) -> Option<Sorted> {
+    let term = || Typed::new(compose("(typeof({}) = '')", &[&value.sql]), Class::Integer);
+    (value.sql.has(Trait::Window) && may_overflow(value) && value.is_repeatable())
+        .then(|| (term(), false))
+}
+
+fn may_overflow(value: &Typed) -> bool {
+    value.may_be_digits() && value.whole_digits() + value.scale() > COLUMN_DIGITS
 }
 
 /// True for a DECIMAL that may have other places than its type.
