@@ -43,16 +43,21 @@ pub(crate) const DELETE_RECORD: i64 = -1;
 
 /// Reads the items in (from, to]. The caller holds a transaction whose head is `to`.
 pub fn read_slice(connection: &mut Connection, from: Seq, to: Seq) -> Result<Vec<LogItem>> {
-    read_on(connection, (from, to), false).map(|(items, _)| items)
+    read_on(connection, (from, to), false, |_| Ok(())).map(|(items, _)| items)
 }
 
 /// The same for a caller that may have read up to `from` under this schema. Also tells whether the stretch is *plain*:
-/// it has then, and only this node's own transactions have written rows since. Such a stretch is in the capture table alone.
+/// it has then, and only this node's own transactions have written rows since. Such a stretch is in the capture table alone,
+/// and none of it was trimmed. Any other must pass `check`.
 pub(crate) fn read_on(
     connection: &mut Connection,
     (from, to): (Seq, Seq),
     has_same_schema: bool,
+    check: impl Fn(&mut Connection) -> Result<()>,
 ) -> Result<(Vec<LogItem>, bool)> {
+    if from >= to || !has_same_schema {
+        check(connection)?;
+    }
     if from >= to {
         return Ok((Vec::new(), false));
     }
@@ -63,6 +68,9 @@ pub(crate) fn read_on(
     let is_own = slice.read_captured(connection, from, to)?;
     let is_plain = has_same_schema && is_own && slice.statements.is_empty();
     if !is_plain {
+        if has_same_schema {
+            check(connection)?;
+        }
         slice.read_statements(connection, from)?;
         slice.read_packed(connection, from)?;
     }

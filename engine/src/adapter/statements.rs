@@ -79,15 +79,20 @@ impl Counted {
 
 /// The first word of a statement, whatever blanks and comments stand before it.
 pub(super) fn first_word(sql: &str) -> &str {
-    let mut rest = sql.trim_start();
+    let mut rest = sql;
     loop {
+        let letters = rest.bytes().take_while(u8::is_ascii_alphabetic).count();
+        if letters > 0 {
+            return &rest[..letters];
+        }
         let after = if let Some(comment) = rest.strip_prefix("--") {
             comment.split_once('\n').map_or("", |(_, after)| after)
         } else if let Some(comment) = rest.strip_prefix("/*") {
             comment.split_once("*/").map_or("", |(_, after)| after)
+        } else if rest.starts_with(char::is_whitespace) {
+            rest
         } else {
-            let end = rest.find(|c: char| !c.is_ascii_alphabetic());
-            return &rest[..end.unwrap_or(rest.len())];
+            return "";
         };
         rest = after.trim_start();
     }

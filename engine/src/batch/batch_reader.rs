@@ -93,10 +93,12 @@ impl ReadView<'_> {
     ) -> Result<Batch> {
         let to = self.head();
         let (batch, next) = self.with(|connection| {
-            check_from(connection, from, to)?;
             let schema = connection.schema_version()?;
             let has_same_schema = known.read_at == Some((from, schema));
-            let (mut items, is_plain) = log::read_on(connection, (from, to), has_same_schema)?;
+            let (mut items, is_plain) =
+                log::read_on(connection, (from, to), has_same_schema, |it| {
+                    check_from(it, from, to)
+                })?;
             tail::add_keys(&mut items, (from, to), more)?;
             check_keys(&items, limits)?;
             let header = Header {
