@@ -2,10 +2,9 @@
 """Counts the instructions of a write, its batch, its apply and a point read, on a pair of nodes under callgrind.
 
 Exits with 1 if a count is more than a tenth above that in instructions.json, which is of `cargo build --release`.
-Counts are taken by thread, so they need no symbols. The batch is what a replica with `ack = 1` adds to a write on the
-primary, whichever thread reads it. A point read is counted in all threads. For the other steps, the threads that serve
-sockets and timers are shown apart and not checked. Timers inflate the counts on an overloaded machine, so record them on
-a quiet one. Needs valgrind and PyMySQL.
+Counts are taken by thread, so they need no symbols. A write and a read can run on the thread that serves the socket, so they
+are counted in all threads. For the batch and the apply, what replication adds in the other threads is shown apart and not
+checked. Timers inflate the counts on an overloaded machine, so record them on a quiet one. Needs valgrind and PyMySQL.
 """
 
 import argparse
@@ -33,9 +32,9 @@ from harness.waiting import DEADLINE_SECONDS, wait_for
 
 RECORDED = Path(__file__).with_suffix(".json")
 GROWTH_MAX = 1.1
-WINDOWS = 3
+WINDOWS = 6
 REQUESTS = 20
-RUNTIME_THREADS = ("tidegate-async", "keeper", "reader-")
+WORKER_THREADS = ("source-", "apply")
 PATIENT = [f"--{limit}=100s" for limit in ("ack-timeout", "permit-wait", "write-timeout", "statement-timeout")]
 BODY = "0123456789abcdef" * 7
 
@@ -85,7 +84,7 @@ class CountedNode(Node):
 
     def cost(self, readings: Iterable[Counter[int]]) -> Cost:
         """Of one request in the cheapest window, because timers and checkpoints add to the others."""
-        workers = [thread for thread, name in self.threads().items() if not name.startswith(RUNTIME_THREADS)]
+        workers = [thread for thread, name in self.threads().items() if name.startswith(WORKER_THREADS)]
         costs = []
         for before, after in itertools.pairwise(readings):
             spent = after - before
@@ -172,8 +171,8 @@ def measure(daemon: str, keep: Path | None = None) -> dict[str, Cost]:
             (select,) = count("mysql", request, single)
     shipped, applied = pair.result()
     return {
-        "write": alone,
-        "batch": Cost(shipped.workers - alone.workers, shipped.runtime - alone.runtime),
+        "write": Cost(sum(alone), 0),
+        "batch": Cost(shipped.workers, shipped.runtime - alone.runtime),
         "apply": applied,
         "point read, Hrana": Cost(sum(read), 0),
         "point read, MySQL": Cost(sum(select), 0),

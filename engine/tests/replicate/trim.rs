@@ -93,3 +93,18 @@ fn the_floor_never_falls() {
             .is_fatal()
     );
 }
+
+#[test]
+fn a_copy_that_is_being_fed_is_not_fed_past_a_trimmed_change() {
+    for positions in 1..=3 {
+        let mut bench = Bench::with("CREATE TABLE t(a)");
+        let applied = bench.pair.replica.applier.position();
+        bench.run("INSERT INTO t VALUES (1), (2)\nINSERT INTO t VALUES (3)");
+        trim_all(
+            &bench.pair.primary.store,
+            Seq::new(applied.get() + positions),
+        );
+        let error = bench.pair.ship().unwrap_err();
+        assert!(matches!(error, Error::SnapshotRequired(_)), "{error}");
+    }
+}
