@@ -109,6 +109,8 @@ fn a_missing_schema_statement_is_an_error_at_the_source() {
 fn an_unknown_version_of_the_capture_table_is_not_read() {
     let mut bench = Bench::with(SETUP);
     bench.run("DELETE FROM t");
+    // The version changes only with the engine, so a stream checks it when it begins and after schema statements.
+    bench.pair.replica = Replica::open(&bench.dir.path().join("new")).unwrap();
     for version in ["v1", "v3"] {
         let sql = format!("UPDATE turso_cdc_version SET version = '{version}'");
         tamper(&bench.pair.primary.store, &sql);
