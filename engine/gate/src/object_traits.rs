@@ -13,7 +13,9 @@ pub(super) struct TriggerBody {
     pub asks_total: bool,
     /// It has RAISE(FAIL) or OR FAIL.
     pub says_fail: bool,
-    /// It can end with RAISE(IGNORE) after it has written.
+    /// It can end with RAISE(IGNORE).
+    pub skips: bool,
+    /// It can do so after it has written.
     pub skips_late: bool,
     /// It can give an FTS5 table another command than `delete`.
     pub gives_commands: bool,

@@ -30,7 +30,7 @@ pub struct Outline {
     /// It, a trigger or a constraint within its reach says FAIL.
     pub may_keep_rows: bool,
     /// The engine can miss an orphan: an action can meet a constraint that ignores conflicts, or RAISE(IGNORE) can
-    /// discard the violations that its trigger has counted.
+    /// skip an action's row or discard the violations that its trigger has counted.
     pub may_miss_orphans: bool,
     /// FAIL within the action of a foreign key can keep a parent's row, and skip the trigger of its FULLTEXT index.
     may_skip_words: bool,
@@ -101,6 +101,7 @@ impl Outline {
         match statement {
             Stmt::DropTable { .. } => Self {
                 watched: Watched::of_steps(&steps, Some(&write.table), facts),
+                may_miss_orphans: may_miss_orphans(&steps, facts),
                 // The table's own triggers do not fire.
                 tracing: Tracing::of(&write, &steps, false, false, facts)
                     .filter(|_| steps.iter().any(|it| it.cause == Cause::ForeignKey)),
@@ -173,8 +174,7 @@ impl Outline {
             changes_more,
             uncounted_deletes: uncounted.into_iter().cloned().collect(),
             may_keep_rows,
-            may_miss_orphans: steps.iter().any(|step| may_be_skipped(step, facts))
-                || fired.iter().any(|t| may_discard_violations(t, facts)),
+            may_miss_orphans: may_miss_orphans(steps, facts),
             may_skip_words: may_keep_rows && may_skip_words(steps, facts),
             gives_commands: fired.iter().any(|trigger| trigger.body.gives_commands),
             watched: Watched::of_steps(steps, None, facts),
@@ -281,6 +281,15 @@ fn may_skip_words(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> bool {
             .any(|it| it.cause == Cause::ForeignKey && fails(it))
 }
 
+fn may_miss_orphans(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> bool {
+    steps.iter().any(|step| {
+        may_be_skipped(step, facts)
+            || step
+                .triggers(facts)
+                .any(|t| may_discard_violations(t, facts))
+    })
+}
+
 fn may_discard_violations(trigger: &TriggerFacts, facts: &SchemaFacts) -> bool {
     let has_keys = |command: &Command| {
         facts
@@ -292,9 +301,13 @@ fn may_discard_violations(trigger: &TriggerFacts, facts: &SchemaFacts) -> bool {
 }
 
 fn may_be_skipped(step: &Step<'_>, facts: &SchemaFacts) -> bool {
-    (step.event, step.cause) == (Event::Update, Cause::ForeignKey)
-        && (facts.table(&step.table))
+    let may_conflict = || {
+        (facts.table(&step.table))
             .is_some_and(|t| !t.ignoring_keys.is_empty() || !t.null_conflicts.is_empty())
+    };
+    step.cause == Cause::ForeignKey
+        && (step.event == Event::Update && may_conflict()
+            || step.triggers(facts).any(|it| it.is_before && it.body.skips))
 }
 
 /// True when the row ids of its table before and after an upsert do not tell what it has inserted.

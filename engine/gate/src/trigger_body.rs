@@ -20,6 +20,7 @@ impl TriggerBody {
             .skip_while(|c| matches!(c, TriggerCmd::Select(_)));
         let skips = |expr: &Expr| matches!(expr, Expr::Raise(ResolveType::Ignore, _));
         Self {
+            skips: walk::any(trigger, Reach::Subqueries, skips),
             skips_late: from_first_write.any(|c| walk::any(c, Reach::Subqueries, skips)),
             buffers: Buffers::without_views(trigger, &mut Vec::new()),
             asks_total: has(|expr| calls(expr, "total_changes")),

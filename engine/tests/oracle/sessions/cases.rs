@@ -393,3 +393,27 @@ fn an_orphan_that_sqlite_misses_behind_set_null_is_a_violation() {
     played.unwrap_or_else(|found| panic!("{found}"));
     assert_eq!(tally.get(MISSED_ORPHAN), Some(&1));
 }
+
+#[test]
+fn a_child_that_a_trigger_keeps_from_its_action_is_an_orphan() {
+    for action in [
+        "CASCADE",
+        "SET NULL",
+        "SET DEFAULT DEFERRABLE INITIALLY DEFERRED",
+    ] {
+        same(&format!(
+            "CREATE TABLE p (id INTEGER PRIMARY KEY, k UNIQUE)
+             CREATE TABLE c (id INTEGER PRIMARY KEY, p INT REFERENCES p ON UPDATE CASCADE ON DELETE {action})
+             INSERT INTO p VALUES (1, 1), (2, 2)
+             INSERT INTO c VALUES (1, 1), (2, 1), (3, 2)
+             CREATE TRIGGER u BEFORE UPDATE ON c WHEN OLD.id = 2 BEGIN SELECT RAISE(IGNORE); END
+             CREATE TRIGGER d BEFORE DELETE ON c BEGIN SELECT RAISE(IGNORE) WHERE OLD.id = 2; END
+             DELETE FROM p WHERE id = 1
+             UPDATE p SET id = id + 5
+             REPLACE INTO p VALUES (9, 1)
+             INSERT INTO p VALUES (8, 1) ON CONFLICT (k) DO UPDATE SET id = 8
+             DELETE FROM p WHERE id = 2
+             DROP TABLE p"
+        ));
+    }
+}
