@@ -2,6 +2,7 @@
 //!
 //! The engine looks at the time between two of its instructions. Functions, subqueries and comparisons with a pattern
 //! can make a single one long, and views hide them, so a read with any of these is never run where others wait.
+//! Nor is one of a listing such as `sqlite_schema`: to stop the queries inside it would end its transaction.
 
 use turso_parser::ast::*;
 
@@ -62,7 +63,12 @@ impl Visitor for Search<'_> {
     ) -> Result<()> {
         for source in walk::sources(from) {
             self.is_light &= match source {
-                SelectTable::Table(name, ..) => !self.facts.is_view(name.name.as_str()),
+                SelectTable::Table(name, ..) => {
+                    let name = name.name.as_str();
+                    self.facts.table(name).is_some()
+                        && !self.facts.is_view(name)
+                        && self.facts.search_table(name).is_none()
+                }
                 _ => false,
             };
         }
@@ -107,6 +113,7 @@ mod tests {
         for sql in [
             "SELECT hex(a) FROM t",
             "SELECT a FROM v",
+            "SELECT name FROM _tidegate_list_schema",
             "SELECT a FROM t WHERE a LIKE ?",
             "SELECT a FROM t WHERE id = (SELECT 1)",
             "SELECT a FROM (SELECT a FROM t)",
