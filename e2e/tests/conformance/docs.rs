@@ -94,6 +94,7 @@ Programs may rely on these, and on [`_rowid_` and STORED columns](#kinds-of-tabl
 - In a view that an earlier version created, the name of a column without an alias can have added spaces, such as
   `count (*)`, until the view is created again.
 - `BEGIN CONCURRENT` means `BEGIN IMMEDIATE`. `BEGIN READONLY` rejects writes.
+- ADD COLUMN with REFERENCES can have a default other than NULL, if that parent exists.
 - DROP TABLE treats RESTRICT as NO ACTION, so it can drop a table whose rows refer to each other.
 - `PRAGMA foreign_key_check` also lists the orphans of a key whose parent columns are not unique. SQLite reports a mismatch.
 

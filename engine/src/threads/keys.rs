@@ -9,6 +9,7 @@
 //! Its count for deferred keys errs in both directions, so [`deferred`] checks them at COMMIT.
 //! Decision 120 has the reasons.
 
+mod added;
 mod deferred;
 mod orphans;
 
@@ -29,6 +30,7 @@ use crate::statement_gate::{
 use crate::threads::statement::Statement;
 use orphans::Search;
 
+pub(crate) use added::AddedKey;
 pub(crate) use deferred::commit;
 
 /// The savepoint around a statement that may have to be undone. Clients cannot name it.

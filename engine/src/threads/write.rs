@@ -290,11 +290,17 @@ fn run_schema_statement(
                 return run_parsed(connection, gate, &respelled, &exact);
             }
             let guards = schema.guards_after(&parsed);
-            if guards.is_empty() {
+            let key = keys::AddedKey::of(&parsed, connection);
+            if guards.is_empty() && key.is_none() {
                 return run_parsed(connection, gate, statement, &parsed);
             }
             keys::undone_on_error(connection, |connection| {
                 run_parsed(connection, gate, statement, &parsed)?;
+                if let Some(key) = key
+                    && key.has_orphans(connection, schema)?
+                {
+                    return Err(keys::violation());
+                }
                 guards
                     .iter()
                     .try_for_each(|sql| connection.execute(sql, &[]).map(drop))

@@ -184,3 +184,39 @@ fn the_schema_may_have_a_computed_escape() {
          PRAGMA integrity_check"
     ));
 }
+
+#[test]
+fn the_default_of_an_added_foreign_key_needs_its_parent() {
+    let mut twins = Twins::with(
+        "PRAGMA foreign_keys = ON; CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(a); INSERT INTO t VALUES (1)",
+    );
+    let add = "ALTER TABLE t ADD r INT NOT NULL DEFAULT 1 REFERENCES p";
+    for step in ["BEGIN", "COMMIT"] {
+        twins.run(step);
+        twins.fail_with("FOREIGN KEY", add);
+        twins.same("SELECT * FROM t");
+    }
+    twins.same("ALTER TABLE t ADD n DEFAULT NULL REFERENCES missing\nINSERT INTO p VALUES (1)");
+    twins.ask(add, Params::default()).unwrap();
+}
+
+#[test]
+fn old_and_new_rows_have_the_signed_default_of_an_added_column() {
+    let least = "-9223372036854775808";
+    for (kind, options) in [
+        ("INT NOT NULL", ""),
+        ("", ""),
+        ("TEXT", ""),
+        ("REAL", "STRICT"),
+        ("ANY", "STRICT"),
+    ] {
+        let defaults = [least, "-'5'", "(-(' -1.5e'))", "-'x'", "(- -'7x')"];
+        let added = (defaults.iter().zip(0..))
+            .map(|(it, n)| format!("ALTER TABLE t ADD c{n} {kind} DEFAULT {it};"));
+        let added = String::from_iter(added);
+        Twins::with(&format!(
+            "CREATE TABLE t (a INT) {options}; INSERT INTO t VALUES (1); {added} INSERT INTO t (a) VALUES (2)"
+        ))
+        .same("SELECT typeof(c0), typeof(c1), * FROM t\nUPDATE t SET a = a + 1 RETURNING *");
+    }
+}
