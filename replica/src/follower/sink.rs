@@ -177,7 +177,9 @@ impl Sink<'_> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let work = self.applying.work.clone();
         loop {
-            if let Some(Err(refused)) = self.pending.take().map(|it| work.try_send(it)) {
+            if let Some(next) = self.pending.take()
+                && let Err(refused) = work.try_send(next)
+            {
                 self.pending = Some(refused.into_inner());
             }
             self.publish();
