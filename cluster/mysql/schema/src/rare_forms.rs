@@ -123,8 +123,6 @@ pub fn respelled(tokens: &[TokenWithSpan]) -> Result<Vec<TokenWithSpan>, MysqlEr
             }
             _ if at == 0 && is(tokens, at, "TABLE") => all.extend(select_all()),
             _ if is(tokens, at, "INT") && is_any(before, &["SIGNED", "UNSIGNED"]) => {}
-            _ if is(tokens, at, "PRECISION") && is(tokens, before, "DOUBLE") => {}
-            _ if is(tokens, at, "REAL") && opens(tokens, at + 1) => all.push(keyword("DOUBLE")),
             _ if is(tokens, at, "LIMIT")
                 && is(&all, level.start.wrapping_sub(2), "GROUP_CONCAT") =>
             {
