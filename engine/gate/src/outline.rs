@@ -32,8 +32,9 @@ pub struct Outline {
     /// The engine can miss an orphan: an action can meet a constraint that ignores conflicts, or RAISE(IGNORE) can
     /// skip an action's row or discard the violations that its trigger has counted.
     pub may_miss_orphans: bool,
-    /// FAIL within the action of a foreign key can keep a parent's row, and skip the trigger of its FULLTEXT index.
-    may_skip_words: bool,
+    /// FAIL within the action of a foreign key can keep a parent's row, and skip the trigger of its FULLTEXT index. It can
+    /// also keep index entries of a row that REPLACE has not inserted yet.
+    may_spoil_index: bool,
     /// One of its triggers can give an FTS5 table another command than `delete`.
     pub gives_commands: bool,
     /// The tables that need triggers of ours while it runs.
@@ -113,7 +114,7 @@ impl Outline {
 
     /// The error of a statement that FAIL has stopped: a refusal, if its rows cannot be kept.
     pub fn error_of_fail(&self, error: Error) -> Error {
-        match self.may_skip_words {
+        match self.may_spoil_index {
             true => refusals::CONFLICT_CLAUSE.refuse(&error.to_string()),
             false => error,
         }
@@ -162,7 +163,8 @@ impl Outline {
                 .filter(deletes)
                 .any(|s| uncounted.contains(&s.table))
             || verb == Verb::Upsert && hides_insert(write, steps, &fired, facts)
-            || write.resolution == Some(ResolveType::Rollback) && steps.iter().any(always_aborts)
+            || write.resolution == Some(ResolveType::Rollback)
+                && steps.iter().any(|step| ends_clause(step, facts))
             || has_ambiguous_conflict(steps, facts)
             || are_misled(&fired, buffers, facts)
             || traced::is_asked_by(statement);
@@ -175,7 +177,7 @@ impl Outline {
             uncounted_deletes: uncounted.into_iter().cloned().collect(),
             may_keep_rows,
             may_miss_orphans: may_miss_orphans(steps, facts),
-            may_skip_words: may_keep_rows && may_skip_words(steps, facts),
+            may_spoil_index: may_keep_rows && may_spoil_index(steps, facts),
             gives_commands: fired.iter().any(|trigger| trigger.body.gives_commands),
             watched: Watched::of_steps(steps, None, facts),
             tracing: Tracing::of(write, steps, tallies, may_keep_rows, facts),
@@ -252,9 +254,10 @@ fn has_ambiguous_conflict(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> bo
     })
 }
 
-/// No OR clause applies to DO UPDATE, nor to the update of an action.
-fn always_aborts(step: &Step<'_>) -> bool {
+/// No OR clause applies to DO UPDATE, nor to the update of an action, nor to the triggers of a DELETE.
+fn ends_clause(step: &Step<'_>, facts: &SchemaFacts) -> bool {
     step.event == Event::Update && step.cause != Cause::Statement
+        || step.event == Event::Delete && step.triggers(facts).next().is_some()
 }
 
 fn may_fail(step: &Step<'_>, facts: &SchemaFacts) -> bool {
@@ -264,10 +267,15 @@ fn may_fail(step: &Step<'_>, facts: &SchemaFacts) -> bool {
             .is_some_and(|table| table.has_on_conflict_fail)
 }
 
-fn may_skip_words(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> bool {
+fn may_spoil_index(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> bool {
     let is_parent = |step: &Step<'_>| {
-        step.triggers(facts).any(TriggerFacts::feeds_words)
-            && !cascades(facts, &step.table, step.event).is_empty()
+        let acts = |event| !cascades(facts, &step.table, event).is_empty();
+        let keys = facts.table(&step.table).map_or(0, |table| table.keys.len());
+        step.triggers(facts).any(TriggerFacts::feeds_words) && acts(step.event)
+            || step.event == Event::Insert
+                && step.evicts(facts)
+                && acts(Event::Delete)
+                && keys + facts.indexes_of(&step.table).count() > 1
     };
     let fails = |step: &Step<'_>| {
         let mut nested = step

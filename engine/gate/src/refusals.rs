@@ -62,10 +62,11 @@ pub(crate) const CONFLICT_CLAUSE: Refusal = Refusal {
     what: "a row that violates a key declared ON CONFLICT IGNORE, in an upsert that is in a trigger or leaves out a \
               further key; under OR REPLACE, a row that violates a key which an upsert does not target; \
               NULL for a column declared NOT NULL ON CONFLICT, in [some updates](#kinds-of-tables-and-triggers); \
-              FAIL in a write to a table with a FULLTEXT index, if a foreign key action can raise it",
+              FAIL in a write to a table with a FULLTEXT index or in a REPLACE into one with several indexes, if a \
+              foreign key action can raise it",
     why: "the engine does not apply the constraint's ON CONFLICT clause in this statement",
     instead: "end an upsert with ON CONFLICT DO NOTHING or DO UPDATE; write UPDATE OR REPLACE, OR IGNORE, OR FAIL or OR ROLLBACK; \
-              beside a FULLTEXT index, use ABORT",
+              in a foreign key action, use ABORT",
 };
 
 pub(crate) const RECURSIVE_TRIGGER: Refusal = Refusal {

@@ -417,3 +417,45 @@ fn a_child_that_a_trigger_keeps_from_its_action_is_an_orphan() {
         ));
     }
 }
+
+#[test]
+fn the_triggers_of_a_delete_inherit_no_rollback() {
+    for clause in ["", "OR FAIL"] {
+        same(&format!(
+            "CREATE TABLE a (x UNIQUE)
+             CREATE TABLE c (x)
+             CREATE TABLE d (k UNIQUE)
+             INSERT INTO c VALUES (1), (2)
+             INSERT INTO d VALUES (1), (2)
+             CREATE TRIGGER t AFTER INSERT ON a BEGIN DELETE FROM c WHERE x = NEW.x; INSERT INTO d VALUES (NEW.x / 4); END
+             CREATE TRIGGER u AFTER DELETE ON c BEGIN UPDATE {clause} d SET k = 2 WHERE k = 1; END
+             INSERT OR ROLLBACK INTO a VALUES (1)
+             BEGIN
+             INSERT OR ROLLBACK INTO a VALUES (40), (40)
+             BEGIN
+             INSERT OR ROLLBACK INTO a VALUES (4)"
+        ));
+    }
+}
+
+#[test]
+fn fail_in_the_action_of_a_replace_leaves_no_index_entry() {
+    for (key, insert) in [("", "REPLACE"), ("ON CONFLICT REPLACE", "INSERT")] {
+        let script = format!(
+            "CREATE TABLE p (id INTEGER PRIMARY KEY, k UNIQUE {key}, u UNIQUE {key})
+             CREATE TABLE c (p INT REFERENCES p ON DELETE CASCADE)
+             INSERT INTO p VALUES (1, 1, 1), (2, 2, 2)
+             INSERT INTO c VALUES (1), (2)
+             CREATE TRIGGER t AFTER DELETE ON c BEGIN SELECT RAISE(FAIL, 'no'); END
+             {insert} INTO p VALUES (8, 1, 8)
+             {insert} INTO p VALUES (9, 9, 2)"
+        );
+        let (script, mut tally) = (
+            Vec::from_iter(script.lines().map(|it| it.trim().to_owned())),
+            BTreeMap::new(),
+        );
+        let played = Twins::new().play(&script, &mut tally);
+        played.unwrap_or_else(|found| panic!("{found}"));
+        assert_eq!(tally.get("conflict_clause"), Some(&2));
+    }
+}
