@@ -9,7 +9,11 @@ impl Fit {
     /// Halves of the last digit go away from zero.
     pub(super) fn time(&self, value: &Value, digits: u32) -> Result<Value, Misfit> {
         let (clock, is_whole) = read_date::clock(value).unwrap_or((Clock::Span(0), false));
-        if matches!(clock, Clock::Day(read) if is_whole && !read.moment.is_zero_date()) {
+        let is_noted = match clock {
+            Clock::Day(read) => !read.moment.is_zero_date(),
+            Clock::Span(_) => read_date::has_disputed_fraction(value),
+        };
+        if is_whole && is_noted {
             self.note_truncated();
         }
         let span = clock.stored_span();

@@ -183,6 +183,10 @@ fn unix(args: &[Value]) -> Option<Value> {
 
 /// `mysql_from_unix(seconds, zone, digits)`
 fn from_unix(args: &[Value]) -> Option<String> {
+    // No integer is too long to be read.
+    if matches!(args[0], Value::Integer(whole) if !(0..=UNIX_MAX_US).contains(&whole)) {
+        return None;
+    }
     let micros =
         seconds(&args[0]).filter(|us| *us <= UNIX_MAX_US && number(&args[0]) >= Some(0.0))?;
     let zone = Zone::of(&args[1]).unwrap_or(Zone::Fixed(0));

@@ -158,10 +158,10 @@ impl Fit {
         }
         let kept = (0..members.len()).filter(|at| places.contains(&Some(*at)));
         let kept = Vec::from_iter(kept.map(|at| members[at].as_str()));
-        if bits.is_some() && kept.first() == Some(&"") {
-            return Err(self.ambiguous("the number of an empty member of a SET"));
+        if kept.first() == Some(&"") {
+            return Err(self.ambiguous("a value of a SET that begins with its empty member"));
         }
-        let kept = Value::from(kept.join(",").trim_start_matches(','));
+        let kept = Value::from(kept.join(","));
         match places.contains(&None) {
             true => self.truncated(kept),
             false => Ok(kept),

@@ -94,6 +94,17 @@ pub(super) fn loses_fraction(value: &Value, read: Read) -> bool {
     !read.has_time && number_parts(value).is_some_and(|(_, micros)| micros != 0)
 }
 
+/// True for a string that the servers round to different spans: MariaDB by the seventh digit of its fraction, with a
+/// note, and MySQL by the last.
+pub(super) fn has_disputed_fraction(value: &Value) -> bool {
+    let (_, fraction) = value
+        .as_text()
+        .and_then(|it| it.rsplit_once('.'))
+        .unwrap_or_default();
+    let mut lost = fraction.bytes().take_while(u8::is_ascii_digit).skip(6);
+    (lost.next().zip(lost.last())).is_some_and(|(first, last)| (first < b'5') != (last < b'5'))
+}
+
 impl Read {
     /// The fraction may have been rounded up to a second.
     fn with_fraction(mut self, micros: i64) -> Self {
@@ -106,7 +117,7 @@ impl Read {
 }
 
 fn parts_of_text(text: &str) -> Option<Read> {
-    let text = text.trim();
+    let text = text.trim_matches(is_space);
     let (digits, rest) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
     if digits.len() >= 5 && !rest.starts_with(['-', ':', '/']) {
         return compact_with(digits, rest);
@@ -123,7 +134,8 @@ fn parts_of_text(text: &str) -> Option<Read> {
         ..Moment::default()
     };
     let (mut has_time, mut micros) = (false, 0);
-    if let Some(hour) = parts.after(|c| c == 'T' || c.is_ascii_whitespace() || is_between(c)) {
+    let hour = parts.after_one('T');
+    if let Some(hour) = hour.or_else(|| parts.after(|c| is_space(c) || is_between(c))) {
         has_time = true;
         found.hour = hour;
         found.minute = parts.after(is_between).unwrap_or(0);
@@ -144,7 +156,7 @@ fn parts_of_text(text: &str) -> Option<Read> {
         Read {
             moment: found,
             has_time,
-            is_whole: parts.rest.trim().is_empty(),
+            is_whole: parts.rest.chars().all(is_space),
         }
         .with_fraction(micros),
     )
@@ -298,10 +310,10 @@ fn has_day_and_time(text: &str) -> bool {
         return !end.rest.contains(|c: char| c.is_ascii_digit());
     }
     match parts.number() {
-        Some((_, 5..)) => parts.rest.starts_with('T'),
+        Some((_, 5..)) if !parts.rest.starts_with('-') => parts.rest.starts_with('T'),
         Some(_) => {
             (0..2).all(|_| parts.after(is_between).is_some())
-                && (parts.rest.starts_with('T') || parts.after(char::is_whitespace).is_some())
+                && (parts.rest.starts_with('T') || parts.after(is_space).is_some())
         }
         None => false,
     }
@@ -317,21 +329,26 @@ pub(super) fn duration(value: &Value) -> Option<(i64, bool)> {
         ));
     }
     let text = convert::text(value)?;
-    let mut parts = Parts { rest: text.trim() };
+    let mut parts = Parts {
+        rest: text.trim_matches(is_space),
+    };
     let sign = parts.sign();
     let (first, _) = parts
         .number()
         .filter(|(first, _)| first / 10_000 <= u32::MAX.into())?;
     // One last digit is not an hour.
-    let may_have_hour = parts.rest.trim_start().len() > 1;
-    let hour = parts.after(|c| c == ' ' && may_have_hour);
-    let whole = match (hour, parts.after(|c| c == ':')) {
+    let may_have_hour = parts.rest.trim_start_matches(is_space).len() > 1;
+    let hour = parts.after(|c| is_space(c) && may_have_hour);
+    if hour.is_none() && parts.rest.trim_start_matches(is_space).starts_with(':') {
+        parts.rest = parts.rest.trim_start_matches(is_space);
+    }
+    let whole = match (hour, parts.after_one(':')) {
         (None, None) => packed(first)?,
         _ if first > u32::MAX.into() => return None,
         (_, minute) => span_of(
             hour.map_or(first, |hour| first.saturating_mul(24).saturating_add(hour)),
             minute.unwrap_or(0),
-            parts.after(|c| c == ':').unwrap_or(0),
+            parts.after_one(':').unwrap_or(0),
         )?,
     };
     let micros = whole + parts.fraction();
@@ -359,7 +376,9 @@ pub fn fraction_digits(text: &str) -> u8 {
     };
     // Points can also stand between the parts of a date.
     let numbers = whole.split(|c: char| !c.is_ascii_digit()).count();
-    match whole.contains('.') && numbers < 6 {
+    let has_separated_day =
+        has_day_and_time(text) && text.split(|c: char| !c.is_ascii_digit()).count() > 3;
+    match (whole.contains('.') || has_separated_day) && numbers < 6 {
         true => 0,
         false => fraction
             .bytes()
@@ -367,6 +386,10 @@ pub fn fraction_digits(text: &str) -> u8 {
             .take_while(u8::is_ascii_digit)
             .count() as u8,
     }
+}
+
+fn is_space(c: char) -> bool {
+    c.is_ascii() && c.is_whitespace()
 }
 
 fn is_between(c: char) -> bool {
@@ -384,7 +407,7 @@ impl Parts<'_> {
             .rest
             .strip_prefix(['+', '-'])
             .unwrap_or(self.rest)
-            .trim_start();
+            .trim_start_matches(is_space);
         sign
     }
 
@@ -407,6 +430,16 @@ impl Parts<'_> {
             self.rest = before;
         }
         number.map(|(number, _)| number)
+    }
+
+    /// The same behind a single one.
+    fn after_one(&mut self, separator: char) -> Option<i64> {
+        let mut behind = Parts {
+            rest: self.rest.strip_prefix(separator)?,
+        };
+        let (number, _) = behind.number()?;
+        *self = behind;
+        Some(number)
     }
 
     /// `.123456` in microseconds, rounded: at most a whole second.
@@ -434,7 +467,7 @@ impl Parts<'_> {
         let before = self.rest;
         self.rest = &before[1..];
         let hour = self.number().map(|(hour, _)| hour);
-        let minute = self.after(|c| c == ':');
+        let minute = self.after_one(':');
         match (hour, minute) {
             (Some(hour @ ..=14), Some(minute @ ..60)) => Some(sign * (hour * 60 + minute)),
             _ => {

@@ -83,6 +83,11 @@ fn is_written_as_day(value: &Value) -> bool {
     rest.starts_with(['-', '/']) && read_date::compared(value).is_some()
 }
 
+/// Twelve digits are a day with its time, even if they begin with zeros.
+fn is_compact_moment(text: &str) -> bool {
+    text.bytes().take_while(u8::is_ascii_digit).count() >= 12
+}
+
 /// `mysql_extract(value, unit)`: the digits of the unit's parts side by side, with the sign of a TIME.
 fn extract(args: &[Value]) -> Option<i64> {
     let value = &args[0];
@@ -130,7 +135,8 @@ fn addtime(args: &[Value], sign: i64) -> Option<String> {
         false => digits.clock(&args[0])?,
     };
     let added = read_date::duration(&args[1])
-        .filter(|(span, _)| span.abs() < CALENDAR_US && !is_written_as_day(&args[1]));
+        .filter(|(span, _)| span.abs() < CALENDAR_US && !is_written_as_day(&args[1]))
+        .filter(|_| !args[1].as_text().is_some_and(is_compact_moment));
     let (added, is_whole) = added.or_else(|| incorrect("time", &args[1]))?;
     if !is_whole {
         warn_truncated("time", &text(&args[1])?);

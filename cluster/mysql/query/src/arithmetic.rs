@@ -24,6 +24,7 @@ impl Translator<'_> {
     pub(super) fn numeric(&self, value: &Typed) -> Typed {
         use Family as F;
         let made = match value.family() {
+            F::Year if let Some(short) = value.short_year() => short,
             F::Integer | F::Year | F::Decimal | F::Float | F::Double | F::Null => value.clone(),
             F::Bit => value.clone().with_sign(true),
             F::Hex if self.has_all_functions() => Typed::unsigned(

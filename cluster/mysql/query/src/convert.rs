@@ -64,6 +64,12 @@ impl Translator<'_> {
                 Purpose::Store => self.convert(&value.json_stored_as(to.class), to, purpose),
                 _ => self.convert(&value.json_as(to.class), to, purpose),
             },
+            F::Integer | F::Bit | F::Decimal | F::Float | F::Double | F::Time | F::Members
+                if matches!(purpose, Purpose::Store | Purpose::Cast)
+                    && let Some(short) = value.short_year() =>
+            {
+                self.convert(&short, to, purpose)
+            }
             _ if is_stored && value.is_stored_as_text && value.class.is_time() => {
                 self.convert(&Typed::new(value.operand(), Class::Text), to, purpose)
             }
@@ -184,8 +190,8 @@ impl Translator<'_> {
     fn compared_number(&mut self, value: &Typed, other: &Typed) -> Sql {
         use Family as F;
         let is_year = other.is_year() && value.is_constant();
-        if value.is_year() && value.kind.length == 2 && other.is_constant() {
-            return compose("({} % 100)", &[&value.operand()]);
+        if value.family() == F::Year && other.family() == F::Year && !other.is_constant() {
+            return value.operand();
         }
         match value.family() {
             F::Integer | F::Decimal | F::Float | F::Double | F::Text | F::Bytes | F::Hex
@@ -412,7 +418,7 @@ fn to_string(value: &Typed, to: &Type, purpose: Purpose<'_>) -> Sql {
     let takes_number = to.kind.wire != wire::BLOB && !is_json && value.origin.is_some();
     let has_members = to.family() == F::Members;
     match (value.family(), purpose) {
-        (F::Year, Purpose::Store) if takes_number => value.sql.clone(),
+        (F::Year, Purpose::Store) if takes_number => value.number(),
         (F::Float, Purpose::Store) if takes_number && value.kind.decimals >= 31 => {
             value.sql.clone()
         }

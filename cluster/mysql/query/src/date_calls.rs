@@ -347,7 +347,12 @@ impl Translator<'_> {
             1.. if count.class != Decimal && !count.class.is_time() => AS_NEEDED,
             digits => digits,
         };
-        let mut args = vec![seconds(count), self.zone_argument()];
+        // No integer is too long to be read, as its digits would be. A blob sorts behind all numbers.
+        let seconds = match count.class == Integer && count.may_be_digits() {
+            true => compose("min({}, {})", &[&count.sql, &i64::MAX]),
+            false => seconds(count),
+        };
+        let mut args = vec![seconds, self.zone_argument()];
         if count.sql.as_open_scale().is_some() {
             return self.timed_like("from_unix", &args, Moment, (&[count], 0));
         }

@@ -27,8 +27,15 @@ impl Translator<'_> {
         }
         let scale = arg.kind.decimals + if is_mean { QUOTIENT_DIGITS } else { 0 };
         if !matches!(arg.class, Class::Integer | Class::Decimal) {
-            return Typed::new(of(name, arg.operand()), Class::Double)
-                .with_decimals(scale.min(FREE));
+            // The engine's own sum compensates for rounding, which MySQL's does not.
+            let sql = match !is_window && self.has_newest_functions() {
+                true => of(
+                    "mysql_sum",
+                    compose("mysql_number({}, '{}')", &[&arg.sql, &name]),
+                ),
+                false => of(name, arg.operand()),
+            };
+            return Typed::new(sql, Class::Double).with_decimals(scale.min(FREE));
         }
         let in_engine =
             |name| Typed::new(of(name, arg.number()), Class::Decimal).with_decimals(scale.min(30));

@@ -45,8 +45,10 @@ impl Translator<'_> {
 
     /// An aggregate as the rest of its query reads it. While groups are summed, AVG is a sum and a count.
     pub(super) fn tabled_aggregate(&self, name: &str, value: Typed) -> Typed {
+        // A read keeps the places of a quotient in a number, and not as digits.
+        let divides = value.class == Class::Decimal && value.sql.has(Trait::Quotient);
         match self.group_plan() {
-            _ if !has_spare_places(&value) => value,
+            _ if !divides && !has_spare_places(&value) => value,
             GroupPlan::InOrder => value,
             GroupPlan::InTable if name == "avg" => value,
             GroupPlan::InTable | GroupPlan::ThenTable => self.tabled(value),

@@ -276,7 +276,12 @@ impl ColumnType {
     /// True when `wider` takes all values of this type, and stores them in the same way.
     pub fn widens_to(&self, wider: &Self) -> bool {
         if let (Some(own), Some(other)) = (self.range(), wider.range()) {
-            return other.0 <= own.0 && other.1 >= own.1;
+            // 24 becomes the year 2024, and the YEAR(2) of 2024 becomes 24.
+            let converts = match wider.word {
+                "year" => self.word != "year",
+                _ => self.word == "year" && self.size == Some(2),
+            };
+            return !converts && other.0 <= own.0 && other.1 >= own.1;
         }
         let most = |kind: &Self| kind.length_max().unwrap_or(u64::MAX);
         let both = |end: &str| self.word.ends_with(end) && wider.word.ends_with(end);
@@ -288,7 +293,14 @@ impl ColumnType {
             || (has_length && most(wider) >= most(self))
             || (is_same_word
                 && !self.members.is_empty()
+                && !self.gains_empty_member(wider)
                 && wider.members.starts_with(&self.members))
+    }
+
+    /// True if `''`, the invalid value of this ENUM, is a member of the other.
+    pub fn gains_empty_member(&self, other: &Self) -> bool {
+        let has_empty = |kind: &Self| kind.members.iter().any(String::is_empty);
+        self.word == "enum" && other.word == "enum" && !has_empty(self) && has_empty(other)
     }
 
     /// The smallest and the largest whole number.

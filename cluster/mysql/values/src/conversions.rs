@@ -13,6 +13,7 @@ impl Typed {
         use Family as F;
         let value = &self.sql;
         match self.family() {
+            F::Year if let Some(short) = self.short_year() => short.sql,
             F::Members => {
                 let members = self.members.clone().unwrap_or_default();
                 compose("mysql_index({}, {})", &[value, &members])
@@ -50,6 +51,7 @@ impl Typed {
             );
         }
         match self.family() {
+            F::Year if let Some(short) = self.short_year() => short.sql,
             F::Decimal
                 if self.has_own_scale
                     && let Some(digits) = self.digits() =>
@@ -80,7 +82,7 @@ impl Typed {
     /// As an argument that is an integer: the nearest one of 64 bits.
     pub fn count(&self) -> Sql {
         match self.class {
-            Class::Integer | Class::Null if !self.may_be_digits() => self.operand(),
+            Class::Integer | Class::Null if !self.may_be_digits() => self.number(),
             Class::Decimal | Class::Double
                 if self.has_json_functions
                     && (self.may_be_digits()

@@ -23,6 +23,7 @@ impl Typed {
             Family::Json => (self.sql.clone(), DOCUMENT),
             Family::Integer if self.is_truth => (self.sql.clone(), TRUTH),
             Family::Bit => (self.opaque(), OPAQUE),
+            Family::Year => (self.argument(), PLAIN),
             Family::Double if self.sql.as_open_scale().is_some() => (self.text(), DOCUMENT),
             Family::Float => (self.double_text(), DOCUMENT),
             Family::Integer if self.may_be_digits() => (self.argument(), DOCUMENT),

@@ -159,7 +159,9 @@ impl Typed {
     pub fn argument(&self) -> Sql {
         match self.may_be_digits() {
             true => compose("mysql_wide_text({}, {})", &[&self.sql, &self.kind.decimals]),
-            false => self.sql.clone(),
+            false => self
+                .short_year()
+                .map_or_else(|| self.sql.clone(), |it| it.sql),
         }
     }
 }

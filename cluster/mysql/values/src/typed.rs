@@ -189,6 +189,15 @@ impl Typed {
         self.family() == Family::Year && self.origin.is_some()
     }
 
+    /// A YEAR(2) as the number below 100 that expressions read. It stores its century too.
+    pub fn short_year(&self) -> Option<Self> {
+        (self.family() == Family::Year && self.kind.length == 2).then(|| {
+            Self::new(compose("({} % 100)", &[&self.operand()]), Class::Integer)
+                .with_sign(true)
+                .over([self])
+        })
+    }
+
     /// A YEAR as an integer, beside which 99 is not 1999.
     pub fn without_year(mut self) -> Self {
         if self.is_year() {

@@ -75,3 +75,17 @@ SELECT a FROM r WHERE id = 1
 -- A table holds 65 digits.
 UPDATE r SET a = (SELECT AVG(w * w) OVER (PARTITION BY id) FROM t ORDER BY id LIMIT 2, 1)
 => error 1264
+-- A read rounds its aggregates as a write does.
+CREATE TABLE thirds (id INT PRIMARY KEY, n INT)
+=> ok
+INSERT INTO thirds VALUES (1, 1), (2, 2)
+=> 2 affected
+SELECT MAX(n / 3) * 3, MIN(n / 3) * 3, SUM(n / 3) * 3 FROM thirds GROUP BY n ORDER BY n
+=> '0.9999' | '0.9999' | '0.9999'
+=> '2.0001' | '2.0001' | '2.0001'
+SELECT MAX(n / 3) * 3, SUM(n / 3) * 3 FROM thirds GROUP BY id ORDER BY MIN(n)
+=> '0.9999' | '0.9999'
+=> '2.0001' | '2.0001'
+SELECT MAX(n / 3) * 3, SUM(n / 3) * 3 FROM thirds GROUP BY id ORDER BY id
+=> '1.0000' | '1.0000'
+=> '2.0000' | '2.0000'

@@ -62,3 +62,28 @@ ALTER TABLE n MODIFY y YEAR
 SELECT y, s, CONCAT(z) FROM n ORDER BY y
 => '1985' | '05' | NULL
 => '2024' | '24' | '00007'
+-- A YEAR(2) keeps its century only for another YEAR.
+CREATE TABLE brief (s YEAR(2), y YEAR, n INT, v VARCHAR(9), x TEXT)
+=> ok
+INSERT INTO brief (s) VALUES (1950), (2005)
+=> 2 affected
+UPDATE brief SET y = s, n = s, v = s, x = CONCAT(s)
+=> 2 affected
+SELECT y, n, v, x, s + 1, ABS(s), HEX(s), CAST(s AS SIGNED), JSON_ARRAY(s + 0), s = y, s = n, s = 5 FROM brief ORDER BY y
+=> '1950' | '50' | '50' | '50' | '51' | '50' | '32' | '50' | '[50]' | '1' | '1' | '0'
+=> '2005' | '5' | '5' | '05' | '6' | '5' | '5' | '5' | '[5]' | '1' | '1' | '1'
+SELECT SUM(s) FROM brief
+=> '55'
+ALTER TABLE brief MODIFY s INT
+=> ok
+SELECT s FROM brief ORDER BY y
+=> '50'
+=> '5'
+CREATE TABLE tiny (n TINYINT UNSIGNED)
+=> ok
+INSERT INTO tiny VALUES (24)
+=> 1 affected
+ALTER TABLE tiny MODIFY n YEAR
+=> ok
+SELECT n FROM tiny
+=> '2024'

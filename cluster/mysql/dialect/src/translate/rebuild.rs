@@ -184,7 +184,17 @@ impl Writer<'_> {
             strict,
             forgives_null: !strict,
         };
-        let value = self.altered(value, &Type::declared(&new.kind));
+        let mut value = self.altered(value, &Type::declared(&new.kind));
+        if old.kind.gains_empty_member(&new.kind) && self.has_newest_functions() {
+            let error = MysqlError::unsupported(
+                "adding an empty member to an ENUM that holds invalid values (update those rows first)",
+            );
+            let error = names::literal(&errors::NOT_SUPPORTED_YET.text(&error.message));
+            value.sql = compose(
+                "iif(mysql_forbid({value} = '', {}), {value}, {value})",
+                &[&value.operand(), &error],
+            );
+        }
         self.fitted(&new, &value, manner)
     }
 
