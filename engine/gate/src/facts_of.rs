@@ -21,6 +21,7 @@ pub(super) fn table_facts(name: &str, body: &CreateTableBody) -> TableFacts {
     let mut table = TableFacts {
         name: name.to_owned(),
         is_without_rowid: without_rowid::is_declared(body),
+        is_strict: matches!(body, CreateTableBody::ColumnsAndConstraints { options, .. } if options.contains_strict()),
         ..TableFacts::default()
     };
     let CreateTableBody::ColumnsAndConstraints {

@@ -168,6 +168,7 @@ pub struct TableFacts {
     pub(super) guards: Guards,
     /// It was declared WITHOUT ROWID.
     pub(super) is_without_rowid: bool,
+    pub(super) is_strict: bool,
     /// The place of the primary key among `keys`.
     pub(super) primary_key_at: usize,
     /// For each column of the primary key.

@@ -10,18 +10,20 @@
 //! - Beside FAIL, the triggers of a FULLTEXT index fire first, so that each row which stays is in the index.
 //! - An UPDATE of a WITHOUT ROWID table becomes [an upsert](Ordered), which takes the rows in key order.
 //! - Expressions that are wrong for rare values are [mended or guarded](Mending).
+//! - A BEFORE trigger of a STRICT table [checks and converts](strict_rows) its row.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use turso_parser::ast::*;
 
 use super::action_triggers::ActionTriggers;
 use super::mending::Mending;
-use super::schema_facts::{Action, Command, Event, SchemaFacts, TriggerFacts, key};
+use super::schema_facts::{Action, Command, Event, SchemaFacts, TableFacts, TriggerFacts, key};
 use super::steps::{self, Cause, Step};
 use super::trigger_body::calls;
 use super::walk::{self, Reach};
 use super::workarounds::parsed::{expr_of, select_of};
+use super::workarounds::strict_rows;
 use super::workarounds::trigger_key_order::Ordered;
 use super::{joined_upserts, search};
 use crate::error::Result;
@@ -36,6 +38,8 @@ pub struct Tracing {
     first: BTreeSet<String>,
     /// Of those with [upserts to join](joined_upserts).
     joining: BTreeSet<String>,
+    /// Of those that see an unchecked row, with their tables.
+    strict: BTreeMap<String, TableFacts>,
     /// It also concerns tables and views.
     pub mending: Mending,
     of_actions: ActionTriggers,
@@ -77,11 +81,18 @@ impl Tracing {
         let first = BTreeSet::from_iter(first.map(|t| key(&t.name)));
         let ordered = Ordered::of(steps, ignores, facts);
         let mending = Mending::of(steps, facts);
-        let are_plain = of_actions.aborting.is_empty() && first.is_empty() && mending.is_empty();
+        let strict =
+            fired().filter_map(|t| Some((key(&t.name), strict_rows::table_of(t, facts)?.clone())));
+        let strict = BTreeMap::from_iter(strict);
+        let are_plain = of_actions.aborting.is_empty()
+            && strict.is_empty()
+            && first.is_empty()
+            && mending.is_empty();
         (reports || ordered.is_some() || !are_plain).then(|| Self {
             reporting: fired().filter(|_| reports).map(|t| key(&t.name)).collect(),
             first,
             joining,
+            strict,
             mending,
             of_actions,
             ordered,
@@ -99,6 +110,7 @@ impl Tracing {
         self.ordered
             .as_ref()
             .is_some_and(|it| it.triggers.contains_key(&name))
+            || self.strict.contains_key(&name)
             || [
                 &self.reporting,
                 &self.first,
@@ -132,6 +144,9 @@ impl Tracing {
         }
         if self.joining.contains(&key(trigger)) {
             joined_upserts::apply(commands, Self::FUNCTION)?;
+        }
+        if let Some(table) = self.strict.get(&key(trigger)) {
+            strict_rows::mend(table, when, commands)?;
         }
         if let Some(ordered) = &self.ordered {
             ordered.apply(trigger, commands)?;

@@ -13,7 +13,7 @@ use turso_parser::ast::Expr;
 
 use super::listing::to_core_error;
 use super::replacement::{Args, at, text};
-use super::translate::{from_core, to_core, to_function_error};
+use super::translate::{from_core, to_aborting_error, to_core, to_function_error};
 use super::{Nested, Reads};
 use crate::error::Result;
 use crate::statement_gate::{Mending, query_in_zone};
@@ -90,7 +90,11 @@ pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions
 }
 
 fn fail(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
-    Err(to_function_error(&text(at(args, 0))))
+    let message = text(at(args, 0));
+    Err(match message.starts_with("cannot store ") {
+        true => to_aborting_error("SQLITE_CONSTRAINT_DATATYPE", &message),
+        false => to_function_error(&message),
+    })
 }
 
 fn may_be_misread(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {

@@ -100,8 +100,9 @@ pub(super) fn from_core_error(error: tc::LimboError) -> Error {
 
 /// Marks the message of an error that passes through the engine as a constraint's, which keeps the transaction open.
 const OWN_CODE: char = '\u{1}';
-const OWN_CODES: [&str; 4] = [
+const OWN_CODES: [&str; 5] = [
     "SQLITE_ERROR",
+    "SQLITE_CONSTRAINT_DATATYPE",
     "SQLITE_CONSTRAINT",
     "SQLITE_CORRUPT_VTAB",
     "SQLITE_MISMATCH",

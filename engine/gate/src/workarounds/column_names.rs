@@ -103,6 +103,14 @@ fn hidden_name(column: &ResultColumn) -> Option<Name> {
         {
             Some(name.clone())
         }
+        // In a trigger the engine has a parameter there.
+        Expr::Qualified(row, name)
+            if ["new", "old"]
+                .iter()
+                .any(|it| names::same(it, row.as_str())) =>
+        {
+            Some(name.clone())
+        }
         _ => None,
     }
 }

@@ -65,6 +65,7 @@ mod right_joins;
 pub(super) mod row_by_row;
 pub(super) mod row_values;
 pub(super) mod scope;
+pub(crate) mod strict_rows;
 mod subqueries_beside_in;
 mod suspects;
 mod table_functions;

@@ -81,19 +81,7 @@ fn members(row: &mut Expr, scope: &Scope<'_>) -> bool {
 
 fn results(query: &mut Select, scope: &Scope<'_>) -> bool {
     // The names of the query are not in scope here, and its own tables may be called so.
-    let hides_row = |node: Node<'_>| {
-        let name = match node {
-            Node::Source(SelectTable::Table(name, None, _)) => &name.name,
-            Node::Source(
-                SelectTable::Table(_, Some(alias), _)
-                | SelectTable::Select {
-                    alias: Some(alias), ..
-                },
-            ) => alias.name(),
-            _ => return false,
-        };
-        names::same(name.as_str(), "new") || names::same(name.as_str(), "old")
-    };
+    let hides_row = |node: Node<'_>| is_called(node, "new") || is_called(node, "old");
     let is_it =
         |value: &Expr| matches!(bare(value), Expr::Qualified(..)) && is_row_id(value, scope);
     let mut changed = false;
@@ -113,6 +101,21 @@ fn results(query: &mut Select, scope: &Scope<'_>) -> bool {
         }
     }
     changed
+}
+
+/// True for a source of a FROM clause that has this name.
+pub(super) fn is_called(node: Node<'_>, wanted: &str) -> bool {
+    let name = match node {
+        Node::Source(SelectTable::Table(name, None, _)) => &name.name,
+        Node::Source(
+            SelectTable::Table(_, Some(alias), _)
+            | SelectTable::Select {
+                alias: Some(alias), ..
+            },
+        ) => alias.name(),
+        _ => return false,
+    };
+    names::same(name.as_str(), wanted)
 }
 
 /// Says that a side is a number, unless all that it is compared with are numbers anyway.

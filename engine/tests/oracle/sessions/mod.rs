@@ -5,6 +5,7 @@ mod cases;
 mod clauses;
 mod schema;
 mod statements;
+mod strict;
 mod twins;
 
 use std::collections::BTreeMap;

@@ -28,6 +28,8 @@ const ENDS_TRANSACTION: &str = "an error ends the transaction";
 const NO_JOURNAL: &str = "what a wrong type leaves in a transaction depends on the plan";
 pub const MISSED_ORPHAN: &str = "SQLite accepts a row that its own foreign_key_check reports";
 const UNSTORED_TYPE: &str = "refused: a wrong type in a row that is not inserted";
+const UNNAMED_REFUSAL: &str =
+    "refused under OR IGNORE: OR REPLACE for a key that a trigger's upsert does not target";
 const SEQUENCE_GAP: &str = "FAIL leaves a gap in a sequence";
 /// sqlite.org/isolation.html leaves open whether a running SELECT sees such a change.
 const CHANGED_SOURCE: &str = "a foreign key's action changes the rows that its INSERT selects";
@@ -117,6 +119,7 @@ impl Twins {
                 NO_JOURNAL,
                 MISSED_ORPHAN,
                 UNSTORED_TYPE,
+                UNNAMED_REFUSAL,
                 SEQUENCE_GAP,
                 CHANGED_SOURCE,
             ]
@@ -184,10 +187,32 @@ impl Twins {
             {
                 return Ok(UNSTORED_TYPE);
             }
+            (Err(ours), Ok(_)) if self.may_hide_refusal(at, sql, ours) => {
+                return Ok(UNNAMED_REFUSAL);
+            }
             (Err(ours), Err(theirs)) => compare_errors(ours, theirs)?,
             _ => return Err(differs("only one fails", ours.err(), theirs.err())),
         };
         self.compare_state(at, sql, ours, ended)
+    }
+
+    /// True when an error only names a trigger, whose upsert with a target can run under OR REPLACE.
+    fn may_hide_refusal(&self, at: usize, sql: &str, error: &Error) -> bool {
+        let has = |condition: &str| {
+            let triggers =
+                format!("SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND {condition}");
+            !ask_sqlite(&self.sqlite[at], &triggers)
+                .expect("triggers")
+                .1
+                .is_empty()
+        };
+        let message = error.to_string();
+        message
+            .split_once(" mismatch in trigger ")
+            .is_some_and(|(_, name)| {
+                has(&format!("name = '{name}' AND sql LIKE '%ON CONFLICT (%'"))
+                    && (sql.contains("REPLACE") || has("sql LIKE '%REPLACE%'"))
+            })
     }
 
     /// True when the statement or a trigger has a text for a number, and a clause that can skip its row.
