@@ -77,7 +77,15 @@ async fn a_pair_speaks_tls_and_lets_nobody_else_follow() -> Result<()> {
     ensure!(count(&primary).await? == 1);
     let (code, said) = converge(&primary, &[]).await?;
     ensure!(code == 0, "{said}");
-    ensure!(counted(&primary.client(), "handshakes", "accepted").await? > 0);
+    // The counts in the status are up to a second old.
+    let client = primary.client();
+    primary
+        .wait_for("a counted handshake", READY_LIMIT, async || {
+            counted(&client, "handshakes", "accepted")
+                .await
+                .is_ok_and(|count| count > 0)
+        })
+        .await?;
     ensure!(counted(&primary.client(), "handshakes", "plaintext").await? == 0);
 
     // One without a certificate, and one that has another cluster's.

@@ -17,6 +17,7 @@ use tidegate_e2e::listed::{LIMIT, count, run, run_soon, started, status, wait_co
 use tidegate_e2e::managed::Managed;
 use tidegate_e2e::managed::drill::{Drill, Fault};
 use tidegate_e2e::node::{converge, tidegate};
+use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::{Node, NodeOptions};
 use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::control_client::ControlClient;
@@ -386,10 +387,19 @@ async fn what_one_copy_answered_alone_no_other_leads_without() -> Result<()> {
     cluster.wait_ready().await?;
     let first = cluster.primary().await?;
     let other = 1 - first;
+    let client = cluster.nodes[first].client();
+    let has_copies = async || {
+        client
+            .health("/readyz/copies")
+            .await
+            .is_ok_and(|it| it.0 == 200)
+    };
+    cluster.nodes[first]
+        .wait_for("to have a copy", READY_LIMIT, has_copies)
+        .await?;
     run(&cluster.nodes[first], "CREATE TABLE t (a)").await?;
     run(&cluster.nodes[first], "CREATE TABLE probe (a)").await?;
     run(&cluster.nodes[first], "INSERT INTO t VALUES (1)").await?;
-    let client = cluster.nodes[first].client();
     ensure!(client.health("/readyz/copies").await?.0 == 200);
 
     cluster.nodes[other].kill()?;

@@ -27,16 +27,19 @@ async fn a_replica_finds_the_primary_among_its_peers() -> Result<()> {
         run(replica, "INSERT INTO t VALUES (1)").await?;
     }
     ensure!(count(&third).await? == 2);
-    let peers = first.client().health_json("/status").await?["peers"].clone();
-    let seen: Vec<_> = peers.as_array().context("a list")?.iter().collect();
-    ensure!(seen.len() == 2, "{peers}");
-    for peer in seen {
-        ensure!(
-            peer["reachable"] == true && peer["role"] == "replica",
-            "{peers}"
-        );
-        ensure!(peer["problem"].is_null(), "{peers}");
-    }
+    let client = first.client();
+    let sees_both = async || {
+        let status = client.health_json("/status").await.unwrap_or_default();
+        status["peers"].as_array().is_some_and(|peers| {
+            peers.len() == 2
+                && peers.iter().all(|it| {
+                    it["reachable"] == true && it["role"] == "replica" && it["problem"].is_null()
+                })
+        })
+    };
+    first
+        .wait_for("to see both replicas", READY_LIMIT, sees_both)
+        .await?;
     Ok(())
 }
 
