@@ -388,7 +388,7 @@ impl Admin {
 
 /// A pass under way is none to wait for: it may have compared already what was changed since.
 fn answer(status: &NodeStatus, started: &[String]) -> Response<Body> {
-    let nodes: Vec<_> = status
+    let mut nodes: Vec<_> = status
         .replica_list()
         .into_iter()
         .map(|replica| {
@@ -399,10 +399,32 @@ fn answer(status: &NodeStatus, started: &[String]) -> Response<Body> {
             })
         })
         .collect();
+    // The status may not show a replica that has just attached.
+    for name in started {
+        if nodes.iter().all(|known| known["node"] != *name) {
+            nodes.push(json!({"node": name, "started": true, "passes_before": 0}));
+        }
+    }
     let code = match started.is_empty() {
         true => StatusCode::CONFLICT,
         false => StatusCode::ACCEPTED,
     };
     let body = json!({"role": status.role, "nodes": nodes});
     (code, axum::Json(body)).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_replica_that_the_status_lacks_is_waited_for() {
+        let body = answer(&NodeStatus::starting("n1", "c"), &["n2".to_owned()]).into_body();
+        let body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
+        let nodes = serde_json::from_slice::<Value>(&body).unwrap()["nodes"].take();
+        assert_eq!(
+            nodes,
+            json!([{"node": "n2", "started": true, "passes_before": 0}])
+        );
+    }
 }

@@ -69,7 +69,7 @@ fn following(out: &mut Out<'_>, link: &LinkStatus) -> Written {
     let taken = &link.taken;
     out.counters(
         "applied_transactions",
-        "Apply transactions; one may contain many of the primary's transactions",
+        "Applied batches; one may contain many of the primary's transactions",
         [(vec![], taken.batches)],
     )?;
     let errors = taken.errors.iter();
