@@ -10,7 +10,7 @@
 //! - Beside FAIL, the triggers of a FULLTEXT index fire first, so that each row which stays is in the index.
 //! - An UPDATE of a WITHOUT ROWID table becomes [an upsert](Ordered), which takes the rows in key order.
 //! - Expressions that are wrong for rare values are [mended or guarded](Mending).
-//! - A BEFORE trigger of a STRICT table [checks and converts](strict_rows) its row.
+//! - A BEFORE trigger [checks and converts](unchecked_rows) its row.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,8 +23,8 @@ use super::steps::{self, Cause, Step};
 use super::trigger_body::calls;
 use super::walk::{self, Reach};
 use super::workarounds::parsed::{expr_of, select_of};
-use super::workarounds::strict_rows;
 use super::workarounds::trigger_key_order::Ordered;
+use super::workarounds::unchecked_rows;
 use super::{joined_upserts, search};
 use crate::error::Result;
 use crate::names::{self, literal, quote};
@@ -39,7 +39,7 @@ pub struct Tracing {
     /// Of those with [upserts to join](joined_upserts).
     joining: BTreeSet<String>,
     /// Of those that see an unchecked row, with their tables.
-    strict: BTreeMap<String, TableFacts>,
+    unchecked: BTreeMap<String, TableFacts>,
     /// It also concerns tables and views.
     pub mending: Mending,
     of_actions: ActionTriggers,
@@ -81,18 +81,16 @@ impl Tracing {
         let first = BTreeSet::from_iter(first.map(|t| key(&t.name)));
         let ordered = Ordered::of(steps, ignores, facts);
         let mending = Mending::of(steps, facts);
-        let strict =
-            fired().filter_map(|t| Some((key(&t.name), strict_rows::table_of(t, facts)?.clone())));
-        let strict = BTreeMap::from_iter(strict);
+        let unchecked = unchecked_rows::triggers(steps, facts);
         let are_plain = of_actions.aborting.is_empty()
-            && strict.is_empty()
+            && unchecked.is_empty()
             && first.is_empty()
             && mending.is_empty();
         (reports || ordered.is_some() || !are_plain).then(|| Self {
             reporting: fired().filter(|_| reports).map(|t| key(&t.name)).collect(),
             first,
             joining,
-            strict,
+            unchecked,
             mending,
             of_actions,
             ordered,
@@ -110,7 +108,7 @@ impl Tracing {
         self.ordered
             .as_ref()
             .is_some_and(|it| it.triggers.contains_key(&name))
-            || self.strict.contains_key(&name)
+            || self.unchecked.contains_key(&name)
             || [
                 &self.reporting,
                 &self.first,
@@ -145,8 +143,8 @@ impl Tracing {
         if self.joining.contains(&key(trigger)) {
             joined_upserts::apply(commands, Self::FUNCTION)?;
         }
-        if let Some(table) = self.strict.get(&key(trigger)) {
-            strict_rows::mend(table, when, commands)?;
+        if let Some(table) = self.unchecked.get(&key(trigger)) {
+            unchecked_rows::mend(table, when, commands)?;
         }
         if let Some(ordered) = &self.ordered {
             ordered.apply(trigger, commands)?;

@@ -91,9 +91,12 @@ pub(super) fn add_to(mut options: tc::OpenOptions) -> tc::Result<tc::OpenOptions
 
 fn fail(_: &Arc<tc::Connection>, args: Args<'_>) -> tc::Result<tc::Value> {
     let message = text(at(args, 0));
-    Err(match message.starts_with("cannot store ") {
-        true => to_aborting_error("SQLITE_CONSTRAINT_DATATYPE", &message),
-        false => to_function_error(&message),
+    Err(match &*message {
+        "datatype mismatch" => to_aborting_error("SQLITE_MISMATCH", &message),
+        it if it.starts_with("cannot store ") => {
+            to_aborting_error("SQLITE_CONSTRAINT_DATATYPE", it)
+        }
+        it => to_function_error(it),
     })
 }
 

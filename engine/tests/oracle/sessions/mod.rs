@@ -5,8 +5,8 @@ mod cases;
 mod clauses;
 mod schema;
 mod statements;
-mod strict;
 mod twins;
+mod unchecked;
 
 use std::collections::BTreeMap;
 use std::ops::Range;

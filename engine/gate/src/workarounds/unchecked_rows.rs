@@ -1,7 +1,9 @@
-//! NEW in a BEFORE trigger of a STRICT table.
+//! NEW in a BEFORE trigger: the row id that an INSERT gives, and the columns of a STRICT table.
 //!
-//! SQLite converts and checks the row before such a trigger, the engine after it. So the trigger's condition checks the
-//! row, and each column is converted where it is read.
+//! SQLite converts and checks them before the trigger, the engine after it. So the trigger's condition checks them, and
+//! each is converted where it is read.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use tidegate_sql::affinity::Affinity;
 use turso_parser::ast::*;
@@ -11,18 +13,31 @@ use super::trigger_rows::is_called;
 use crate::builtins::FAIL;
 use crate::error::Result;
 use crate::names::{self, literal, quote};
-use crate::schema_facts::{Event, SchemaFacts, TableFacts, TriggerFacts, key};
+use crate::schema_facts::{Event, SchemaFacts, TableFacts, key};
+use crate::steps::Step;
 use crate::walk::{self, Reach, Visitor};
 
-/// The table of a trigger that needs [`mend`].
-pub(crate) fn table_of<'f>(
-    trigger: &TriggerFacts,
-    facts: &'f SchemaFacts,
-) -> Option<&'f TableFacts> {
-    let is_due = trigger.is_before && trigger.event != Event::Delete;
-    facts
-        .table(&trigger.table)
-        .filter(|it| is_due && it.is_strict)
+/// The triggers that need [`mend`], by their folded names, with their tables.
+pub(crate) fn triggers(
+    steps: &BTreeSet<Step<'_>>,
+    facts: &SchemaFacts,
+) -> BTreeMap<String, TableFacts> {
+    let mut found = BTreeMap::new();
+    for step in steps.iter().filter(|it| it.event != Event::Delete) {
+        let gives_id = |table: &TableFacts| match step.inserts {
+            [] => table.row_id.is_some(),
+            named => named.iter().any(|it| table.is_row_id(it)),
+        };
+        let is_due = |it: &&TableFacts| it.is_strict || step.event == Event::Insert && gives_id(it);
+        let before = step
+            .triggers(facts)
+            .filter(|it| it.is_before && !names::is_auxiliary(&it.name));
+        for trigger in before {
+            let table = facts.table(&step.table).filter(is_due);
+            found.extend(table.map(|it| (key(&trigger.name), it.clone())));
+        }
+    }
+    found
 }
 
 pub(crate) fn mend(
@@ -38,17 +53,26 @@ pub(crate) fn mend(
         .iter_mut()
         .try_for_each(|it| walk::command(it, &mut row))?;
     let checks = String::from_iter(table.columns.iter().filter_map(|it| row.check(it)));
-    if !checks.is_empty() {
-        let own = when.as_ref().map_or("1".to_owned(), ToString::to_string);
-        *when = Some(expr_of(&format!("CASE {checks}ELSE {own} END"))?);
-    }
+    let is_no_id = is_no_integer(&format!("NEW.{}", quote(table.rowid_name())));
+    let own = when.as_ref().map_or("1".to_owned(), ToString::to_string);
+    *when = Some(expr_of(&format!(
+        "CASE WHEN {is_no_id} THEN {FAIL}('datatype mismatch') {checks}ELSE {own} END"
+    ))?);
     Ok(())
+}
+
+fn is_no_integer(value: &str) -> String {
+    format!("{value} <> {}", as_integer(value))
+}
+
+fn as_integer(value: &str) -> String {
+    format!("CAST(CAST({value} AS NUMERIC) AS INTEGER)")
 }
 
 struct Row<'t>(&'t TableFacts);
 
 impl Row<'_> {
-    /// The type to which a column converts.
+    /// The type to which a column of a STRICT table converts.
     fn type_of(&self, column: &str) -> Option<String> {
         let name = self
             .0
@@ -56,7 +80,7 @@ impl Row<'_> {
             .get(&key(column))?
             .name
             .to_ascii_uppercase();
-        (name != "ANY" && !self.0.is_row_id(&key(column))).then_some(name)
+        (self.0.is_strict && name != "ANY" && !self.0.is_row_id(&key(column))).then_some(name)
     }
 
     fn generated(&self, column: &str) -> Option<&Expr> {
@@ -74,7 +98,7 @@ impl Row<'_> {
             Affinity::Text => format!("typeof({value}) = 'blob'"),
             Affinity::Blob => format!("typeof({value}) NOT IN ('blob', 'null')"),
             Affinity::Real => format!("{value} <> CAST({value} AS NUMERIC)"),
-            _ => format!("{value} <> CAST(CAST({value} AS NUMERIC) AS INTEGER)"),
+            _ => is_no_integer(&value),
         };
         let place = literal(&format!(" value in {to} column {}.{column}", self.0.name));
         Some(format!(
@@ -84,14 +108,15 @@ impl Row<'_> {
 
     /// `+CAST` keeps the collation, and has no affinity, like a column of NEW.
     fn converted(&self, column: &str) -> Result<Expr> {
-        if let Some(value) = self.generated(column) {
+        if let Some(value) = self.generated(column).filter(|_| self.0.is_strict) {
             return self.computed(column, value.clone());
         }
         let value = format!("NEW.{}", quote(column));
         expr_of(&match self.type_of(column).as_deref() {
+            None if self.0.is_row_id(&key(column)) => as_integer(&value),
             None | Some("BLOB") => value,
             Some(to @ ("TEXT" | "REAL")) => format!("(+CAST({value} AS {to}))"),
-            Some(_) => format!("(+CAST(CAST({value} AS NUMERIC) AS INTEGER))"),
+            Some(_) => format!("(+{})", as_integer(&value)),
         })
     }
 

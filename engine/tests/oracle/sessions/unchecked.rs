@@ -1,0 +1,82 @@
+//! What a BEFORE trigger sees of values of another type.
+
+use super::cases::same;
+
+#[test]
+fn a_before_trigger_sees_a_checked_and_converted_row() {
+    let values = [
+        "2.0",
+        "2.5",
+        "'3'",
+        "' 1e2 '",
+        "7",
+        "'x'",
+        "''",
+        "x'31'",
+        "NULL",
+        "1e19",
+        "'9223372036854775807'",
+    ];
+    let body = "BEGIN INSERT INTO log SELECT v, NEW.g, NEW.v = 'X', NEW.v = '7' FROM (SELECT NEW.v); \
+                SELECT RAISE(IGNORE) WHERE NEW.id = 2; END";
+    for kind in ["INT", "REAL", "TEXT", "TEXT COLLATE NOCASE", "BLOB", "ANY"] {
+        let mut script = format!(
+            "CREATE TABLE s (id INTEGER PRIMARY KEY, v {kind}, g ANY AS (v / 2 || (v = '7'))) STRICT
+             CREATE TABLE log (v, g, is_x, is_text)
+             INSERT INTO s VALUES (1, NULL), (2, NULL)
+             CREATE TRIGGER i BEFORE INSERT ON s {body}
+             CREATE TRIGGER u BEFORE UPDATE ON s WHEN NEW.v IS NOT 3 {body}"
+        );
+        for value in values {
+            for id in [1, 2] {
+                script += &format!(
+                    "\nREPLACE INTO s VALUES ({id}, {value})\nUPDATE s SET v = {value} WHERE id = {id}"
+                );
+            }
+        }
+        same(&script);
+    }
+}
+
+#[test]
+fn a_before_trigger_sees_a_checked_and_converted_row_id() {
+    let body = "BEGIN INSERT INTO log VALUES (NEW.rowid, NEW.id, NEW.id = '3'); SELECT RAISE(FAIL, 'no'); END";
+    for key in ["PRIMARY KEY", ""] {
+        let mut script = format!(
+            "CREATE TABLE t (id INTEGER {key})
+             CREATE TABLE log (a, b, c)
+             INSERT INTO t VALUES (1)
+             CREATE TRIGGER i BEFORE INSERT ON t {body}
+             CREATE TRIGGER u BEFORE UPDATE ON t {body}"
+        );
+        for value in [
+            "2.0",
+            "2.5",
+            "'3'",
+            "'x'",
+            "x'31'",
+            "NULL",
+            "9223372036854775807",
+        ] {
+            for column in ["id", "rowid"] {
+                script += &format!(
+                    "\nINSERT INTO t ({column}) VALUES ({value})\nUPDATE t SET {column} = {value}"
+                );
+            }
+        }
+        same(&script);
+    }
+    same(
+        "CREATE TABLE t (id TEXT PRIMARY KEY, rowid TEXT, n INT) STRICT, WITHOUT ROWID
+         CREATE TABLE log (a, b, c)
+         CREATE TRIGGER i BEFORE INSERT ON t BEGIN INSERT INTO log VALUES (NEW.id, NEW.rowid, NEW.n); END
+         INSERT INTO t VALUES ('x', 'y', '3')
+
+         CREATE TABLE t (id INTEGER PRIMARY KEY, oid) WITHOUT ROWID
+         CREATE TABLE d (id INTEGER PRIMARY KEY DESC, rowid)
+         CREATE TABLE log (a, b)
+         CREATE TRIGGER i BEFORE INSERT ON t BEGIN INSERT INTO d (id, rowid) VALUES (NEW.id, NEW.oid); END
+         CREATE TRIGGER j BEFORE INSERT ON d BEGIN INSERT INTO log VALUES (NEW.id, NEW.rowid); END
+         INSERT INTO t (id, oid) VALUES ('x', 'y')",
+    );
+}
