@@ -28,7 +28,9 @@ pub mod triggers;
 
 pub use state::SchemaState;
 pub use tidegate_sql::shape::TableShape;
-pub(crate) use tidegate_sql::shape::{Rules, has_sized_integer_key, parse_one};
+pub(crate) use tidegate_sql::shape::{
+    Rules, has_quoted_integer_key, has_sized_integer_key, parse_one,
+};
 pub use tidegate_sql::{columns, rules};
 
 /// The shape of a table, or `None` when there is no table of this name. Names compare

@@ -9,9 +9,9 @@ use super::schema_facts::{Action, Command, SchemaFacts};
 use super::syntax::sql_error;
 use super::{BeginKind, DdlInfo, Inspected, Kind, WriteInfo};
 use super::{
-    array_types, arrow_paths, check, conflict_clauses, ddl, evictions, generated, instead_of,
-    joined_upserts, last_row_id, maintenance, mysql_columns, null_conflicts, objects, pragmas,
-    reach, rewrite, row_id_targets, search, sequence_writes, settings, steps, texts, traced,
+    arrow_paths, check, conflict_clauses, ddl, evictions, generated, instead_of, joined_upserts,
+    last_row_id, maintenance, mysql_columns, null_conflicts, objects, pragmas, reach, rewrite,
+    row_id_targets, search, sequence_writes, settings, steps, texts, traced, type_names,
     unsupported, vectors, walk, without_rowid, workarounds,
 };
 use crate::error::Result;
@@ -67,7 +67,7 @@ fn define(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspecte
         return Ok(plain(Kind::Ddl(DdlInfo::Logged), sql));
     }
     let mut rewritten = ddl::settle_default(statement) | texts::settle(statement, facts)?;
-    rewritten |= array_types::lower(statement) | row_id_targets::lower(statement, facts)?;
+    rewritten |= type_names::lower(statement) | row_id_targets::lower(statement, facts)?;
     rewritten |= generated::lower(statement)? | without_rowid::lower(statement)?;
     rewritten |= vectors::declare(statement, facts)? | arrow_paths::settle(statement)?;
     rewritten |= workarounds::local_times::fix_defaults(statement)?;

@@ -156,10 +156,11 @@ fn key_inputs(columns: &[SortedColumn]) -> Vec<String> {
 
 /// An integer key is the row id, unless it counts down.
 fn is_row_id(column: &ColumnDefinition) -> bool {
-    let is_integer = column
-        .col_type
-        .as_ref()
-        .is_some_and(|declared| declared.name.eq_ignore_ascii_case("INTEGER"));
+    let is_integer = column.col_type.as_ref().is_some_and(|declared| {
+        ["INTEGER", "[INTEGER]"]
+            .iter()
+            .any(|it| names::same(it, &declared.name))
+    });
     let descends = |c: &NamedColumnConstraint| {
         matches!(
             c.constraint,

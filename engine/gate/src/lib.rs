@@ -33,7 +33,6 @@
 //! This crate is internal and can change in any release. Programs use `tidegate_engine::statement_gate`.
 
 mod action_triggers;
-mod array_types;
 pub mod arrow_paths;
 mod buffers;
 mod calls;
@@ -92,6 +91,7 @@ mod texts;
 mod tokens;
 mod traced;
 mod trigger_body;
+mod type_names;
 mod types;
 mod unsupported;
 mod vectors;

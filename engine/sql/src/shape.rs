@@ -86,22 +86,43 @@ pub fn must_change_schema(sql: &str) -> bool {
 /// True for a table whose key is a single column of type `INTEGER(n)`. The engine takes it
 /// for the rowid; SQLite does not, so the two read such a file differently.
 pub fn has_sized_integer_key(sql: &str) -> bool {
+    key_type(sql).is_some_and(|it| it.size.is_some() && names::same(&it.name, "INTEGER"))
+}
+
+/// True for a table whose key is a single column of type `"INTEGER"`. Only SQLite takes it for the rowid.
+pub fn has_quoted_integer_key(sql: &str) -> bool {
+    key_type(sql).is_some_and(|it| it.size.is_none() && is_quoted_integer(&it.name))
+}
+
+/// True for INTEGER in quotes other than brackets.
+pub fn is_quoted_integer(type_name: &str) -> bool {
+    ["\"INTEGER\"", "'INTEGER'", "`INTEGER`"]
+        .iter()
+        .any(|it| names::same(it, type_name))
+}
+
+/// The type of the column that would be the rowid if it were INTEGER.
+fn key_type(sql: &str) -> Option<ast::Type> {
     let Ok(ast::Stmt::CreateTable {
         body:
             ast::CreateTableBody::ColumnsAndConstraints {
-                columns,
+                mut columns,
                 constraints,
                 options,
             },
         ..
     }) = parse_one(sql)
     else {
-        return false;
+        return None;
     };
-    let columns: Vec<&ast::ColumnDefinition> = columns.iter().collect();
-    let key = integer_primary_key(&columns, &constraints);
-    let of_type = key.and_then(|key| columns[key].col_type.as_ref());
-    !options.contains_without_rowid() && of_type.is_some_and(|t| t.size.is_some())
+    let mut types = Vec::from_iter(columns.iter().map(|it| it.col_type.clone()));
+    for declared in columns.iter_mut().filter_map(|it| it.col_type.as_mut()) {
+        declared.name = "INTEGER".into();
+    }
+    let key = integer_primary_key(&Vec::from_iter(&columns), &constraints)?;
+    types
+        .swap_remove(key)
+        .filter(|_| !options.contains_without_rowid())
 }
 
 /// What a table's own text asks of its rows.

@@ -149,14 +149,50 @@ impl Row<'_> {
     }
 }
 
+/// CAST makes a string of JSON. So where no collation is needed, a text is passed on as it is.
+fn keep_json(converted: &mut Expr) -> Result<()> {
+    if let Expr::Parenthesized(parts) = converted
+        && let [only] = &parts[..]
+        && let Expr::Unary(UnaryOperator::Positive, cast) = &**only
+        && let Expr::Cast {
+            expr,
+            type_name: Some(to),
+        } = &**cast
+        && matches!(**expr, Expr::Qualified(..))
+        && to.name == "TEXT"
+    {
+        *converted = expr_of(&format!(
+            "CASE typeof({expr}) WHEN 'text' THEN {expr} ELSE {cast} END"
+        ))?;
+    }
+    Ok(())
+}
+
 impl Visitor for Row<'_> {
     fn leave_expr(&mut self, expr: &mut Expr) -> Result<()> {
-        if let Expr::Qualified(row, column) = expr
-            && names::same(row.as_str(), "new")
-        {
-            *expr = self.converted(column.as_str())?;
+        let compares = |name: &Name| {
+            ["min", "max", "nullif"]
+                .iter()
+                .any(|it| names::same(it, name.as_str()))
+        };
+        match expr {
+            Expr::Qualified(row, column) if names::same(row.as_str(), "new") => {
+                *expr = self.converted(column.as_str())?;
+                Ok(())
+            }
+            Expr::FunctionCall { name, args, .. } if !compares(name) => {
+                args.iter_mut().try_for_each(|it| keep_json(it))
+            }
+            Expr::Case {
+                when_then_pairs,
+                else_expr,
+                ..
+            } => {
+                let results = when_then_pairs.iter_mut().map(|(_, then)| then);
+                results.chain(else_expr).try_for_each(|it| keep_json(it))
+            }
+            _ => Ok(()),
         }
-        Ok(())
     }
 
     fn select(&mut self, select: &mut Select) -> Result<()> {

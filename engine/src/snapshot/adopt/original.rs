@@ -227,6 +227,11 @@ fn schema_objections(rows: &[SchemaRow]) -> Vec<Objection> {
     let texts = user.filter_map(|r| Some((r.name.clone(), r.sql.clone()?)));
     let texts: Vec<(String, String)> = texts.collect();
     for (name, sql) in &texts {
+        if crate::schema::has_quoted_integer_key(sql) {
+            let message = "INTEGER in quotes as primary key is the row id for SQLite, which made the file, but not for \
+                           the engine; load a dump of the file instead";
+            objections.push(object(name, "quoted_integer_key", message));
+        }
         if crate::schema::has_sized_integer_key(sql) {
             let message = "INTEGER with a size as primary key is the row id for the engine but \
                            not for SQLite, which made the file; declare it INTEGER PRIMARY KEY \

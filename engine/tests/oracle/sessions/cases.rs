@@ -459,3 +459,18 @@ fn fail_in_the_action_of_a_replace_leaves_no_index_entry() {
         assert_eq!(tally.get("conflict_clause"), Some(&2));
     }
 }
+
+#[test]
+fn a_key_of_a_quoted_type_is_the_row_id() {
+    for kind in ["\"INTEGER\"", "'integer'", "`INTEGER`", "[INTEGER]"] {
+        same(&format!(
+            "CREATE TABLE t (id {kind} PRIMARY KEY, v)
+             CREATE TABLE w (id {kind} PRIMARY KEY) WITHOUT ROWID
+             INSERT INTO t VALUES (5, 1), (NULL, 2)
+             INSERT INTO w VALUES ('x')
+             SELECT sql FROM sqlite_schema WHERE name = 't'
+             ALTER TABLE t DROP COLUMN v
+             INSERT INTO t VALUES (NULL)"
+        ));
+    }
+}

@@ -80,3 +80,14 @@ fn a_before_trigger_sees_a_checked_and_converted_row_id() {
          INSERT INTO t (id, oid) VALUES ('x', 'y')",
     );
 }
+
+#[test]
+fn a_converted_text_stays_json() {
+    same(
+        "CREATE TABLE t (v TEXT) STRICT
+         CREATE TABLE log (a)
+         CREATE TRIGGER i BEFORE INSERT ON t BEGIN INSERT INTO log VALUES (json_array(NEW.v, coalesce(NEW.v, 0))); END
+         INSERT INTO t VALUES (json('[1]'))
+         INSERT INTO t VALUES (1)",
+    );
+}

@@ -193,6 +193,7 @@ const OBJECTIONABLE: &[(&str, &str, &str)] = &[
         "t",
         "sized_integer_key",
     ),
+    ("CREATE TABLE t (a \"INTEGER\" PRIMARY KEY)", "t", "quoted_integer_key"),
     (
         "PRAGMA encoding = 'UTF-16'; CREATE TABLE t (a)",
         "the file",
