@@ -4,6 +4,7 @@
 //! rows with it out, and `*` ends the beginning of one.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use super::convert::{integer, text};
 use super::words::{Folding, Word, is_letter};
@@ -28,19 +29,25 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_match_any", (3, MANY), |a| {
         with_search(a, |terms, texts| {
             let mut words = ranked(terms).into_iter();
-            Value::Integer(words.any(|word| occurrences(word, texts) > 0).into())
+            Value::Integer(
+                words
+                    .any(|word| !occurrences(word, texts).is_empty())
+                    .into(),
+            )
         })
     }),
     // mysql_match_query(wanted, manner, for_any): what the index of a key is asked
     function("mysql_match_query", (3, 3), |a| {
         with_search(&a[..2], |terms, _| query(terms, integer(&a[2]) == Some(1)))
     }),
-    // The arguments of mysql_match. Gives the numbers of the ranked words that the row has.
+    // The arguments of mysql_match. Gives the numbers of the ranked words that the row has: that of a beginning
+    // once for each different word.
     function("mysql_match_words", (3, MANY), |a| {
         with_search(a, |terms, texts| {
             let found = ranked(terms).into_iter().enumerate();
-            let found = found.filter(|(_, word)| occurrences(*word, texts) > 0);
-            Value::Text(Vec::from_iter(found.map(|(at, _)| at.to_string())).join(" "))
+            let found =
+                found.flat_map(|(at, word)| vec![at.to_string(); occurrences(word, texts).len()]);
+            Value::Text(Vec::from_iter(found).join(" "))
         })
     }),
     // Of those results, joined by commas, and the number of all rows: that number, then that of the rows with each word.
@@ -181,12 +188,22 @@ fn words(text: &str, folding: Folding) -> Vec<Word<'static>> {
     folding.words(text).map(Word::into_owned).collect()
 }
 
+/// InnoDB begins a phrase at its first word that the index can have.
+fn phrase(text: &str, folding: Folding) -> Wanted {
+    Wanted::Phrase(
+        words(text, folding)
+            .into_iter()
+            .skip_while(|it| !it.is_known())
+            .collect(),
+    )
+}
+
 /// Without operators: any word, any phrase.
 fn plain(wanted: &str, folding: Folding) -> Vec<Term> {
     let mut terms = Vec::new();
     for (at, part) in wanted.split('"').enumerate() {
         match at % 2 {
-            1 => terms.push((Sign::May, Wanted::Phrase(words(part, folding)))),
+            1 => terms.push((Sign::May, phrase(part, folding))),
             _ => terms.extend(
                 words(part, folding)
                     .into_iter()
@@ -227,9 +244,9 @@ fn group(rest: &mut &str, depth: usize, folding: Folding) -> Option<Vec<Term>> {
                 Wanted::Group(inner)
             }
             '"' => {
-                let (phrase, after) = behind.split_once('"')?;
+                let (quoted, after) = behind.split_once('"')?;
                 *rest = after;
-                Wanted::Phrase(words(phrase, folding))
+                phrase(quoted, folding)
             }
             '(' | ')' | '@' => return None,
             c if is_letter(c) => {
@@ -284,40 +301,55 @@ fn has(wanted: &Wanted, texts: &[Vec<Word<'_>>]) -> bool {
     }
 }
 
-/// The words that add to the relevance.
+/// The words that can add to the relevance.
 fn ranked(terms: &[Term]) -> Vec<Ranked<'_>> {
     let mut all = Vec::new();
-    for (_, wanted) in terms.iter().filter(|term| term.0 != Sign::MustNot) {
-        let found = match wanted {
-            Wanted::Group(terms) => ranked(terms),
-            other => other.own_words(),
-        };
-        for word in found {
-            if all.len() < RANKED_MAX && !all.contains(&word) {
-                all.push(word);
-            }
+    for word in mentioned(terms, &|term| term.0 != Sign::MustNot) {
+        if all.len() < RANKED_MAX && !all.contains(&word) {
+            all.push(word);
         }
     }
     all
 }
 
-fn occurrences((word, is_beginning): Ranked<'_>, texts: &[Vec<Word<'_>>]) -> usize {
-    let is_it = |one: &&Word<'_>| *one == word || (is_beginning && one.begins_with(word));
-    let found = texts.iter().flatten().filter(is_it);
-    found
-        .filter(|one| one.is_known() && (is_beginning || word.is_known()))
-        .count()
+/// The words of the terms that count, as often as they are written. InnoDB takes the optional ones first.
+fn mentioned<'t>(terms: &'t [Term], counts: &dyn Fn(&Term) -> bool) -> Vec<Ranked<'t>> {
+    let words = |(_, wanted): &'t Term| match wanted {
+        Wanted::Group(terms) => mentioned(terms, counts),
+        other => other.own_words(),
+    };
+    let mut terms = Vec::from_iter(terms.iter().filter(|term| counts(term)));
+    terms.sort_by_key(|term| term.0 != Sign::May);
+    terms.into_iter().flat_map(words).collect()
 }
 
-/// InnoDB's formula, in its single precision: the sum of TF × IDF² over the words. It is above 0 for a row that is found.
+/// How often a row has each of the words that fit, in their alphabetical order.
+fn occurrences((word, is_beginning): Ranked<'_>, texts: &[Vec<Word<'_>>]) -> Vec<usize> {
+    let is_it = |one: &&Word<'_>| *one == word || (is_beginning && one.begins_with(word));
+    let found = texts.iter().flatten().filter(is_it);
+    let mut counts = BTreeMap::new();
+    for one in found.filter(|one| one.is_known() && (is_beginning || word.is_known())) {
+        *counts.entry(one.folded()).or_default() += 1;
+    }
+    counts.into_values().collect()
+}
+
+/// InnoDB's formula, in its single precision: the sum of TF × IDF² over the words of the terms that a row has. It is above
+/// 0 for a row that is found. InnoDB counts the rows with a word again each time that the search names it.
 fn relevance(terms: &[Term], texts: &[Vec<Word<'_>>], counts: &[f64]) -> f64 {
     let Some((rows, with_word)) = counts.split_first().filter(|_| finds(terms, texts)) else {
         return 0.0;
     };
+    let (all, present) = (
+        mentioned(terms, &|_| true),
+        mentioned(terms, &|term| has(&term.1, texts)),
+    );
     let words = ranked(terms).into_iter().zip(with_word);
-    let ranks = words.filter(|(_, with)| **with > 0.0).map(|(word, with)| {
-        let rarity = if with < rows { rows / with } else { 1.0001 }.log10();
-        (occurrences(word, texts) as f64 * rarity * rarity) as f32
+    let words = words.filter(|(word, with)| **with > 0.0 && present.contains(word));
+    let ranks = words.filter_map(|(word, with)| {
+        let with = with * all.iter().filter(|it| **it == word).count() as f64;
+        let rarity = if with == *rows { 1.0001 } else { rows / with }.log10();
+        Some((*occurrences(word, texts).first()? as f64 * rarity * rarity) as f32)
     });
     ranks.sum::<f32>().max(f32::MIN_POSITIVE).into()
 }

@@ -87,6 +87,10 @@ impl Word<'_> {
         }
     }
 
+    pub(crate) fn folded(&self) -> &str {
+        &self.folded
+    }
+
     /// True when it can be found.
     pub(crate) fn is_known(&self) -> bool {
         let small = self.written.to_lowercase();
