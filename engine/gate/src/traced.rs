@@ -102,6 +102,14 @@ impl Tracing {
         })
     }
 
+    /// The STRICT tables that are compiled as ordinary ones, by their folded names, with the CHECKs that make up for it.
+    pub fn type_checks(&self) -> Result<BTreeMap<String, Vec<Expr>>> {
+        let tables = self.unchecked.values().filter(|it| it.is_strict);
+        tables
+            .map(|it| Ok((key(&it.name), unchecked_rows::type_checks(it)?)))
+            .collect()
+    }
+
     /// True when this trigger takes another form.
     pub fn concerns(&self, trigger: &str) -> bool {
         let name = key(trigger);

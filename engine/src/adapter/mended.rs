@@ -1,7 +1,7 @@
 //! Tables and views in the form that a [`Mending`] gives them, and the functions which that form calls.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tc::native_ext::{FunctionArity, ScalarCall, ScalarFunction};
@@ -16,22 +16,31 @@ use super::replacement::{Args, at, text};
 use super::translate::{from_core, to_aborting_error, to_core, to_function_error};
 use super::{Nested, Reads};
 use crate::error::Result;
-use crate::statement_gate::{Mending, query_in_zone};
+use crate::statement_gate::{Mending, Tracing, query_in_zone};
 use crate::value::Value;
 
 const ROOT: tc::NamespaceId = tc::NamespaceId::ROOT;
 
 /// The forms that the schema does not have at the moment.
 pub(super) struct Mended<'m> {
-    tables: Vec<(&'m String, Arc<Table>)>,
+    tables: Vec<(String, Arc<Table>)>,
     views: Vec<(&'m String, Arc<View>)>,
 }
 
 impl<'m> Mended<'m> {
-    pub(super) fn of(mending: &'m Mending, schema: &Schema) -> Result<Self> {
-        let tables = mending.tables.iter().filter_map(|(name, guards)| {
-            let table = guarded(&*schema.get_btree_table(ROOT, name)?, guards);
-            Some((name, Arc::new(Table::BTree(Arc::new(table)))))
+    pub(super) fn of(tracing: &'m Tracing, schema: &Schema) -> Result<Self> {
+        let (mending, type_checks) = (&tracing.mending, tracing.type_checks()?);
+        let names = BTreeSet::from_iter(mending.tables.keys().chain(type_checks.keys()));
+        let tables = names.into_iter().filter_map(|name| {
+            let guards = mending.tables.get(name).map_or(&[][..], Vec::as_slice);
+            let mut table = guarded(&*schema.get_btree_table(ROOT, name)?, guards);
+            if let Some(checks) = type_checks.get(name) {
+                table.is_strict = false;
+                table
+                    .check_constraints
+                    .splice(..0, checks.iter().map(as_check));
+            }
+            Some((name.clone(), Arc::new(Table::BTree(Arc::new(table)))))
         });
         let views = mending.views.iter().filter_map(|name| {
             let mut view = schema.get_view(ROOT, name)?;
@@ -59,10 +68,13 @@ impl<'m> Mended<'m> {
     }
 }
 
+fn as_check(guard: &Expr) -> CheckConstraint {
+    CheckConstraint::new(None, guard, Some("guard"), None)
+}
+
 /// A row that a CHECK rejects reaches no later guard.
 fn guarded(stored: &BTreeTable, guards: &[Expr]) -> BTreeTable {
     let mut table = stored.clone();
-    let as_check = |guard: &Expr| CheckConstraint::new(None, guard, Some("guard"), None);
     table.check_constraints.extend(guards.iter().map(as_check));
     for column in table.columns_mut().iter_mut() {
         if let Some(value) = &mut column.default {

@@ -52,7 +52,7 @@ impl Connection {
             .flat_map(|table| schema.get_triggers_for_table(ROOT, table));
         let stored = Vec::from_iter(stored.map(|trigger| Trigger::clone(trigger)));
         self.marked_under = Some(schema.schema_version);
-        let mut mended = Mended::of(&tracing.mending, &schema)?;
+        let mut mended = Mended::of(tracing, &schema)?;
         // A schema that is shared would be copied.
         drop(schema);
         let traced = traced(&stored, tracing)?;

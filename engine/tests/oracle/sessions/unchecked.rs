@@ -82,12 +82,35 @@ fn a_before_trigger_sees_a_checked_and_converted_row_id() {
 }
 
 #[test]
-fn a_converted_text_stays_json() {
+fn a_converted_row_keeps_json_and_collations() {
     same(
-        "CREATE TABLE t (v TEXT) STRICT
-         CREATE TABLE log (a)
-         CREATE TRIGGER i BEFORE INSERT ON t BEGIN INSERT INTO log VALUES (json_array(NEW.v, coalesce(NEW.v, 0))); END
+        "CREATE TABLE t (v TEXT, g TEXT COLLATE NOCASE AS (lower(v))) STRICT
+         CREATE TABLE log (a, b, c)
+         CREATE TRIGGER i BEFORE INSERT ON t BEGIN INSERT INTO log VALUES (json_array((NEW.v)), NEW.v = NEW.g, NEW.g = NEW.v); END
          INSERT INTO t VALUES (json('[1]'))
-         INSERT INTO t VALUES (1)",
+         INSERT INTO t VALUES ('A'), (1)",
     );
+}
+
+#[test]
+fn a_table_stays_strict_where_its_trigger_does_not_fire() {
+    for event in ["INSERT", "UPDATE OF k"] {
+        let mut script = format!(
+            "CREATE TABLE t (k TEXT PRIMARY KEY, v INT, a ANY, g INT AS (a), h ANY AS (v / 2)) STRICT
+             CREATE INDEX t_h ON t (h)
+             CREATE TRIGGER b BEFORE {event} ON t BEGIN SELECT 1; END
+             INSERT INTO t VALUES ('a', 1, '1')"
+        );
+        for value in ["'x'", "NULL", "3.0", "2.5", "x'00'"] {
+            for set in ["k = k, v", "k = k, a", "k"] {
+                script += &format!(
+                    "\nINSERT INTO t SELECT k, 1, 1 FROM t LIMIT 1 ON CONFLICT DO UPDATE SET {set} = {value} RETURNING h"
+                );
+            }
+            script += &format!(
+                "\nINSERT INTO t VALUES ({value}, {value}, 1) ON CONFLICT DO UPDATE SET k = k\nPRAGMA integrity_check"
+            );
+        }
+        same(&script);
+    }
 }
