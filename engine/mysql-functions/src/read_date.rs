@@ -377,7 +377,7 @@ pub fn fraction_digits(text: &str) -> u8 {
     // Points can also stand between the parts of a date.
     let numbers = whole.split(|c: char| !c.is_ascii_digit()).count();
     let has_separated_day =
-        has_day_and_time(text) && text.trim().split(|c: char| !c.is_ascii_digit()).count() > 3;
+        has_day_and_time(text) && whole.trim().split(|c: char| !c.is_ascii_digit()).count() > 2;
     match (whole.contains('.') || has_separated_day) && numbers < 6 {
         true => 0,
         false => fraction
