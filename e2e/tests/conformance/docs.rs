@@ -71,17 +71,21 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
   `malformed JSON`. Find the rows by another key, or add `NOT INDEXED`.
 - An upsert or INSERT OR IGNORE into a STRICT table fails for a value of the wrong type, also in a row whose id exists.
   SQLite may skip that test. The error undoes the whole statement, also under OR FAIL.
-- A file with a column of a type such as `INT[]` cannot be imported; load its dump instead. `restore --file` may write that
-  type as `INT ARRAY`.
+- Deleting an orphan fails with `datatype mismatch` if its deferred foreign key refers to a row id and holds no integer. Update
+  that column first.
+- DO UPDATE checks NOT NULL and CHECK before its BEFORE UPDATE triggers, so it fails also for a row that they would skip.
+- A file with a column of a type such as `INT[]`, or with a key of type `\"INTEGER\"` in quotes, cannot be imported; load its dump
+  instead. `restore --file` may write the former as `INT ARRAY`.
 - Under OR IGNORE, a failed constraint or a datatype mismatch in a trigger that another trigger fires has the code
-  `SQLITE_CONSTRAINT`, and its message names only the trigger. If a trigger starts a foreign key action that fails, the
-  error is that of the foreign key.
+  `SQLITE_CONSTRAINT`, and its message names only the trigger. So it is with a row that `conflict_clause` refuses there. If a
+  trigger starts a foreign key action that fails, the error is that of the foreign key.
 
 ### Kept as released
 
 Programs may rely on these, and on [`_rowid_` and STORED columns](#kinds-of-tables-and-triggers).
 
 - A PRIMARY KEY violation has the extended code `SQLITE_CONSTRAINT_UNIQUE`.
+- A key of type `INTEGER(11)` is the row id, so it takes only integers and numbers its rows. A file with one cannot be imported.
 - Some errors roll back the whole transaction, and the message says so. Examples are integer overflow in
   `abs` and `sum`, malformed JSON and a bad JSON path. So does any error of a function, if its statement has already
   changed rows that the engine cannot restore otherwise.
