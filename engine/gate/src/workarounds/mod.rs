@@ -157,7 +157,9 @@ pub(super) fn fix_stored(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bo
 
             trigger_upserts::check_beside(statement, facts)?;
             changed |= fix_always(statement, facts)?;
-            Ok(changed | fix(statement, facts, Place::Schema)?)
+            changed |= fix(statement, facts, Place::Schema)?;
+            // The subqueries that were made need names too, or the trigger would count as outdated.
+            Ok(changed | ColumnNames.apply(|| column_names::fix_all(Reader::Change(statement)))?)
         }
         _ => in_tables::check_definition(statement).map(|()| false),
     }
