@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import os
 import re
 import shutil
 import sqlite3
@@ -229,6 +230,8 @@ def sysbench(options: Namespace) -> Samples:
 
 
 def select(options: Namespace) -> Samples:
+    # That release rejects the login of a thread while another one loads this plugin.
+    os.environ["LIBMYSQL_PLUGINS"] = "caching_sha2_password"
     with single_node(QUIET, program=options.daemon) as ours, single_node(QUIET, program=options.released) as theirs:
         sides = {"ours": ours, "theirs": theirs}
         for node in sides.values():
