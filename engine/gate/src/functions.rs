@@ -52,8 +52,8 @@ pub(super) fn function_rule(name: &str) -> FunctionRule {
 /// True for functions that make one value of a group's rows; `max` and `min` do so when they have one
 /// argument.
 pub(super) fn is_aggregate(name: &str) -> bool {
-    let groups =
-        "json_group_array json_group_object jsonb_group_array jsonb_group_object mysql_sum";
+    let groups = "json_group_array json_group_object jsonb_group_array jsonb_group_object \
+        mysql_double_avg mysql_double_sum mysql_sum";
     words(AGGREGATE)
         .chain(words(groups))
         .any(|known| known.eq_ignore_ascii_case(name))
@@ -154,7 +154,8 @@ const MYSQL: &str = "\
     mysql_dayname mysql_dayofweek mysql_dayofyear mysql_decimal mysql_decimal_cast \
     mysql_decimal_minus mysql_decimal_number mysql_decimal_plus mysql_decimal_sum \
     mysql_decimal_times mysql_decimal_word mysql_decimal_words mysql_diff mysql_differs \
-    mysql_divisor mysql_elt mysql_embeds_ipv4 mysql_exact mysql_exact_rules mysql_expect \
+    mysql_divisor mysql_double_avg mysql_double_sum \
+    mysql_elt mysql_embeds_ipv4 mysql_exact mysql_exact_rules mysql_expect \
     mysql_expect_ascii mysql_expect_number mysql_expect_row mysql_expect_signed \
     mysql_expect_time mysql_expect_unsigned mysql_expect_whole mysql_expect_zero \
     mysql_export_set mysql_extract mysql_extreme mysql_extreme_text mysql_field mysql_find_in_set \
@@ -184,7 +185,8 @@ const MYSQL: &str = "\
     mysql_uncompressed_length mysql_unhex mysql_unix mysql_unkeyed mysql_unsigned mysql_upper \
     mysql_uuid_short mysql_uuid_to_bin mysql_variable mysql_variable_digits mysql_variables mysql_variance mysql_warn \
     mysql_week mysql_weekday mysql_wide mysql_wide_bound mysql_wide_cast mysql_wide_integer \
-    mysql_wide_text mysql_with_time mysql_xor mysql_year mysql_yearweek";
+    mysql_wide_text mysql_window_hash mysql_window_sum mysql_window_term \
+    mysql_with_time mysql_xor mysql_year mysql_yearweek";
 
 /// True for functions that must not be stored in a view, a trigger, an index or a default.
 pub(super) fn is_kept_out_of_schemas(name: &str) -> bool {
@@ -226,6 +228,7 @@ mod tests {
     fn the_list_names_every_function_for_mysql_clients() {
         let mut known: Vec<&str> = tidegate_mysql_functions::all().map(|f| f.name).collect();
         known.push(tidegate_mysql_functions::Sum::NAME);
+        known.extend(tidegate_mysql_functions::DoubleSum::NAMES);
         known.sort_unstable();
         assert_eq!(words(MYSQL).collect::<Vec<_>>(), known);
     }

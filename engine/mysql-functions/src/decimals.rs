@@ -8,7 +8,6 @@ use num_bigint::{BigInt, Sign};
 use super::convert::{text, warn_truncated};
 use super::exact::{DOUBLE_DIGITS, Exact};
 use super::fixed::{Fixed, with_point};
-use super::statistics::DoubleSum;
 use super::{Function, Outcome, function, unless_null, wide};
 use crate::errors;
 use crate::value::Value;
@@ -285,8 +284,6 @@ pub struct Sum {
     rest: Decimal,
     /// The last term has made it zero.
     has_cancelled: bool,
-    /// Terms that are marked as doubles, whose result is one too.
-    doubles: DoubleSum,
 }
 
 impl Sum {
@@ -301,7 +298,7 @@ impl Sum {
             self.round(places.parse().unwrap_or(0).min(DIGITS_MAX));
             return Ok(Value::Null);
         }
-        if *term == Value::Null || self.doubles.take(term) {
+        if *term == Value::Null {
             return Ok(Value::Null);
         }
         let small = self.small.get_or_insert_default();
@@ -336,7 +333,7 @@ impl Sum {
         if self.has_cancelled && self.rest.units.sign() == Sign::NoSign {
             return Value::Integer(0);
         }
-        self.small.map_or(self.doubles.result(), |small| {
+        self.small.map_or(Value::Null, |small| {
             Value::Text(match self.rest.units.sign() {
                 Sign::NoSign => small.print(),
                 _ => self.rest.aligned(small.into(), |a, b| a + b).print(),

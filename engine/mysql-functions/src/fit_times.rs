@@ -17,7 +17,10 @@ impl Fit {
             self.note_truncated();
         }
         let span = clock.stored_span();
-        let rounded = nearest_span(span, digits as usize);
+        // Only MySQL reads the digits before a dash as too many hours, and its largest TIME has no fraction.
+        let has_dash = |text: &str| text.trim_start_matches([' ', '-']).contains('-');
+        let drops_fraction = !is_in_time_range(span) && value.as_text().is_some_and(has_dash);
+        let rounded = nearest_span(span, if drops_fraction { 0 } else { digits as usize });
         let fitted = Value::Text(print_span(rounded, digits as usize));
         match is_whole && is_in_time_range(span) {
             false if !self.strict && is_whole => self.out_of_range(fitted),

@@ -3,7 +3,7 @@
 //! They are pure: values in, a value out, no clock and no session. What changes with time (`NOW`, `RAND`)
 //! is a parameter of the statement instead, so that the engine may compute a call once. Their names begin
 //! with `mysql_`, and the gate keeps them out of the schema: a file must stay one that SQLite reads.
-//! Only those of `report`, `upserts` and `variables` remember something, for the length of a row or of a query.
+//! Only those of `report`, `running_sums`, `upserts` and `variables` remember something, for the length of a row or of a query.
 //! UUID_SHORT reads the clock, so the translator gives it a random argument.
 //!
 //! Days and times are texts, as MySQL prints them, zero dates included.
@@ -53,6 +53,7 @@ mod regexp_syntax;
 mod regexps;
 pub mod report;
 pub mod rules;
+pub mod running_sums;
 mod search;
 mod soundex;
 mod statistics;
@@ -73,6 +74,7 @@ use tidegate_sql::value;
 pub use decimals::Sum;
 pub use definition::{Function, MANY, Outcome};
 use definition::{TEXT_MAX, function, too_large, unless_null};
+pub use statistics::DoubleSum;
 pub use words::indexed_words;
 
 /// All of them.
@@ -98,6 +100,7 @@ pub fn all() -> impl Iterator<Item = &'static Function> {
         decimals::FUNCTIONS,
         doubles::FUNCTIONS,
         patterns::FUNCTIONS,
+        running_sums::FUNCTIONS,
         search::FUNCTIONS,
         soundex::FUNCTIONS,
         digests::FUNCTIONS,

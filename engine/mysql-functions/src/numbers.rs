@@ -4,18 +4,13 @@ use super::convert::{
     integer, leading_number, number, numeric, print_fixed, print_scaled, text, warn_truncated,
 };
 use super::exact::Exact;
-use super::statistics::DoubleSum;
 use super::{Function, Outcome, doubles, function, unless_null, warnings, wide};
 use crate::errors;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     // With a second argument a string only warns, and keeps its digits. With 2 it warns if it is blank.
-    // With `sum` or `avg` the result is a term for `mysql_sum`.
     function("mysql_number", (1, 2), |a| {
-        if let [value, Value::Text(aggregate)] = a {
-            return Ok(DoubleSum::term(value, aggregate));
-        }
         if let [Value::Text(given), Value::Integer(2)] = a {
             if given.trim_ascii().is_empty() {
                 warn_truncated("DECIMAL", given);

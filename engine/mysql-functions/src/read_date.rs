@@ -170,7 +170,9 @@ fn compact_with(digits: &str, rest: &str) -> Option<Read> {
         None => compact(digits)?,
     };
     if digits.len() + rest.len() - parts.rest.len() >= 12 {
-        read = read.with_fraction(parts.fraction());
+        // A digit too many ends the value.
+        let micros = parts.fraction();
+        read = read.with_fraction(if read.is_whole { micros } else { 0 });
     }
     read.is_whole &= parts.rest.is_empty();
     (!parts.rest.contains(|c: char| c.is_ascii_digit())).then_some(read)

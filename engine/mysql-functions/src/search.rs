@@ -3,7 +3,7 @@
 //! In a search without operators one word, or one phrase in quotes, is enough. With them `+` asks for a word, `-` keeps
 //! rows with it out, and `*` ends the beginning of one.
 
-use std::cell::RefCell;
+use std::cell::{LazyCell, RefCell};
 use std::collections::BTreeMap;
 
 use super::convert::{integer, text};
@@ -41,12 +41,18 @@ pub(super) const FUNCTIONS: &[Function] = &[
         with_search(&a[..2], |terms, _| query(terms, integer(&a[2]) == Some(1)))
     }),
     // The arguments of mysql_match. Gives the numbers of the ranked words that the row has: that of a beginning
-    // once for each different word.
+    // once for each different word. Numbers from RANKED_MAX on are the places of repeated words: see `are_read`.
     function("mysql_match_words", (3, MANY), |a| {
         with_search(a, |terms, texts| {
             let found = ranked(terms).into_iter().enumerate();
             let found =
                 found.flat_map(|(at, word)| vec![at.to_string(); occurrences(word, texts).len()]);
+            let all = mentioned(terms, &|_| true);
+            let all = &all[..all.len().min(RANKED_MAX)];
+            let is_repeated = |at: &usize| all.iter().filter(|it| it.0 == all[*at].0).count() > 1;
+            let read = LazyCell::new(|| are_read(terms, texts));
+            let repeated = (0..all.len()).filter(is_repeated).filter(|at| read[*at]);
+            let found = found.chain(repeated.map(|at| (RANKED_MAX + at).to_string()));
             Value::Text(Vec::from_iter(found).join(" "))
         })
     }),
@@ -54,7 +60,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     function("mysql_match_counts", (2, 2), |a| {
         let mut counts = vec![integer(&a[1]).unwrap_or(0).unsigned_abs()];
         for row in text(&a[0]).unwrap_or_default().split(',') {
-            for word in row.split(' ').filter_map(|word| word.parse::<u8>().ok()) {
+            for word in row.split(' ').filter_map(|word| word.parse::<u16>().ok()) {
                 let at = usize::from(word) + 1;
                 counts.resize(counts.len().max(at + 1), 0);
                 counts[at] += 1;
@@ -103,7 +109,8 @@ impl Manner {
 /// An FTS5 query that finds at least the rows that the search finds, or `for_any` those with one
 /// of its ranked words. NULL where that takes too many words.
 fn query(terms: &[Term], for_any: bool) -> Value {
-    let required = terms.iter().filter(|term| term.0 == Sign::Must && !for_any);
+    let last = terms.iter().rev().take_while(|term| term.0 != Sign::May);
+    let required = last.filter(|term| term.0 == Sign::Must && !for_any);
     let required = required.flat_map(|(_, wanted)| wanted.own_words());
     let is_indexed = |(word, is_beginning): &Ranked<'_>| *is_beginning || word.is_known();
     let (words, operator) = match Vec::from_iter(required.filter(is_indexed).take(RANKED_MAX)) {
@@ -153,11 +160,11 @@ thread_local! {
     static LAST: RefCell<Option<(String, Manner, Vec<Term>)>> = const { RefCell::new(None) };
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Sign {
+    May,
     Must,
     MustNot,
-    May,
 }
 
 #[derive(Debug)]
@@ -268,17 +275,83 @@ fn group(rest: &mut &str, depth: usize, folding: Folding) -> Option<Vec<Term>> {
         };
         terms.push((sign.take().unwrap_or(Sign::May), found));
     }
+    // InnoDB applies the terms in the order of their signs, but finishes all that stand before a bracket first.
+    for part in terms.chunk_by_mut(|_, next| !matches!(next.1, Wanted::Group(_))) {
+        part.sort_by_key(|term| term.0);
+    }
     sign.is_none().then_some(terms)
 }
 
-/// Every word that must be there is, none that must not, and where none must, one that may.
+/// Whether a row is found so far, as one term after the other is applied.
+#[derive(Default)]
+struct Progress {
+    is_found: bool,
+    has_required: bool,
+}
+
+impl Progress {
+    fn apply(&mut self, sign: Sign, is_there: impl FnOnce() -> bool) {
+        self.is_found = match sign {
+            Sign::May => self.is_found || is_there(),
+            Sign::Must => (self.is_found || !self.has_required) && is_there(),
+            Sign::MustNot => self.is_found && !is_there(),
+        };
+        self.has_required |= sign == Sign::Must;
+    }
+}
+
 fn finds(terms: &[Term], texts: &[Vec<Word<'_>>]) -> bool {
-    let of = |sign: Sign| terms.iter().filter(move |term| term.0 == sign);
-    let is_there = |term: &Term| has(&term.1, texts);
-    let must_be = of(Sign::Must).count() > 0;
-    !of(Sign::MustNot).any(is_there)
-        && of(Sign::Must).all(is_there)
-        && (must_be || of(Sign::May).any(is_there))
+    let mut progress = Progress::default();
+    for (sign, wanted) in terms {
+        progress.apply(*sign, || has(wanted, texts));
+    }
+    progress.is_found
+}
+
+/// For each mentioned word, whether this row is a reason to read it. InnoDB skips a word that could only narrow an empty
+/// result.
+fn are_read(terms: &[Term], texts: &[Vec<Word<'_>>]) -> Vec<bool> {
+    let (mut progress, mut read) = (Progress::default(), Vec::new());
+    for (sign, wanted) in terms {
+        let narrows = *sign == Sign::MustNot || (*sign == Sign::Must && progress.has_required);
+        match wanted {
+            Wanted::Group(terms) => read.extend(are_read(terms, texts)),
+            Wanted::Phrase(words) => read.extend(words.iter().map(|_| true)),
+            _ => read.push(progress.is_found || !narrows),
+        }
+        progress.apply(*sign, || has(wanted, texts));
+    }
+    read
+}
+
+/// For each mentioned word, false if it follows one in its phrase that no row has.
+fn are_reached(terms: &[Term], is_missing: &dyn Fn(Ranked<'_>) -> bool) -> Vec<bool> {
+    let of_term = |(_, wanted): &Term| match wanted {
+        Wanted::Group(terms) => are_reached(terms, is_missing),
+        other => {
+            let words = other.own_words();
+            let last = words.iter().position(|word| is_missing(*word));
+            Vec::from_iter((0..words.len()).map(|at| last.is_none_or(|last| at <= last)))
+        }
+    };
+    terms.iter().flat_map(of_term).collect()
+}
+
+/// The words for which a row is found. `None` if it is not.
+fn reasons<'t>(terms: &'t [Term], texts: &[Vec<Word<'_>>]) -> Option<Vec<Ranked<'t>>> {
+    let (mut progress, mut all) = (Progress::default(), Vec::new());
+    for (sign, wanted) in terms {
+        let words = match wanted {
+            Wanted::Group(terms) => reasons(terms, texts),
+            other => has(other, texts).then(|| other.own_words()),
+        };
+        progress.apply(*sign, || words.is_some());
+        match progress.is_found {
+            true => all.extend(words.into_iter().flatten()),
+            false => all.clear(),
+        }
+    }
+    progress.is_found.then_some(all)
 }
 
 fn has(wanted: &Wanted, texts: &[Vec<Word<'_>>]) -> bool {
@@ -301,26 +374,35 @@ fn has(wanted: &Wanted, texts: &[Vec<Word<'_>>]) -> bool {
     }
 }
 
-/// The words that can add to the relevance.
+/// The words that can add to the relevance, or decide which others are read.
 fn ranked(terms: &[Term]) -> Vec<Ranked<'_>> {
     let mut all = Vec::new();
-    for word in mentioned(terms, &|term| term.0 != Sign::MustNot) {
+    for word in mentioned(terms, &|term| {
+        term.0 != Sign::MustNot || matches!(term.1, Wanted::Group(_) | Wanted::Phrase(_))
+    }) {
         if all.len() < RANKED_MAX && !all.contains(&word) {
+            all.push(word);
+        }
+    }
+    for word in mentioned(terms, &|_| true) {
+        if all.len() < RANKED_MAX && !all.contains(&word) && all.contains(&(word.0, !word.1)) {
             all.push(word);
         }
     }
     all
 }
 
-/// The words of the terms that count, as often as they are written. InnoDB takes the optional ones first.
+/// The words of the terms that count, as often as they are written.
 fn mentioned<'t>(terms: &'t [Term], counts: &dyn Fn(&Term) -> bool) -> Vec<Ranked<'t>> {
     let words = |(_, wanted): &'t Term| match wanted {
         Wanted::Group(terms) => mentioned(terms, counts),
         other => other.own_words(),
     };
-    let mut terms = Vec::from_iter(terms.iter().filter(|term| counts(term)));
-    terms.sort_by_key(|term| term.0 != Sign::May);
-    terms.into_iter().flat_map(words).collect()
+    terms
+        .iter()
+        .filter(|term| counts(term))
+        .flat_map(words)
+        .collect()
 }
 
 /// How often a row has each of the words that fit, in their alphabetical order.
@@ -335,19 +417,41 @@ fn occurrences((word, is_beginning): Ranked<'_>, texts: &[Vec<Word<'_>>]) -> Vec
 }
 
 /// InnoDB's formula, in its single precision: the sum of TF × IDF² over the words of the terms that a row has. It is above
-/// 0 for a row that is found. InnoDB counts the rows with a word again each time that the search names it.
+/// 0 for a row that is found. InnoDB counts the rows with a word again each time that it reads the word,
+/// and takes `wall` and `wall*` for one word.
 fn relevance(terms: &[Term], texts: &[Vec<Word<'_>>], counts: &[f64]) -> f64 {
-    let Some((rows, with_word)) = counts.split_first().filter(|_| finds(terms, texts)) else {
+    let Some(((rows, with_word), present)) = counts.split_first().zip(reasons(terms, texts)) else {
         return 0.0;
     };
-    let (all, present) = (
-        mentioned(terms, &|_| true),
-        mentioned(terms, &|term| has(&term.1, texts)),
-    );
-    let words = ranked(terms).into_iter().zip(with_word);
-    let words = words.filter(|(word, with)| **with > 0.0 && present.contains(word));
-    let ranks = words.filter_map(|(word, with)| {
-        let with = with * all.iter().filter(|it| **it == word).count() as f64;
+    let ranked = ranked(terms);
+    let rows_with = |word: Ranked<'_>| {
+        let found = ranked.iter().zip(with_word).find(|(it, _)| **it == word);
+        found.map_or(0.0, |(_, rows)| *rows)
+    };
+    let mut read = Vec::new();
+    if let Some(repeated) = with_word.get(RANKED_MAX..) {
+        let reached = are_reached(terms, &|word| word.0.is_known() && rows_with(word) == 0.0);
+        let all = mentioned(terms, &|_| true)
+            .into_iter()
+            .zip(repeated)
+            .zip(reached);
+        read.extend(
+            all.filter_map(|((word, rows), is_reached)| {
+                (is_reached && *rows > 0.0).then_some(word)
+            }),
+        );
+    }
+    let mut seen = Vec::new();
+    let ranks = ranked.iter().filter_map(|&word| {
+        if rows_with(word) == 0.0 || !present.contains(&word) || seen.contains(&word.0) {
+            return None;
+        }
+        seen.push(word.0);
+        let alike = read.iter().filter(|it| it.0 == word.0);
+        let with = alike
+            .map(|it| rows_with(*it))
+            .sum::<f64>()
+            .max(rows_with(word));
         let rarity = if with == *rows { 1.0001 } else { rows / with }.log10();
         Some((*occurrences(word, texts).first()? as f64 * rarity * rarity) as f32)
     });

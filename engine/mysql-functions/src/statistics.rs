@@ -1,6 +1,6 @@
 //! Aggregates that the engine lacks, computed from `group_concat` of their numbers, and RAND with a seed.
 
-use super::convert::{integer, number, round_to_integer, text};
+use super::convert::{integer, round_to_integer, text};
 use super::{Function, function, unless_null, wide};
 use crate::value::Value;
 
@@ -45,40 +45,28 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 /// SUM or AVG of doubles, rounded after each term.
-#[derive(Debug, Default)]
-pub(super) struct DoubleSum {
+#[derive(Debug, Default, Clone, Copy)]
+pub struct DoubleSum {
     sum: f64,
-    divisor: f64,
+    count: u64,
 }
 
 impl DoubleSum {
-    /// Marks a value for `sum` or `avg`. To `mysql_sum`, a bare double is a DECIMAL.
-    pub fn term(value: &Value, aggregate: &str) -> Value {
-        number(value).map_or(Value::Null, |number| {
-            // DISTINCT must see only one zero.
-            Value::Blob([aggregate.as_bytes(), &(number + 0.0).to_be_bytes()].concat())
-        })
+    /// The aggregates for SUM and AVG.
+    pub const NAMES: [&str; 2] = ["mysql_double_sum", "mysql_double_avg"];
+
+    /// Adds a term.
+    pub fn add(&mut self, term: f64) {
+        self.sum += term;
+        self.count += 1;
     }
 
-    /// False for a value that is no such term.
-    pub fn take(&mut self, term: &Value) -> bool {
-        let Value::Blob(bytes) = term else {
-            return false;
-        };
-        let (divisor, bits) = match bytes.split_last_chunk() {
-            Some((b"sum", bits)) => (1.0, bits),
-            Some((b"avg", bits)) => (self.divisor + 1.0, bits),
-            _ => return false,
-        };
-        self.sum += f64::from_be_bytes(*bits);
-        self.divisor = divisor;
-        true
-    }
-
-    pub fn result(&self) -> Value {
-        match self.divisor > 0.0 {
-            true => Value::Real(self.sum / self.divisor),
-            false => Value::Null,
+    /// NULL without a term.
+    pub fn result(self, is_mean: bool) -> Value {
+        match self.count {
+            0 => Value::Null,
+            count if is_mean => Value::Real(self.sum / count as f64),
+            _ => Value::Real(self.sum),
         }
     }
 }

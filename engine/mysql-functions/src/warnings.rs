@@ -4,10 +4,12 @@
 //! that warning as its error, as in MySQL, so no function needs to know the mode.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use crate::deferred::Held;
 use crate::errors::Code;
 use crate::report::Counts;
+use crate::running_sums::List;
 
 /// How many a statement keeps. Further ones are only counted.
 pub const KEPT_MAX: usize = 64;
@@ -82,6 +84,7 @@ pub(crate) struct Collector {
     pub(crate) held: Vec<Held>,
     pub(crate) raised: Warnings,
     pub(crate) counts: Counts,
+    pub(crate) window_terms: BTreeMap<i64, List>,
     /// `count` and `notes` when the current row began.
     before_row: (u64, u64),
 }

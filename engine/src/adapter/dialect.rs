@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use tc::native_ext::{Aggregate, AggregateFunction, FunctionArity, ScalarCall, ScalarFunction};
 use tc::types::IOResultOr;
+use tidegate_mysql_functions::DoubleSum;
 use tidegate_sql::builtins::RULE;
 use turso_core as tc;
 
 use super::translate::{from_core, to_core};
+use crate::functions::convert::number;
 use crate::functions::report::has_effect;
 use crate::functions::warnings::checked;
 use crate::functions::{Function, MANY, Sum, all};
@@ -27,6 +29,15 @@ pub(super) fn add_to(options: tc::OpenOptions) -> tc::Result<tc::OpenOptions> {
         let scalar = Call { function };
         let is_pure = !has_effect(function.name);
         let function = tc::ExternalFunc::new_native_scalar(name, arity, is_pure, scalar)?;
+        options = options.extension_function(function);
+    }
+    for (name, is_mean) in DoubleSum::NAMES.into_iter().zip([false, true]) {
+        let sum = DoubleSum::default();
+        let function = tc::ExternalFunc::new_native_aggregate(
+            name.into(),
+            1,
+            SummingDoubles { sum, is_mean },
+        )?;
         options = options.extension_function(function);
     }
     let sum = tc::ExternalFunc::new_native_aggregate(Sum::NAME.into(), 1, Summing::default())?;
@@ -56,6 +67,37 @@ impl Aggregate for Summing {
 
     fn finalize(&mut self) -> IOResultOr<tc::Value> {
         let sum = std::mem::take(&mut self.0).finish();
+        Ok(tc::IOResult::Done(to_core(sum.as_ref())?))
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+struct SummingDoubles {
+    sum: DoubleSum,
+    is_mean: bool,
+}
+
+impl AggregateFunction for SummingDoubles {
+    type Accumulator = Self;
+
+    fn create_accumulator(&self) -> tc::Result<Self> {
+        Ok(*self)
+    }
+}
+
+impl Aggregate for SummingDoubles {
+    fn step(&mut self, args: &[tc::Value]) -> IOResultOr<()> {
+        if let Some(term) = args
+            .first()
+            .and_then(|term| number(&from_core(term).to_value()?))
+        {
+            self.sum.add(term);
+        }
+        Ok(tc::IOResult::Done(()))
+    }
+
+    fn finalize(&mut self) -> IOResultOr<tc::Value> {
+        let sum = std::mem::take(&mut self.sum).result(self.is_mean);
         Ok(tc::IOResult::Done(to_core(sum.as_ref())?))
     }
 }

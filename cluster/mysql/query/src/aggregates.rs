@@ -16,6 +16,7 @@ use tidegate_sql::forms::DECIMAL;
 use super::calls::{arguments, clauses, is_distinct};
 use super::sql::{Joined, Sql, compose};
 use super::strings::concatenated;
+use super::sums::Window;
 use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
 use super::{Translator, keys, padding};
@@ -46,13 +47,13 @@ pub(super) fn is_aggregate(name: &str) -> bool {
 }
 
 impl Translator<'_> {
-    /// `over` is its window clause, if it has one.
     pub(super) fn aggregate(
         &mut self,
         name: &str,
         list: &FunctionArgumentList,
-        over: &Sql,
+        window: Option<&Window>,
     ) -> Result<Typed, MysqlError> {
+        let over = &window.map_or(Sql::EMPTY, |window| window.clause.clone());
         if name == "count" {
             return self.count(list, over);
         }
@@ -123,7 +124,7 @@ impl Translator<'_> {
                 };
                 Typed::of(sql, Type::merged([&arg.ty]))
             }
-            "sum" | "avg" => self.summed(name, &arg, !over.is_empty(), &of),
+            "sum" | "avg" => self.summed(name, &arg, window, &of),
             "json_arrayagg" => {
                 let array = of("json_group_array", arg.in_json());
                 Typed::new(

@@ -277,6 +277,10 @@ impl Translator<'_> {
             Text,
             digits,
         );
+        // Beside an ENUM or a SET, MariaDB too ends the range at a whole second.
+        if given[0].members.is_some() && self.time_digits(given[1]) == 0 {
+            made.sql = compose("replace({}, '838:59:59.999999', '838:59:59')", &[&made.sql]);
+        }
         if !is_fixed {
             made.sql = compose("replace({}, '.000000', '')", &[&made.sql]);
         }

@@ -90,6 +90,7 @@ pub(super) fn held(value: &Sql, defers: bool) -> Sql {
         "CASE WHEN mysql_hold() THEN mysql_release({}, {}) END",
         &[value, &u8::from(defers)],
     )
+    .marked(Trait::Effect)
 }
 
 /// The same rows, of which no column is deferred.

@@ -318,7 +318,7 @@ impl Translator<'_> {
     ) -> Result<Typed, MysqlError> {
         let own = self.scopes.len().checked_sub(1).ok_or_else(misplaced)?;
         let before = Vec::from_iter(self.scopes.iter().map(|scope| scope.reads));
-        let of = |this: &mut Self| this.aggregate(name, list, &Sql::EMPTY);
+        let of = |this: &mut Self| this.aggregate(name, list, None);
         let mut typed = self.in_aggregate(own, of)?;
         let takes_it =
             |at: &usize| self.scopes[*at].takes_aggregates && !self.scopes[*at].is_in_aggregate;

@@ -7,7 +7,7 @@ use tidegate_mysql_schema::types::MysqlError;
 use tidegate_sql::names;
 
 use super::Within;
-use super::sql::{ColumnId, Sql, compose};
+use super::sql::{ColumnId, Sql, Trait, compose};
 use super::typed::{Bond, Origin, Shape, Typed};
 use super::value_type::Type;
 
@@ -75,6 +75,8 @@ pub struct Scope {
     pub takes_aggregates: bool,
     /// How many names have meant something of it.
     pub reads: usize,
+    /// The sum of that count over the scopes around it, when it began.
+    pub outer_reads: usize,
     /// It has WITH ROLLUP, or a subquery reads one of its aggregates.
     pub needs_groups: bool,
     /// Its groups, once they are a subquery that its other clauses read.
@@ -361,7 +363,7 @@ pub(super) type Place = (usize, usize);
 /// Reads a column of a subquery.
 pub(super) fn settled(column: Sql, is_deferred: bool) -> Sql {
     match is_deferred {
-        true => compose("mysql_settle({})", &[&column]),
+        true => compose("mysql_settle({})", &[&column]).marked(Trait::Effect),
         false => column,
     }
 }

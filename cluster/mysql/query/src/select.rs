@@ -235,6 +235,7 @@ impl Translator<'_> {
         tail: Tail<'_>,
         reader: Reader,
     ) -> Result<(Sql, Vec<Output>), MysqlError> {
+        self.scope().outer_reads = self.outer_reads();
         let mut from = self.tables_under(&select.from, select.selection.as_ref())?;
         let mut conditions: Vec<Typed> = self
             .filter(Within::Where, select.selection.as_ref())?

@@ -1,6 +1,8 @@
 //! SUM, AVG and the other aggregates that compute with numbers.
 
 use sqlparser::ast::BinaryOperator as Op;
+use tidegate_mysql_functions::DoubleSum;
+use tidegate_mysql_functions::running_sums::HASH_MASK;
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_values::numbers;
 use tidegate_mysql_values::numbers::operation;
@@ -18,22 +20,43 @@ const WORD_DIGITS: u8 = 9;
 /// Writes an aggregate of the engine over the rows of the call.
 type Of<'o> = &'o dyn Fn(&str, Sql) -> Sql;
 
+/// The window of a call.
+pub(super) struct Window {
+    /// ` OVER (…)`
+    pub clause: Sql,
+    pub partition: Vec<Sql>,
+    /// Rows leave its frame.
+    pub slides: bool,
+}
+
 impl Translator<'_> {
     /// SUM or AVG.
-    pub(super) fn summed(&self, name: &str, arg: &Typed, is_window: bool, of: Of<'_>) -> Typed {
+    pub(super) fn summed(
+        &self,
+        name: &str,
+        arg: &Typed,
+        window: Option<&Window>,
+        of: Of<'_>,
+    ) -> Typed {
+        let is_window = window.is_some();
         let (arg, is_mean) = (self.numeric(arg), name == "avg");
         if let Some((only, scale)) = self.opened(&[&arg], is_mean.then_some(&Op::Divide)) {
-            return self.reopened(self.summed(name, &only[0], is_window, of), scale);
+            return self.reopened(self.summed(name, &only[0], window, of), scale);
         }
         let scale = arg.kind.decimals + if is_mean { QUOTIENT_DIGITS } else { 0 };
         if !matches!(arg.class, Class::Integer | Class::Decimal) {
             // The engine's own sum compensates for rounding, which MySQL's does not.
-            let sql = match !is_window && self.has_newest_functions() {
-                true => of(
-                    "mysql_sum",
-                    compose("mysql_number({}, '{}')", &[&arg.sql, &name]),
+            let sql = match window {
+                _ if !self.has_newest_functions() => of(name, arg.operand()),
+                // DISTINCT must see only doubles, and one zero.
+                None => of(
+                    DoubleSum::NAMES[usize::from(is_mean)],
+                    arg.number() + " + 0.0",
                 ),
-                false => of(name, arg.operand()),
+                Some(window) if self.site.is_write => {
+                    self.doubles_of_window(&arg, is_mean, window, of)
+                }
+                Some(_) => of(name, arg.operand()),
             };
             return Typed::new(sql, Class::Double).with_decimals(scale.min(FREE));
         }
@@ -79,6 +102,41 @@ impl Translator<'_> {
             Some(sum) => Typed::wide(compose("mysql_wide({})", &[&sum]), scale),
         };
         made.with_magnitude(arg.whole_digits() + if is_mean { 0 } else { COUNT_DIGITS })
+    }
+
+    /// See [`tidegate_mysql_functions::running_sums`]. A frame that slides is added anew for each row, as in MySQL.
+    fn doubles_of_window(&self, arg: &Typed, is_mean: bool, window: &Window, of: Of<'_>) -> Sql {
+        let (term, is_mean) = (arg.number(), u8::from(is_mean));
+        if term.has(Trait::Random) || window.clause.has(Trait::Random) {
+            return of(["sum", "avg"][usize::from(is_mean)], term);
+        }
+        // A list would grow with each row of the outer query.
+        let is_correlated =
+            (self.scopes.last()).is_some_and(|own| own.outer_reads != self.outer_reads());
+        // The engine must compute the term once for each row, and takes no subquery as an argument.
+        let cannot_list = arg.is_constant()
+            || [&term, &window.clause]
+                .iter()
+                .any(|sql| sql.has(Trait::Query) || sql.has(Trait::Effect));
+        if window.slides || is_correlated || cannot_list {
+            let terms = of("group_concat", compose("mysql_text({})", &[&term]));
+            return compose("mysql_window_sum({}, {})", &[&is_mean, &terms]);
+        }
+        let lists = &self.statement.term_lists;
+        let list = lists.replace(lists.get() + 1);
+        let row = [&[term], &window.partition[..]].concat().joined(", ");
+        let hash = compose("mysql_window_hash({})", &[&row]);
+        let hashes = of("sum", compose("{} & {}", &[&hash, &HASH_MASK]));
+        compose(
+            "mysql_window_sum({is_mean}, {list}, first_value({hash}){over}, {hashes}, count(*){over}, \
+             json_group_array(mysql_window_term({list}, {row})) FILTER (WHERE 0){over})",
+            &[&is_mean, &list, &hash, &window.clause, &hashes, &row],
+        )
+    }
+
+    /// How many names have meant something of the queries around this one.
+    pub(super) fn outer_reads(&self) -> usize {
+        self.scopes.iter().rev().skip(1).map(|it| it.reads).sum()
     }
 
     /// A text column gets `0` for terms that cancel. Groups keep their scale, as where MySQL sums them in a table.

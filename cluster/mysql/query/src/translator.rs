@@ -55,6 +55,8 @@ pub struct StatementState<'a> {
     pub(super) lock_calls: Vec<usize>,
     /// For the next SELECT. Only [`Translator::pushing`] changes it.
     pub(super) pushed: Option<std::sync::Arc<Pushed>>,
+    /// How many lists of terms its sums over windows keep.
+    pub(super) term_lists: Cell<usize>,
     /// Done so far: see [`super::budget`].
     pub(super) work: Cell<usize>,
 }
@@ -110,6 +112,7 @@ impl<'a> Translator<'a> {
                 id_call: None,
                 pushed: None,
                 lock_calls: Vec::new(),
+                term_lists: Cell::new(0),
                 work: Cell::new(0),
             },
             scopes: Vec::new(),

@@ -4,7 +4,7 @@ use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::{MysqlError, wire};
 use tidegate_mysql_values::strings::Strings;
 
-use super::sql::{Joined, Sql, compose};
+use super::sql::{Joined, Sql, Trait, compose};
 use super::typed::Typed;
 use super::value_type::{Collation, Family, Type};
 use super::{Translator, keys};
@@ -65,7 +65,8 @@ impl Translator<'_> {
                     sql = compose(
                         "mysql_warn({}, {})",
                         &[&sql, &tidegate_sql::names::literal(&warning)],
-                    );
+                    )
+                    .marked(Trait::Effect);
                 }
                 return strings.result(sql);
             }

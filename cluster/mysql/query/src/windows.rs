@@ -14,6 +14,7 @@ use super::aggregates::{is_aggregate, is_descending};
 use super::calls::arguments;
 use super::convert::Purpose;
 use super::sql::{Joined, Sql, Trait, compose};
+use super::sums::Window;
 use super::typed::Typed;
 use super::value_type::Type;
 
@@ -37,7 +38,8 @@ impl Translator<'_> {
             "percent_rank",
             "cume_dist",
         ];
-        let over = self.over(over)?;
+        let window = self.over(over)?;
+        let over = &window.clause;
         let call = if OWN.contains(&name) {
             let mut args = self.expressions(arguments(list)?)?;
             if let [value, _, otherwise] = args.as_mut_slice() {
@@ -59,7 +61,7 @@ impl Translator<'_> {
                 None => Typed::new(sql, Class::Integer),
             }
         } else if is_aggregate(name) && name != "group_concat" {
-            self.aggregate(name, list, &over)?
+            self.aggregate(name, list, Some(&window))?
         } else {
             return Err(MysqlError::unsupported(&format!(
                 "{}() OVER",
@@ -77,14 +79,13 @@ impl Translator<'_> {
         })
     }
 
-    /// ` OVER (…)`
-    fn over(&mut self, over: &WindowType) -> Result<Sql, MysqlError> {
+    fn over(&mut self, over: &WindowType) -> Result<Window, MysqlError> {
         let spec = &self.with_named_windows(over)?;
-        let mut parts = Vec::new();
+        let (mut parts, mut partition) = (Vec::new(), Vec::new());
         if !spec.partition_by.is_empty() {
             let by = self.expressions(&spec.partition_by)?;
-            let by: Vec<Sql> = by.iter().map(Typed::identity).collect();
-            parts.push(compose("PARTITION BY {}", &[&by.joined(", ")]));
+            partition = by.iter().map(Typed::identity).collect();
+            parts.push(compose("PARTITION BY {}", &[&partition.joined(", ")]));
         }
         if !spec.order_by.is_empty() {
             let mut terms = Vec::with_capacity(spec.order_by.len());
@@ -102,7 +103,12 @@ impl Translator<'_> {
         if let Some(frame) = &spec.window_frame {
             parts.push(self.frame(frame)?);
         }
-        Ok(compose(" OVER ({})", &[&parts.joined(" ")]).marked(Trait::Window))
+        Ok(Window {
+            clause: compose(" OVER ({})", &[&parts.joined(" ")]).marked(Trait::Window),
+            partition,
+            slides: (spec.window_frame.as_ref())
+                .is_some_and(|frame| frame.start_bound != WindowFrameBound::Preceding(None)),
+        })
     }
 
     /// A window with all that it takes from those of the WINDOW clause.

@@ -43,6 +43,8 @@ pub enum Trait {
     Variable,
     /// It divides exact numbers, which gives more places than the type has.
     Quotient,
+    /// It calls a function with an effect, so the engine does not merge its copies.
+    Effect,
 }
 
 /// A column of something in FROM.

@@ -95,3 +95,10 @@ CREATE TABLE returned (n BIGINT)
 INSERT INTO returned VALUES (JSON_VALUE('"2024-02-29"', '$' RETURNING DATE))
 => error 1064
 =! error 1265
+-- Fractions that a value out of range does not get.
+CREATE TABLE beyond (m DATETIME(6), t TIME(6), e ENUM('10'))
+=> ok
+INSERT IGNORE INTO beyond VALUES ('202401011010101.9', '20242024-02-29', '10')
+=> 1 affected
+SELECT m, MICROSECOND(t), ADDTIME(e, '900:00:00') FROM beyond
+=> '2024-01-01 10:10:10.000000' | '0' | '838:59:59'

@@ -42,7 +42,7 @@ const SCALARS: &[(&str, &str)] = &[
 
 #[rustfmt::skip]
 const AGGREGATES: &[(&str, &str)] = &[
-    ("avg sum total median stddev mysql_sum", "n"), ("count max min mode", "a"), ("group_concat", "a as"), ("string_agg", "as"),
+    ("avg sum total median stddev mysql_sum mysql_double_sum mysql_double_avg", "n"), ("count max min mode", "a"), ("group_concat", "a as"), ("string_agg", "as"),
     ("percentile percentile_cont percentile_disc", "nq"),
     ("json_group_array jsonb_group_array", "v"), ("json_group_object jsonb_group_object", "tv"),
 ];
