@@ -148,7 +148,8 @@ fn note_failure(
     };
     // The id of a row outlasts its rollback. After other errors the statement may be sent again, as if it had not run.
     if let Kind::Write(info) = &statement.inspected.kind
-        && (error.code().starts_with("SQLITE_CONSTRAINT") || error.code() == "SQLITE_ERROR")
+        && (error.code().starts_with("SQLITE_CONSTRAINT")
+            || matches!(error.code(), "SQLITE_ERROR" | "SQLITE_MISMATCH"))
         && !names::is_internal(&info.table)
         && facts.of_gate().search_table(&info.table).is_none()
     {

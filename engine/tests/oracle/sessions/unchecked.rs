@@ -114,3 +114,15 @@ fn a_table_stays_strict_where_its_trigger_does_not_fire() {
         same(&script);
     }
 }
+
+#[test]
+fn the_id_of_an_earlier_row_outlasts_a_failed_check() {
+    same(
+        "CREATE TABLE t (id INTEGER PRIMARY KEY, v INT) STRICT
+         CREATE TABLE log (v)
+         CREATE TRIGGER b BEFORE INSERT ON t BEGIN INSERT INTO log VALUES (NEW.v); END
+         INSERT INTO t VALUES (7, 1), ('x', 1)
+         INSERT INTO t VALUES (8, 1), (9, 'x')
+         REPLACE INTO t VALUES (5, 1), ('x', 1) RETURNING last_insert_rowid()",
+    );
+}
