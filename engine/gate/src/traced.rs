@@ -1,7 +1,8 @@
 //! The form that triggers take while one statement is compiled. Nothing of it is stored.
 //!
 //! - Under OR IGNORE, a trigger drops the errors of those that it fires. So each reports its beginning and its end to
-//!   the function [`Tracing::FUNCTION`], which fails when an end is missing.
+//!   the function [`Tracing::FUNCTION`], which fails when an end is missing. It is asked right behind each trigger and
+//!   action, because a later FAIL would keep the rows, and a ROLLBACK end the transaction.
 //! - Where the engine's counts or its last row id are wrong, further triggers report each changed row, and that
 //!   function answers in place of `changes()`, `total_changes()` and `last_insert_rowid()`.
 //! - The engine applies OR FAIL and OR ROLLBACK also to the errors of DO UPDATE, actions and nested triggers. The reports
@@ -46,13 +47,17 @@ pub struct Tracing {
     ordered: Option<Ordered>,
     /// The CREATE TRIGGER of each that reports rows. They must fire before the others.
     pub tallies: Vec<String>,
+    /// Of each that notices the dropped error of an action's trigger. They fire next.
+    pub sentries: Vec<String>,
+    may_drop_errors: bool,
     /// What the rows of the statement itself are reported as.
     pub target: String,
 }
 
 impl Tracing {
     /// Its first argument says what happened, or what is asked: `enter` and `leave` with a trigger's name, `begin` with
-    /// the target of a statement and `end`, `row` with a target and a new row's id, `next` with a target before a row,
+    /// the target of a statement and `end`, `row` with a target and a new row's id, `next` with a target and the parents of a row before it,
+    /// `call` and `return` with a trigger's name from its caller, `outside` with a trigger that cannot be running,
     /// `open` and `close` with a target and a row's old id around the actions of that row,
     /// `update` before DO UPDATE, `is_idle` with a trigger, `is_target` with a target, `keep` with a name and a value and
     /// `kept` with that name, or the name of a session function.
@@ -76,7 +81,8 @@ impl Tracing {
         let of_actions = ActionTriggers::of(steps, facts);
         let tallies = tallies || !of_actions.twinned.is_empty();
         let joining = joined_upserts::triggers(steps, facts);
-        let reports = tallies || !joining.is_empty() || ignores && fired().any(fires_more);
+        let may_drop_errors = ignores && fired().any(fires_more);
+        let reports = tallies || !joining.is_empty() || may_drop_errors;
         let first = fired().filter(|t| may_keep_rows && t.feeds_words());
         let first = BTreeSet::from_iter(first.map(|t| key(&t.name)));
         let ordered = Ordered::of(steps, ignores, facts);
@@ -98,6 +104,11 @@ impl Tracing {
                 true => [brackets_of(steps, facts), tallies_of(steps, facts)].concat(),
                 false => Vec::new(),
             },
+            sentries: match may_drop_errors {
+                true => sentries_of(steps, facts),
+                false => Vec::new(),
+            },
+            may_drop_errors,
             target: target(&write.table, write.action == Action::Delete),
         })
     }
@@ -135,6 +146,13 @@ impl Tracing {
     /// True for a trigger that needs a second form beside it, for the actions of foreign keys.
     pub fn has_twin(&self, trigger: &str) -> bool {
         self.of_actions.twinned.contains_key(&key(trigger))
+    }
+
+    /// The conditions of two empty triggers that fire before and after this one, if its error can be dropped.
+    pub fn escorts(&self, trigger: &str) -> Result<[Option<Expr>; 2]> {
+        let is_due = self.may_drop_errors && self.reporting.contains(&key(trigger));
+        let never = |what| is_due.then(|| expr_of(&format!("NOT {}", call(what, trigger))));
+        Ok([never("call").transpose()?, never("return").transpose()?])
     }
 
     /// Gives a trigger its form, or that of its twin.
@@ -273,6 +291,18 @@ pub(super) fn is_asked_by(statement: &Stmt) -> bool {
 }
 
 impl TriggerFacts {
+    /// The folded names of those that it writes to, and of their descendants by foreign keys.
+    fn tables_in_reach(&self, facts: &SchemaFacts) -> BTreeSet<String> {
+        let mut open = Vec::from_iter(self.commands.iter().map(|it| key(&it.table)));
+        let mut tables = BTreeSet::new();
+        while let Some(table) = open.pop() {
+            if tables.insert(table.clone()) {
+                open.extend(facts.children_of(&table).map(|it| key(&it.name)));
+            }
+        }
+        tables
+    }
+
     /// True for a trigger of a FULLTEXT index.
     pub(super) fn feeds_words(&self) -> bool {
         let mut queues = self
@@ -310,6 +340,34 @@ fn brackets_of(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Vec<String> {
     brackets
 }
 
+/// An error in the trigger of an action also skips that trigger's escort. It shows behind the parent's row, where the
+/// trigger still seems to be running.
+fn sentries_of(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Vec<String> {
+    let fired = |step: &Step<'_>| Vec::from_iter(step.triggers(facts));
+    if !steps
+        .iter()
+        .any(|it| it.cause == Cause::ForeignKey && !fired(it).is_empty())
+    {
+        return Vec::new();
+    }
+    let triggers = steps.iter().flat_map(fired);
+    let written = BTreeMap::from_iter(triggers.map(|it| (&it.name, it.tables_in_reach(facts))));
+    let parents = steps
+        .iter()
+        .filter(|it| it.cause != Cause::Eviction && facts.children_of(&it.table).next().is_some());
+    let mut sentries = Vec::new();
+    for (table, event) in BTreeSet::from_iter(parents.map(|it| (&it.table, it.event))) {
+        let others = written.iter().filter(|(_, it)| !it.contains(table));
+        let checks = String::from_iter(others.map(|(it, _)| format!(", {}", call("outside", it))));
+        sentries.push(format!(
+            "CREATE TRIGGER _tidegate_sentry_{} AFTER {event:?} ON {} BEGIN SELECT 1{checks}; END",
+            sentries.len(),
+            quote(table)
+        ));
+    }
+    sentries
+}
+
 fn tallies_of(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Vec<String> {
     let counted = steps.iter().filter(|step| step.cause != Cause::Eviction);
     let events: BTreeSet<(&String, Event)> = counted.map(|s| (&s.table, s.event)).collect();
@@ -328,18 +386,43 @@ fn tallies_of(steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> Vec<String> {
         )
     };
     let mut tallies = Vec::from_iter(events.iter().copied().enumerate().map(trigger));
-    // The rows of an action count when it ends, which shows only at the next row of another table.
+    // The rows of an action count when it ends, which shows only at the next row of another table or parent.
     let mut fired = steps.iter().flat_map(|step| step.triggers(facts));
     if steps.iter().any(|it| it.cause == Cause::ForeignKey) && fired.any(|it| it.body.asks_total) {
         for (name, event) in events.into_iter().filter(|it| it.1 != Event::Insert) {
             let (at, next) = (
                 tallies.len(),
-                call("next", &target(name, event == Event::Delete)),
+                format!(
+                    "{}('next', {}, {})",
+                    Tracing::FUNCTION,
+                    literal(&target(name, event == Event::Delete)),
+                    parents_of_row(name, steps, facts)
+                ),
             );
             tallies.push(format!("CREATE TRIGGER _tidegate_tally_{at} BEFORE {event:?} ON {} BEGIN SELECT {next}; END", quote(name)));
         }
     }
     tallies
+}
+
+/// A text with a word for each foreign key of OLD that can act. Children of one parent have the same word, under any
+/// affinity and collation. NULL for a table whose actions nest.
+fn parents_of_row(table: &str, steps: &BTreeSet<Step<'_>>, facts: &SchemaFacts) -> String {
+    let part = |column: &String| {
+        let old = format!("OLD.{}", quote(column));
+        format!("hex(iif({old} = CAST({old} AS NUMERIC), {old} + 0.0, lower(rtrim({old})))) || '.'")
+    };
+    let child = facts.table(table).filter(|it| !it.refers_to(table));
+    let keys = child.iter().flat_map(|it| &it.foreign_keys);
+    let acting = keys.filter(|it| {
+        steps
+            .iter()
+            .any(|step| step.event != Event::Insert && step.table == key(&it.parent))
+    });
+    let words = acting.map(|it| Vec::from_iter(it.columns.iter().map(part)).join(" || "));
+    words
+        .reduce(|all, word| format!("{all} || ' ' || {word}"))
+        .unwrap_or_else(|| "NULL".to_owned())
 }
 
 /// Tells the rows of a statement from those of the actions that it starts.

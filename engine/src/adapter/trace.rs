@@ -27,6 +27,8 @@ struct Trace {
 #[derive(Default)]
 struct Frame {
     trigger: String,
+    /// The trigger that it is firing.
+    called: String,
     /// That of the statement which is running, and its rows so far.
     target: String,
     rows: i64,
@@ -48,6 +50,8 @@ struct Action {
     rows: i64,
     /// It is changing a row, so further actions run inside it.
     is_in_row: bool,
+    /// For each foreign key, the parent that all its rows have had.
+    parents: Vec<Option<String>>,
 }
 
 impl Frame {
@@ -63,6 +67,7 @@ impl Frame {
                 target: target.to_owned(),
                 rows: 0,
                 is_in_row: false,
+                parents: Vec::new(),
             });
         }
         if let Some(action) = self.actions.last_mut() {
@@ -70,6 +75,22 @@ impl Frame {
             action.is_in_row = is_before;
         }
         ended
+    }
+
+    /// The same before a row with these parents. If it shares none with the rows so far, it begins another action.
+    fn turn_to_child(&mut self, target: &str, parents: &str) -> i64 {
+        let ended = self.turn_to(target, true);
+        let Some(action) = self.actions.last_mut() else {
+            return ended;
+        };
+        for (shared, parent) in action.parents.iter_mut().zip(parents.split(' ')) {
+            shared.take_if(|it| it != parent);
+        }
+        if action.parents.iter().any(Option::is_some) {
+            return ended;
+        }
+        action.parents = parents.split(' ').map(|it| Some(it.to_owned())).collect();
+        ended + std::mem::take(&mut action.rows)
     }
 
     fn rows_of(&mut self, target: &str) -> Option<&mut i64> {
@@ -158,7 +179,7 @@ impl Trace {
                 (running.rows, running.is_updating) = (running.rows + 1, false);
                 running.last_insert_rowid = id.unwrap_or(running.last_insert_rowid);
             }
-            "row" | "next" => self.total_changes += running.turn_to(name, what == "next"),
+            "row" => self.total_changes += running.turn_to(name, false),
             "open" => running.open(name, id),
             "close" => self.total_changes += running.close(name, id).unwrap_or(0),
             "is_target" => return Ok((running.target == name).into()),
@@ -170,17 +191,18 @@ impl Trace {
             "enter" => {
                 let called = Frame {
                     trigger: name.to_owned(),
-                    target: String::new(),
-                    rows: 0,
-                    actions: Vec::new(),
-                    open: BTreeMap::new(),
-                    kept: BTreeMap::new(),
-                    ..*running
+                    is_updating: running.is_updating,
+                    changes: running.changes,
+                    last_insert_rowid: running.last_insert_rowid,
+                    ..Frame::default()
                 };
                 self.callers.push(std::mem::replace(running, called));
             }
-            "leave" if running.trigger != name => return Err(dropped_error(&running.trigger)),
-            "leave" => *running = self.callers.pop().unwrap_or_default(),
+            "call" => name.clone_into(&mut running.called),
+            "return" if running.called == name => running.called.clear(),
+            "outside" if running.trigger != name => {}
+            "leave" if running.trigger == name => *running = self.callers.pop().unwrap_or_default(),
+            "return" | "outside" | "leave" => return Err(dropped_error(&running.trigger)),
             "begin" => name.clone_into(&mut running.target),
             "end" => {
                 running.changes = std::mem::take(&mut running.rows);
@@ -225,6 +247,10 @@ impl ScalarCall for Call {
                     .running
                     .kept
                     .insert(text(1).to_owned(), value.get_value().clone());
+                Ok(tc::Value::Null)
+            }
+            ("next", _) => {
+                trace.total_changes += trace.running.turn_to_child(text(1), text(2));
                 Ok(tc::Value::Null)
             }
             ("kept", _) => Ok(trace

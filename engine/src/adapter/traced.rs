@@ -95,10 +95,13 @@ impl Connection {
 
 /// What takes the place of the stored triggers, in the order of firing.
 fn traced(stored: &[Trigger], tracing: &Tracing) -> Result<Vec<Trigger>> {
-    let tallies = tracing.tallies.iter().map(|sql| parse_trigger(sql));
-    let mut traced = tallies.collect::<Result<Vec<_>>>()?;
+    let added = tracing.tallies.iter().chain(&tracing.sentries);
+    let mut traced = added
+        .map(|sql| parse_trigger(sql))
+        .collect::<Result<Vec<_>>>()?;
     let mut stored = Vec::from_iter(stored);
     stored.sort_by_key(|trigger| !tracing.fires_first(&trigger.name));
+    let idle = parse_trigger("CREATE TRIGGER idle DELETE ON t BEGIN SELECT 1; END")?.commands;
     for trigger in stored {
         let twin = tracing.has_twin(&trigger.name).then_some(true);
         for is_twin in twin.into_iter().chain([false]) {
@@ -107,7 +110,18 @@ fn traced(stored: &[Trigger], tracing: &Tracing) -> Result<Vec<Trigger>> {
             if is_twin {
                 it.name.insert_str(0, "_tidegate_twin_");
             }
-            traced.push(it);
+            let [before, after] = tracing.escorts(&trigger.name)?;
+            let escort = |side: &str, when| Trigger {
+                name: format!("_tidegate_{side}_{}", it.name),
+                when_clause: Some(when),
+                commands: idle.clone(),
+                ..trigger.clone()
+            };
+            let (before, after) = (
+                before.map(|when| escort("call", when)),
+                after.map(|when| escort("return", when)),
+            );
+            traced.extend(before.into_iter().chain([it]).chain(after));
         }
     }
     Ok(traced)

@@ -203,3 +203,46 @@ fn a_trigger_updates_any_keys_as_sqlite_does_or_is_refused() {
     }
     println!("{tally:#?}");
 }
+
+#[test]
+fn nothing_runs_behind_the_error_of_a_nested_trigger_under_or_ignore() {
+    for (failing, first) in [
+        ("BEFORE DELETE ON p", ""),
+        ("AFTER DELETE ON p", "DELETE FROM p WHERE id = 2;"),
+        ("BEFORE DELETE ON c", ""),
+        ("AFTER DELETE ON c", ""),
+    ] {
+        for clause in ["FAIL", "ROLLBACK"] {
+            same(&format!(
+                "CREATE TABLE t (v)
+                 CREATE TABLE u (v UNIQUE)
+                 CREATE TABLE p (id INTEGER PRIMARY KEY)
+                 CREATE TABLE c (p INT REFERENCES p ON DELETE CASCADE)
+                 INSERT INTO p VALUES (1), (2)
+                 INSERT INTO c VALUES (1)
+                 CREATE TRIGGER o AFTER INSERT ON t BEGIN DELETE FROM p WHERE id = 1; INSERT OR IGNORE INTO u VALUES (2); END
+                 CREATE TRIGGER l AFTER DELETE ON p WHEN OLD.id = 1 BEGIN SELECT RAISE({clause}, 'no'); END
+                 CREATE TRIGGER f {failing} BEGIN {first} INSERT INTO u VALUES (1), (1); END
+                 BEGIN
+                 INSERT INTO t VALUES (1)
+                 COMMIT"
+            ));
+        }
+    }
+}
+
+#[test]
+fn the_action_of_each_replaced_parent_counts_when_it_ends() {
+    for action in ["CASCADE", "SET NULL"] {
+        same(&format!(
+            "CREATE TABLE p (id TEXT COLLATE NOCASE PRIMARY KEY, k INT UNIQUE)
+             CREATE TABLE c (p TEXT COLLATE NOCASE REFERENCES p ON DELETE {action})
+             CREATE TABLE log (total)
+             INSERT INTO p VALUES ('a', 1), ('b', 2)
+             INSERT INTO c VALUES ('a'), ('A'), ('b'), ('B')
+             CREATE TRIGGER d BEFORE DELETE ON c BEGIN INSERT INTO log VALUES (total_changes()); END
+             CREATE TRIGGER u AFTER UPDATE ON c BEGIN INSERT INTO log VALUES (total_changes()); END
+             REPLACE INTO p VALUES ('a', 2)"
+        ));
+    }
+}

@@ -60,7 +60,7 @@ fn shrink(mut script: Vec<String>, mut found: Difference) -> (Vec<String>, Diffe
             let shorter = [&script[..start], &script[end..]].concat();
             if Twins::is_valid(&shorter)
                 && let Err(again) = Twins::new().play(&shorter, &mut BTreeMap::new())
-                && (again.what, again.line + 1) == (found.what, shorter.len())
+                && (again.kind(), again.line + 1) == (found.kind(), shorter.len())
             {
                 (script, found) = (shorter, again);
             }

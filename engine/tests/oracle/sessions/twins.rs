@@ -53,6 +53,14 @@ pub struct Difference {
     theirs: String,
 }
 
+impl Difference {
+    /// What differs, with the name if it is a table.
+    pub fn kind(&self) -> (&str, Option<&str>) {
+        let table = self.ours.split(' ').next();
+        (self.what, table.filter(|_| self.what == "table"))
+    }
+}
+
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (what, ours, theirs) = (self.what, &self.ours, &self.theirs);
