@@ -33,6 +33,8 @@ The first three lists are grouped by reason. The sections after them describe si
   and its answer depends on the plan. Comparisons with such a column may differ, and an integer among reals stays 1
   rather than 1.0. CAST the column to one type in each SELECT.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
+- A number in JSON becomes the nearest real. For rare numbers, such as `2.06996666666667e204`, SQLite is off by one bit.
+  Literals and CAST follow SQLite, so such a number differs from its literal; compare it with a parameter.
 - A statement that fails and is undone adds nothing to `total_changes()`, and may leave `last_insert_rowid()` unchanged.
   SQLite's manual counts only completed statements and successful inserts; its results depend on how far the statement came.
 - In `INSERT ... SELECT`, `last_insert_rowid()` has one value for all rows in conditions, in subqueries and beside ORDER BY.
@@ -43,7 +45,8 @@ The first three lists are grouped by reason. The sections after them describe si
 - Functions can differ for text with NUL, for dates outside the years 0 to 9999, for `floor` that does not follow a shift,
   after the 15th digit of an integer beyond 64 bits that is cast to NUMERIC, and in the bytes of equal JSONB from an aggregate.
 - Where SQLite contradicts its manual, the manual counts: modifiers treat a time without a date as one on 2000-01-01, and at
-  24:00 the day of the year is that of the printed date, and `timediff` counts no day twice.
+  24:00 the day of the year is that of the printed date, and `timediff` counts no day twice. A table's row in
+  `sqlite_sequence` also counts the rows that FAIL keeps, and is not created by a trigger that does not fire.
 - SQLite promises that a value counts as JSON only if it comes directly from a JSON function or `->`. Here it no longer does
   after CAST AS TEXT, or after a subquery in FROM over `json_each`. Pass it to `json()`.
 

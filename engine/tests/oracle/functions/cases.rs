@@ -1,7 +1,7 @@
 //! What generated calls do not show: failures inside writes, plans, and values that earlier releases stored.
 
 use super::chains::Given;
-use super::pair::Pair;
+use super::pair::{Pair, Trial};
 
 /// Runs each line on both sides. They must give the same rows, or both fail.
 pub fn agree(pair: &mut Pair, script: &str) {
@@ -277,4 +277,20 @@ fn a_view_takes_the_numbers_of_arguments_that_sqlite_takes() {
             );
         }
     }
+}
+
+#[test]
+fn a_json_number_becomes_the_nearest_real() {
+    let mut pair = Pair::new();
+    let sql = "SELECT atom FROM json_tree('2.06996666666667e204')";
+    assert_eq!(
+        pair.ours(sql, &[]),
+        Ok(vec![vec![Given::Real(2.069_966_666_666_67e204)]])
+    );
+    pair.run(&Trial {
+        is_compared: true,
+        statements: vec![(sql.to_owned(), Vec::new())],
+        ..Trial::default()
+    });
+    assert_eq!(pair.report(), 0);
 }

@@ -90,6 +90,8 @@ impl Case<'_> {
             (self.is("strftime") && self.miscounts_days(), "SQLite's fault: at 24:00, the day of the year is not that of its date"),
             (self.is(DATES) && self.agrees_with_a_day(), "SQLite's fault: a time alone is shifted otherwise than on 2000-01-01"),
             (self.counts_a_day_twice() && ask(&sqlite(), "SELECT timediff(?, julianday(?))", &self.trial.args) == *self.ours, "SQLite's fault: timediff from 24:00"),
+            ((self.trial.script().contains("json") || self.has_arrow()) && self.agree(|a, b| a == b || is_misrounded(a, b)),
+                "open: the last bit of a JSON number, which SQLite does not round to the nearest real"),
             (self.is("log") && is_null && self.has_text(|_| true), "SQLite's fault: the logarithm of what is no number"),
             (self.is("group_concat string_agg") && is_window && has(""), "SQLite's fault: an empty text in a window"),
             (self.trial.name.ends_with("group_object") && self.trial.args.contains(&Given::Null) && (is_window || !self.is_theirs_valid()),
@@ -234,6 +236,19 @@ fn is_huge(value: &Given) -> bool {
 fn are_near(ours: &Given, theirs: &Given) -> bool {
     ours == theirs
         || matches!((ours, theirs), (Given::Real(a), Given::Real(b)) if (a - b).abs() <= 1e-9 * b.abs().max(1.0))
+}
+
+/// True when SQLite reads the digits of our real as its neighbor. sqlite.org/datatype3.html promises only 15 of them.
+fn is_misrounded(ours: &Given, theirs: &Given) -> bool {
+    let read = |real: &f64| {
+        ask(
+            &sqlite(),
+            "SELECT CAST(? AS REAL)",
+            &[Given::Text(format!("{real:e}"))],
+        )
+    };
+    matches!((ours, theirs), (Given::Real(a), Given::Real(b))
+        if a.to_bits().abs_diff(b.to_bits()) == 1 && read(a) == Ok(vec![vec![theirs.clone()]]))
 }
 
 fn text_of(value: &Given) -> Option<String> {
