@@ -189,6 +189,7 @@ conflict. These forms are rejected:
   is checked at the end of the statement, and a deferred key at COMMIT. But DROP TABLE fails immediately if
   it orphans a row under a deferred key.
 - A statement or COMMIT that makes an orphan can fail even if it removes as many old orphans. SQLite accepts it.
+- A statement that FAIL stops with an orphan is undone. In a transaction, SQLite can report the violation and keep the orphan.
 - Give a child column a numeric type if its parent is numeric. Otherwise it can hold the key as text, such as `'1'`.
   Deleting a parent then scans the child table, as in SQLite, and REPLACE and DROP TABLE fail with a foreign key
   violation where SQLite would apply the ON DELETE action to such a row.

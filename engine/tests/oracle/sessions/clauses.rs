@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cases::same;
-use super::twins::Twins;
+use super::twins::{KEPT_ORPHAN, Twins};
 use crate::generator::Rng;
 use crate::number;
 
@@ -245,4 +245,23 @@ fn the_action_of_each_replaced_parent_counts_when_it_ends() {
              REPLACE INTO p VALUES ('a', 2)"
         ));
     }
+}
+
+#[test]
+fn fail_within_a_cascade_is_a_violation_that_sqlite_undoes_only_outside_a_transaction() {
+    let script = [
+        "CREATE TABLE p (id INTEGER PRIMARY KEY)",
+        "CREATE TABLE c (p INT REFERENCES p ON DELETE CASCADE)",
+        "CREATE TRIGGER g BEFORE DELETE ON c BEGIN SELECT RAISE(FAIL, 'no'); END",
+        "INSERT INTO p VALUES (1)",
+        "INSERT INTO c VALUES (1)",
+        "DELETE FROM p",
+        "BEGIN",
+        "DELETE FROM p",
+    ];
+    same(&script[..6].join("\n"));
+    let mut tally = BTreeMap::new();
+    let played = Twins::new().play(&script.map(String::from), &mut tally);
+    played.unwrap_or_else(|found| panic!("{found}"));
+    assert_eq!(tally.get(KEPT_ORPHAN), Some(&1));
 }

@@ -27,6 +27,8 @@ const NOT_ITS_TURN: &str = "skipped during the other session's transaction";
 const ENDS_TRANSACTION: &str = "an error ends the transaction";
 const NO_JOURNAL: &str = "what a wrong type leaves in a transaction depends on the plan";
 pub const MISSED_ORPHAN: &str = "SQLite accepts a row that its own foreign_key_check reports";
+/// It has no journal for a statement of which it expects only FAIL. Outside a transaction, it undoes that statement.
+pub const KEPT_ORPHAN: &str = "SQLite reports a violated foreign key, and keeps the orphan";
 const UNSTORED_TYPE: &str = "refused: a wrong type in a row that is not inserted";
 const UNNAMED_REFUSAL: &str =
     "refused under OR IGNORE: OR REPLACE for a key that a trigger's upsert does not target";
@@ -126,6 +128,7 @@ impl Twins {
                 ENDS_TRANSACTION,
                 NO_JOURNAL,
                 MISSED_ORPHAN,
+                KEPT_ORPHAN,
                 UNSTORED_TYPE,
                 UNNAMED_REFUSAL,
                 SEQUENCE_GAP,
@@ -176,8 +179,12 @@ impl Twins {
         let is_violation = ours.as_ref().is_err_and(|it| it.code() == VIOLATION);
         let orphans = is_violation.then(|| self.orphans(at));
         let theirs = ask_sqlite(&self.sqlite[at], sql);
-        if theirs.is_ok() && orphans.is_some_and(|before| self.orphans(at) > before) {
-            return Ok(MISSED_ORPHAN);
+        if orphans.is_some_and(|before| self.orphans(at) > before) {
+            match &theirs {
+                Ok(_) => return Ok(MISSED_ORPHAN),
+                Err(it) if it.to_string().starts_with("FOREIGN KEY") => return Ok(KEPT_ORPHAN),
+                Err(_) => {}
+            }
         }
         let ended = match (&ours, &theirs) {
             (Ok(ours), Ok((names, rows))) => {
