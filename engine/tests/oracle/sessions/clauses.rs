@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cases::same;
-use super::twins::{KEPT_ORPHAN, Twins};
+use super::twins::{KEPT_ORPHAN, Twins, UNNAMED_REFUSAL};
 use crate::generator::Rng;
 use crate::number;
 
@@ -264,4 +264,16 @@ fn fail_within_a_cascade_is_a_violation_that_sqlite_undoes_only_outside_a_transa
     let played = Twins::new().play(&script.map(String::from), &mut tally);
     played.unwrap_or_else(|found| panic!("{found}"));
     assert_eq!(tally.get(KEPT_ORPHAN), Some(&1));
+}
+
+#[test]
+fn a_refusal_under_or_ignore_comes_before_a_later_fail() {
+    refused_once(
+        UNNAMED_REFUSAL,
+        "CREATE TABLE t (v)
+         CREATE TABLE u (id INTEGER PRIMARY KEY, k UNIQUE)
+         CREATE TRIGGER i AFTER INSERT ON t BEGIN INSERT OR IGNORE INTO u VALUES (1, 1); DELETE FROM t; END
+         CREATE TRIGGER d AFTER DELETE ON t BEGIN REPLACE INTO u VALUES (2, 1) ON CONFLICT (id) DO NOTHING; SELECT RAISE(FAIL, 'no'); END
+         INSERT INTO t VALUES (1)",
+    );
 }

@@ -30,7 +30,7 @@ pub const MISSED_ORPHAN: &str = "SQLite accepts a row that its own foreign_key_c
 /// It has no journal for a statement of which it expects only FAIL. Outside a transaction, it undoes that statement.
 pub const KEPT_ORPHAN: &str = "SQLite reports a violated foreign key, and keeps the orphan";
 const UNSTORED_TYPE: &str = "refused: a wrong type in a row that is not inserted";
-const UNNAMED_REFUSAL: &str =
+pub const UNNAMED_REFUSAL: &str =
     "refused under OR IGNORE: OR REPLACE for a key that a trigger's upsert does not target";
 const SEQUENCE_GAP: &str = "FAIL leaves a gap in a sequence";
 /// sqlite.org/isolation.html leaves open whether a running SELECT sees such a change.
@@ -202,7 +202,11 @@ impl Twins {
             {
                 return Ok(UNSTORED_TYPE);
             }
-            (Err(ours), Ok(_)) if self.may_hide_refusal(at, sql, ours) => {
+            // SQLite goes on behind that row, and may come to a FAIL.
+            (Err(ours), theirs)
+                if self.may_hide_refusal(at, sql, ours)
+                    && (theirs.is_ok() || self.compare_tables(at).is_err()) =>
+            {
                 return Ok(UNNAMED_REFUSAL);
             }
             (Err(ours), Err(theirs)) => compare_errors(ours, theirs)?,
