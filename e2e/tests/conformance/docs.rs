@@ -34,7 +34,9 @@ The first three lists are grouped by reason. The sections after them describe si
   rather than 1.0. CAST the column to one type in each SELECT.
 - A real becomes text with 15 significant digits, as in SQLite 3.51. SQLite 3.55 uses up to 17.
 - A number in JSON becomes the nearest real. For rare numbers, such as `2.06996666666667e204`, SQLite is off by one bit.
-  Literals and CAST follow SQLite, so such a number differs from its literal; compare it with a parameter.
+  Literals and CAST follow SQLite, so such a number differs from its literal; compare it with a parameter. Likewise, a real
+  in JSON has the nearest 15 digits, where SQLite can be off in the last one.
+- An array index beyond 32 bits finds nothing in JSON. SQLite 3.51 takes its low bits.
 - A statement that fails and is undone adds nothing to `total_changes()`, and may leave `last_insert_rowid()` unchanged.
   SQLite's manual counts only completed statements and successful inserts; its results depend on how far the statement came.
 - In `INSERT ... SELECT`, `last_insert_rowid()` has one value for all rows in conditions, in subqueries and beside ORDER BY.
@@ -56,6 +58,7 @@ Besides the [rejected statements](#rejected-statements), these cases end in an e
 
 - The LIMIT of a recursive WITH table cannot have a subquery.
 - `printf` fails for a number with more than 1,000 decimals or 1,000,000 characters.
+- `sum` fails if its integers overflow before a real that is stored as text. Use `total`.
 - `unistr` fails for a surrogate or a number beyond U+10FFFF, which UTF-8 cannot hold.
 - A call of an unknown function, or of one of SQLite's with a wrong number of arguments, fails when its view, trigger or
   table is created.

@@ -294,3 +294,26 @@ fn a_json_number_becomes_the_nearest_real() {
     });
     assert_eq!(pair.report(), 0);
 }
+
+#[test]
+fn json_keeps_exact_digits_and_long_indexes_where_sqlite_does_not() {
+    let mut pair = Pair::new();
+    let sql = "SELECT json_quote(9.176466666666667e204), '[5,6]' -> 4294967297";
+    assert_eq!(told(&mut pair, sql), "'9.17646666666667e+204' NULL");
+    assert_ne!(pair.ours(sql, &[]), pair.theirs(sql, &[]));
+}
+
+#[test]
+#[rustfmt::skip]
+fn differences_at_the_ends_of_ranges_have_known_causes() {
+    let (mut pair, text) = (Pair::new(), |it: &str| Given::Text(it.to_owned()));
+    for (name, query, args) in [
+        ("{} -> {}", "? -> ?", vec![text("[5,6]"), Given::Integer((1 << 53) + 1)]),
+        ("sum", "sum(column1) FROM (VALUES (?), (6), (?))", vec![Given::Integer(i64::MAX), text("5.")]),
+        ("unixepoch", "unixepoch(?, ?, ?, ?)", vec![Given::Real(5_373_484.4), text("weekday 0"), text("utc"), text("-7000 hours")]),
+    ] {
+        let statements = vec![(format!("SELECT {query}"), args.clone())];
+        pair.run(&Trial { name: name.to_owned(), is_compared: true, args, statements, cleanup: None });
+    }
+    assert_eq!(pair.report(), 0);
+}

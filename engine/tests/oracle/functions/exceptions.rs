@@ -43,6 +43,7 @@ impl Case<'_> {
             (says("refused: aggregate_window"), "refused: by the gate"),
             (is_impure && self.has_text(|text| text == "utc" || text == "localtime"), "refused: a time zone in the schema"),
             (says("invalid Unicode escape") && self.has_text(|it| it.contains("\\U0011") || it.contains("\\ud8")), "refused: unistr of what is no character"),
+            (says("integer overflow") && self.is("sum") && self.trial.args.iter().any(is_huge) && self.has_text(|_| true), "refused: a sum that overflows before a text"),
             (says("printf() formats"), "refused: more than 1000 decimals"),
             (says("refused: window_subquery"), "refused: a subquery in the argument of a window function"),
             (says("malformed") && self.has_arrow() && self.has_text(is_rare_word), "refused: inf or qnan before an arrow"),
@@ -92,6 +93,8 @@ impl Case<'_> {
             (self.counts_a_day_twice() && ask(&sqlite(), "SELECT timediff(?, julianday(?))", &self.trial.args) == *self.ours, "SQLite's fault: timediff from 24:00"),
             ((self.trial.script().contains("json") || self.has_arrow()) && self.agree(|a, b| a == b || is_misrounded(a, b)),
                 "open: the last bit of a JSON number, which SQLite does not round to the nearest real"),
+            (self.trial.script().contains("json") && self.has_misprinted_real(), "SQLite's fault: the 15th digit of a real in JSON is rounded the wrong way"),
+            (self.is_index_wrapped() && is_null, "SQLite's fault: an array index is cut to 32 bits"),
             (self.is("log") && is_null && self.has_text(|_| true), "SQLite's fault: the logarithm of what is no number"),
             (self.is("group_concat string_agg") && is_window && has(""), "SQLite's fault: an empty text in a window"),
             (self.trial.name.ends_with("group_object") && self.trial.args.contains(&Given::Null) && (is_window || !self.is_theirs_valid()),
@@ -175,6 +178,43 @@ impl Case<'_> {
             && ask(&sqlite(), sql, &self.trial.args).is_ok_and(|rows| !rows.is_empty())
     }
 
+    /// True when SQLite gives the answer for the low bits of an index that no array has.
+    fn is_index_wrapped(&self) -> bool {
+        let sql = format!("SELECT {}", self.trial.name.replace("{}", "?"));
+        matches!(&self.trial.args[..], [document, Given::Integer(index)] if self.has_arrow() && index.unsigned_abs() >> 32 > 0
+            && ask(&sqlite(), &sql, &[document.clone(), Given::Integer(index % (1 << 32))]) == *self.theirs)
+    }
+
+    /// True when the answers agree once SQLite's digits of an argument are replaced with the exact ones.
+    fn has_misprinted_real(&self) -> bool {
+        let reals = self
+            .trial
+            .args
+            .iter()
+            .filter(|it| matches!(it, Given::Real(_)));
+        let printed = |real: &Given| {
+            let sql = format!(
+                "SELECT column1, printf('%.14e', column1) FROM (VALUES (?), ({}))",
+                real.literal()
+            );
+            ask(&sqlite(), &sql, std::slice::from_ref(real)).unwrap_or_default()
+        };
+        let digits = |text: &str| text.split('e').next().unwrap_or(text).to_owned();
+        reals.flat_map(printed).any(|row| {
+            let [Given::Real(real), Given::Text(text)] = &row[..] else {
+                return false;
+            };
+            let (wrong, exact) = (digits(text), digits(&format!("{real:.14e}")));
+            let mended = |value: &Given| {
+                text_of(value)
+                    .filter(|it| it.contains(&wrong))
+                    .map(|it| it.replace(&wrong, &exact))
+            };
+            wrong != exact
+                && self.agree(|a, b| a == b || mended(b).is_some_and(|it| Some(it) == text_of(a)))
+        })
+    }
+
     fn has_stray_floor(&self) -> bool {
         let texts: Vec<_> = self.trial.args.iter().filter_map(text_of).collect();
         texts
@@ -187,7 +227,7 @@ impl Case<'_> {
         let args = &self.trial.args[usize::from(self.is("strftime"))..];
         let is_outside = |args: &[Given]| {
             let sql = format!(
-                "SELECT 1 WHERE date(?{}) LIKE '-%'",
+                "SELECT 1 WHERE coalesce(date(?{}) LIKE '-%', date(?1) = '9999-12-31')",
                 ", ?".repeat(args.len() - 1)
             );
             ask(&sqlite(), &sql, args).is_ok_and(|rows| !rows.is_empty())

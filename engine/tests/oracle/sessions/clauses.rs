@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::cases::same;
-use super::twins::{KEPT_ORPHAN, Twins, UNNAMED_REFUSAL};
+use super::twins::{CHANGED_SOURCE, KEPT_ORPHAN, Twins, UNNAMED_REFUSAL};
 use crate::generator::Rng;
 use crate::number;
 
@@ -276,4 +276,21 @@ fn a_refusal_under_or_ignore_comes_before_a_later_fail() {
          CREATE TRIGGER d AFTER DELETE ON t BEGIN REPLACE INTO u VALUES (2, 1) ON CONFLICT (id) DO NOTHING; SELECT RAISE(FAIL, 'no'); END
          INSERT INTO t VALUES (1)",
     );
+}
+
+#[test]
+fn sqlites_plan_decides_whether_the_insert_of_a_trigger_sees_its_actions() {
+    let script = [
+        "CREATE TABLE p (id INTEGER PRIMARY KEY, k, v)",
+        "CREATE TABLE c (id INTEGER PRIMARY KEY, v INT REFERENCES p ON DELETE SET NULL)",
+        "CREATE TABLE t (v)",
+        "INSERT INTO p VALUES (1, 1, 1), (2, 2, 1), (3, 3, 2), (4, 4, 3)",
+        "INSERT INTO c VALUES (1, 1), (2, 1), (3, 2), (4, 3)",
+        "CREATE TRIGGER g AFTER INSERT ON t BEGIN REPLACE INTO p SELECT id + NEW.v, row_number() OVER (ORDER BY id) + NEW.v, v FROM c WHERE id < 5; SELECT changes(); END",
+        "INSERT INTO t VALUES (2), (1)",
+    ];
+    let mut tally = BTreeMap::new();
+    let played = Twins::new().play(&script.map(String::from), &mut tally);
+    played.unwrap_or_else(|found| panic!("{found}"));
+    assert_eq!(tally.get(CHANGED_SOURCE), Some(&1));
 }

@@ -34,7 +34,7 @@ pub const UNNAMED_REFUSAL: &str =
     "refused under OR IGNORE: OR REPLACE for a key that a trigger's upsert does not target";
 const SEQUENCE_GAP: &str = "FAIL leaves a gap in a sequence";
 /// sqlite.org/isolation.html leaves open whether a running SELECT sees such a change.
-const CHANGED_SOURCE: &str = "a foreign key's action changes the rows that its INSERT selects";
+pub const CHANGED_SOURCE: &str = "a foreign key's action changes the rows that its INSERT selects";
 
 const VIOLATION: &str = "SQLITE_CONSTRAINT_FOREIGNKEY";
 
@@ -110,14 +110,13 @@ impl Twins {
         tally: &mut BTreeMap<&'static str, u64>,
     ) -> Result<(), Difference> {
         for (line, text) in script.iter().enumerate() {
-            let (at, sql) = text
-                .strip_prefix("B: ")
-                .map_or((0, &**text), |sql| (1, sql));
+            let (at, sql) = session_of(text);
             let source = self.selected_children(at, sql);
             let ended = match self.turn(at, sql) {
                 Err(it)
                     if ["table", "rows"].contains(&it.what)
-                        && source != self.selected_children(at, sql) =>
+                        && (source != self.selected_children(at, sql)
+                            || self.agrees_if_read_first(&script[..line], at, sql)) =>
                 {
                     CHANGED_SOURCE
                 }
@@ -155,6 +154,27 @@ impl Twins {
         );
         let is_due = target != source && self.sqlite[1 - at].is_autocommit();
         Some(is_due.then(|| ask_sqlite(&self.sqlite[at], &rows))?.ok()?.1)
+    }
+
+    /// For such an INSERT in a trigger: true when SQLite gives our result once the target has an idle INSERT trigger.
+    fn agrees_if_read_first(&self, before: &[String], at: usize, sql: &str) -> bool {
+        let triggers = before.iter().filter(|it| it.starts_with("CREATE TRIGGER"));
+        let inserts = triggers.flat_map(|it| it.split(';')).filter(|it| {
+            self.selected_children(at, it)
+                .is_some_and(|rows| !rows.is_empty())
+        });
+        let targets = inserts.filter_map(|it| it.split_once(" INTO ")?.1.split(' ').next());
+        let idle = String::from_iter(targets.map(|it| {
+            format!("CREATE TEMP TRIGGER IF NOT EXISTS idle_{it} AFTER INSERT ON {it} BEGIN SELECT 1; END;")
+        }));
+        if idle.is_empty() {
+            return false;
+        }
+        let mut again = Self::new();
+        let mut turns = before.iter().map(|it| session_of(it));
+        turns.all(|(at, sql)| again.turn(at, sql).is_ok())
+            && again.sqlite[at].execute_batch(&idle).is_ok()
+            && matches!(again.turn(at, sql), Ok(EQUAL | SAME_ERROR))
     }
 
     /// The rows that a failed statement keeps must be in the log too.
@@ -386,6 +406,10 @@ impl Drop for Twins {
         self.sessions = [self.engine.session(), self.engine.session()];
         self.engine.shutdown();
     }
+}
+
+fn session_of(line: &str) -> (usize, &str) {
+    line.strip_prefix("B: ").map_or((0, line), |sql| (1, sql))
 }
 
 /// Whether SQLite checks a foreign key before or after it inserts depends on the plan, and FTS5 fails within statements
