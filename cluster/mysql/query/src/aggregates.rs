@@ -105,6 +105,11 @@ impl Translator<'_> {
                 let function = if name == "max" { name } else { "min" };
                 let sql = match arg.class {
                     Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
+                    // The last digits carry the stored value, which a key may have to match.
+                    _ if arg.is_short_year() && arg.is_repeatable() => {
+                        let both = compose("{} * 10000 + {}", &[&arg.full_year(), &arg.operand()]);
+                        compose("({} % 10000)", &[&of(function, both)])
+                    }
                     _ if let Some(digits) = arg.digits().filter(|_| self.keeps_scales()) => {
                         let digits = [Typed::new(digits.clone(), Class::Text)];
                         Sql::of_digits(keys::extreme(&digits, DECIMAL, |value| of(name, value)))

@@ -323,7 +323,7 @@ pub(super) fn wrong_count(name: &str) -> MysqlError {
 }
 
 fn truth(test: &Typed) -> Sql {
-    if test.is_string() || matches!(test.class, Json | Class::Time) {
+    if test.is_tested_as_number() {
         test.number()
     } else {
         test.with_closed_scale().sql

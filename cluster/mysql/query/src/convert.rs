@@ -190,8 +190,8 @@ impl Translator<'_> {
     fn compared_number(&mut self, value: &Typed, other: &Typed) -> Sql {
         use Family as F;
         let is_year = other.is_year() && value.is_constant();
-        if value.family() == F::Year && other.family() == F::Year && !other.is_constant() {
-            return value.operand();
+        if value.family() == F::Year && other.family() == F::Year {
+            return value.full_year();
         }
         match value.family() {
             F::Integer | F::Decimal | F::Float | F::Double | F::Text | F::Bytes | F::Hex
@@ -280,7 +280,7 @@ impl Translator<'_> {
             F::Time => Typed::new(self.date_argument(value), Class::Moment)
                 .with_decimals(value.kind.decimals),
             F::Year if !matches!(purpose, Purpose::Store) => {
-                let day = compose("(substr(10000 + {}, 2) || '-00-00')", &[&value.operand()]);
+                let day = compose("(substr(10000 + {}, 2) || '-00-00')", &[&value.full_year()]);
                 Typed::new(day, Class::Date)
             }
             // MySQL rounds the fraction before it drops the time.

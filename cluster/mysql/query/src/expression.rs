@@ -158,7 +158,7 @@ impl Translator<'_> {
             return self.found(columns, &match_value.value, opt_search_modifier.as_ref());
         }
         let condition = self.expression(expr)?;
-        if condition.is_string() || matches!(condition.class, Class::Json | Class::Time) {
+        if condition.is_tested_as_number() {
             // A text is true when the number that it begins with is.
             let mut number = Typed::new(self.checked_number(&condition), Class::Double);
             number.numeric_string = condition.deciding_string();

@@ -179,6 +179,12 @@ impl Translator<'_> {
                     Class::Text | Class::Bytes if own.class.is_number() => {
                         self.convert(&column, both, Purpose::Merge) + both.clause()
                     }
+                    _ if own.is_short_year() && both.class.is_number() && !both.is_short_year() => {
+                        match both.kind.wire == own.kind.wire {
+                            true => column.full_year(),
+                            false => column.number(),
+                        }
+                    }
                     Class::Double
                         if own.may_be_digits()
                             || (own.class != Class::Double

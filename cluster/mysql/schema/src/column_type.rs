@@ -278,7 +278,7 @@ impl ColumnType {
         if let (Some(own), Some(other)) = (self.range(), wider.range()) {
             // 24 becomes the year 2024, and the YEAR(2) of 2024 becomes 24.
             let converts = match wider.word {
-                "year" => self.word != "year",
+                "year" => self.word != "year" || (self.size == Some(2) && wider.size != Some(2)),
                 _ => self.word == "year" && self.size == Some(2),
             };
             return !converts && other.0 <= own.0 && other.1 >= own.1;

@@ -323,6 +323,13 @@ fn user_value(value: Value, kind: Option<ColumnKind>) -> UserValue {
         Some(kind) if matches!(kind.wire, wire::DECIMAL | wire::LONGLONG | wire::BIT) => {
             UserValue::exact(value, kind.decimals.into())
         }
+        Some(kind)
+            if kind.wire == wire::YEAR
+                && kind.length == 2
+                && let Value::Integer(year) = value =>
+        {
+            Value::Integer(year % 100).into()
+        }
         _ => value.into(),
     }
 }

@@ -189,9 +189,30 @@ impl Typed {
         self.family() == Family::Year && self.origin.is_some()
     }
 
+    /// True for a YEAR(2).
+    pub fn is_short_year(&self) -> bool {
+        self.family() == Family::Year && self.kind.length == 2
+    }
+
+    /// A YEAR with its century. A YEAR(2) stores 2000 also as 0, and a computed one has two digits.
+    pub fn full_year(&self) -> Sql {
+        match self.is_short_year() && !self.sql.has(Trait::Random) {
+            true => compose(
+                "({year} + CASE WHEN {year} < 70 THEN 2000 WHEN {year} < 100 THEN 1900 ELSE 0 END)",
+                &[&self.operand()],
+            ),
+            false => self.operand(),
+        }
+    }
+
+    /// True when a condition must test its [number](Self::number), and not the value.
+    pub fn is_tested_as_number(&self) -> bool {
+        self.is_string() || matches!(self.class, Class::Json | Class::Time) || self.is_short_year()
+    }
+
     /// A YEAR(2) as the number below 100 that expressions read. It stores its century too.
     pub fn short_year(&self) -> Option<Self> {
-        (self.family() == Family::Year && self.kind.length == 2).then(|| {
+        self.is_short_year().then(|| {
             Self::new(compose("({} % 100)", &[&self.operand()]), Class::Integer)
                 .with_sign(true)
                 .over([self])

@@ -87,3 +87,84 @@ ALTER TABLE tiny MODIFY n YEAR
 => ok
 SELECT n FROM tiny
 => '2024'
+-- The zero of a YEAR(2) is 2000.
+CREATE TABLE turn (id INT PRIMARY KEY, s YEAR(2) DEFAULT 0, y YEAR, KEY (s))
+=> ok
+INSERT INTO turn VALUES (1, 0, 2000), (2, 70, 1970), (3, 2000, 2000), (4, 60, 2060), (5, NULL, NULL), (6, DEFAULT, 1999)
+=> 6 affected
+SELECT MIN(s), MAX(s), COUNT(DISTINCT s) FROM turn
+=> '70' | '60' | '3'
+SELECT id, s, s = y, s > y, s <=> y, s = 0, s = 2000, s IS NULL FROM turn ORDER BY s, id
+=> '5' | NULL | NULL | NULL | '1' | NULL | NULL | '1'
+=> '2' | '70' | '1' | '0' | '1' | '0' | '0' | '0'
+=> '1' | '00' | '1' | '0' | '1' | '1' | '1' | '0'
+=> '3' | '00' | '1' | '0' | '1' | '1' | '1' | '0'
+=> '6' | '00' | '0' | '1' | '0' | '1' | '1' | '0'
+=> '4' | '60' | '1' | '0' | '1' | '0' | '0' | '0'
+SELECT s, COUNT(*) FROM turn GROUP BY s ORDER BY s
+=> NULL | '1'
+=> '70' | '1'
+=> '00' | '3'
+=> '60' | '1'
+SELECT COUNT(*) FROM turn a JOIN turn b USING (s)
+=> '11'
+SELECT id FROM turn WHERE s IN (SELECT s FROM turn WHERE id = 3) ORDER BY id
+=> '1'
+=> '3'
+=> '6'
+SELECT COALESCE(s) + 0, CAST(COALESCE(s) AS DATE), IF(id > 2, s, NULL) = y FROM turn ORDER BY id
+=> '0' | '2000-00-00' | NULL
+=> '70' | '1970-00-00' | NULL
+=> '0' | '2000-00-00' | '1'
+=> '60' | '2060-00-00' | '1'
+=> NULL | NULL | NULL
+=> '0' | '2000-00-00' | '0'
+UPDATE turn SET s = s
+=> 0 affected
+UPDATE turn SET y = s
+=> 1 affected
+SELECT y FROM turn ORDER BY id
+=> '2000'
+=> '1970'
+=> '2000'
+=> '2060'
+=> NULL
+=> '2000'
+SELECT id FROM turn WHERE s ORDER BY id
+=> '2'
+=> '4'
+SELECT id FROM turn WHERE (s, id) IN (SELECT s, id FROM turn) ORDER BY id
+=> '1'
+=> '2'
+=> '3'
+=> '4'
+=> '6'
+SELECT s FROM turn UNION SELECT 1 ORDER BY 1
+=> NULL
+=> '0'
+=> '1'
+=> '60'
+=> '70'
+SELECT s INTO @year FROM turn WHERE id = 2
+=> ok
+SELECT @year
+=> '70'
+CREATE TABLE keyed (s YEAR(2) PRIMARY KEY)
+=> ok
+INSERT INTO keyed VALUES (0)
+=> 1 affected
+INSERT INTO keyed SELECT s FROM turn WHERE id = 1
+=> error 1062
+INSERT INTO keyed SELECT MAX(s) FROM turn WHERE id < 3
+=> error 1062
+ALTER TABLE keyed MODIFY s YEAR
+=> ok
+SELECT s FROM keyed
+=> '2000'
+SELECT MAX(IF(id, s, NULL)) FROM turn
+=> '60'
+SELECT s FROM turn UNION SELECT y FROM turn ORDER BY 1
+=> NULL
+=> '1970'
+=> '2000'
+=> '2060'

@@ -121,6 +121,16 @@ impl Writer<'_> {
             {
                 self.fitted_to_type(column, &Typed::of(sql, typed.ty.clone()), manner)?
             }
+            _ if typed.is_short_year()
+                && column.kind.word == "year"
+                && column.kind.size != Some(2) =>
+            {
+                self.fitted_to_type(
+                    column,
+                    &Typed::new(typed.full_year(), Class::Integer),
+                    manner,
+                )?
+            }
             // In strict mode a YEAR does not drop the rest of a stored date, whose number is out of range.
             _ if manner.strict
                 && column.kind.word == "year"
