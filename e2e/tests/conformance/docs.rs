@@ -36,6 +36,8 @@ The first three lists are grouped by reason. The sections after them describe si
 - A number in JSON becomes the nearest real. For rare numbers, such as `2.06996666666667e204`, SQLite is off by one bit.
   Literals and CAST follow SQLite, so such a number differs from its literal; compare it with a parameter. Likewise, a real
   in JSON has the nearest 15 digits, where SQLite can be off in the last one.
+- The name of a result column without AS is SQLite's but in rare cases: a string in double quotes, TRUE in a subquery, a
+  comment at the end of RETURNING, and beside a window function `rowid` and the letter case of `t.a`.
 - An array index beyond 32 bits finds nothing in JSON. SQLite 3.51 takes its low bits.
 - A statement that fails and is undone adds nothing to `total_changes()`, and may leave `last_insert_rowid()` unchanged.
   SQLite's manual counts only completed statements and successful inserts; its results depend on how far the statement came.

@@ -182,9 +182,11 @@ fn named(name: &Name, verb: &str, kind: fn(String) -> Kind) -> Result<Inspected>
 
 fn select(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected> {
     let mut inspector = Inspector::new(facts, Place::Statement);
-    inspector.rewritten = vectors::expand(rewrite::statement_of(command), facts)?;
-    walk::statement(rewrite::statement_of(command), &mut inspector)?;
-    rewrite_searches(rewrite::statement_of(command), &mut inspector, facts)?;
+    let statement = rewrite::statement_of(command);
+    inspector.rewritten = workarounds::fix_result_names(statement);
+    inspector.rewritten |= vectors::expand(statement, facts)?;
+    walk::statement(statement, &mut inspector)?;
+    rewrite_searches(statement, &mut inspector, facts)?;
     finish(command, text, &inspector, Kind::Read, facts, false)
 }
 
@@ -192,7 +194,8 @@ fn write(command: &mut Cmd, text: &str, facts: &SchemaFacts) -> Result<Inspected
     let statement = rewrite::statement_of(command);
     let returning = check_target(statement)?;
     let mut inspector = Inspector::new(facts, Place::Statement);
-    inspector.rewritten = vectors::expand(statement, facts)?;
+    inspector.rewritten = workarounds::fix_result_names(statement);
+    inspector.rewritten |= vectors::expand(statement, facts)?;
     inspector.rewritten |= instead_of::lower_write(statement, facts)?;
     inspector.rewritten |= mysql_columns::add_defaults(statement, facts);
     inspector.rewritten |= row_id_targets::lower(statement, facts)?;

@@ -1,4 +1,4 @@
-//! The names of the columns of views, subqueries and WITH tables that have no alias.
+//! The names of the columns of results, views, subqueries and WITH tables that have no alias.
 //!
 //! In SQLite a column keeps its name in parentheses and before COLLATE; the engine names it by the whole text. Any other
 //! expression is named as it was written; the engine stores its own print of a view, where `count(*)` is `count (*)`.
@@ -16,6 +16,40 @@ pub(super) fn fix_all(mut reader: Reader<'_>) -> Result<bool> {
     let mut naming = Naming(reader.clause().is_some_and(fix_with));
     reader.walk(&mut naming)?;
     Ok(naming.0)
+}
+
+/// Rewrites the columns that a client gets. There COLLATE is part of the name, and a column is spelled as declared.
+pub(super) fn fix_result(statement: &mut Stmt) -> bool {
+    let columns = match statement {
+        Stmt::Select(select) => match &mut select.body.select {
+            OneSelect::Select { columns, .. } => columns,
+            OneSelect::Values(_) => return false,
+        },
+        Stmt::Insert { returning, .. } | Stmt::Delete { returning, .. } => returning,
+        Stmt::Update(update) => &mut update.returning,
+        _ => return false,
+    };
+    let mut changed = false;
+    for column in columns {
+        if let ResultColumn::Expr(value, None | Some(As::ImplicitColumnName(_))) = column
+            && let Some(inner) = column_in_parentheses(value)
+        {
+            **value = inner.clone();
+            changed = true;
+        }
+    }
+    changed
+}
+
+fn column_in_parentheses(value: &Expr) -> Option<&Expr> {
+    let Expr::Parenthesized(values) = value else {
+        return None;
+    };
+    match values.as_slice() {
+        [inner] if is_column(inner) => Some(inner),
+        [inner] => column_in_parentheses(inner),
+        _ => None,
+    }
 }
 
 struct Naming(bool);

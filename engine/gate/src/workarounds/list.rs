@@ -30,7 +30,7 @@ workarounds! {
     TriggerUpserts,
     /// A trigger updates a WITHOUT ROWID table in the order of insertion. It fails where that decides a conflict.
     TriggerKeyOrder,
-    /// `(a)` and `a COLLATE x` in a subquery are not named `a`. They get an alias.
+    /// `(a)` and `a COLLATE x` in a subquery are not named `a`. They get an alias. In a result, `(a)` loses its parentheses.
     ColumnNames,
     /// A view's `count(*)` is named `count (*)`. It is stored with an alias.
     ViewColumnNames,

@@ -102,6 +102,11 @@ pub(super) fn check_returning(statement: &Stmt) -> Result<()> {
     }
 }
 
+/// Comes before all other rewrites, which keep the names that they find. Says whether it changed anything.
+pub(super) fn fix_result_names(statement: &mut Stmt) -> bool {
+    ColumnNames.is_on() && column_names::fix_result(statement)
+}
+
 /// The workarounds that every statement passes, with or without [`Suspects`]. Says whether they changed anything.
 pub(super) fn fix_always(statement: &mut Stmt, facts: &SchemaFacts) -> Result<bool> {
     let mut changed = ColumnNames.apply(|| column_names::fix_all(Reader::Change(statement)))?;

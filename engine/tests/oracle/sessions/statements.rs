@@ -4,7 +4,7 @@ use super::schema::TARGETS;
 use crate::generator::Rng;
 
 const PARAMETERS: [&str; 9] = ["?", "?", "?2", "?6", ":a", "@a", "$b", ":1", "$c::d(e)"];
-const OTHERS: [&str; 15] = [
+const OTHERS: [&str; 16] = [
     "UPDATE b SET v = s.n FROM (SELECT id, rank() OVER (ORDER BY id) n FROM a) s WHERE s.id = b.id AND b.id = ?2",
     "BEGIN",
     "BEGIN IMMEDIATE",
@@ -15,6 +15,7 @@ const OTHERS: [&str; 15] = [
     "SELECT changes(), total_changes( ), last_insert_rowid() AS id, :a + ?",
     "INSERT INTO log VALUES ('asked', last_insert_rowid(), changes())",
     "SELECT rowid, k FROM f",
+    "SELECT DISTINCT(k), (rowid) FROM f",
     "INSERT INTO f (k) VALUES (?), (?)",
     "REPLACE INTO f (rowid, k) SELECT row_number() OVER (ORDER BY id) + 1, k FROM a",
     "UPDATE f SET k = @k WHERE rowid > 2",
@@ -27,7 +28,8 @@ pub fn turn(rng: &mut Rng) -> String {
     let session = rng.pick(&["", "B: "]);
     match rng.below(20) {
         0..2 => return format!("{session}COMMIT"),
-        2..6 => return format!("{session}{}", rng.pick(&OTHERS)),
+        2 => return format!("{session}{}", query(rng)),
+        3..6 => return format!("{session}{}", rng.pick(&OTHERS)),
         _ => {}
     }
     let table = rng.pick(&TARGETS);
@@ -40,6 +42,7 @@ pub fn turn(rng: &mut Rng) -> String {
     let returning = match table != "w" && rng.chance(20) {
         true => rng.pick(&[
             " RETURNING *",
+            " RETURNING (id), ((K)), +v",
             " RETURNING k+ :r, v AS x",
             " RETURNING id, last_insert_rowid()",
         ]),
@@ -47,6 +50,30 @@ pub fn turn(rng: &mut Rng) -> String {
     };
     let write = Writer { rng, row: None }.write(table);
     format!("{session}{head}{write}{returning}")
+}
+
+/// A query for the names of its columns.
+fn query(rng: &mut Rng) -> String {
+    let mut column = || {
+        let name = rng.pick(&["k", "K", "t.v", "\"id\"", "t.[V]"]);
+        let forms = [
+            "#",
+            "(#)",
+            "(( # ))",
+            "+#",
+            "(#) x",
+            "(#)  +1",
+            "(# COLLATE NOCASE)",
+        ];
+        rng.pick(&forms).replace('#', name)
+    };
+    let columns = format!("{}, {}", column(), column());
+    let distinct = rng.pick(&["", "DISTINCT "]);
+    let rest = rng.pick(&["", " WHERE id > ?", " UNION SELECT 1, 2"]);
+    format!(
+        "SELECT {distinct}{columns} FROM {} t{rest}",
+        rng.pick(&TARGETS)
+    )
 }
 
 pub struct Writer<'r> {
