@@ -38,6 +38,7 @@ The first three lists are grouped by reason. The sections after them describe si
   in JSON has the nearest 15 digits, where SQLite can be off in the last one.
 - The name of a result column without AS is SQLite's but in rare cases: a string in double quotes, TRUE in a subquery, a
   comment at the end of RETURNING, and beside a window function `rowid` and the letter case of `t.a`.
+- A sum that has a real is an approximation. It can differ after the 15th digit of its largest term, which shows if large terms cancel.
 - An array index beyond 32 bits finds nothing in JSON. SQLite 3.51 takes its low bits.
 - A statement that fails and is undone adds nothing to `total_changes()`, and may leave `last_insert_rowid()` unchanged.
   SQLite's manual counts only completed statements and successful inserts; its results depend on how far the statement came.
