@@ -5,7 +5,7 @@
 
 use super::convert::{bytes, print_double, text};
 use super::fit_numbers::OPERAND;
-pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, YEAR};
+pub use super::fit_numbers::{ALL_BITS, ALL_DIGITS, Bounds, SHORT_YEAR, YEAR};
 use super::json::Json;
 use super::members::{SEPARATOR, collation_entry, parted};
 use super::{Function, error_text, function};
@@ -119,13 +119,13 @@ impl Fit {
     fn convert(&self, value: Value) -> Result<Value, Misfit> {
         let value = match (value, self.for_null) {
             (Value::Null, None) => return Ok(Value::Null),
-            (Value::Null, Some(_)) if self.room == YEAR => Value::Integer(0),
+            (Value::Null, Some(_)) if self.room.is_year() => Value::Integer(0),
             (Value::Null, Some(text)) => Value::from(text),
             (value, _) => value,
         };
         self.check_encoding(&value)?;
         match &self.room {
-            limit if *limit == YEAR => self.year(&value),
+            limit if limit.is_year() => self.year(&value),
             limit if *limit == OPERAND => Self::operand(value),
             ColumnLimit::Integer(least, most) => self.integer(&value, *least, *most),
             ColumnLimit::Bits(most) => self.bits(&value, *most),

@@ -12,6 +12,15 @@ use crate::value::Value;
 
 /// The limit of a YEAR. No other type has this range, and earlier versions read it as any other.
 pub const YEAR: ColumnLimit = ColumnLimit::Integer(0, 2155);
+/// That of a YEAR(2), which takes the number 0 for 2000. Earlier versions must not get it.
+pub const SHORT_YEAR: ColumnLimit = ColumnLimit::Integer(1, 2155);
+
+impl ColumnLimit {
+    /// True for [`YEAR`] and [`SHORT_YEAR`].
+    pub fn is_year(&self) -> bool {
+        matches!(*self, YEAR | SHORT_YEAR)
+    }
+}
 
 /// Stands for no column, but for an operand that has to be a number. It is never printed.
 pub(super) const OPERAND: ColumnLimit = ColumnLimit::Integer(0, 0);
@@ -90,6 +99,9 @@ impl Fit {
         let is_2000 = |text: &str| text.len() != 4 && text.trim_start().starts_with('0');
         Ok(Value::Integer(match number {
             0 if matches!(value, Value::Text(text) if is_2000(text)) => 2000,
+            0 if self.room == SHORT_YEAR && matches!(value, Value::Integer(_) | Value::Real(_)) => {
+                2000
+            }
             1..70 => number + 2000,
             70..100 => number + 1900,
             0 | 1901..=2155 => number,
@@ -134,7 +146,7 @@ impl Fit {
     /// exact, and halves go to the even integer.
     pub fn apply_to_double(&self, value: Value) -> Result<Value, Misfit> {
         match (&self.room, value) {
-            (limit, Value::Real(real)) if *limit == YEAR => self.year(&Value::Real(real.floor())),
+            (limit, Value::Real(real)) if limit.is_year() => self.year(&Value::Real(real.floor())),
             (limit, value) if *limit == OPERAND => Self::operand(value),
             (ColumnLimit::Integer(least, most), Value::Real(real)) => {
                 self.whole(real.round_ties_even() as i128, *least, *most)

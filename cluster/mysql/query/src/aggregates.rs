@@ -107,7 +107,9 @@ impl Translator<'_> {
                     Class::Bytes => compose("mysql_text({})", &[&of(function, arg.blob())]),
                     // The last digits carry the stored value, which a key may have to match.
                     _ if arg.is_short_year() && arg.is_repeatable() => {
-                        let both = compose("{} * 10000 + {}", &[&arg.full_year(), &arg.operand()]);
+                        let computed = Typed::of(arg.operand(), arg.computed());
+                        let both =
+                            compose("{} * 10000 + {}", &[&computed.full_year(), &arg.operand()]);
                         compose("({} % 10000)", &[&of(function, both)])
                     }
                     _ if let Some(digits) = arg.digits().filter(|_| self.keeps_scales()) => {

@@ -229,7 +229,11 @@ impl Translator<'_> {
         } else {
             &constant.sql
         };
-        let digits = if year.kind.length == 2 { " % 100" } else { "" };
+        let digits = if year.kind.is_short_year() {
+            " % 100"
+        } else {
+            ""
+        };
         compose(
             "(CASE WHEN {number} >= 0 AND {number} < 99.5 OR {number} BETWEEN 1901 AND 2155 THEN mysql_fit({}, {}){} ELSE {number} END)",
             &[&number, given, &rule, &digits],

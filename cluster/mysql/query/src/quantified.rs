@@ -1,6 +1,6 @@
 //! Comparisons with ANY and ALL of a subquery.
 
-use sqlparser::ast::{BinaryOperator as Op, Expr};
+use sqlparser::ast::{BinaryOperator as Op, Expr, Query};
 use tidegate_mysql_schema::column_type::Class;
 use tidegate_mysql_schema::types::MysqlError;
 use tidegate_mysql_values::strings::Strings;
@@ -33,6 +33,13 @@ impl Translator<'_> {
             _ => return Err(MysqlError::unsupported("this operator with ANY or ALL")),
         };
         let left = self.expression(left)?;
+        // Beside a YEAR, a constant gets its century.
+        if left.is_year() && is_one_row(query) {
+            let right = self.expression(right)?;
+            let (a, b) = self.ordered(&left, &right)?;
+            let sql = compose("({} {} {})", &[&a, &Sql::from(op.to_string()), &b]);
+            return Ok(Typed::new(sql, Class::Integer).over([&left, &right]));
+        }
         let (sql, field) = self.subquery_of_one(query)?;
         if sql.has(Trait::Random) || left.sql.has(Trait::Random) {
             return Err(MysqlError::unsupported("a random value with ANY or ALL"));
@@ -61,4 +68,13 @@ impl Translator<'_> {
         );
         Ok(Typed::new(sql, Class::Integer).over([&left]))
     }
+}
+
+/// True for a SELECT without tables and without a clause that could drop its row.
+fn is_one_row(query: &Query) -> bool {
+    query.limit_clause.is_none()
+        && query.fetch.is_none()
+        && query.body.as_select().is_some_and(|select| {
+            select.from.is_empty() && select.selection.is_none() && select.having.is_none()
+        })
 }

@@ -174,13 +174,16 @@ impl Translator<'_> {
                 let counts_case = both.is_binary()
                     && (own.class == Class::Text && !own.is_binary()
                         || own.trims() != both.trims());
+                // Parts that are merged already have no text.
+                let is_stored_year = !own.is_loose_year() && (own.is_year() || own.sql.is_empty());
                 let value = match both.class {
                     Class::Moment | Class::Time => self.convert(&column, both, Purpose::Merge),
                     Class::Text | Class::Bytes if own.class.is_number() => {
                         self.convert(&column, both, Purpose::Merge) + both.clause()
                     }
-                    _ if own.is_short_year() && both.class.is_number() && !both.is_short_year() => {
+                    _ if own.is_short_year() && both.class.is_number() && !both.is_loose_year() => {
                         match both.kind.wire == own.kind.wire {
+                            true if is_stored_year => return None,
                             true => column.full_year(),
                             false => column.number(),
                         }

@@ -2,7 +2,7 @@
 
 use tidegate_mysql_functions::exact::Exact;
 use tidegate_mysql_functions::fit::{
-    ALL_BITS, ALL_DIGITS, Bounds, ColumnLimit, Fit, Misfit, TRIMMED, YEAR,
+    ALL_BITS, ALL_DIGITS, Bounds, ColumnLimit, Fit, Misfit, SHORT_YEAR, TRIMMED, YEAR,
 };
 use tidegate_mysql_functions::wide;
 use tidegate_sql::Value;
@@ -16,6 +16,7 @@ pub fn fit_for(column: &ColumnDefinition, modes: &Modes, strict: bool) -> Fit {
     Fit {
         room: match column.checks_json {
             true => ColumnLimit::JsonText(column.kind.length_max().unwrap_or(u64::from(u32::MAX))),
+            false if column.form == Form::Year => SHORT_YEAR,
             false => with_all_digits(room(&column.kind), column),
         },
         strict,
@@ -81,7 +82,7 @@ pub fn fit_constant(
     value: Value,
 ) -> Result<Value, MysqlError> {
     let fitted = match (class, &fit.room) {
-        (Class::Decimal, limit) if *limit == YEAR => fit.apply(value),
+        (Class::Decimal, limit) if limit.is_year() => fit.apply(value),
         (Class::Decimal, ColumnLimit::Integer(..) | ColumnLimit::Decimal(..)) => {
             fit.apply(Value::from(digits))
         }

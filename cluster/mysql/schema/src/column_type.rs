@@ -278,8 +278,8 @@ impl ColumnType {
         if let (Some(own), Some(other)) = (self.range(), wider.range()) {
             // 24 becomes the year 2024, and the YEAR(2) of 2024 becomes 24.
             let converts = match wider.word {
-                "year" => self.word != "year" || (self.size == Some(2) && wider.size != Some(2)),
-                _ => self.word == "year" && self.size == Some(2),
+                "year" => self.word != "year" || (self.is_short_year() && !wider.is_short_year()),
+                _ => self.is_short_year(),
             };
             return !converts && other.0 <= own.0 && other.1 >= own.1;
         }
@@ -324,6 +324,11 @@ impl ColumnType {
         } else {
             (-(1_i64 << (bits - 1)), (1_i64 << (bits - 1)) - 1)
         })
+    }
+
+    /// True for YEAR(2).
+    pub fn is_short_year(&self) -> bool {
+        self.kind(false).is_short_year()
     }
 
     /// True for BIGINT and BIT(64).

@@ -133,15 +133,19 @@ impl Change {
         let before = forms(&self.new);
         upgrade::set_forms(&mut self.new, definitions);
         for (column, before) in self.new.columns.iter_mut().zip(before) {
+            if before == Form::Year || (column.form == Form::Year && self.has_previous_member) {
+                column.form = before;
+            }
             column.stored_binary.take_if(|_| column.form != before);
             self.rebuild |= column.form != before;
         }
     }
 
     fn form_for(&self, column: &ColumnDefinition) -> Form {
-        match self.has_current_forms {
-            true => self.new.current_form(column),
-            false => Form::Plain,
+        match self.new.current_form(column) {
+            Form::Year if self.has_previous_member => Form::Plain,
+            form if self.has_current_forms => form,
+            _ => Form::Plain,
         }
     }
 

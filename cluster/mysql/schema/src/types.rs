@@ -270,6 +270,11 @@ pub struct ColumnKind {
 }
 
 impl ColumnKind {
+    /// True for a YEAR(2).
+    pub fn is_short_year(&self) -> bool {
+        self.wire == wire::YEAR && self.length == 2
+    }
+
     /// The characters that a ZEROFILL number prints as.
     pub fn filled_width(&self) -> Option<u32> {
         // The length of a DECIMAL counts a sign and a point.

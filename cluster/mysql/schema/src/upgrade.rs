@@ -29,9 +29,10 @@ pub fn set_forms(table: &mut Table, definitions: &Definitions) {
 }
 
 /// Fails on a primary of release 0.1.0, which would take a mark for a part of a type's name.
-/// For a table with exact constraints it fails on 0.2.0 too.
+/// For a table with exact constraints or a YEAR(2) it fails on 0.2.0 too.
 pub fn probe(table: &Table) -> Option<Step> {
-    if table.has_exact_rules() || table.columns.iter().any(ColumnDefinition::lacks_nocase) {
+    let is_new = |column: &ColumnDefinition| column.lacks_nocase() || column.form == Form::Year;
+    if table.has_exact_rules() || table.columns.iter().any(is_new) {
         return Some(ddl("SELECT mysql_exact_rules() LIMIT 0"));
     }
     let has_mark = table
@@ -48,8 +49,10 @@ pub fn probe_step() -> Step {
 
 /// Refuses a foreign key between columns that store one value differently.
 pub fn check_foreign_keys(table: &Table, definitions: &Definitions) -> Result<(), MysqlError> {
-    let differ = |[own, other]: &[Form; 2]| own.changes_values() != other.changes_values();
-    match joined(table, definitions).find(|(_, forms)| differ(forms)) {
+    let differ = |[own, other]: &[&ColumnDefinition; 2]| {
+        own.form.changes_values() != other.form.changes_values()
+    };
+    match joined(table, definitions).find(|(_, sides)| differ(sides)) {
         Some((column, _)) => {
             let message = format!(
                 "Column '{column}' and the other column of its foreign key have different types or stored forms \
@@ -64,15 +67,18 @@ pub fn check_foreign_keys(table: &Table, definitions: &Definitions) -> Result<()
 /// The columns whose values must stay as those of version 1 in another table.
 fn kept_by_foreign_keys(table: &Table, definitions: &Definitions) -> Vec<String> {
     let kept = joined(table, definitions);
-    let kept = kept.filter(|(_, [own, other])| own.changes_values() && *other == Form::Plain);
+    let kept = kept.filter(|(_, [own, other])| match own.form {
+        Form::Year => other.is_loose_year(),
+        form => form.changes_values() && other.form == Form::Plain,
+    });
     kept.map(|(name, _)| name.clone()).collect()
 }
 
-/// The columns that a foreign key joins to another table, with the forms of both sides.
+/// The columns that a foreign key joins to another table, with the definitions of both sides.
 fn joined<'t>(
     table: &'t Table,
     definitions: &'t Definitions,
-) -> impl Iterator<Item = (&'t String, [Form; 2])> {
+) -> impl Iterator<Item = (&'t String, [&'t ColumnDefinition; 2])> {
     let to_parent = |key: &'t ForeignKey| {
         let parent = definitions.table(&key.parent)?;
         Some((&key.columns, parent, &key.parent_columns))
@@ -83,9 +89,9 @@ fn joined<'t>(
     let keys = keys.chain(to_children);
     let keys = keys.filter(|(_, other, _)| !names::same(&other.name, &table.name));
     keys.flat_map(move |(own, other, theirs)| {
-        own.iter().zip(theirs).filter_map(move |(own, theirs)| {
-            Some((own, [table.find(own)?.form, other.find(theirs)?.form]))
-        })
+        own.iter()
+            .zip(theirs)
+            .filter_map(move |(own, theirs)| Some((own, [table.find(own)?, other.find(theirs)?])))
     })
 }
 
@@ -123,10 +129,15 @@ fn colliding_rows(old: &Table, new: &Table, key: &Key) -> Option<String> {
         let column = format!("\"t\".{}", names::quote(name));
         let trims = new.trims(after) || new.should_trim(after) && !after.is_of_other_client;
         changes |= before.form != after.form || trims != old.trims(before);
+        // A copy that keeps the form keeps both zeros. CHECK TABLE, which compares a table with itself, names them.
+        let merges_zeros =
+            before.is_loose_year() && (after.form == Form::Year || std::ptr::eq(old, new));
+        changes |= merges_zeros;
         let part = forms::part_sql(name, lengths.as_ref().map_or(0, |all| all[at]), None);
         groups.push(match after.form {
             Form::Collated(collation) => format!("mysql_key({part}, '{collation}')"),
             Form::Bytes => format!("CAST({part} AS BLOB)"),
+            _ if merges_zeros => format!("iif({part} = 0, 2000, {part})"),
             _ if !new.is_binary(after) => format!("{part} COLLATE NOCASE"),
             _ if trims => format!("rtrim({part})"),
             _ => part,
@@ -173,8 +184,11 @@ pub(crate) fn messages(old: &Table, definitions: &Definitions) -> Vec<(&'static 
         all.push(("note", names::literal(&text)));
     }
     let mut both = old.columns.iter().zip(&new.columns);
-    if both.all(|(a, b)| a.form == b.form && !a.keeps_nocase && old.trims(a) == new.trims(b))
-        && !old.has_loose_rules()
+    if both.all(|(a, b)| {
+        (a.form == b.form || a.form == Form::Year)
+            && !a.keeps_nocase
+            && old.trims(a) == new.trims(b)
+    }) && !old.has_loose_rules()
     {
         all.push(("status", "'OK'".into()));
     } else {

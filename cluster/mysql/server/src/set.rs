@@ -324,8 +324,7 @@ fn user_value(value: Value, kind: Option<ColumnKind>) -> UserValue {
             UserValue::exact(value, kind.decimals.into())
         }
         Some(kind)
-            if kind.wire == wire::YEAR
-                && kind.length == 2
+            if kind.is_short_year()
                 && let Value::Integer(year) = value =>
         {
             Value::Integer(year % 100).into()

@@ -38,7 +38,7 @@ impl Typed {
     pub fn own_key(&self) -> Option<Sql> {
         match (self.sql.as_stored(), self.class) {
             _ if self.is_document() => Some(self.json_key()),
-            _ if self.is_year() && self.is_short_year() => Some(self.full_year()),
+            _ if self.is_year() && self.is_loose_year() => Some(self.full_year()),
             (Some(_), Class::Bytes) => Some(self.stored_bytes()),
             (Some(stored), Class::Moment) if self.kind.decimals == 0 => Some(stored.clone()),
             _ => Some(self.clone().exact_if_computed().key(&self.mark()?)),

@@ -3,8 +3,11 @@
 use std::ops::{Deref, DerefMut};
 
 use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::fit::Fit;
 use tidegate_mysql_schema::column_type::Class;
+use tidegate_mysql_schema::definition::Form;
 use tidegate_mysql_schema::types::{Content, MysqlError, wire};
+use tidegate_sql::names;
 use tidegate_sql::value::Value;
 
 use super::sql::{Sql, Trait, compose};
@@ -191,12 +194,24 @@ impl Typed {
 
     /// True for a YEAR(2).
     pub fn is_short_year(&self) -> bool {
-        self.family() == Family::Year && self.kind.length == 2
+        self.class == Class::Integer && self.kind.is_short_year()
     }
 
-    /// A YEAR with its century. A YEAR(2) stores 2000 also as 0, and a computed one has two digits.
+    /// True for a YEAR(2) of an earlier release, which stores 2000 also as 0.
+    pub fn is_loose_year(&self) -> bool {
+        self.is_short_year() && self.form != Form::Year
+    }
+
+    /// A YEAR with its century. A computed YEAR(2) has two digits, and a [loose](Self::is_loose_year) one may be 0.
     pub fn full_year(&self) -> Sql {
-        match self.is_short_year() && !self.sql.has(Trait::Random) {
+        match self.is_loose_year() || (self.is_short_year() && !self.is_year()) {
+            true if self.sql.has(Trait::Random) => compose(
+                "mysql_fit(CAST({} AS TEXT), {})",
+                &[
+                    &self.sql,
+                    &Sql::from(names::literal(&Fit::of_year().print())),
+                ],
+            ),
             true => compose(
                 "({year} + CASE WHEN {year} < 70 THEN 2000 WHEN {year} < 100 THEN 1900 ELSE 0 END)",
                 &[&self.operand()],

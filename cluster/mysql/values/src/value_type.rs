@@ -156,7 +156,7 @@ impl Type {
         }
         match column.form {
             Form::Collated(weights) => own.collation = Collation::Unicode(weights),
-            Form::Decimal => own.form = Form::Decimal,
+            Form::Decimal | Form::Year => own.form = column.form,
             Form::Unsigned if column.kind.has_64_bits() => own.form = Form::Unsigned,
             Form::Unsigned | Form::Plain | Form::Utc | Form::Bytes => {}
         }
@@ -220,7 +220,7 @@ impl Type {
 
     /// True for a number that may be a blob of its digits.
     pub fn may_be_digits(&self) -> bool {
-        self.form != Form::Plain
+        matches!(self.form, Form::Decimal | Form::Unsigned)
     }
 
     /// True for UNSIGNED.
@@ -347,6 +347,9 @@ impl Type {
             form: match (class, self.may_be_digits() || other.may_be_digits()) {
                 (C::Integer, true) => Form::Unsigned,
                 (C::Decimal, true) => Form::Decimal,
+                _ if kind.is_short_year() && [self.form, other.form].contains(&Form::Year) => {
+                    Form::Year
+                }
                 _ => Form::Plain,
             },
             ..Self::of(class)

@@ -187,7 +187,7 @@ fn number(out: &mut Vec<u8>, value: &Value, kind: &ColumnKind) {
         (Value::Integer(number), _) if decimals > 0 && is_fixed => {
             write!(out, "{number}.{:0decimals$}", 0)
         }
-        (Value::Integer(number), wire::YEAR) if kind.length == 2 => {
+        (Value::Integer(number), _) if kind.is_short_year() => {
             write!(out, "{:02}", number % 100)
         }
         (Value::Integer(0), wire::YEAR) => write!(out, "0000"),

@@ -168,3 +168,38 @@ SELECT s FROM turn UNION SELECT y FROM turn ORDER BY 1
 => '1970'
 => '2000'
 => '2060'
+-- A key and a UNION take 0 for 2000. The invalid year is another.
+CREATE TABLE once (s YEAR(2) DEFAULT 0 PRIMARY KEY, n INT)
+=> ok
+INSERT INTO once VALUES (2000, 0), (70, 1)
+=> 2 affected
+INSERT INTO once VALUES (0, 2)
+=> error 1062
+INSERT INTO once (n) VALUES (2)
+=> error 1062
+INSERT INTO once SELECT n, 2 FROM once WHERE n = 0
+=> error 1062
+REPLACE INTO once VALUES (0, 3)
+=> 2 affected
+INSERT INTO once VALUES ('0000', 4)
+=> 1 affected
+SELECT s FROM turn UNION SELECT s FROM turn ORDER BY 1
+=> NULL
+=> '70'
+=> '00'
+=> '60'
+SELECT n, id FROM once JOIN turn USING (s) ORDER BY id
+=> '3' | '1'
+=> '1' | '2'
+=> '3' | '3'
+=> '3' | '6'
+SELECT n, s = ALL (SELECT 1970), s = IF(RAND() < 2, s, NULL) FROM once ORDER BY s
+=> '4' | '0' | '0'
+=> '1' | '1' | '1'
+=> '3' | '0' | '1'
+ALTER TABLE once MODIFY s YEAR
+=> ok
+SELECT s, n FROM once ORDER BY s
+=> '0000' | '4'
+=> '1970' | '1'
+=> '2000' | '3'

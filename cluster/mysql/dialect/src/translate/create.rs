@@ -130,6 +130,9 @@ impl Writer<'_> {
         }
         check_names(&table)?;
         upgrade::set_forms(&mut table, self.context.definitions);
+        if self.has_previous_member() {
+            table.loosen_years();
+        }
         for column in &mut table.columns {
             column.stored_binary = None;
             if create.like.is_none() {

@@ -30,6 +30,9 @@ impl Writer<'_> {
         let mut table = Table::read_with(create, self.context.definitions.charset(), selected)?;
         check_names(&table)?;
         super::upgrade::set_forms(&mut table, self.context.definitions);
+        if self.has_previous_member() {
+            table.loosen_years();
+        }
         for column in &mut table.columns {
             // The default of a column that is copied is in UTC already.
             match create

@@ -73,7 +73,10 @@ impl Writer<'_> {
             if let Some(name) = given.or(like.map(|it| table.collation_of(it).to_owned())) {
                 column.collation = column.collation.and(Some(name));
             }
-            column.form = table.current_form(&column);
+            column.form = match column.kind.is_short_year() {
+                true => Default::default(),
+                false => table.current_form(&column),
+            };
             has_changed |= column != *old;
             table.columns[at] = column;
         }

@@ -169,6 +169,7 @@ impl Writer<'_> {
             return Ok(match old.form == new.form {
                 true if keeps_default || old.form.changes_values() => value.sql.bare().clone(),
                 true => self.in_its_form(&value),
+                false if old.is_loose_year() && !new.is_loose_year() => value.full_year(),
                 false => {
                     let value = self.in_its_form(&value);
                     self.encoded(new, value, false)
@@ -208,6 +209,7 @@ impl Writer<'_> {
                 table.is_binary(column),
                 table.trims(column),
                 column.lacks_nocase(),
+                column.is_loose_year(),
             ))
         };
         let changes = |name: &String| compared(old, name) != compared(new, name);

@@ -4,7 +4,7 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use tidegate_mysql_functions::convert::from_bytes;
-use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED};
+use tidegate_mysql_functions::fit::{ColumnLimit, Fit, TRIMMED, YEAR};
 use tidegate_mysql_functions::members::collation_entry;
 use tidegate_mysql_functions::warnings::{Level, Warnings};
 use tidegate_mysql_functions::{errors, warnings};
@@ -121,10 +121,15 @@ impl Writer<'_> {
             {
                 self.fitted_to_type(column, &Typed::of(sql, typed.ty.clone()), manner)?
             }
-            _ if typed.is_short_year()
-                && column.kind.word == "year"
-                && column.kind.size != Some(2) =>
-            {
+            // A copy of the invalid year stays invalid.
+            _ if column.kind.word == "year" && typed.is_year() && !typed.is_loose_year() => {
+                let plain = ColumnDefinition {
+                    form: Form::Plain,
+                    ..column.clone()
+                };
+                self.fitted_to_type(&plain, typed, manner)?
+            }
+            _ if typed.is_short_year() && column.kind.word == "year" && !column.is_loose_year() => {
                 self.fitted_to_type(
                     column,
                     &Typed::new(typed.full_year(), Class::Integer),
@@ -307,6 +312,9 @@ impl Writer<'_> {
         }
         let for_null = forgives.then(|| column.implicit_default());
         let mut fit = column_limits::fit_for(column, &self.context.modes, strict);
+        if fit.room.is_year() && !self.has_newest_functions() {
+            fit.room = YEAR;
+        }
         if let (ColumnLimit::Letters(most), true) = (&mut fit.room, self.written.keeps_spaces) {
             *most %= TRIMMED;
         }

@@ -11,7 +11,7 @@ use tidegate_sql::value::Value;
 use super::super::column_limits::{bounds, fit_for};
 use super::super::column_type::Class;
 use super::super::types::{Modes, MysqlError};
-use super::{ColumnDefinition, DefaultValue, Unconverted, default_value};
+use super::{ColumnDefinition, DefaultValue, Form, Unconverted, default_value};
 
 /// Dumps and older applications declare zero dates, whatever the session's `sql_mode` is.
 const MODES: Modes = Modes {
@@ -20,6 +20,9 @@ const MODES: Modes = Modes {
     no_auto_value_on_zero: true,
     ..Modes::DEFAULT
 };
+
+/// The only zero that a YEAR(2) does not take for 2000.
+const INVALID_YEAR: &str = "0000";
 
 impl ColumnDefinition {
     /// What stands behind DEFAULT. A number with an exponent is a double, and is converted as one.
@@ -68,6 +71,7 @@ impl ColumnDefinition {
         let text = match (self.kind.class(), &value) {
             // Their print would have digits that were not declared.
             (Class::Double | Class::Json, _) | (_, Value::Null | Value::Blob(_)) => return Ok(()),
+            (_, Value::Integer(0)) if self.form == Form::Year => INVALID_YEAR.into(),
             (Class::Decimal, Value::Integer(whole)) if self.kind.decimals() > 0 => {
                 format!("{whole}.{}", "0".repeat(self.kind.decimals().into()))
             }
@@ -154,7 +158,10 @@ impl ColumnDefinition {
 
     /// [`Self::implicit_default`] as it is stored.
     pub fn stored_zero(&self) -> Value {
-        let zero = self.implicit_default();
+        let zero = match self.form {
+            Form::Year => INVALID_YEAR,
+            _ => self.implicit_default(),
+        };
         self.converted(zero).unwrap_or_else(|_| zero.into())
     }
 
@@ -186,10 +193,10 @@ impl ColumnDefinition {
     }
 
     fn fitted(&self, text: &str, strict: bool) -> Result<Value, Misfit> {
+        let is_year = self.kind.word == "year" && text != INVALID_YEAR;
         // A definition keeps numbers as text, which means something else to a BIT, and to a date if it is 0.
         let is_number = |number: &i128| {
-            self.kind.word == "bit"
-                || (*number == 0 && (self.kind.class().is_time() || self.kind.word == "year"))
+            self.kind.word == "bit" || (*number == 0 && (self.kind.class().is_time() || is_year))
         };
         let number = text.parse().ok().filter(is_number);
         let value = number.map_or_else(|| text.into(), wide::stored_whole);

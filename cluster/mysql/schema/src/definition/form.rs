@@ -26,6 +26,8 @@ pub enum Form {
     Utc,
     /// Bytes are a blob, also if they are UTF-8.
     Bytes,
+    /// A YEAR(2) that stores the number 0 as 2000. Its 0 is the invalid year.
+    Year,
 }
 
 impl Form {
@@ -38,13 +40,21 @@ impl Form {
             Self::Unsigned => format!("{PREFIX}unsigned"),
             Self::Utc => format!("{PREFIX}utc"),
             Self::Bytes => format!("{PREFIX}bytes"),
+            Self::Year => format!("{PREFIX}year"),
         })
     }
 
     /// That of a declared type.
     pub fn of_declared(declared: &str) -> Self {
         let mark = tidegate_sql::forms::mark(declared);
-        let mut simple = [Self::Decimal, Self::Unsigned, Self::Utc, Self::Bytes].into_iter();
+        let mut simple = [
+            Self::Decimal,
+            Self::Unsigned,
+            Self::Utc,
+            Self::Bytes,
+            Self::Year,
+        ]
+        .into_iter();
         let collated = mark.and_then(Collation::of_mark).map(Self::Collated);
         collated
             .or_else(|| simple.find(|form| form.mark().as_deref() == mark))
@@ -68,6 +78,11 @@ impl ColumnDefinition {
         self.form.contradicts_nocase() && !self.keeps_nocase
     }
 
+    /// True for a YEAR(2) that stores 2000 also as 0.
+    pub fn is_loose_year(&self) -> bool {
+        self.form != Form::Year && self.kind.is_short_year()
+    }
+
     /// Its type for the engine, in quotes.
     pub fn declared(&self) -> String {
         let declared = self.kind.declared();
@@ -89,6 +104,7 @@ impl Table {
                 Form::Collated(Collation::named(collation))
             }
             Class::Decimal if kind.size > Some(DOUBLE_DIGITS as u64) => Form::Decimal,
+            Class::Integer if kind.is_short_year() => Form::Year,
             // Also the narrow ones, so that widening them copies nothing.
             Class::Integer if kind.unsigned || kind.word == "bit" => Form::Unsigned,
             Class::Moment if kind.word == "timestamp" => Form::Utc,
@@ -103,10 +119,17 @@ impl Table {
         columns.filter(|column| column.form != self.current_form(column))
     }
 
-    /// False for a table of version 1.
+    /// False for a table of version 1. A YEAR(2) does not tell, since release 0.2.0 gave it no mark.
     pub fn has_current_forms(&self) -> bool {
         self.columns.iter().any(|column| column.form != Form::Plain)
-            || self.outdated_columns().next().is_none()
+            || self.outdated_columns().all(|it| it.kind.is_short_year())
+    }
+
+    /// Gives each YEAR(2) of a new table the form of release 0.2.0.
+    pub fn loosen_years(&mut self) {
+        for column in self.columns.iter_mut().filter(|it| it.form == Form::Year) {
+            column.form = Form::Plain;
+        }
     }
 
     /// Gives all columns their current form, or that of version 1.
