@@ -54,11 +54,12 @@ pub fn mark_of(column: &ColumnDefinition) -> Option<&str> {
     mark(&column.col_type.as_ref()?.name)
 }
 
-/// True for a column that the MySQL listener of version 0.2.0 would compare wrongly: one with RTRIM, or marked text
-/// without NOCASE (ADR 332). The listener writes its types in quotes.
+/// True for a column that the MySQL listener of version 0.2.0 would compare wrongly: one with RTRIM, a marked YEAR(2),
+/// or marked text without NOCASE (ADR 332). The listener writes its types in quotes.
 pub fn has_exact_collation(column: &ColumnDefinition) -> bool {
     let mut constraints = column.constraints.iter().map(|it| &it.constraint);
     match mark_of(column) {
+        Some("form2_year") => true,
         Some(mark) => {
             mark.starts_with(TEXT_PREFIX)
                 && !constraints.any(|it| matches!(it, ColumnConstraint::Collate { .. }))
