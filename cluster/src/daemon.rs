@@ -10,6 +10,7 @@
 //!
 //! A recovery from a lost quorum stops the node in the same way, and starts it again in this process.
 
+mod databases;
 mod empty;
 mod feed;
 mod mysql;
@@ -22,6 +23,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::{Extension, Router};
+use tidegate_databases::Databases;
 use tidegate_engine::{Lease, Seq};
 use tidegate_node::options::{engine_options, to_usize};
 use tidegate_node::scratch;
@@ -141,7 +143,11 @@ async fn serve(
         control: control.clone(),
         orders: role.orders.clone(),
     };
-    let met = node.serve_peers(peer, service.routes());
+    let databases = node
+        .open_databases(&role, control.as_deref(), extra)
+        .await?;
+    keeper.answer_for(databases.clone());
+    let met = node.serve_peers(peer, databases.serve_peers(service.routes()));
     node.watch_peers(met);
     if !node.config.cluster.is_witness {
         tokio::select! {
@@ -153,7 +159,7 @@ async fn serve(
     } else {
         drop(keeper);
     }
-    node.serve_clients(client, &role, control.clone());
+    node.serve_clients(client, &role, control.clone(), &databases);
     node.serve_mysql(mysql);
     node.announce();
     let left = async {
@@ -207,6 +213,7 @@ struct Node {
     dashboard: Option<Arc<Dashboard>>,
     frontend: OnceLock<Arc<Frontend>>,
     health: OnceLock<Arc<Health>>,
+    databases: Arc<OnceLock<Arc<Databases>>>,
     members: MemberDetails,
     /// Everything but those below.
     tasks: Tasks,
@@ -214,6 +221,8 @@ struct Node {
     feeding: Tasks,
     /// The archiver. A replica's stops before its database closes, a primary's after its last commit.
     archiving: Tasks,
+    /// The named databases. They close after the last request, while replicas are still fed.
+    named: Tasks,
     /// The health listener, which stops last.
     probes: Tasks,
 }
@@ -272,10 +281,12 @@ impl Node {
             bounds: LagBounds::default(),
             frontend: OnceLock::new(),
             health: OnceLock::new(),
+            databases: Arc::default(),
             members: MemberDetails::default(),
             tasks: Tasks::new(),
             feeding: Tasks::new(),
             archiving: Tasks::new(),
+            named: Tasks::new(),
             probes: Tasks::new(),
         })
     }
@@ -287,6 +298,7 @@ impl Node {
             fault = self.tasks.fault() => fault,
             fault = self.feeding.fault() => fault,
             fault = self.archiving.fault() => fault,
+            fault = self.named.fault() => fault,
             fault = self.probes.fault() => fault,
         };
         Error::Task(fault.task, fault.message)
@@ -512,9 +524,10 @@ impl Node {
         }
     }
 
-    fn serve_clients(&self, socket: TcpListener, role: &RoleHandle, control: Option<Arc<Control>>) {
+    /// What the client listeners need of `default`.
+    fn default_frontend(&self, role: &RoleHandle) -> Arc<Frontend> {
         let http = self.config.http.clone();
-        let frontend = Arc::new(Frontend {
+        Arc::new(Frontend {
             engine: self.slot.clone(),
             forwarder: Some(self.forwarder(role)),
             streams: Streams::new(&self.config.node.id, http.streams_max, http.stream_idle),
@@ -527,7 +540,17 @@ impl Node {
             reply_bytes_max: to_usize(self.sizes.result_bytes_max.value),
             stopping: self.tasks.stopping(),
             config: http,
-        });
+        })
+    }
+
+    fn serve_clients(
+        &self,
+        socket: TcpListener,
+        role: &RoleHandle,
+        control: Option<Arc<Control>>,
+        databases: &Arc<Databases>,
+    ) {
+        let frontend = databases.parts().frontend.clone();
         let limits = listener::Limits {
             connections_max: frontend.config.connections_max,
             keep_alive: frontend.config.keep_alive,

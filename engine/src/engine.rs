@@ -4,6 +4,8 @@
 //! a replica is fed from outside instead. Either way the newest committed position is
 //! watched with [`Engine::head`], and [`Engine::fatal`] tells when the process must exit.
 
+mod named;
+
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::JoinHandle;
@@ -31,6 +33,7 @@ use crate::stats::Stats;
 use crate::store::Store;
 use crate::store::high_water::HighWater;
 use crate::store::lost_files::OpenFiles;
+use crate::tenant::Tenant;
 use crate::threads::cancel::Reason;
 use crate::threads::checkpoint::Checkpointer;
 use crate::threads::facts::CurrentFacts;
@@ -72,6 +75,11 @@ struct Maintenance {
 impl Engine {
     /// Opens a data directory and starts its reader threads.
     pub fn open(options: Options) -> Result<Arc<Self>> {
+        Self::open_for(options, None)
+    }
+
+    /// The same for a named database, if `tenant` is one.
+    pub fn open_for(options: Options, tenant: Option<Arc<Tenant>>) -> Result<Arc<Self>> {
         if clock::offset_ms() != 0 {
             tracing::warn!(
                 offset_ms = clock::offset_ms(),
@@ -79,6 +87,10 @@ impl Engine {
             );
         }
         let store = Store::open_with(&options.data_dir, options.synchronous, options.cache_kib)?;
+        if let Some(tenant) = &tenant {
+            store.database().reserve().share(&tenant.node_dir);
+            meta::set_cluster_id(&mut store.internal()?, tenant.id())?;
+        }
         store.database().reserve().keep();
         let mut connection = store.reader()?;
         let facts = CurrentFacts::read(&mut connection)?;
@@ -89,10 +101,14 @@ impl Engine {
             );
         }
         let log = (read_head(&mut connection)?, meta::floor(&mut connection)?);
+        let has_databases = tenant.is_none() && meta::has_databases(&mut connection)?;
         connection.close()?;
         let files = OpenFiles::of(&store.database_path())?;
         let files = (HighWater::open(store.dir())?, files);
-        let shared = Arc::new(Shared::new(options, store, facts, log, files));
+        let mut shared = Shared::new(options, store, facts, log, files);
+        shared.tenant = tenant;
+        shared.has_databases.send_replace(has_databases);
+        let shared = Arc::new(shared);
         let here = Here::open(&shared)?;
         let threads = reader::spawn(&shared)?;
         let keeper = Keeper::spawn(&shared)?;
@@ -128,6 +144,13 @@ impl Engine {
         let mut connection = self.shared.store.capturing(false)?;
         let now_ms = clock::now_ms();
         let opening = openings::open_as_primary(&mut connection, node, why, now_ms, epoch)?;
+        self.accept_writes(connection)?;
+        tracing::info!(node, why, epoch = opening.epoch, "accepting writes");
+        Ok(opening)
+    }
+
+    /// Starts the writer, once the newest epoch record is this node's.
+    fn accept_writes(&self, mut connection: Connection) -> Result<()> {
         let filled = defaults::fill(&mut connection)?;
         if filled > 0 {
             tracing::info!(rows = filled, "wrote the defaults that short rows lacked");
@@ -139,12 +162,11 @@ impl Engine {
             .schema_changed
             .set(self.shared.head.borrow().seq);
         connection.close()?;
-        tracing::info!(node, why, epoch = opening.epoch, "accepting writes");
         let (writer, thread) = writer::spawn(&self.shared)?;
         self.lock_threads().push(thread);
         self.writer.get_or_init(|| writer);
         self.shared.set_role(Role::Primary);
-        Ok(opening)
+        Ok(())
     }
 
     /// Makes this node a replica: clients only read, and the applier feeds it. The caller that applies
@@ -201,7 +223,8 @@ impl Engine {
     /// For so long, or until [`Self::lift_fence`], no write and no transaction begins, and each is told why. Those under way go on.
     pub fn wind_down(&self, why: &str, at_most: Duration) {
         self.shared
-            .set_winding_down(Some((why.to_owned(), std::time::Instant::now() + at_most)));
+            .fence
+            .wind_down(Some((why.to_owned(), std::time::Instant::now() + at_most)));
     }
 
     /// From now on no answer waits for replicas: what they do not hold is indeterminate. For the
@@ -214,13 +237,13 @@ impl Engine {
     /// or claims to. Transactions under way fail at their COMMIT at the latest; one that has
     /// begun its COMMIT may still succeed. Reads go on.
     pub fn fence(&self, why: &str) {
-        self.shared.set_fence(Some(why.to_owned()));
+        self.shared.fence.set(Some(why.to_owned()));
     }
 
     /// Writes are taken again.
     pub fn lift_fence(&self) {
-        self.shared.set_fence(None);
-        self.shared.set_winding_down(None);
+        self.shared.fence.set(None);
+        self.shared.fence.wind_down(None);
     }
 
     /// Why nothing that this node writes would be there after a restart, if that is so: another process
@@ -482,6 +505,7 @@ impl Engine {
     /// write-ahead log and ends the threads. Blocks. Calling it again does nothing.
     pub fn shutdown(&self) {
         self.shared.set_role(Role::Closed);
+        self.shared.fence.close();
         self.shared.acks.close();
         self.shared.transactions.close();
         self.shared.writes.finish();

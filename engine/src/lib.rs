@@ -41,6 +41,7 @@ mod defaults;
 pub mod disk;
 pub mod ending;
 pub mod engine;
+pub mod fence;
 #[doc(hidden)]
 pub mod foreign_key_switch;
 pub mod gate;
@@ -69,6 +70,7 @@ pub mod sqlite_file;
 pub mod stats;
 pub mod store;
 mod supervision;
+pub mod tenant;
 #[doc(hidden)]
 pub mod testing;
 pub mod threads;

@@ -12,7 +12,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use rustix::fs::{FallocateFlags, fallocate};
 
@@ -42,6 +42,8 @@ pub(crate) enum Claim {
 #[derive(Default)]
 pub(crate) struct Reserve {
     path: PathBuf,
+    /// Of a named database: the reserve of `default`, which it uses instead.
+    shared: OnceLock<PathBuf>,
     /// The size that it should have; zero until [`Self::keep`] is called.
     bytes: AtomicU64,
     is_short: AtomicBool,
@@ -61,6 +63,16 @@ impl Reserve {
         }
     }
 
+    /// Uses the reserve in a node's data directory, and leaves it to that directory's engine to fill it.
+    pub(crate) fn share(&self, node_dir: &Path) {
+        self.shared
+            .get_or_init(|| Self::of(&node_dir.join(disk::DATABASE_FILE)).path);
+    }
+
+    fn path(&self) -> &Path {
+        self.shared.get().unwrap_or(&self.path)
+    }
+
     /// The size that it should have.
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes.load(Ordering::Relaxed)
@@ -68,7 +80,7 @@ impl Reserve {
 
     /// What it holds. A sparse copy of the file holds nothing.
     pub(crate) fn held_bytes(&self) -> u64 {
-        std::fs::metadata(&self.path).map_or(0, |file| file.len().min(file.blocks() * 512))
+        std::fs::metadata(self.path()).map_or(0, |file| file.len().min(file.blocks() * 512))
     }
 
     /// True when the room was last seen below the floor for clients.
@@ -91,7 +103,7 @@ impl Reserve {
         if space.free_bytes < SPARE_BYTES {
             // Not without end: another program may take whatever becomes free.
             self.shorten(SPARE_BYTES, bytes / 4 * 3);
-        } else if wanted > held && !*is_lent {
+        } else if wanted > held && !*is_lent && self.shared.get().is_none() {
             // A file system that cannot allocate leaves the node with the floors alone.
             let allocate = |file| Ok(fallocate(file, FallocateFlags::empty(), 0, wanted)?);
             self.open().and_then(allocate).ok();
@@ -205,7 +217,7 @@ impl Reserve {
     fn open(&self) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(false).mode(0o600);
-        options.open(&self.path)
+        options.open(self.path())
     }
 
     fn lock(&self) -> MutexGuard<'_, bool> {

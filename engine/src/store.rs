@@ -453,7 +453,7 @@ fn check_format(connection: &mut Connection) -> Result<()> {
         names::META_TABLE
     );
     match connection.query_integer(&sql, &[])? {
-        Some(FORMAT_VERSION) => Ok(()),
+        Some(FORMAT_VERSION | crate::log::meta::FORMAT_WITH_DATABASES) => Ok(()),
         other => Err(Error::Format(format!(
             "the internal tables have format {other:?}; this version of Tidegate knows \
              {FORMAT_VERSION}. Use the version that wrote them, or a snapshot"

@@ -33,6 +33,12 @@ pub(crate) const BASE_BACKUP_METADATA: &str = "tidegate-base-backup";
 /// Metadata of a Describe request: see [`note_feed_used`].
 pub(crate) const FEED_METADATA: &str = "tidegate-feed";
 
+/// Metadata of Follow. In the request: this release can hold named databases. In the response: the cluster has them.
+pub(crate) const DATABASES_METADATA: &str = "tidegate-databases";
+
+/// A peer address with this path, and an id behind it, is that of a named database. Earlier releases serve nothing there.
+pub const DATABASES_PATH: &str = "/databases/";
+
 /// Bytes that one stream may have under way before the receiver must take some.
 const STREAM_WINDOW: u32 = 4 << 20;
 /// The same for a whole connection.
@@ -131,7 +137,11 @@ pub async fn dial(url: &str, settings: &Settings) -> Result<ReplicationClient<Ch
     let channel = connected
         .map_err(|_| Error::network(format!("{url} did not answer in time")))?
         .map_err(|e| Error::network(format!("{url}: {}", deepest(&e))))?;
-    Ok(ReplicationClient::new(channel)
+    let client = match endpoint.uri().path().starts_with(DATABASES_PATH) {
+        true => ReplicationClient::with_origin(channel, endpoint.uri().clone()),
+        false => ReplicationClient::new(channel),
+    };
+    Ok(client
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX))
 }
@@ -173,6 +183,14 @@ async fn send(
     let mut client = dial(url, settings).await?;
     let reply = tokio::time::timeout(settings.dial_deadline, client.describe(request)).await;
     Ok(reply.map_err(|_| Error::network(format!("{url} did not answer in time")))??)
+}
+
+/// Adds [`DATABASES_METADATA`].
+pub(crate) fn name_databases(metadata: &mut tonic::metadata::MetadataMap) {
+    metadata.insert(
+        DATABASES_METADATA,
+        tonic::metadata::MetadataValue::from_static("1"),
+    );
 }
 
 /// A request with the metadata that every call carries.

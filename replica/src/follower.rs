@@ -201,6 +201,14 @@ impl Follower {
         (follower, handle)
     }
 
+    /// The same for a database that this process has checked before.
+    #[must_use]
+    pub fn with_proof(mut self, proof: crate::proof::Proof) -> Self {
+        self.prover.resume(proof);
+        self.publish(Phase::Starting, "");
+        self
+    }
+
     /// Follows until `stop`. The database is closed at the end.
     pub async fn run(mut self, stop: CancellationToken) {
         let mut open = None;

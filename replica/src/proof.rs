@@ -279,6 +279,11 @@ impl Prover {
         Self::default()
     }
 
+    /// Goes on from what this process knew of the same files when it closed them.
+    pub(crate) fn resume(&mut self, proof: Proof) {
+        self.proof = proof;
+    }
+
     /// The proof as it stands.
     pub fn proof(&self) -> &Proof {
         &self.proof

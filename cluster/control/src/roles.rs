@@ -21,7 +21,8 @@ pub mod orders;
 pub mod peer_conflicts;
 pub mod peers;
 pub mod promotion;
-mod renewal;
+#[doc(hidden)]
+pub mod renewal;
 mod reporting;
 pub mod role;
 mod startup_check;
@@ -61,6 +62,7 @@ use tidegate_node::tasks::Tasks;
 
 use crate::control::Links;
 use crate::control::quorum::MemberId;
+use crate::named::NamedDatabases;
 use crate::roles::peer_conflicts::{Findings, Leader, Own, Verdict};
 use crate::roles::peers::{Asker, Sightings};
 use managed::Assignment;
@@ -135,6 +137,7 @@ pub struct RoleKeeper {
     loss_accepted: watch::Receiver<u64>,
     /// Without data it founds no cluster before every peer has answered.
     awaits_peers: bool,
+    named: Option<Arc<dyn NamedDatabases>>,
 }
 
 /// Orders that may wait for the keeper; more are refused.
@@ -184,6 +187,7 @@ impl RoleKeeper {
             going_on: None,
             loss_accepted: watch::channel(0).1,
             awaits_peers: false,
+            named: None,
         };
         (keeper, handle)
     }
@@ -191,6 +195,16 @@ impl RoleKeeper {
     /// Has its epoch records say when an operator has accepted a loss for them.
     pub fn record_losses(&mut self, accepted: watch::Receiver<u64>) {
         self.loss_accepted = accepted;
+    }
+
+    /// Has promotions and switchovers cover these too.
+    pub fn answer_for(&mut self, named: Arc<dyn NamedDatabases>) {
+        self.named = Some(named);
+    }
+
+    /// Once they are enabled.
+    fn named(&self) -> Option<&dyn NamedDatabases> {
+        self.named.as_deref().filter(|it| it.is_enabled())
     }
 
     /// Lets an empty node wait for all its peers, where nobody has said that it is the first of a new cluster.

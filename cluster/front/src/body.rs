@@ -51,6 +51,15 @@ impl BodyBudget {
         }
     }
 
+    /// For a named database: it takes from the same memory.
+    pub fn share(&self) -> Self {
+        Self {
+            units: self.units.clone(),
+            retainable: self.retainable.clone(),
+            ..*self
+        }
+    }
+
     /// Counts bytes that have arrived and are kept for a while.
     pub fn hold(&self, bytes: usize) -> Result<Held, WireError> {
         let permit = self.take((bytes as u64).div_ceil(UNIT))?;

@@ -56,6 +56,18 @@ pub const CODES: &[Code] = &[
         "The token's role does not allow the operation; the message names the role that does. It was not done.",
     ),
     code(
+        "TIDEGATE_UNKNOWN_DATABASE",
+        404,
+        false,
+        "No database has this name, or it was dropped. Nothing was run.",
+    ),
+    code(
+        "TIDEGATE_DATABASE_EXISTS",
+        409,
+        false,
+        "A database has this name already. Nothing was changed.",
+    ),
+    code(
         "TIDEGATE_OVERLOADED",
         503,
         true,
@@ -206,6 +218,12 @@ impl From<Error> for WireError {
             retryable: error.is_retryable(),
             ..Self::new(error.code(), error.to_string())
         }
+    }
+}
+
+impl From<tidegate_node::mounted::Unavailable> for WireError {
+    fn from(error: tidegate_node::mounted::Unavailable) -> Self {
+        Self::new(error.code, error.message)
     }
 }
 

@@ -376,7 +376,10 @@ impl Session {
             }
             kind => kind,
         };
-        place_outside(&kind, self.awaited.is_some() || self.holds_locks())
+        place_outside(
+            &kind,
+            self.awaited.is_some() || forwarder.engine.is_behind() || self.holds_locks(),
+        )
     }
 
     fn is_script_for_primary(&mut self, sql: &str) -> Result<bool, WireError> {

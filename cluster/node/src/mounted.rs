@@ -3,21 +3,78 @@
 //! A replica's engine is closed and opened again when a snapshot takes the file's place, so
 //! nobody keeps it: it is fetched for each use, and its absence is an ordinary state.
 
+use std::pin::Pin;
 use std::sync::Arc;
 
 use tidegate_engine::Engine;
 use tokio::sync::watch;
 
+/// Opens a named database when a client needs it.
+pub trait OnDemand: Send + Sync {
+    /// See [`EngineSlot::acquire`].
+    fn acquire(&self) -> Pin<Box<dyn Future<Output = Result<InUse, Unavailable>> + Send + '_>>;
+
+    /// See [`EngineSlot::is_behind`].
+    fn is_behind(&self) -> bool;
+}
+
+/// While this is kept, the database is closed only for a change of role or a snapshot.
+pub type InUse = Box<dyn Send + Sync>;
+
+/// Why a named database cannot be used.
+#[derive(Debug, Clone)]
+pub struct Unavailable {
+    /// The error code for clients.
+    pub code: &'static str,
+    /// What happened, and what to do.
+    pub message: String,
+}
+
 /// Where the open engine is found.
 #[derive(Clone)]
 pub struct EngineSlot {
     current: watch::Receiver<Option<Arc<Engine>>>,
+    on_demand: Option<Arc<dyn OnDemand>>,
 }
 
 impl EngineSlot {
     /// Reads what the owner shows.
     pub fn new(current: watch::Receiver<Option<Arc<Engine>>>) -> Self {
-        Self { current }
+        Self {
+            current,
+            on_demand: None,
+        }
+    }
+
+    /// The same for a named database, which is closed while nobody uses it.
+    pub fn on_demand(
+        current: watch::Receiver<Option<Arc<Engine>>>,
+        opener: Arc<dyn OnDemand>,
+    ) -> Self {
+        Self {
+            current,
+            on_demand: Some(opener),
+        }
+    }
+
+    /// True for a named database.
+    pub fn is_on_demand(&self) -> bool {
+        self.on_demand.is_some()
+    }
+
+    /// Opens a named database for one request of a client. Does nothing for `default`.
+    pub async fn acquire(&self) -> Result<Option<InUse>, Unavailable> {
+        match &self.on_demand {
+            Some(opener) => opener.acquire().await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// This copy of a named database is unverified or lags, although the node may be ready. Reads belong on the primary.
+    pub fn is_behind(&self) -> bool {
+        self.on_demand
+            .as_ref()
+            .is_some_and(|opener| opener.is_behind())
     }
 
     /// The open engine. Do not keep it.

@@ -61,6 +61,9 @@ impl Node {
         {
             self.finish_archive(left() / 4).await;
         }
+        if let Some(databases) = self.databases.get() {
+            databases.leave().await;
+        }
         // At once: in a managed cluster the lease is no longer renewed, and they need what is left of it.
         self.followers.dismiss_sessions();
         self.tasks.stop();
@@ -72,6 +75,9 @@ impl Node {
             );
         }
         self.finish_replication(left() / 2).await;
+        if let Some(databases) = self.databases.get() {
+            databases.stop(left() * 2 / 3).await;
+        }
         if let Some(engine) = self.slot.get() {
             engine.stop_waiting();
         }
@@ -140,6 +146,9 @@ impl Node {
         loop {
             if let Some(frontend) = self.frontend.get() {
                 frontend.streams.clear();
+            }
+            for database in self.databases.get().iter().flat_map(|it| it.resident()) {
+                database.frontend.streams.clear();
             }
             tokio::select! {
                 ended = ended.as_mut() => return ended,

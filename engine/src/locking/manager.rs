@@ -492,6 +492,11 @@ impl Locks {
         self.lock().waiters.len()
     }
 
+    /// A session holds a lock, or waits for one.
+    pub(crate) fn is_used(&self) -> bool {
+        self.lock().table.is_used()
+    }
+
     /// Who waits for whom, the longest wait first.
     pub(crate) fn waits(&self) -> Vec<LockWait> {
         let state = self.lock();

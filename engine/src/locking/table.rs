@@ -199,6 +199,10 @@ impl Queue {
 }
 
 impl LockTable {
+    pub(crate) fn is_used(&self) -> bool {
+        self.locks > 0 || !self.waiting.is_empty()
+    }
+
     /// Fails with the first claim that would have to wait, and rather with one that a transaction or session holds. Two
     /// owners in a deadlock could otherwise pass the grant of another lock back and forth, and never wait for each other.
     pub(crate) fn check(

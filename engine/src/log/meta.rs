@@ -19,6 +19,10 @@ use crate::error::{Error, Result};
 use crate::names;
 use crate::value::Value;
 
+/// The format of a `default` that has named databases beside it. Its tables are those of format 1.
+pub(crate) const FORMAT_WITH_DATABASES: i64 = 2;
+
+const FORMAT: &str = "format";
 const CLUSTER_ID: &str = "cluster_id";
 pub(crate) const FLOOR: &str = "floor";
 const STEPPED_DOWN: &str = "stepped_down";
@@ -101,6 +105,9 @@ pub(crate) fn leave_cluster(connection: &mut Connection, origin: ClusterId) -> R
     for key in [CLUSTER_ID, STEPPED_DOWN, FOLLOWED] {
         remove(connection, key)?;
     }
+    if has_databases(connection)? {
+        set_has_databases(connection, false)?;
+    }
     write(connection, RESTORED_FROM, &Value::Text(origin.to_string()))
 }
 
@@ -113,6 +120,20 @@ pub fn set_cluster_id(connection: &mut Connection, id: ClusterId) -> Result<()> 
         ))),
         None => write(connection, CLUSTER_ID, &Value::Text(id.to_string())),
     }
+}
+
+/// Whether this is the `default` of a cluster with named databases.
+pub fn has_databases(source: &mut impl Reads) -> Result<bool> {
+    Ok(read(source, FORMAT)? == Some(Value::Integer(FORMAT_WITH_DATABASES)))
+}
+
+/// Notes it, inside the caller's transaction.
+pub fn set_has_databases(connection: &mut Connection, has: bool) -> Result<()> {
+    write(
+        connection,
+        FORMAT,
+        &Value::Integer(if has { FORMAT_WITH_DATABASES } else { 1 }),
+    )
 }
 
 /// The floor of this copy's log.

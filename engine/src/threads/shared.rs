@@ -11,6 +11,7 @@ use crate::change::Seq;
 use crate::clock;
 use crate::compaction::report::Latest;
 use crate::error::{Error, Result};
+use crate::fence::Fence;
 use crate::locking::manager::Locks;
 use crate::options::Options;
 use crate::result::Head;
@@ -19,6 +20,7 @@ use crate::stats::{Counters, Family};
 use crate::store::Store;
 use crate::store::high_water::HighWater;
 use crate::store::lost_files::OpenFiles;
+use crate::tenant::Tenant;
 use crate::threads::acks::Acks;
 use crate::threads::cancel::{Cancel, Reason};
 use crate::threads::facts::{CurrentFacts, Facts};
@@ -74,10 +76,13 @@ pub(crate) struct Shared {
     pub(crate) high_water: Mutex<HighWater>,
     pub(crate) files: OpenFiles,
     pub(crate) compaction: Latest,
-    /// Why this node must not commit for clients, while that is so.
-    fence: Mutex<Option<String>>,
-    /// Why clients may only end what they have begun, and until when.
-    winding_down: Mutex<Option<(String, Instant)>>,
+    pub(crate) fence: Fence,
+    /// Of a named database on the primary: the fence of `default`.
+    pub(crate) node_fence: OnceLock<Fence>,
+    /// Of a named database.
+    pub(crate) tenant: Option<Arc<Tenant>>,
+    /// Of `default`: its cluster has named databases.
+    pub(crate) has_databases: watch::Sender<bool>,
     /// When the engine panicked lately.
     panics: Mutex<Vec<Instant>>,
     /// Since when a COMMIT or a checkpoint is running; there is one at a time.
@@ -123,8 +128,10 @@ impl Shared {
             high_water: Mutex::new(high_water),
             files,
             compaction: Latest::default(),
-            fence: Mutex::new(None),
-            winding_down: Mutex::new(None),
+            fence: Fence::default(),
+            node_fence: OnceLock::new(),
+            tenant: None,
+            has_databases: watch::Sender::new(false),
             panics: Mutex::new(Vec::new()),
             committing: Mutex::new(None),
             unanswered: Arc::default(),
@@ -151,7 +158,7 @@ impl Shared {
     /// What a primary reads claims to be the newest there is, so it must still be the primary, also
     /// while it closes: what is queued then is still run.
     pub(crate) fn check_current(&self) -> Result<()> {
-        match self.led_since.get().is_some() {
+        match self.led_since.get().is_some() || self.node_fence.get().is_some() {
             // One that hands over has given its lease up, and its fence says so.
             true => self.check_lease().or_else(|_| self.check_fence()),
             false => Ok(()),
@@ -180,9 +187,8 @@ impl Shared {
     /// An error while this node must not commit for clients. Asked when a write comes in
     /// and once more before its COMMIT, so that what was under way is refused too.
     pub(crate) fn check_fence(&self) -> Result<()> {
-        if let Some(why) = &*self.lock_fence() {
-            return Err(Error::Fenced(why.clone()));
-        }
+        self.fence.check()?;
+        self.node_fence.get().map_or(Ok(()), Fence::check)?;
         match self.files.lost() {
             Some(why) => Err(Error::Fenced(format!("{why}; nothing was changed"))),
             None => self.check_lease(),
@@ -192,6 +198,7 @@ impl Shared {
     /// An error when this node's time as the primary is over. Nothing was changed.
     pub(crate) fn check_lease(&self) -> Result<()> {
         match self.options.lease.is_valid() {
+            _ if self.has_outlived_role() => Err(Error::Closed),
             true => Ok(()),
             false => Err(Error::Fenced(format!("{NO_LEASE}; nothing was changed"))),
         }
@@ -206,7 +213,9 @@ impl Shared {
             )));
         }
         match self.options.lease.is_valid() {
-            true => Ok(()),
+            _ if self.has_outlived_role() => Err(Error::Indeterminate(
+"committed on this node, which has changed its role since. Check before you send it again".to_owned())),
+true => Ok(()),
             false => Err(Error::Indeterminate(format!(
                 "committed on this node, but {NO_LEASE}, and may not keep it. Check before you \
                  send it again"
@@ -232,31 +241,17 @@ impl Shared {
         }
     }
 
-    pub(crate) fn set_fence(&self, why: Option<String>) {
-        *self.lock_fence() = why;
-    }
-
-    pub(crate) fn set_winding_down(&self, why: Option<(String, Instant)>) {
-        *self
-            .winding_down
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = why;
+    /// The node's lease may be that of a later epoch by now.
+    fn has_outlived_role(&self) -> bool {
+        self.node_fence.get().is_some_and(Fence::is_closed)
     }
 
     /// Lets a write or a transaction begin, which counts as unanswered while this is kept.
     pub(crate) fn admit(&self) -> Result<Arc<()>> {
-        match &*self
-            .winding_down
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-        {
-            Some((why, until)) if Instant::now() < *until => Err(Error::Fenced(why.clone())),
-            _ => Ok(self.unanswered.clone()),
-        }
-    }
-
-    fn lock_fence(&self) -> std::sync::MutexGuard<'_, Option<String>> {
-        self.fence.lock().unwrap_or_else(PoisonError::into_inner)
+        let own = || self.fence.admit(|| self.unanswered.clone());
+        self.node_fence
+            .get()
+            .map_or_else(own, |fence| fence.admit(own)?)
     }
 
     /// Hands a job to the writer, or says at once why not.
@@ -430,6 +425,15 @@ impl Shared {
         if let Err(error) = connection.close() {
             tracing::warn!(%error, "closing a connection failed");
         }
+    }
+
+    /// The engine has failed by its panics, and not by its storage.
+    pub(crate) fn has_panicked(&self) -> bool {
+        self.panics
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .len()
+            >= PANICS_MAX
     }
 
     /// One panic is a statement's own misfortune. Several in a short time are not, and what

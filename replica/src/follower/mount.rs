@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use tidegate_engine::batch::rejoin;
 use tidegate_engine::snapshot::Checked;
+use tidegate_engine::tenant::Tenant;
 use tidegate_engine::{Applied, Applier, Engine, Error, Options, Result, Seq, Spool};
 use tokio::sync::watch;
 
@@ -19,6 +20,7 @@ const CLOSE_DEADLINE: Duration = Duration::from_secs(30);
 /// Opens and closes the engine of a replica.
 pub struct Mount {
     options: Options,
+    tenant: Option<Arc<Tenant>>,
     current: watch::Sender<Option<Arc<Engine>>>,
 }
 
@@ -27,7 +29,16 @@ impl Mount {
     pub fn new(options: Options) -> Self {
         Self {
             options,
+            tenant: None,
             current: watch::Sender::new(None),
+        }
+    }
+
+    /// The same for a named database.
+    pub fn for_tenant(options: Options, tenant: Arc<Tenant>) -> Self {
+        Self {
+            tenant: Some(tenant),
+            ..Self::new(options)
         }
     }
 
@@ -43,7 +54,7 @@ impl Mount {
 
     /// Opens the engine as a replica's and shows it to everybody. Blocks.
     pub fn open(&self) -> Result<(Arc<Engine>, Applier)> {
-        let engine = Engine::open(self.options.clone())?;
+        let engine = Engine::open_for(self.options.clone(), self.tenant.clone())?;
         let applier = engine.start_replica()?;
         self.current.send_replace(Some(engine.clone()));
         Ok((engine, applier))

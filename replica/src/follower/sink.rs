@@ -24,6 +24,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
 
+use crate::blocking::blocking;
 use crate::dial;
 use crate::error::{Error, Result};
 use crate::follower::applying::{Applied, Applying, Event, Received, Work};
@@ -98,17 +99,27 @@ pub async fn open<'a>(
     out.try_send(hello.encode()).expect("the queue is empty");
     let greeting = async {
         let mut client = dial::dial(&url, &settings).await?;
-        let stream = client.follow(dial::request(ReceiverStream::new(outgoing)));
-        let mut messages = stream.await?.into_inner();
+        let mut request = dial::request(ReceiverStream::new(outgoing));
+        dial::name_databases(request.metadata_mut());
+        let response = client.follow(request).await?;
+        let has_databases = response.metadata().contains_key(dial::DATABASES_METADATA);
+        let mut messages = response.into_inner();
         let first = messages.message().await?;
         let first = first.ok_or_else(|| Error::protocol("the stream ended without a message"))?;
-        Ok::<_, Error>((messages, FromSource::decode(first)?))
+        Ok::<_, Error>((messages, FromSource::decode(first)?, has_databases))
     };
     let greeted = tokio::time::timeout(settings.dial_deadline * 2, greeting).await;
-    let (messages, first) = greeted
+    let (messages, first, has_databases) = greeted
         .map_err(|_| Ended::Lost(Error::network(format!("{url} did not answer in time"))))?
         .map_err(Ended::Lost)?;
     let accepted = greeting_of(first)?;
+    if has_databases {
+        // Before anything is applied: from here on the node is not ready without them.
+        let engine = engine.clone();
+        blocking(move || engine.enable_databases())
+            .await
+            .map_err(Ended::Failed)?;
+    }
     let interval = Duration::from_millis(u64::from(accepted.heartbeat_interval_ms));
     let sink = Sink {
         number: follower.next_stream(),

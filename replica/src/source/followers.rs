@@ -113,6 +113,8 @@ pub struct Followers {
     pub(crate) sessions: TaskTracker,
     /// Those take no more calls.
     pub(crate) dismissed: CancellationToken,
+    /// Shared with each stream of a release that cannot hold named databases.
+    pub(crate) earlier_streams: std::sync::Arc<()>,
 }
 
 struct Stream {
@@ -163,6 +165,7 @@ impl Followers {
             ring: Mutex::default(),
             sessions: TaskTracker::new(),
             dismissed: CancellationToken::new(),
+            earlier_streams: Default::default(),
         }
     }
 
@@ -173,6 +176,11 @@ impl Followers {
 
     pub(crate) fn base_backup(&self) -> Option<String> {
         self.base_backup.borrow().clone()
+    }
+
+    /// Every follower that is connected can hold named databases.
+    pub fn support_databases(&self) -> bool {
+        std::sync::Arc::strong_count(&self.earlier_streams) == 1
     }
 
     /// All followers, by name.

@@ -83,9 +83,7 @@ where
     let current = reflection().build_v1().map_err(Error::network)?;
     // Most tools ask for this one still.
     let older = reflection().build_v1alpha().map_err(Error::network)?;
-    let service = ReplicationServer::new(PeerService::new(peer, stop.clone()))
-        .max_decoding_message_size(MESSAGE_BYTES_MAX)
-        .max_encoding_message_size(MESSAGE_BYTES_MAX);
+    let service = server(peer, stop.clone());
     let served = Server::builder()
         .http2_keepalive_interval(Some(settings.ping_interval))
         .http2_keepalive_timeout(Some(settings.ping_deadline))
@@ -105,6 +103,13 @@ where
             Ok(())
         }
     }
+}
+
+/// The calls about one database.
+pub fn server(peer: Peer, stop: CancellationToken) -> ReplicationServer<PeerService> {
+    ReplicationServer::new(PeerService::new(peer, stop))
+        .max_decoding_message_size(MESSAGE_BYTES_MAX)
+        .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
 /// Keeps the health service at what the node says of itself: it serves while it is ready.
@@ -171,17 +176,38 @@ impl Replication for PeerService {
     ) -> Result<Response<Self::FollowStream>, Status> {
         check_version(&request)?;
         let engine = self.engine()?;
+        let mut enabled = engine.has_databases();
+        let has_databases = *enabled.borrow_and_update();
+        let is_earlier = !request.metadata().contains_key(dial::DATABASES_METADATA);
+        let earlier = is_earlier.then(|| self.peer.followers.earlier_streams.clone());
+        if has_databases && is_earlier {
+            return Err(Status::failed_precondition(
+                "this cluster has named databases, which your version does not support; upgrade",
+            ));
+        }
         let (sender, receiver) = mpsc::channel(self.peer.settings.messages_queued_max);
+        let stop = self.stop.child_token();
         let stream = greeting::Incoming {
             caller: Caller::of(&request),
             peer: self.peer.clone(),
             engine,
             messages: request.into_inner(),
             outbound: sender,
-            stop: self.stop.child_token(),
+            stop: stop.clone(),
         };
-        tokio::spawn(stream.run());
-        Ok(Response::new(ReceiverStream::new(receiver)))
+        tokio::spawn(async move {
+            let _earlier = earlier;
+            tokio::select! {
+                () = stream.run() => {}
+                // The follower learns of it with its next stream.
+                Ok(()) = enabled.changed() => stop.cancel(),
+            }
+        });
+        let mut response = Response::new(ReceiverStream::new(receiver));
+        if has_databases {
+            dial::name_databases(response.metadata_mut());
+        }
+        Ok(response)
     }
 
     async fn snapshot(

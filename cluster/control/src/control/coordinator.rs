@@ -330,6 +330,7 @@ impl Coordinator {
         let patience = self.control.terms.hold() * 2;
         let deadline = Instant::now() + patience;
         let (accepts_loss, mut recovers_in) = (ballot.accepts_loss, None);
+        let mut has_databases = false;
         let seal = WordCall::Seal {
             epoch,
             accepts_loss,
@@ -364,7 +365,15 @@ impl Coordinator {
             };
             if Instant::now() >= wait_until {
                 self.note_reach(&ballot, recovers_in)?;
-                return choice.map(|choice| choice.grant);
+                let grant = choice?.grant;
+                return match has_databases {
+                    true => {
+                        self.control
+                            .with_all_databases(&ballot, members, grant)
+                            .await
+                    }
+                    false => Ok(grant),
+                };
             }
             tokio::select! {
                 answer = &mut own, if !own_is_over => {
@@ -372,6 +381,7 @@ impl Coordinator {
                     match answer.map_err(|error| error.to_string()).flatten() {
                         Ok(own) => {
                             recovers_in = recovers_in.max(own.recovers_in);
+                            has_databases |= own.has_databases;
                             note(&mut ballot, self.control.id, own);
                         }
                         // The others may be enough.
@@ -382,6 +392,7 @@ impl Coordinator {
                     Some((member, answer)) => {
                         self.highest = self.highest.max(answer.promised);
                         recovers_in = recovers_in.max(answer.recovers_in);
+                        has_databases |= answer.has_databases;
                         note(&mut ballot, member, answer);
                     }
                     None => others_are_over = true,

@@ -39,7 +39,7 @@ pub enum Wish {
 /// one, are not worth two commits.
 const AWAY_MAX: Duration = Duration::from_secs(3);
 /// With `ack = 0` one that is farther behind leaves: it bounds what a failover may lose.
-const LAG_MAX: Duration = Duration::from_secs(5);
+pub(super) const LAG_MAX: Duration = Duration::from_secs(5);
 
 /// Whom a primary counts. Kept by it while it leads.
 #[derive(Debug, Clone)]
@@ -106,6 +106,18 @@ impl Counting {
             });
         }
         wish
+    }
+
+    /// Has a member leave for a reason that `default` does not show, if the set can do without it. [`Self::next`] then
+    /// gives that wish.
+    pub fn dismiss(&mut self, state: &State, replicas: &[Replica], held: Seq, member: MemberId) {
+        if state.check_leave(member).is_ok() && others_hold(state, replicas, member, held) {
+            self.leaving.get_or_insert(Leaving {
+                member,
+                revision: state.revision,
+                is_asked: false,
+            });
+        }
     }
 
     /// Whether the one that is not counted any more is not needed for what was answered with its

@@ -19,7 +19,7 @@
 //! chosen: see [`ballot`] and [`in_sync`].
 //!
 //! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`,
-//! `reach`.
+//! `reach`, `full_set`.
 //! They take the time and what was heard, and give back decisions; the rest asks, stores and obeys.
 
 pub mod ack_quorum;
@@ -34,11 +34,13 @@ mod coordinator;
 pub mod files;
 mod former_members;
 pub mod founding;
+pub mod full_set;
 pub mod in_sync;
 pub mod lease;
 mod links;
 mod low_disk_failover;
 pub mod membership;
+mod named_election;
 mod network;
 mod operator;
 mod probes;
@@ -62,7 +64,7 @@ pub use assignment as charge;
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use openraft::{Raft, ServerState, SnapshotPolicy};
@@ -78,6 +80,7 @@ use tidegate_replica::promise::Promise;
 use tidegate_replica::source::followers::Followers;
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::named::NamedDatabases;
 use ack_quorum::Asked;
 use addresses::Addresses;
 use assignment::Assignment;
@@ -164,6 +167,7 @@ pub struct Control {
     loss_accepted: watch::Sender<u64>,
     /// On the coordinator: why its last attempt to replace a missing primary failed.
     no_primary: watch::Sender<Option<String>>,
+    named: OnceLock<Arc<dyn NamedDatabases>>,
     parts: Parts,
 }
 
@@ -266,6 +270,7 @@ impl Control {
             leaving: tokio::sync::Mutex::default(),
             loss_accepted: watch::Sender::new(0),
             no_primary: watch::Sender::new(None),
+            named: OnceLock::new(),
             parts,
         });
         if let Some(epoch) = outranked_by {
@@ -273,6 +278,19 @@ impl Control {
         }
         control.spawn(wished);
         Ok(control)
+    }
+
+    /// Call it before the node takes a role.
+    pub fn answer_for(&self, named: Arc<dyn NamedDatabases>) {
+        self.named.get_or_init(|| named);
+    }
+
+    /// Once they are enabled.
+    fn named(&self) -> Option<&dyn NamedDatabases> {
+        self.named
+            .get()
+            .map(Arc::as_ref)
+            .filter(|it| it.is_enabled())
     }
 
     /// This member's number.

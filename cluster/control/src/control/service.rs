@@ -273,8 +273,18 @@ impl Control {
         };
         if let Some(holding) = &mut holding {
             holding.is_fit &= !self.is_unfit();
+            // A database that every member has lost must not keep an operator from choosing a primary.
+            if let Some(why) = self
+                .named()
+                .and_then(|it| it.unsound())
+                .filter(|_| !accepts_loss)
+            {
+                tracing::warn!("this member cannot be elected: {why}");
+                holding.is_sound = false;
+            }
         }
         Ok(SealedWord {
+            has_databases: self.named().is_some(),
             recovers_in: self.outset.first_epoch.filter(|_| self.agreed().epoch == 0),
             promised: promised.epoch,
             hold_left_ms: u64::try_from(promised.hold_left.as_millis()).unwrap_or(u64::MAX) + 1,

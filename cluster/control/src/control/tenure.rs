@@ -18,7 +18,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::Control;
 use super::assignment::Assignment;
-use super::in_sync::{Counting, Replica, Wish};
+use super::full_set::{FullSet, Seen};
+use super::in_sync::{Counting, LAG_MAX, Replica, Wish};
 use super::quorum::MemberId;
 use super::state::{Command, InSync, State};
 use super::wire::{Word, WordCall};
@@ -89,7 +90,7 @@ pub(super) async fn keep_in_sync(
     control: Arc<Control>,
     stop: CancellationToken,
 ) -> Result<(), Infallible> {
-    let mut reign: Option<Reign> = None;
+    let mut reign: Option<(Reign, FullSet)> = None;
     let mut counting = Counting::new(control.terms.hold(), control.asked);
     let mut state = control.state.clone();
     let mut replicas = control.parts.followers.status();
@@ -108,15 +109,25 @@ pub(super) async fn keep_in_sync(
             reign = None;
             continue;
         }
-        reign = reign.filter(|reign| reign.epoch == state.epoch);
-        let reign = reign.get_or_insert_with(|| Reign {
-            epoch: state.epoch,
-            since: Instant::now(),
-            heads: HeadTrail::default(),
-            next_count: Instant::now(),
+        reign = reign.filter(|(reign, _)| reign.epoch == state.epoch);
+        let (reign, full) = reign.get_or_insert_with(|| {
+            let reign = Reign {
+                epoch: state.epoch,
+                since: Instant::now(),
+                heads: HeadTrail::default(),
+                next_count: Instant::now(),
+            };
+            (
+                reign,
+                FullSet::new(if state.ack == 0 {
+                    LAG_MAX
+                } else {
+                    control.terms.lease
+                }),
+            )
         });
         control
-            .keep_in_sync_once(&state, reign, &mut counting)
+            .keep_in_sync_once(&state, reign, &mut counting, full)
             .await;
     }
 }
@@ -161,6 +172,7 @@ impl Control {
         self.renew_once().await;
         self.local_voter.leased().await;
         self.count_only(epoch, &agreed.in_sync);
+        self.await_full_set(agreed, &FullSet::new(self.terms.lease));
         let (done, led) = oneshot::channel();
         self.charge(Assignment::Lead {
             epoch,
@@ -238,11 +250,15 @@ impl Control {
             return Some("the other members cannot reach this one".to_owned());
         }
         let engine = self.parts.engine.get()?;
-        let hangs = engine
-            .committing_for()
-            .is_some_and(|running| running > COMMIT_MAX);
+        let named = self.named().map(|it| it.engines()).unwrap_or_default();
+        let hangs = named
+            .iter()
+            .chain([&engine])
+            .any(|it| it.committing_for() > Some(COMMIT_MAX));
         let hangs = hangs.then(|| "a COMMIT or a checkpoint hangs".to_owned());
-        hangs.or_else(|| engine.lost_files())
+        hangs
+            .or_else(|| engine.lost_files())
+            .or_else(|| self.named()?.cannot_write())
     }
 
     /// Acknowledgements of these members count in this epoch, and nobody else's.
@@ -256,7 +272,40 @@ impl Control {
         }
     }
 
-    async fn keep_in_sync_once(&self, state: &State, reign: &mut Reign, counting: &mut Counting) {
+    /// Also before named databases are enabled, which may happen while a join is undecided.
+    fn await_full_set(&self, state: &State, full: &FullSet) {
+        if let Some(named) = self.named.get() {
+            named.wait_for(state.epoch, full.awaited(state));
+        }
+    }
+
+    /// Chooses the candidates. Gives what the replicas hold once writes wait for those; `None` without named databases.
+    fn review_full_set(
+        &self,
+        state: &State,
+        full: &mut FullSet,
+        replicas: &[Replica],
+    ) -> Option<Vec<Seen>> {
+        let seen = || self.named().map(|it| it.replicas());
+        let level = replicas
+            .iter()
+            .filter(|it| it.is_level(state) && self.asked.admits(state));
+        full.review(
+            state,
+            &level.map(|it| it.member).collect(),
+            &seen().unwrap_or_default(),
+        );
+        self.await_full_set(state, full);
+        seen()
+    }
+
+    async fn keep_in_sync_once(
+        &self,
+        state: &State,
+        reign: &mut Reign,
+        counting: &mut Counting,
+        full: &mut FullSet,
+    ) {
         self.count_only(state.epoch, &counting.counted(state));
         let (Ok(members), Some(engine)) = (self.members().await, self.parts.engine.get()) else {
             return;
@@ -278,16 +327,35 @@ impl Control {
             });
             all.map(|status| reign.see(status, head)).collect()
         };
-        let wish = counting.next(state, &replicas(), engine.held(), reign.since.elapsed());
-        let (member, joins) = match wish {
+        let (mut joinable, mut company, mut undecided) = (replicas(), replicas(), None);
+        if let Some(seen) = self.review_full_set(state, full, &joinable) {
+            let is_member = |it: &Replica| state.in_sync.contains(&it.member);
+            joinable.retain(|it| is_member(it) || full.may_join(state, it.member, &seen));
+            // One that has not reported yet may be about to join. It counts for a higher `ack` only when it is near.
+            company.retain(|it| {
+                let named = seen.iter().find(|named| named.member == it.member);
+                is_member(it)
+                    || !self.asked.is_lowered(state)
+                    || named.is_some_and(|named| named.is_near && !named.is_unfit)
+            });
+            if let Some(member) = full.worst(state, &seen) {
+                counting.dismiss(state, &joinable, engine.held(), member);
+            }
+            undecided = full.undecided().map(Wish::Join);
+        }
+        let wish = counting.next(state, &joinable, engine.held(), reign.since.elapsed());
+        let (member, joins) = match wish.or(undecided) {
             None => {
                 drop(engine);
-                return self.look_for_company(state, reign, &replicas()).await;
+                return self.look_for_company(state, reign, &company).await;
             }
             Some(Wish::Join(member)) => (member, true),
             Some(Wish::Leave(member)) => (member, false),
         };
-        if !joins {
+        if joins {
+            full.propose(state, member);
+            self.await_full_set(state, full);
+        } else {
             self.count_only(state.epoch, &counting.counted(state));
             if !counting.may_leave(state, &replicas(), engine.held()) {
                 return;

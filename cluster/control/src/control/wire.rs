@@ -185,6 +185,9 @@ pub struct SealedWord {
     /// If this is the first election of a recovery: the lowest epoch that outranks the former members.
     #[serde(default)]
     pub recovers_in: Option<u64>,
+    /// It holds named databases.
+    #[serde(default)]
+    pub has_databases: bool,
 }
 
 /// Everything else.

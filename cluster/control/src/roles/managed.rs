@@ -217,24 +217,32 @@ impl RoleKeeper {
             ));
         }
         let why = format!("{to} takes over; {IN_A_MOMENT}");
+        let any = |holds: fn(&Engine) -> bool| {
+            holds(&engine)
+                || self
+                    .named()
+                    .is_some_and(|it| it.engines().iter().any(|it| holds(it)))
+        };
         // Only in a managed cluster do the other clients wait meanwhile.
         if self.parts.status.borrow().control.is_some() {
             engine.wind_down(&why, WINDING_DOWN_MAX);
-            wait_while(TRANSACTIONS_MAX, || engine.has_work_under_way()).await;
+            wait_while(TRANSACTIONS_MAX, || any(Engine::has_work_under_way)).await;
         }
         engine.fence(&why);
         // What has passed the fence is answered while the lease lasts; afterwards it would be indeterminate.
-        wait_while(ANSWERS_MAX, || engine.owes_answers()).await;
+        wait_while(ANSWERS_MAX, || any(Engine::owes_answers)).await;
         let is_level = |engine: &Arc<Engine>| {
             let head = engine.head().borrow().seq;
-            engine.committing_for().is_none().then_some(head)
+            (!any(|it| it.committing_for().is_some())
+                && self.named().is_none_or(|it| it.is_level(to)))
+            .then_some(head)
         };
         let level = async {
             loop {
                 let applied = register.borrow_and_update().get(&node).map(|s| s.applied);
                 match is_level(&engine) {
                     Some(head) if applied >= Some(head) => return head,
-                    // A COMMIT under way ends without a word to the register.
+                    // The register shows neither the end of a COMMIT nor named databases.
                     None => tokio::time::sleep(Duration::from_millis(1)).await,
                     Some(_) => drop(register.changed().await),
                 }

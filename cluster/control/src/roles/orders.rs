@@ -25,6 +25,7 @@ use tidegate_node::error::Error;
 use tidegate_node::status::State;
 
 use super::{Inside, RoleKeeper, Task};
+use crate::named::summary;
 pub use crate::orders::{AdminCommand, Asked, Outcome, Told, ask};
 // Released name.
 #[doc(hidden)]
@@ -101,6 +102,15 @@ impl RoleKeeper {
             Ok(loss) => loss,
             Err(why) => return Ok(Told::new(Outcome::Refused, why)),
         };
+        let named = match self.named() {
+            Some(named) => named.promotion_loss().await,
+            None => Vec::new(),
+        };
+        if !named.is_empty() {
+            return self
+                .promote_with_named_loss(&known, loss, named, accept, dry_run)
+                .await;
+        }
         if dry_run {
             let told = Told::new(Outcome::Done, loss.text());
             return Ok(told.with_loss(&loss));
@@ -111,7 +121,42 @@ impl RoleKeeper {
         }
         let is_proven = self.is_proven();
         self.leave().await?;
-        self.take_over(&known, accept, is_proven).await
+        self.take_over(&known, accept, is_proven, "").await
+    }
+
+    /// The transactions that named databases lack are not counted, so no number covers them.
+    async fn promote_with_named_loss(
+        &mut self,
+        known: &Known,
+        loss: Loss,
+        named: Vec<String>,
+        accept: Option<Accept>,
+        dry_run: bool,
+    ) -> Result<Told, Error> {
+        let lost = format!(
+            "named databases would lose: {}. In default: ",
+            summary(&named)
+        );
+        let text = format!("{lost}{}", loss.text());
+        let loss = Loss {
+            is_known: false,
+            ..loss
+        };
+        let mut told = if dry_run {
+            Told::new(Outcome::Done, text)
+        } else if !loss.is_accepted(accept) {
+            Told::new(
+                Outcome::Refused,
+                format!("not promoted. {}. {}", capital(&text), loss.advice()),
+            )
+        } else {
+            let is_proven = self.is_proven();
+            self.leave().await?;
+            self.take_over(known, accept, is_proven, &lost).await?
+        };
+        told.more["loss"] = json!(loss);
+        told.more["databases"] = json!(named);
+        Ok(told)
     }
 
     /// The role is left and the database closed: opens the new epoch.
@@ -120,6 +165,7 @@ impl RoleKeeper {
         known: &Known,
         accept: Option<Accept>,
         is_proven: bool,
+        named_loss: &str,
     ) -> Result<Told, Error> {
         let engine = self.open_unseen().await?;
         let seen = self.parts.sightings.borrow().clone();
@@ -136,7 +182,12 @@ impl RoleKeeper {
             }
         };
         let epoch = NextEpoch::Exactly(promotion::next_epoch(&own, &seen));
-        let why = format!("promotion; {}", loss.text());
+        let named = if named_loss.is_empty() {
+            ""
+        } else {
+            " with a loss in named databases"
+        };
+        let why = format!("promotion{named}; {}", loss.text());
         self.verdict = Verdict::Free;
         if let Err(error) = self.lead(engine.clone(), &why, epoch, is_proven).await {
             self.close(engine).await?;
@@ -146,7 +197,7 @@ impl RoleKeeper {
         let id = &self.parts.id;
         let message = format!(
             "{id} is the primary in epoch {epoch}. {}",
-            capital(&loss.text())
+            capital(&format!("{named_loss}{}", loss.text()))
         );
         let mut told = Told::new(Outcome::Done, message).with_loss(&loss);
         told.more["epoch"] = json!(epoch);

@@ -55,7 +55,7 @@ const STEPS: [Step; 2] = [
 ];
 
 /// The work of one term as primary.
-pub(super) struct Renewal {
+pub struct Renewal {
     pub engine: Arc<Engine>,
     pub sightings: watch::Receiver<Sightings>,
     pub status: StatusReceiver,
@@ -63,7 +63,7 @@ pub(super) struct Renewal {
 
 impl Renewal {
     /// Returns after `stop`, when it has let go of the database.
-    pub(super) async fn run(self, stop: CancellationToken) -> Result<(), Infallible> {
+    pub async fn run(self, stop: CancellationToken) -> Result<(), Infallible> {
         if let Err(error) = self.blocking(Engine::drop_foreign_words).await {
             tracing::warn!(%error, "the FULLTEXT indexes of another build could not be dropped");
         }

@@ -230,6 +230,14 @@ impl Forwarder {
         }
     }
 
+    /// Closes the idle sessions and the connection: a closed database holds no socket.
+    pub fn disconnect(&self) {
+        self.idle().clear();
+        if let Ok(mut client) = self.client.try_lock() {
+            *client = None;
+        }
+    }
+
     pub(super) fn keep(&self, of: String, session: RemoteSession) {
         let mut idle = self.idle();
         if idle.len() < self.limits.idle_sessions_max {

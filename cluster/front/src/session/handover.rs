@@ -42,10 +42,13 @@ impl Gap {
 }
 
 impl Forwarder {
-    /// Its cluster finds another primary by itself, and this node is a member that has rows.
+    /// Its cluster finds another primary by itself, or its database opens on demand; and this node is a member that has
+    /// rows.
     pub fn is_patient(&self) -> bool {
         let status = self.status.borrow();
-        status.control.is_some() && status.role != Role::Witness && !is_removed(&status)
+        (status.control.is_some() || self.engine.is_on_demand())
+            && status.role != Role::Witness
+            && !is_removed(&status)
     }
 
     /// The open engine, waited for. Do not keep it.

@@ -23,6 +23,8 @@ pub(super) struct StreamTask {
     stream: Stream,
     engine: EngineSlot,
     cursor: Option<OpenCursor>,
+    /// Its database could not be opened.
+    is_lost: bool,
     replies: mpsc::Sender<Bytes>,
     reply_bytes_max: usize,
 }
@@ -46,6 +48,7 @@ impl StreamTask {
             stream,
             engine,
             cursor: None,
+            is_lost: false,
             replies,
             reply_bytes_max,
         }
@@ -56,7 +59,8 @@ impl StreamTask {
         let mut engine = self.engine.clone();
         loop {
             // It has waited in vain: what is queued behind that refusal must not run after all.
-            if !self.stream.holds_engine() && !self.stream.let_go() {
+            if self.is_lost || !self.stream.holds_engine() && !self.stream.let_go() {
+                drop(self.stream);
                 return lose(&self.replies, queue).await;
             }
             let run = self.cursor.as_ref().and_then(|open| open.run.as_ref());
@@ -119,6 +123,14 @@ impl StreamTask {
     }
 
     async fn answer(&mut self, id: i32, kind: Kind, held: Held) -> Bytes {
+        let _in_use = match self.engine.acquire().await {
+            Ok(in_use) => in_use,
+            Err(error) => {
+                // What is queued behind a refused BEGIN must not run without it.
+                self.is_lost = true;
+                return failed(id, &error.into()).into();
+            }
+        };
         self.stream.take_hold().await;
         let mut reply = Reply::new(Dialect::Libsql, self.reply_bytes_max);
         let written = match kind {

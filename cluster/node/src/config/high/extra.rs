@@ -28,6 +28,24 @@ pub struct Extra {
     pub mysql_socket_mode: Option<u32>,
     /// An empty data directory is restored from the archive at startup.
     pub restore_if_empty: bool,
+    /// Named databases.
+    pub databases: DatabasesConfig,
+}
+
+/// The section `databases`.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct DatabasesConfig {
+    /// Open for clients at once.
+    pub open_max: usize,
+    /// An unused one is closed after this time.
+    pub idle: Duration,
+    /// In the cluster.
+    pub max: usize,
+    /// For how long the files of a dropped one stay.
+    pub keep_dropped: Duration,
+    /// Hosts under this domain name a database. Empty for none.
+    pub host_suffix: String,
 }
 
 /// How transactions that may write relate to each other.
@@ -86,6 +104,16 @@ impl Extra {
             mysql_socket_mode: file_mode(read, "listen.mysql_socket_mode"),
             is_ordinal: quiet.text("cluster.role") == "ordinal",
             restore_if_empty: read.flag("backup.restore_if_empty"),
+            databases: DatabasesConfig {
+                open_max: read.size("databases.open_max"),
+                idle: read.duration("databases.idle"),
+                max: read.size("databases.max"),
+                keep_dropped: read.duration("databases.keep_dropped"),
+                host_suffix: read
+                    .text("databases.host_suffix")
+                    .trim_matches('.')
+                    .to_ascii_lowercase(),
+            },
         }
     }
 }

@@ -522,6 +522,41 @@ pub const KEYS: &[Key] = &[
         "Maximum number of open streams of the change feed; another fails with `TIDEGATE_OVERLOADED`. Keep it below \
          `http.connections_max`.",
     ),
+    node(
+        "databases.open_max",
+        "databases-open-max",
+        Kind::Count,
+        "128",
+        "Maximum number of named databases that are open for clients. The least recently used one is closed for another.",
+    ),
+    node(
+        "databases.idle",
+        "databases-idle",
+        Kind::Duration,
+        "\"60s\"",
+        "A named database that is unused for this long is closed.",
+    ),
+    cluster(
+        "databases.max",
+        "databases-max",
+        Kind::Count,
+        "10000",
+        "Maximum number of named databases.",
+    ),
+    cluster(
+        "databases.keep_dropped",
+        "databases-keep-dropped",
+        Kind::Duration,
+        "\"24h\"",
+        "How long the files of a dropped database are kept.",
+    ),
+    cluster(
+        "databases.host_suffix",
+        "databases-host-suffix",
+        Kind::Text,
+        "\"\"",
+        "With `db.example.com`, a request for the host `shop.db.example.com` selects the database `shop`.",
+    ),
     cluster(
         "mysql.database",
         "mysql-database",

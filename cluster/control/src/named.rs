@@ -1,0 +1,55 @@
+//! What roles and elections must know of a node's named databases. The crate above this one has them.
+
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use tidegate_engine::Engine;
+
+use crate::control::full_set::{Awaited, Seen};
+
+/// An answer for which other nodes are asked.
+pub type Later<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// By node, what it lacks of the others: a line for each database.
+pub type Shortfalls = BTreeMap<String, Vec<String>>;
+
+/// See the module's head.
+pub trait NamedDatabases: Send + Sync {
+    /// False until `tidegate db enable`.
+    fn is_enabled(&self) -> bool;
+
+    /// From now on, writes of this epoch wait for these. Notes the heads that each new candidate must reach.
+    fn wait_for(&self, epoch: u64, awaited: Awaited);
+
+    /// On the primary: the replicas that are awaited or have reported.
+    fn replicas(&self) -> Vec<Seen>;
+
+    /// A database that this node has lost, or holds wrongly.
+    fn unsound(&self) -> Option<String>;
+
+    /// On the primary: why another member should lead.
+    fn cannot_write(&self) -> Option<String>;
+
+    /// The open ones. Do not keep them.
+    fn engines(&self) -> Vec<Arc<Engine>>;
+
+    /// On the primary: this replica has the head of every database.
+    fn is_level(&self, node: &str) -> bool;
+
+    /// Compares the nodes with these names and peer addresses. All must answer.
+    fn compare(&self, nodes: Vec<(String, String)>) -> Later<'_, Result<Shortfalls, String>>;
+
+    /// What this node lacks of its last primary, and of the peers that answer: a line for each database.
+    fn promotion_loss(&self) -> Later<'_, Vec<String>>;
+}
+
+/// The first of such lines, as part of a sentence.
+pub fn summary(lines: &[String]) -> String {
+    const SHOWN: usize = 20;
+    let shown = lines[..lines.len().min(SHOWN)].join("; ");
+    match lines.len().saturating_sub(SHOWN) {
+        0 => shown,
+        more => format!("{shown}; and {more} more databases"),
+    }
+}

@@ -1,0 +1,130 @@
+//! Who wants a database open.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use tidegate_node::mounted::{EngineSlot, Unavailable};
+use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
+
+/// Shared by a database's task and those who wait for it.
+pub(crate) struct Demand {
+    state: Mutex<Wants>,
+    pub engine: EngineSlot,
+    /// For the task.
+    pub wake: Notify,
+    /// From the task: `open_in`, `serves` or `failure` has changed.
+    pub changed: watch::Sender<()>,
+}
+
+/// Why something is held.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// A client's request, which also needs a place.
+    Client,
+    /// The node's own work.
+    Open,
+    /// The same, with replication streams.
+    Stream,
+}
+
+pub(crate) struct Wants {
+    holds: [usize; 3],
+    /// Its place among those that are open for clients.
+    pub place: Option<OwnedSemaphorePermit>,
+    /// The place that it gives up by closing, and since when.
+    pub parting: Option<(OwnedSemaphorePermit, Instant)>,
+    pub used: Instant,
+    /// On the primary: the last write or forwarded session of this opening.
+    pub written: Option<Instant>,
+    pub is_running: bool,
+    /// The term in which it is open.
+    pub open_in: Option<u64>,
+    /// It is open for clients, too.
+    pub serves: bool,
+    /// The last opening that failed.
+    pub failure: Option<(Instant, Unavailable)>,
+}
+
+/// Keeps a database open until it is dropped.
+pub struct Hold {
+    demand: Arc<Demand>,
+    purpose: Purpose,
+}
+
+impl Demand {
+    pub fn new(engine: EngineSlot) -> Self {
+        let wants = Wants {
+            holds: [0; 3],
+            place: None,
+            parting: None,
+            used: Instant::now(),
+            written: None,
+            is_running: false,
+            open_in: None,
+            serves: false,
+            failure: None,
+        };
+        Self {
+            state: Mutex::new(wants),
+            engine,
+            wake: Notify::new(),
+            changed: watch::Sender::default(),
+        }
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, Wants> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn hold(self: &Arc<Self>, purpose: Purpose) -> Hold {
+        self.lock().holds[purpose as usize] += 1;
+        Hold {
+            demand: self.clone(),
+            purpose,
+        }
+    }
+
+    pub fn set_open(&self, open_in: Option<u64>, serves: bool) {
+        let mut wants = self.lock();
+        if (wants.open_in, wants.serves) != (open_in, serves) {
+            (wants.open_in, wants.serves) = (open_in, serves);
+            self.changed.send_replace(());
+        }
+    }
+
+    pub fn is_busy(&self) -> bool {
+        self.engine.get().is_some_and(|engine| engine.is_busy())
+    }
+
+    /// Has it give up its place, unless a client would notice.
+    pub fn evict(&self) -> bool {
+        let mut wants = self.lock();
+        if wants.place.is_none() || wants.has(Purpose::Client) || self.is_busy() {
+            return false;
+        }
+        wants.parting = wants.place.take().map(|place| (place, Instant::now()));
+        self.wake.notify_one();
+        true
+    }
+}
+
+impl Wants {
+    pub fn has(&self, purpose: Purpose) -> bool {
+        self.holds[purpose as usize] > 0
+    }
+
+    pub fn is_wanted(&self) -> bool {
+        self.place.is_some() || self.has(Purpose::Open) || self.has(Purpose::Stream)
+    }
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        let mut wants = self.demand.lock();
+        wants.holds[self.purpose as usize] -= 1;
+        match self.purpose {
+            Purpose::Client => wants.used = Instant::now(),
+            Purpose::Open | Purpose::Stream => self.demand.wake.notify_one(),
+        }
+    }
+}

@@ -1,0 +1,284 @@
+//! Answers for the control plane, and the in-sync set of a static cluster, which has no control plane.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::{join_all, try_join_all};
+use tidegate_control::control::full_set::{Awaited, FullSet, Seen};
+use tidegate_control::control::state::State as Agreed;
+use tidegate_control::named::{Later, NamedDatabases, Shortfalls};
+use tidegate_engine::Engine;
+
+use crate::catalog::State;
+use crate::databases::Databases;
+use crate::host::{Leading, absent};
+use crate::ledger::{Entry, Fault, Mark};
+use crate::name::Id;
+
+const STATIC_PERIOD: Duration = Duration::from_millis(250);
+
+impl NamedDatabases for Databases {
+    fn is_enabled(&self) -> bool {
+        Self::is_enabled(self)
+    }
+
+    fn wait_for(&self, epoch: u64, awaited: Awaited) {
+        let ledger = &mut *self.host.ledger();
+        if ledger
+            .replicas
+            .wait_for(epoch, awaited, &ledger.own, Instant::now())
+        {
+            self.host.stir.send_replace(());
+            self.host.progress.send_replace(());
+        }
+    }
+
+    fn replicas(&self) -> Vec<Seen> {
+        self.host.ledger().replicas.seen(Instant::now())
+    }
+
+    fn unsound(&self) -> Option<String> {
+        let (id, fault) = self.first_fault()?;
+        Some(format!(
+            "database {} is {fault}",
+            self.host.view.borrow().label(id)
+        ))
+    }
+
+    /// Only where the others can do better: a database that is lost everywhere must not stop the rest.
+    fn cannot_write(&self) -> Option<String> {
+        let (id, _) = self.first_fault()?;
+        let can_take_over = {
+            let replicas = &self.host.ledger().replicas;
+            let mut members = replicas
+                .awaited
+                .members
+                .iter()
+                .filter_map(|member| replicas.all.get(member))
+                .peekable();
+            members.peek().is_some()
+                && members.all(|it| {
+                    it.is_linked(Instant::now())
+                        && it.verification.is_sound
+                        && it.mark(id).is_some()
+                })
+        };
+        self.unsound().filter(|_| can_take_over)
+    }
+
+    fn engines(&self) -> Vec<Arc<Engine>> {
+        self.resident()
+            .iter()
+            .filter_map(|it| it.frontend.engine.get())
+            .collect()
+    }
+
+    fn is_level(&self, node: &str) -> bool {
+        let head = |it: &Arc<crate::Database>| {
+            Some((it.id, it.frontend.engine.get()?.head().borrow().seq.get()))
+        };
+        let heads: Vec<_> = self.resident().iter().filter_map(head).collect();
+        let (view, ledger, now) = (self.host.view.borrow(), self.host.ledger(), Instant::now());
+        let is_entered = heads
+            .iter()
+            .all(|(id, seq)| ledger.own.get(*id).mark.is_some_and(|it| it.seq >= *seq));
+        let mut found = ledger
+            .replicas
+            .all
+            .values()
+            .filter(|it| it.node == node && it.is_linked(now) && it.mirror.is_complete);
+        // Reads go on, and each first one writes an epoch record, which is no loss.
+        is_entered
+            && found.any(|it| {
+                it.behind.iter(now).all(|(id, _)| {
+                    !matches!(view.state(id), Some(State::Live | State::Dropped))
+                        || ledger
+                            .replicas
+                            .recorded
+                            .get(&id)
+                            .is_some_and(|(before, after)| {
+                                before.is_some()
+                                    && it.mark(id) == *before
+                                    && ledger.own.get(id).mark == Some(*after)
+                            })
+                })
+            })
+    }
+
+    fn compare(&self, nodes: Vec<(String, String)>) -> Later<'_, Result<Shortfalls, String>> {
+        Box::pin(async move {
+            let all =
+                try_join_all(nodes.iter().map(|(_, url)| self.host.peers.inventory(url))).await;
+            let all = all.map_err(|error| {
+                format!("the named databases cannot be compared: {}", error.message)
+            })?;
+            let named = || {
+                nodes
+                    .iter()
+                    .map(|(node, _)| node.as_str())
+                    .zip(all.iter().map(|it| &it.entries))
+            };
+            Ok(named()
+                .map(|(node, own)| (node.to_owned(), self.shortfall(own, named())))
+                .collect())
+        })
+    }
+
+    fn promotion_loss(&self) -> Later<'_, Vec<String>> {
+        Box::pin(async {
+            let peers = self.peers();
+            let answers =
+                join_all(peers.iter().map(|(_, url)| self.host.peers.inventory(url))).await;
+            let (own, last, is_known) = {
+                let ledger = self.host.ledger();
+                let (own, last) = (
+                    ledger.own.iter().map(|(id, it)| (id, it.clone())),
+                    &ledger.upstream.mirror,
+                );
+                (
+                    own.collect(),
+                    last.entries.clone(),
+                    last.is_complete
+                        || ledger.replicas.epoch > 0 && ledger.upstream.heard.is_none(),
+                )
+            };
+            let others = peers
+                .iter()
+                .zip(&answers)
+                .filter_map(|((node, _), it)| Some((node.as_str(), &it.as_ref().ok()?.entries)));
+            let mut lines = self.shortfall(&own, others.chain([("the primary", &last)]));
+            if !is_known && (answers.is_empty() || answers.iter().any(Result::is_err)) {
+                lines.push("an unknown amount, because this node has not received the primary's inventory since it started".to_owned());
+            }
+            lines.extend(self.unsound());
+            lines
+        })
+    }
+}
+
+impl Databases {
+    /// Of the catalog, or of a live database.
+    pub(crate) fn first_fault(&self) -> Option<(Id, Fault)> {
+        let (view, ledger) = (self.host.view.borrow(), self.host.ledger());
+        let live = ledger
+            .faults
+            .iter()
+            .find(|(id, _)| view.state(**id) == Some(State::Live));
+        let no_catalog = || {
+            ledger
+                .own
+                .get(Id::CATALOG)
+                .mark
+                .is_none()
+                .then(|| (Id::CATALOG, absent()))
+        };
+        live.map(|(id, fault)| (*id, fault.clone()))
+            .or_else(no_catalog)
+    }
+
+    /// A line for each database in which another node is ahead.
+    fn shortfall<'a>(
+        &self,
+        own: &HashMap<Id, Entry>,
+        others: impl Iterator<Item = (&'a str, &'a HashMap<Id, Entry>)>,
+    ) -> Vec<String> {
+        let mut farthest: HashMap<Id, (Mark, &str)> = HashMap::new();
+        for (node, entries) in others {
+            for (id, mark) in entries
+                .iter()
+                .filter_map(|(id, it)| Some((*id, it.sound_mark()?)))
+            {
+                let known = farthest.entry(id).or_insert((mark, node));
+                *known = (mark, node).max(*known);
+            }
+        }
+        let view = self.host.view.borrow();
+        farthest.retain(|id, _| view.state(*id) != Some(State::Gone));
+        let line =
+            |(id, (mark, node)): (Id, (Mark, &str))| match own.get(&id).and_then(Entry::sound_mark)
+            {
+                None => Some(format!(
+                    "{}: everything ({node} is at {})",
+                    view.label(id),
+                    mark.seq
+                )),
+                Some(at) => (at < mark).then(|| {
+                    format!(
+                        "{}: {} changes ({node} is at {})",
+                        view.label(id),
+                        mark.seq.saturating_sub(at.seq).max(1),
+                        mark.seq
+                    )
+                }),
+            };
+        let mut lines: Vec<String> = farthest.into_iter().filter_map(line).collect();
+        lines.sort();
+        lines
+    }
+
+    /// Runs until the databases stop.
+    pub(crate) async fn keep_static_set(self: Arc<Self>) {
+        loop {
+            let term = self.host.term();
+            let keep = async {
+                match &term.leading {
+                    Some(leading) => self.keep_set_of(leading).await,
+                    None => std::future::pending().await,
+                }
+            };
+            tokio::select! {
+                () = keep => {}
+                () = self.host.ended(&term) => tokio::task::yield_now().await,
+            }
+        }
+    }
+
+    /// The rules are those of a managed cluster, and the primary commits each change by itself. So at any time `ack`
+    /// replicas hold every acknowledged write to every named database.
+    async fn keep_set_of(&self, leading: &Leading) {
+        let mut state = Agreed {
+            primary: Some(0),
+            in_sync: [0].into(),
+            ack: leading.ack as u64,
+            ..Agreed::default()
+        };
+        let mut full = FullSet::new(self.parts().config.cluster.lease);
+        loop {
+            let linked = self
+                .host
+                .ledger()
+                .replicas
+                .all
+                .iter()
+                .filter(|(_, it)| it.is_linked(Instant::now()))
+                .map(|(member, _)| *member)
+                .collect();
+            self.wait_for(
+                leading.epoch,
+                full.review(&state, &linked, &self.replicas()),
+            );
+            let seen = self.replicas();
+            let away = state
+                .in_sync
+                .iter()
+                .copied()
+                .find(|member| *member != 0 && !linked.contains(member));
+            if let Some(member) = linked
+                .iter()
+                .find(|member| full.may_join(&state, **member, &seen))
+            {
+                state.in_sync.insert(*member);
+            } else if let Some(member) = away
+                .or(full.worst(&state, &seen))
+                .filter(|it| state.check_leave(*it).is_ok())
+            {
+                state.in_sync.remove(&member);
+            } else {
+                tokio::time::timeout(STATIC_PERIOD, self.reported.notified())
+                    .await
+                    .ok();
+            }
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! The errors that several modules give.
+
+use std::fmt::Display;
+
+use tidegate_front::error::WireError;
+use tidegate_node::mounted::Unavailable;
+
+pub(crate) type Result<T, E = WireError> = std::result::Result<T, E>;
+
+pub(crate) fn not_ready(why: impl Display) -> Unavailable {
+    Unavailable {
+        code: "TIDEGATE_NOT_READY",
+        message: format!("{why}. Nothing was run; try again"),
+    }
+}
+
+pub(crate) fn unknown(name: impl Display) -> Unavailable {
+    Unavailable {
+        code: "TIDEGATE_UNKNOWN_DATABASE",
+        message: format!("database `{name}` does not exist: see `tidegate db list`"),
+    }
+}
+
+pub(crate) fn refused(why: impl Into<String>) -> WireError {
+    WireError::new("TIDEGATE_REFUSED", why)
+}
+
+pub(crate) fn not_enabled() -> WireError {
+    refused("this cluster has only the database `default`: run `tidegate db enable` first")
+}
+
+pub(crate) fn in_doubt(why: impl Display) -> WireError {
+    WireError::new(
+        "TIDEGATE_INDETERMINATE",
+        format!("{why}: the change may or may not take effect. Check `tidegate db list`"),
+    )
+}

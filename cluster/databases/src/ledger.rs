@@ -1,0 +1,70 @@
+//! Where every database stands, on this node and on those that it replicates with. No I/O.
+//!
+//! A change costs the same however many databases there are, and an idle node looks at none of them.
+
+mod checks;
+mod inventory;
+mod lags;
+mod replicas;
+mod upstream;
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+pub use checks::Checks;
+pub use inventory::{Entry, Fault, Inventory, Mark, Mirror, Page};
+pub use lags::Lags;
+pub use replicas::{Replica, Replicas, Report, Verification};
+pub use upstream::Upstream;
+
+use crate::name::Id;
+
+/// See the module's head.
+#[derive(Debug, Default)]
+pub struct Ledger {
+    /// This node's databases. Change them with [`Self::update`].
+    pub own: Inventory,
+    /// The version of its last change that others should hear of at once.
+    pub announced: u64,
+    /// Those of them that have a fault.
+    pub faults: BTreeMap<Id, Fault>,
+    /// On the primary.
+    pub replicas: Replicas,
+    /// On a replica.
+    pub upstream: Upstream,
+    /// On a replica.
+    pub checks: Checks,
+}
+
+impl Ledger {
+    /// Changes an entry of this node. True if other nodes should hear of it at once: the stream of an active database
+    /// tells its positions.
+    pub fn update(&mut self, id: Id, now: Instant, change: impl FnOnce(&mut Entry)) -> bool {
+        let before = self.own.get(id);
+        let mut entry = before.clone();
+        change(&mut entry);
+        if entry == *before {
+            return false;
+        }
+        let outline = |it: &Entry| {
+            (
+                it.is_active,
+                it.mark.map(|mark| mark.nonce),
+                it.fault.is_some(),
+            )
+        };
+        let is_news = outline(&entry) != outline(before)
+            || !(entry.is_active || self.upstream.mirror.get(id).is_active);
+        match &entry.fault {
+            Some(fault) => self.faults.insert(id, fault.clone()),
+            None => self.faults.remove(&id),
+        };
+        self.replicas.compare(id, &entry, now);
+        self.upstream.compare(id, &entry, now);
+        self.own.put(id, entry);
+        if is_news {
+            self.announced = self.own.version();
+        }
+        is_news
+    }
+}

@@ -1,0 +1,486 @@
+//! Enabling, creating and dropping.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tidegate_engine::{Store, clock};
+use tidegate_front::error::WireError;
+use tidegate_node::blocking::blocking;
+
+use crate::catalog::{self, Row, State, View};
+use crate::databases::Databases;
+use crate::error::{Result, in_doubt, not_enabled, not_ready, refused, unknown};
+use crate::host::{Term, WAIT_MAX, lock};
+use crate::ledger::{Ledger, Page};
+use crate::name::{Id, Name};
+use crate::wire::{ANSWER_MAX, Done, Order, Question};
+
+/// An order may copy a large database. Pings find a primary that is gone.
+const ORDER_MAX: Duration = Duration::from_secs(24 * 3600);
+/// Databases that are being created at once.
+const BUILDING_MAX: usize = 64;
+/// With so many dropped databases on the disks, no new one is created.
+const DROPPED_MAX: usize = 20_000;
+/// The internal tables of an empty database must fit.
+const SIZE_LIMIT_MIN: u64 = 256 << 10;
+
+/// A database to create.
+pub(crate) struct New {
+    pub name: Name,
+    pub size_limit: Option<u64>,
+    /// The live database of that name, which is dropped in the same transaction.
+    pub replaces: Option<Id>,
+}
+
+/// While this is kept, a database that is `creating` is not taken for abandoned.
+struct Building<'a>(&'a Databases, Id);
+
+impl Databases {
+    /// Has the primary carry out an order, and waits until this node's catalog shows it. Check the caller's rights first.
+    pub async fn order(self: &Arc<Self>, order: Order) -> Result<Done> {
+        if self.leading_term().await.is_some() {
+            return self.carry_out(order).await;
+        }
+        let (url, peers) = (self.primary_url()?, &self.host.peers);
+        // Tells a primary that was not reached from one that may have acted.
+        peers
+            .ask::<Page>(&url, Question::Inventory(u64::MAX), ANSWER_MAX)
+            .await?;
+        let done = peers
+            .call(&url, Question::Order(order), ORDER_MAX)
+            .await
+            .map_err(in_doubt)??;
+        if !self.parts().config.cluster.is_witness {
+            self.refresh().await.ok();
+        }
+        Ok(done)
+    }
+
+    /// The present term, if this node is the primary. It begins a moment after `default` has opened.
+    async fn leading_term(&self) -> Option<Term> {
+        self.parts()
+            .frontend
+            .engine
+            .get()
+            .filter(|engine| engine.role() == tidegate_engine::Role::Primary)?;
+        let mut term = self.host.term.subscribe();
+        let leads = term.wait_for(|term| {
+            term.leading
+                .as_ref()
+                .is_some_and(|it| !it.fence.is_closed())
+        });
+        Some(
+            tokio::time::timeout(WAIT_MAX, leads)
+                .await
+                .ok()?
+                .ok()?
+                .clone(),
+        )
+    }
+
+    /// On the primary. It goes on if the caller goes away.
+    pub(crate) async fn carry_out(self: &Arc<Self>, order: Order) -> Result<Done> {
+        let term = self
+            .leading_term()
+            .await
+            .ok_or_else(|| not_ready("this node is not the primary"))?;
+        if !self.is_enabled() && !matches!(order, Order::Enable) {
+            return Err(not_enabled());
+        }
+        let ((answer, answered), this) = (tokio::sync::oneshot::channel(), self.clone());
+        self.host.spawn_until_stop("database order", async move {
+            let done = this.obey(&term, order).await;
+            if let Ok(done) = &done {
+                tracing::info!("{}", done.message);
+            }
+            answer.send(done).ok();
+        });
+        answered
+            .await
+            .map_err(|_| in_doubt("the primary is stopping"))?
+    }
+
+    async fn obey(self: &Arc<Self>, term: &Term, order: Order) -> Result<Done> {
+        let (row, what) = match order {
+            Order::Enable => return self.enable().await,
+            Order::Create(name, size_limit) => {
+                let empty = |dir: PathBuf| async {
+                    Ok(blocking(move || Store::open(&dir)?.close()).await?)
+                };
+                (
+                    self.create(
+                        term,
+                        New {
+                            name,
+                            size_limit,
+                            replaces: None,
+                        },
+                        empty,
+                    )
+                    .await?,
+                    "was created",
+                )
+            }
+            Order::Drop(name) => {
+                self.check_named(&name)?;
+                (
+                    self.change(term, move |view| {
+                        Ok(vec![dropped(
+                            view.named(&name).ok_or_else(|| unknown(&name))?,
+                        )])
+                    })
+                    .await?,
+                    "was dropped",
+                )
+            }
+            Order::Undrop(name) => (self.undrop(term, name).await?, "is back"),
+            Order::Limit(name, size_limit) => {
+                self.check_named(&name)?;
+                check_limit(size_limit)?;
+                let limit = move |view: &View| {
+                    Ok(vec![Row {
+                        size_limit,
+                        ..view.named(&name).ok_or_else(|| unknown(&name))?.clone()
+                    }])
+                };
+                let row = self.change(term, limit).await?;
+                self.get(row.id).tenant.set_size_limit(size_limit);
+                (
+                    row,
+                    if size_limit.is_some() {
+                        "has its new size limit"
+                    } else {
+                        "has no size limit"
+                    },
+                )
+            }
+        };
+        Ok(Done {
+            message: format!("database `{}` {what}", row.name),
+            database: Some(row),
+        })
+    }
+
+    /// `build` leaves a closed database without a cluster id in the directory that it is given. That becomes live once the
+    /// in-sync set has it. Until then a failure leaves a row that `upkeep` abandons.
+    pub(crate) async fn create<F: Future<Output = Result<()>>>(
+        self: &Arc<Self>,
+        term: &Term,
+        new: New,
+        build: impl FnOnce(PathBuf) -> F,
+    ) -> Result<Row> {
+        let New {
+            name,
+            size_limit,
+            replaces,
+        } = new;
+        if self.is_default(name.as_str()) {
+            return Err(exists(&name));
+        }
+        check_limit(size_limit)?;
+        let (id, max) = (Id::random()?, self.parts().extra.databases.max);
+        let _building = Building::begin(self, id)?;
+        let row = Row {
+            id,
+            name,
+            state: State::Creating,
+            size_limit,
+            created_ms: None,
+            dropped_ms: None,
+        };
+        let row = self.change(term, move |view| {
+check_room(view, &row.name, replaces, max)?;
+if view.dropped.len() >= DROPPED_MAX {
+return Err(refused(format!("{DROPPED_MAX} dropped databases are kept: wait until some expire, or lower databases.keep_dropped")));
+}
+Ok(vec![row]) }).await?;
+
+        let files = self.host.files.clone();
+        let staged = blocking(move || files.stage(id)).await?;
+        build(staged.dir().to_owned()).await?;
+        blocking(move || staged.install()).await?;
+        let database = self.get(id);
+        let _copying = database.stream().await?;
+        self.wait_for_copies(term, id).await?;
+
+        let row = self
+            .change(term, move |view| {
+                check_room(view, &row.name, replaces, max)?;
+                let replaced = view.named(&row.name).map(dropped);
+                let row = Row {
+                    state: State::Live,
+                    created_ms: Some(clock::now_ms()),
+                    ..row
+                };
+                Ok(std::iter::once(row).chain(replaced).collect())
+            })
+            .await?;
+        // Its first write usually follows at once.
+        database.demand.lock().written = Some(Instant::now());
+        tokio::time::timeout(Duration::from_millis(50), database.acquire())
+            .await
+            .ok();
+        Ok(row)
+    }
+
+    /// Waits until every replica that writes wait for has reported a whole copy, for as long as those are getting one.
+    async fn wait_for_copies(&self, term: &Term, id: Id) -> Result<()> {
+        let lacking = |ledger: &Ledger| {
+            let head = ledger.own.get(id).sound_mark().unwrap_or_default();
+            let mut awaited = ledger
+                .replicas
+                .awaited
+                .all()
+                .filter_map(|member| ledger.replicas.all.get(&member));
+            let found = awaited.find(|it| {
+                !it.mirror
+                    .get(id)
+                    .sound_mark()
+                    .is_some_and(|at| at.has_reached(head, head))
+            })?;
+            Some((
+                found.node.clone(),
+                found.is_linked(Instant::now()) && !found.wrong.contains(&id),
+            ))
+        };
+        // A minute, and the time of a copy at 1 MB/s.
+        let deadline = Instant::now() + Duration::from_secs(60 + (self.host.files.bytes(id) >> 20));
+        let mut was_stuck = false;
+        loop {
+            tokio::select! {
+                () = self.host.until(|ledger| lacking(ledger).is_none().then_some(())) => return Ok(()),
+                () = self.host.ended(term) => return Err(not_ready("this node is no longer the primary").into()),
+                () = tokio::time::sleep(WAIT_MAX) => {}
+            }
+            let Some((node, is_copying)) = lacking(&self.host.ledger()) else {
+                continue;
+            };
+            if std::mem::replace(&mut was_stuck, !is_copying) && !is_copying
+                || Instant::now() > deadline
+            {
+                return Err(WireError::new(
+                    "TIDEGATE_NOT_ENOUGH_REPLICAS",
+                    format!(
+                        "the replica {node} did not copy the database, so nothing was changed: see its log, and try again"
+                    ),
+                ));
+            }
+        }
+    }
+
+    async fn undrop(self: &Arc<Self>, term: &Term, name: Name) -> Result<Row> {
+        self.check_named(&name)?;
+        self.refresh().await?;
+        let max = self.parts().extra.databases.max;
+        let find = move |view: &View| -> Result<Row> {
+            check_room(view, &name, None, max)?;
+            let row = view
+                .dropped
+                .iter()
+                .rev()
+                .map(|(_, id)| &view.rows[id])
+                .find(|row| row.name == name);
+            let gone = || {
+                WireError::new(
+                    "TIDEGATE_UNKNOWN_DATABASE",
+                    format!(
+                        "no dropped database named `{name}` is kept: restore it from the archive, with --at"
+                    ),
+                )
+            };
+            Ok(Row {
+                state: State::Live,
+                dropped_ms: None,
+                ..row.ok_or_else(gone)?.clone()
+            })
+        };
+        let id = find(&self.host.view.borrow())?.id;
+        let _copying = self.get(id).stream().await?;
+        self.wait_for_copies(term, id).await?;
+        self.change(term, move |view| {
+            Ok(Some(find(view)?)
+                .filter(|row| row.id == id)
+                .into_iter()
+                .collect())
+        })
+        .await
+    }
+
+    async fn enable(self: &Arc<Self>) -> Result<Done> {
+        let _alone = self.founding.lock().await;
+        let has_catalog = self.host.ledger().own.get(Id::CATALOG).mark.is_some();
+        if !has_catalog {
+            self.check_peers().await?;
+            let catalog = self.get(Id::CATALOG);
+            let _files = catalog.files.lock().await;
+            if self.host.files.dir(Id::CATALOG).exists() {
+                self.host.files.quarantine(Id::CATALOG)?;
+            }
+            catalog::found(&self.parts().config.node.data_dir, &[]).await?;
+            catalog.survey().await;
+        }
+        let engine = self
+            .parts()
+            .frontend
+            .engine
+            .get()
+            .ok_or_else(|| in_doubt("this node is no longer the primary"))?;
+        blocking(move || engine.enable_databases()).await?;
+        let followers = self.parts().followers.status().borrow().clone();
+        let has_arrived = |ledger: &Ledger| {
+            let mut attached = followers
+                .iter()
+                .filter(|(_, it)| it.heard.elapsed() < WAIT_MAX);
+            attached
+                .all(|(node, _)| {
+                    ledger
+                        .replicas
+                        .all
+                        .values()
+                        .any(|it| it.node == node.as_str() && it.verification.is_ready)
+                })
+                .then_some(())
+        };
+        tokio::time::timeout(2 * WAIT_MAX, self.host.until(has_arrived))
+            .await
+            .ok();
+        self.refresh()
+            .await
+            .map_err(|error| in_doubt(error.message))?;
+        let message = if has_catalog {
+            "named databases are enabled already"
+        } else {
+            "named databases are enabled"
+        };
+        Ok(Done {
+            message: message.to_owned(),
+            database: None,
+        })
+    }
+
+    /// Every node must be able to hold named databases, and none may have a catalog that a new one would contradict.
+    async fn check_peers(&self) -> Result<()> {
+        if self
+            .host
+            .ledger()
+            .own
+            .iter()
+            .any(|(id, _)| id != Id::CATALOG)
+        {
+            return Err(refused(
+                "this node has named databases, but has lost their catalog: switch over to another node, or restore the cluster",
+            ));
+        }
+
+        for (node, url) in self.peers() {
+            let inventory = self.host.peers.inventory(&url).await;
+            let inventory = inventory.map_err(|error| {
+                refused(format!(
+                    "every node must be running this version, and {node} is not: {}",
+                    error.message
+                ))
+            })?;
+            if inventory.get(Id::CATALOG).mark.is_some() {
+                return Err(refused(format!(
+                    "{node} has a catalog that this node lacks: run `tidegate switchover --to {node}`"
+                )));
+            }
+        }
+        match self.parts().followers.support_databases() {
+            true => Ok(()),
+            false => Err(refused(
+                "a replica runs a version without named databases: upgrade every node first",
+            )),
+        }
+    }
+
+    /// The names and peer addresses of the other nodes.
+    pub(crate) fn peers(&self) -> Vec<(String, String)> {
+        let control = self.parts().frontend.status.borrow().control.clone();
+        let mut all: Vec<_> = match control {
+            Some(control) => control
+                .members
+                .into_iter()
+                .map(|it| (it.node, it.url))
+                .collect(),
+            None => self
+                .parts()
+                .sightings
+                .borrow()
+                .peers
+                .values()
+                .map(|it| (it.name.as_ref().unwrap_or(&it.url).clone(), it.url.clone()))
+                .collect(),
+        };
+        all.retain(|(node, _)| node != self.parts().node.as_str());
+        all
+    }
+
+    pub(crate) fn check_named(&self, name: &Name) -> Result<()> {
+        match self.is_default(name.as_str()) {
+            true => Err(refused(format!(
+                "`{name}` is the default database, which cannot be dropped, replaced or limited"
+            ))),
+            false => Ok(()),
+        }
+    }
+}
+
+impl<'a> Building<'a> {
+    fn begin(databases: &'a Databases, id: Id) -> Result<Self> {
+        let mut building = lock(&databases.building);
+        if building.len() >= BUILDING_MAX {
+            return Err(WireError::new(
+                "TIDEGATE_OVERLOADED",
+                format!(
+                    "{BUILDING_MAX} databases are being created. Nothing was changed; try again"
+                ),
+            ));
+        }
+        building.push(id);
+        Ok(Self(databases, id))
+    }
+}
+
+impl Drop for Building<'_> {
+    fn drop(&mut self) {
+        lock(&self.0.building).retain(|id| *id != self.1);
+    }
+}
+
+fn dropped(row: &Row) -> Row {
+    Row {
+        state: State::Dropped,
+        dropped_ms: Some(clock::now_ms()),
+        ..row.clone()
+    }
+}
+
+fn exists(name: &Name) -> WireError {
+    WireError::new(
+        "TIDEGATE_DATABASE_EXISTS",
+        format!("database `{name}` already exists: drop it first, or choose another name"),
+    )
+}
+
+fn check_room(view: &View, name: &Name, replaces: Option<Id>, max: usize) -> Result<()> {
+    match view.live.get(name) {
+        Some(id) if Some(*id) != replaces => Err(exists(name)),
+        None if view.live.len() >= max => Err(refused(format!(
+            "the cluster has reached its limit of {max} databases (databases.max): drop one first"
+        ))),
+
+        _ => Ok(()),
+    }
+}
+
+fn check_limit(bytes: Option<u64>) -> Result<()> {
+    match bytes.is_some_and(|bytes| bytes < SIZE_LIMIT_MIN) {
+        true => Err(WireError::new(
+            "TIDEGATE_MALFORMED",
+            format!("a size limit must be at least {} KiB", SIZE_LIMIT_MIN >> 10),
+        )),
+        false => Ok(()),
+    }
+}

@@ -1,0 +1,302 @@
+//! The node's side of its databases: starting and stopping, changes of role, and clearing away what has expired.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use tidegate_engine::{Engine, Role, clock};
+use tidegate_node::blocking::blocking;
+use tidegate_node::identity::Identity;
+use tokio::time::timeout;
+
+use crate::catalog::{ROWS_MAX, Row, State, View};
+use crate::databases::Databases;
+use crate::host::{Leading, Term, lock};
+use crate::ledger::{Entry, Fault, Ledger, Replicas, Upstream};
+use crate::name::Id;
+
+const PERIOD: Duration = Duration::from_secs(1);
+/// A replica that stops waits so long to be out of the in-sync set.
+const LEAVING_MAX: Duration = Duration::from_secs(1);
+
+impl Databases {
+    /// Call it before the node takes a role.
+    pub async fn start(self: &Arc<Self>) {
+        self.read_closed_catalog().await;
+        self.host
+            .spawn_until_stop("database roles", self.clone().keep_term());
+        self.host
+            .spawn_until_stop("database upkeep", self.clone().run());
+    }
+
+    /// The first step of a shutdown. A replica leaves the in-sync set while it still confirms writes, so none waits.
+    pub async fn leave(&self) {
+        self.is_leaving.store(true, Ordering::Release);
+        let began = Instant::now();
+        while self.host.ledger().upstream.could_leave && began.elapsed() < LEAVING_MAX {
+            self.host.news.send_replace(());
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        for database in self.resident() {
+            database.followers.dismiss_sessions();
+        }
+    }
+
+    /// After the last request: lets the replicas catch up, and closes all.
+    pub async fn stop(&self, budget: Duration) {
+        let began = Instant::now();
+        let finish = async {
+            for database in self.resident() {
+                database.frontend.streams.clear();
+                database.followers.dismiss_sessions();
+                database.followers.sessions_ended().await;
+            }
+            let is_level = |ledger: &Ledger| {
+                ledger
+                    .replicas
+                    .all
+                    .values()
+                    .all(|it| {
+                        !it.is_linked(Instant::now()) || it.is_leaving || it.behind.count() == 0
+                    })
+                    .then_some(())
+            };
+            if self.host.term().leading.is_some() {
+                self.host.until(is_level).await;
+            }
+        };
+        if timeout(budget / 2, finish).await.is_err() {
+            tracing::warn!("a replica lacks this node's last commits to named databases");
+        }
+        self.parts().tasks.stop();
+        if !self
+            .parts()
+            .tasks
+            .wait(budget.saturating_sub(began.elapsed()))
+            .await
+        {
+            tracing::warn!(
+                "some named databases did not close in time; they recover at the next start"
+            );
+        }
+    }
+
+    /// The databases lead while `default` does.
+    async fn keep_term(self: Arc<Self>) {
+        let mut current = self.parts().mount.current();
+        loop {
+            let engine = current
+                .borrow_and_update()
+                .clone()
+                .filter(|engine| engine.role() == Role::Primary);
+            if self
+                .host
+                .term()
+                .leading
+                .is_some_and(|it| engine.is_none() || it.fence.is_closed())
+            {
+                self.host.term.send_replace(Term::new(None));
+            }
+            if let Some(engine) = engine.filter(|_| self.host.term().leading.is_none())
+                && let Err(error) = self.begin_leading(engine).await
+            {
+                tracing::warn!(%error, "named databases cannot be served yet");
+                timeout(PERIOD, current.changed()).await.ok();
+                continue;
+            }
+            self.host.news.send_replace(());
+            if current.changed().await.is_err() {
+                return;
+            }
+        }
+    }
+
+    async fn begin_leading(&self, engine: Arc<Engine>) -> tidegate_engine::Result<()> {
+        let (ack, fence, is_enabled) =
+            (engine.options().ack, engine.own_fence(), self.is_enabled());
+        let epoch = blocking(move || {
+            // A restore, or an interrupted `db enable`, leaves a catalog beside an unmarked `default`.
+            if is_enabled {
+                engine.enable_databases()?;
+            }
+            Ok(Identity::read(&engine)?.epoch)
+        })
+        .await?;
+        let mut ledger = self.host.ledger();
+        let is_proven = std::mem::take(&mut ledger.checks.has_passed) && ledger.faults.is_empty();
+        ledger.upstream = Upstream::default();
+        if self.parts().member == 0 {
+            ledger.replicas = Replicas {
+                epoch,
+                ..Replicas::default()
+            };
+        }
+        // An operator has chosen this node, whose rows are the reference now.
+        let diverged: Vec<Id> = ledger
+            .faults
+            .iter()
+            .filter(|(id, it)| {
+                !matches!(it, Fault::Missing(_)) && ledger.own.get(**id).mark.is_some()
+            })
+            .map(|(id, _)| *id)
+            .collect();
+        for id in diverged {
+            ledger.update(id, Instant::now(), |entry| entry.fault = None);
+            ledger.checks.keep(id, &Default::default());
+        }
+        drop(ledger);
+        self.host.term.send_replace(Term::new(Some(Leading {
+            epoch,
+            ack,
+            fence,
+            is_proven,
+        })));
+        Ok(())
+    }
+
+    async fn run(self: Arc<Self>) {
+        let mut slot = self.parts().frontend.engine.clone();
+        while !self.is_enabled() {
+            let mut enabled = slot.opened().await.has_databases();
+            enabled.wait_for(|is_enabled| *is_enabled).await.ok();
+        }
+        self.parts()
+            .frontend
+            .status
+            .clone()
+            .wait_for(|status| !status.cluster_id.is_empty())
+            .await
+            .ok();
+        if let Err(error) = self.host.files.create() {
+            tracing::error!(%error, "cannot create the directory for named databases");
+        }
+        self.host
+            .spawn_until_stop("catalog", self.clone().keep_catalog());
+        self.host
+            .spawn_until_stop("database link", self.clone().keep_link());
+        self.host
+            .spawn_until_stop("database expiry", self.clone().keep_expiring());
+        if self.parts().member == 0 {
+            self.host
+                .spawn_until_stop("static in-sync set", self.clone().keep_static_set());
+        }
+        self.start_chores();
+        loop {
+            tokio::time::sleep(PERIOD).await;
+            for database in self.resident() {
+                database.frontend.streams.expire(Instant::now());
+            }
+            let forgotten: Vec<_> = lock(&self.resident)
+                .extract_if(|_, database| database.is_forgotten())
+                .collect();
+            drop(forgotten);
+        }
+    }
+
+    async fn keep_expiring(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(PERIOD).await;
+            let term = self.host.term();
+            if term.leading.is_some() && !self.expired(&self.host.view.borrow()).is_empty() {
+                let this = self.clone();
+                self.change(&term, move |view| Ok(this.expired(view)))
+                    .await
+                    .ok();
+            }
+            if self.has_leftovers.swap(false, Ordering::AcqRel)
+                && self.clear_leftovers(&term).await.is_none()
+            {
+                self.has_leftovers.store(true, Ordering::Release);
+            }
+        }
+    }
+
+    /// The new rows of databases that nobody is creating any more, or that were dropped long enough ago.
+    fn expired(&self, view: &View) -> Vec<Row> {
+        let keep_ms = i64::try_from(self.parts().extra.databases.keep_dropped.as_millis())
+            .unwrap_or(i64::MAX);
+        let (building, now_ms) = (lock(&self.building), clock::now_ms());
+        let abandoned = view.creating.iter().filter(|id| !building.contains(id));
+        let old = view
+            .dropped
+            .iter()
+            .take_while(|(at, _)| *at < Some(now_ms.saturating_sub(keep_ms)))
+            .map(|(_, id)| id);
+        let gone = |row: &Row| Row {
+            state: State::Gone,
+            dropped_ms: row.dropped_ms.or(Some(now_ms)),
+            ..row.clone()
+        };
+        abandoned
+            .chain(old)
+            .take(ROWS_MAX)
+            .map(|id| gone(&view.rows[id]))
+            .collect()
+    }
+
+    /// Deletes what the catalog says is gone, and quarantines what it does not know. `None` if some are left.
+    async fn clear_leftovers(&self, term: &Term) -> Option<()> {
+        let leftovers: Vec<(Id, bool)> = {
+            let (view, ledger) = (self.host.view.borrow(), self.host.ledger());
+            let upstream = &ledger.upstream;
+            let own = ledger
+                .own
+                .get(Id::CATALOG)
+                .sound_mark()
+                .filter(|it| it.seq == view.position && view.term == Some(term.number))?;
+            let is_current = upstream.url.is_some()
+                && upstream.mirror.is_complete
+                && upstream.mirror.get(Id::CATALOG).sound_mark() == Some(own);
+            if !view.is_settled && !is_current {
+                return None;
+            }
+            // A replica's rows may be unacknowledged, so it waits until its primary has acted on them.
+            let unlisted = ledger
+                .own
+                .iter()
+                .filter(|(id, _)| upstream.mirror.get(*id).mark.is_none());
+            unlisted
+                .filter_map(|(id, _)| match view.state(id) {
+                    None => Some((id, false)),
+                    // With `ack = 0`, an earlier primary may have served one that its successor takes for unfinished.
+                    Some(State::Gone) => Some((
+                        id,
+                        view.rows[&id].created_ms.is_some() || ledger.own.get(id).mark.is_none(),
+                    )),
+                    Some(_) => None,
+                })
+                .collect()
+        };
+        let mut are_cleared = true;
+        for (id, deletes) in leftovers {
+            are_cleared &= self.clear(id, deletes).await;
+        }
+        are_cleared.then_some(())
+    }
+
+    async fn clear(&self, id: Id, deletes: bool) -> bool {
+        let (database, host) = (self.get(id), self.host.clone());
+        database.demand.evict();
+        let Ok(files) = database.files.clone().try_lock_owned() else {
+            return false;
+        };
+        let clear = move || {
+            let _files = files;
+            if deletes {
+                host.files.delete(id)?;
+            } else {
+                let dir = host.files.quarantine(id)?;
+                tracing::warn!(dir = %dir.display(), "a database that the catalog does not list was quarantined");
+            }
+            host.update(id, |entry| *entry = Entry::default());
+            host.ledger().checks.keep(id, &Default::default());
+            Ok(())
+        };
+        blocking(clear)
+            .await
+            .inspect_err(
+                |error| tracing::warn!(%id, %error, "cannot remove a database's directory"),
+            )
+            .is_ok()
+    }
+}

@@ -1,0 +1,207 @@
+//! What nodes say to each other about named databases: JSON in the one call of the service `Databases`.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tidegate_control::control::quorum::MemberId;
+use tidegate_front::error::WireError;
+use tidegate_node::status::StatusReceiver;
+use tidegate_proto::MESSAGE_BYTES_MAX;
+use tidegate_proto::peer::v1::ControlMessage;
+use tidegate_proto::peer::v1::databases_client::DatabasesClient;
+use tidegate_replica::dial;
+use tidegate_replica::settings::Settings;
+use tonic::transport::Channel;
+
+use crate::catalog::Row;
+use crate::error::{Result, not_ready, refused};
+use crate::ledger::{Mark, Mirror, Page, Report};
+use crate::name::{Id, Name};
+
+/// An answer from memory comes within this time.
+pub(crate) const ANSWER_MAX: Duration = Duration::from_secs(4);
+
+/// A change of the catalog. Any node takes it, and the primary makes it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Order {
+    /// Lets the cluster have named databases.
+    Enable,
+    /// An empty database, with its size limit.
+    Create(Name, Option<u64>),
+    /// Ends its sessions and frees its name.
+    Drop(Name),
+    /// Brings back the database that was last dropped under this name.
+    Undrop(Name),
+    /// Sets or removes its size limit.
+    Limit(Name, Option<u64>),
+}
+
+/// An order that was carried out.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Done {
+    /// For people.
+    pub message: String,
+    /// The database as it is now.
+    pub database: Option<Row>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Envelope {
+    /// The id of the caller's cluster; empty on a witness.
+    pub cluster: String,
+    pub question: Question,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Question {
+    /// For any node: the [`Page`] of its inventory after this version.
+    Inventory(u64),
+    /// The same from the primary, as a [`Bulletin`], when there is news or a second has passed.
+    Watch { term: u64, after: u64 },
+    /// Answered with a [`Receipt`].
+    Report {
+        term: u64,
+        member: MemberId,
+        report: Report,
+    },
+    /// Answered with an optional [`Print`].
+    Fingerprint(Id),
+    /// Answered when the database is acknowledged up to this mark.
+    Held(Id, Mark),
+    /// The revision of the catalog.
+    Revision,
+    /// Answered with [`Done`].
+    Order(Order),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Bulletin {
+    pub term: u64,
+    pub epoch: u64,
+    pub is_proven: bool,
+    /// Counts the requests to verify every database.
+    pub request: u64,
+    pub page: Page,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Receipt {
+    /// Of the replica's inventory, as the primary has it.
+    pub version: u64,
+    /// Writes wait for it, and could go on without it.
+    pub could_leave: bool,
+}
+
+/// The fingerprint of a database.
+#[derive(PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Print {
+    pub mark: Option<Mark>,
+    pub rows: u64,
+    pub digest: String,
+}
+
+/// An answer, or an error's code, message and whether to try again.
+pub(crate) type Reply<T> = Result<T, (String, String, bool)>;
+
+/// Connections by peer address.
+pub(crate) struct Peers {
+    status: StatusReceiver,
+    settings: Settings,
+    /// With their [generation](Settings::generation).
+    channels: Mutex<HashMap<String, (u64, Channel)>>,
+}
+
+impl Peers {
+    pub fn new(status: StatusReceiver, settings: Settings) -> Self {
+        Self {
+            status,
+            settings,
+            channels: Mutex::default(),
+        }
+    }
+
+    /// For a question that may be asked again.
+    pub async fn ask<T: DeserializeOwned>(
+        &self,
+        url: &str,
+        question: Question,
+        deadline: Duration,
+    ) -> Result<T> {
+        self.call(url, question, deadline)
+            .await
+            .map_err(not_ready)?
+    }
+
+    /// The outer error says why no answer came.
+    pub async fn call<T: DeserializeOwned>(
+        &self,
+        url: &str,
+        question: Question,
+        deadline: Duration,
+    ) -> Result<Result<T>, String> {
+        let (node, cluster) = {
+            let status = self.status.borrow();
+            (status.node.clone(), status.cluster_id.clone())
+        };
+        let body = serde_json::to_vec(&Envelope { cluster, question })
+            .map_err(|error| error.to_string())?;
+        let mut client =
+            DatabasesClient::new(self.channel(url)?).max_decoding_message_size(MESSAGE_BYTES_MAX);
+        let why = match tokio::time::timeout(
+            deadline,
+            client.ask(dial::request(ControlMessage { body, node })),
+        )
+        .await
+        {
+            Ok(Ok(answer)) => {
+                let reply: Reply<T> = serde_json::from_slice(&answer.get_ref().body)
+                    .map_err(|error| format!("unexpected response from {url}: {error}"))?;
+                return Ok(reply.map_err(|(code, message, retryable)| WireError {
+                    code: code.into(),
+                    message,
+                    retryable,
+                }));
+            }
+            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
+                return Ok(Err(refused(format!(
+                    "the node at {url} runs a version without named databases: upgrade it"
+                ))));
+            }
+            Ok(Err(status)) => format!("{url}: {}", status.message()),
+            Err(_) => format!("{url} did not answer in time"),
+        };
+        // After a partition a new connection is quicker than TCP's next try.
+        self.lock().remove(url);
+        Err(why)
+    }
+
+    /// The whole inventory of a node.
+    pub async fn inventory(&self, url: &str) -> Result<Mirror> {
+        let mut mirror = Mirror::default();
+        while !mirror.is_complete {
+            mirror.apply(
+                self.ask(url, Question::Inventory(mirror.version), ANSWER_MAX)
+                    .await?,
+            );
+        }
+        Ok(mirror)
+    }
+
+    fn channel(&self, url: &str) -> Result<Channel, String> {
+        let (generation, mut channels) = (self.settings.generation(), self.lock());
+        if let Some((_, channel)) = channels.get(url).filter(|(of, _)| *of == generation) {
+            return Ok(channel.clone());
+        }
+        let endpoint = dial::endpoint(url, &self.settings).map_err(|error| error.to_string())?;
+        let channel = dial::connect_lazy(&endpoint, &self.settings);
+        channels.insert(url.to_owned(), (generation, channel.clone()));
+        Ok(channel)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, (u64, Channel)>> {
+        self.channels.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

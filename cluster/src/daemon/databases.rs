@@ -1,0 +1,42 @@
+//! The named databases' place in a node.
+
+use std::sync::Arc;
+
+use tidegate_databases::{Databases, Parts};
+
+use super::{Error, Node};
+use crate::config::Extra;
+use crate::control::Control;
+use crate::roles::RoleHandle;
+
+impl Node {
+    /// Before the node has a role, and before it answers its peers.
+    pub(super) async fn open_databases(
+        &self,
+        role: &RoleHandle,
+        control: Option<&Control>,
+        extra: &Extra,
+    ) -> Result<Arc<Databases>, Error> {
+        let parts = Parts {
+            config: self.config.clone(),
+            extra: extra.clone(),
+            node: self.id.clone(),
+            boot: self.boot,
+            member: control.map_or(0, Control::id),
+            promise: self.promise.clone(),
+            settings: self.settings,
+            sightings: self.sightings.subscribe(),
+            primary: role.primary.clone(),
+            mount: self.mount.clone(),
+            followers: self.followers.clone(),
+            frontend: self.default_frontend(role),
+            tasks: self.named.clone(),
+        };
+        let databases = Databases::open(parts).await?;
+        databases.start().await;
+        if let Some(control) = control {
+            control.answer_for(databases.clone());
+        }
+        Ok(self.databases.get_or_init(|| databases).clone())
+    }
+}

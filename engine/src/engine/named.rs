@@ -1,0 +1,81 @@
+//! What a node with named databases asks of their engines, and of that of `default`.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::sync::watch;
+
+use super::Engine;
+use crate::compaction::Step;
+use crate::error::Result;
+use crate::fence::Fence;
+use crate::log::meta;
+use crate::tenant::Tenant;
+
+/// An engine that has found itself idle is closed within this time.
+const CLOSING_MAX: Duration = Duration::from_secs(60);
+
+impl Engine {
+    /// The named database that it serves; `None` for `default`.
+    pub fn tenant(&self) -> Option<&Arc<Tenant>> {
+        self.shared.tenant.as_ref()
+    }
+
+    /// Of `default`: true once its cluster has named databases.
+    pub fn has_databases(&self) -> watch::Receiver<bool> {
+        self.shared.has_databases.subscribe()
+    }
+
+    /// Records that durably. Earlier releases do not open the directory afterwards. Blocks.
+    pub fn enable_databases(&self) -> Result<()> {
+        if !*self.shared.has_databases.borrow() {
+            self.with_permit(|connection| {
+                connection.in_transaction(|it| meta::set_has_databases(it, true))
+            })?;
+            self.shared.has_databases.send_replace(true);
+        }
+        Ok(())
+    }
+
+    /// For other engines to [obey](Self::obey).
+    pub fn own_fence(&self) -> Fence {
+        self.shared.fence.clone()
+    }
+
+    /// From now on it is fenced with the engine of that fence, and answers nothing once that one has closed.
+    pub fn obey(&self, fence: Fence) {
+        self.shared.node_fence.get_or_init(|| fence);
+    }
+
+    /// Accepts writes without a new epoch record. The newest one must be this process's, and of the present epoch.
+    pub fn resume_primary(&self) -> Result<()> {
+        self.check_schema()?;
+        self.accept_writes(self.shared.store.capturing(false)?)
+    }
+
+    /// True when [`Self::fatal`] is due to panics. The storage is sound then.
+    pub fn has_panicked(&self) -> bool {
+        self.shared.has_panicked()
+    }
+
+    /// Closing would end a write, a transaction, a lock or a compaction.
+    pub fn is_busy(&self) -> bool {
+        let shared = &self.shared;
+        let compacts = || {
+            self.compaction()
+                .is_some_and(|it| it.error.is_none() && it.step != Step::Done)
+        };
+        self.owes_answers() || shared.transactions.len() > 0 || shared.locks.is_used() || compacts()
+    }
+
+    /// Lets no write and no transaction begin any more. False, and nothing changes, if it [is busy](Self::is_busy).
+    pub fn wind_down_if_idle(&self, why: &str) -> bool {
+        let fence = &self.shared.fence;
+        fence.wind_down(Some((why.to_owned(), Instant::now() + CLOSING_MAX)));
+        let is_busy = self.is_busy();
+        if is_busy {
+            fence.wind_down(None);
+        }
+        !is_busy
+    }
+}

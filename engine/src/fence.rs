@@ -1,0 +1,61 @@
+//! What keeps a primary from writing.
+//!
+//! A named database obeys its own fence and that of its node's `default`. So one step stops the writes of all, however
+//! many are open.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use crate::error::{Error, Result};
+
+/// The fence of one engine. Clones are the same fence, and do not keep the engine open.
+#[derive(Debug, Clone, Default)]
+pub struct Fence(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// Why nothing is committed for clients.
+    raised: Option<String>,
+    /// Why clients may only end what they have begun, and until when.
+    winding_down: Option<(String, Instant)>,
+    is_closed: bool,
+}
+
+impl Fence {
+    /// Its engine has closed, so the node has left the role that it had.
+    pub fn is_closed(&self) -> bool {
+        self.lock().is_closed
+    }
+
+    /// An error while nothing may be committed.
+    pub fn check(&self) -> Result<()> {
+        self.lock()
+            .raised
+            .clone()
+            .map_or(Ok(()), |why| Err(Error::Fenced(why)))
+    }
+
+    /// Runs `begin`, unless nothing new may begin. Winding down waits for it.
+    pub(crate) fn admit<T>(&self, begin: impl FnOnce() -> T) -> Result<T> {
+        match &self.lock().winding_down {
+            Some((why, until)) if Instant::now() < *until => Err(Error::Fenced(why.clone())),
+            _ => Ok(begin()),
+        }
+    }
+
+    pub(crate) fn set(&self, why: Option<String>) {
+        self.lock().raised = why;
+    }
+
+    pub(crate) fn wind_down(&self, why: Option<(String, Instant)>) {
+        self.lock().winding_down = why;
+    }
+
+    pub(crate) fn close(&self) {
+        self.lock().is_closed = true;
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
