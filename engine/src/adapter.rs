@@ -75,6 +75,7 @@ use std::time::Duration;
 
 use turso_core as tc;
 
+use crate::budget::CacheShare;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::statement_gate::{Parameters, Tracing};
@@ -111,6 +112,8 @@ pub struct Database {
 pub struct Connection {
     inner: Opaque<Arc<tc::Connection>>,
     cache: Opaque<StatementCache>,
+    /// Of a named database: the memory of its page cache.
+    pub(crate) cache_share: Option<CacheShare>,
     remembered: Option<Remembered>,
     schemas: Opaque<Arc<SchemaVersions>>,
     /// The version that `schemas` has of this connection's open transaction.
@@ -220,6 +223,7 @@ impl Database {
         let inner = contain(|| self.inner.connect(tc::ConnectOpts::new()))?;
         inner.wal_auto_actions_disable();
         Ok(Connection {
+            cache_share: None,
             inner: Opaque::new(inner),
             cache: Opaque::new(StatementCache::default()),
             remembered: None,

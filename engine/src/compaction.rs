@@ -10,7 +10,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `run`, `pace`, `report` | the passes, the decision to pause, and progress |
+//! | `run`, `pace`, `report`, `turn` | the passes, the decision to pause, progress, and one at a time |
 //! | `copy`, `packing`, `target` | writing the copy |
 //! | `source`, `digests` | reading both sides, and comparing them |
 //! | `swap`, `backlog`, `space` | the write lock and the rename; the write-ahead log after a pass; disk space |
@@ -26,6 +26,7 @@ mod source;
 mod space;
 mod swap;
 mod target;
+mod turn;
 
 use std::cell::{Cell, RefCell};
 use std::os::unix::fs::MetadataExt;
@@ -41,6 +42,7 @@ use crate::threads::shared::STACK_BYTES;
 pub use report::{Report, Step, Usage};
 pub use run::Limits;
 use run::{Reporter, refused};
+use turn::Turn;
 
 impl Engine {
     /// The size of the database, and how much of it is free. Blocks.
@@ -71,10 +73,10 @@ impl Engine {
 
     /// Starts a compaction on a thread of its own; [`Self::compaction`] follows it. Refused while another one runs.
     pub fn start_compaction(self: &Arc<Self>, limits: Limits) -> Result<Report> {
-        let first = self.claim_compaction()?;
+        let (first, turn) = self.claim_compaction()?;
         let (engine, report) = (self.clone(), first.clone());
         let thread = std::thread::Builder::new().name("compaction".into());
-        let run = move || drop(engine.run_compaction(report, limits, &|_| ()));
+        let run = move || drop(engine.run_compaction((report, turn), limits, &|_| ()));
         if let Err(error) = thread.stack_size(STACK_BYTES).spawn(run) {
             *self.shared().compaction.lock() = None;
             return Err(error.into());
@@ -87,7 +89,7 @@ impl Engine {
         self.run_compaction(self.claim_compaction()?, limits, observe)
     }
 
-    fn claim_compaction(&self) -> Result<Report> {
+    fn claim_compaction(&self) -> Result<(Report, Turn)> {
         let first = Report {
             // Exact as a number of JSON.
             id: crate::disk::nonce()? >> 16,
@@ -101,12 +103,16 @@ impl Engine {
                 "a compaction is already running on this node".into(),
             ));
         }
-        Ok(latest.insert(first).clone())
+        let node_dir = self.tenant().map_or(self.store().dir(), |it| &it.node_dir);
+        let turn = Turn::take(node_dir).ok_or_else(|| {
+            refused("another database is being compacted on this node; try again later".into())
+        })?;
+        Ok((latest.insert(first).clone(), turn))
     }
 
     fn run_compaction(
         &self,
-        first: Report,
+        (first, turn): (Report, Turn),
         limits: Limits,
         observe: &dyn Fn(&Report),
     ) -> Result<Report> {
@@ -121,6 +127,7 @@ impl Engine {
         let outcome = catch_unwind(AssertUnwindSafe(|| run::run(self, limits, &reporter)));
         let outcome = outcome.unwrap_or_else(|_| Err(Error::Panicked("in a compaction".into())));
         self.usage().ok();
+        drop(turn);
         reporter.change(|report| {
             report.error = outcome.as_ref().err().map(ToString::to_string);
             report.step = if outcome.is_ok() {

@@ -49,6 +49,16 @@ pub fn room(dir: &Path) -> Result<Space> {
     Ok(space)
 }
 
+/// For the directory of a named database, `databases/<id>`: the data directory of its node.
+pub(crate) fn node_of(dir: &Path) -> Option<&Path> {
+    let (id, all) = (dir.file_name()?.to_str()?, dir.parent()?);
+    let is_named = all.ends_with("databases")
+        && id.len() == 32
+        && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    all.parent()
+        .filter(|node| is_named && node.join(LOCK_FILE).exists())
+}
+
 /// Gives a file the owner of the one that it is to replace. Makes no such call if they have the same: a system call
 /// filter may kill whoever tries.
 pub fn keep_owner(file: &File, replaced: &Metadata) -> std::io::Result<()> {

@@ -6,7 +6,7 @@
 
 mod named;
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -40,6 +40,7 @@ use crate::threads::facts::CurrentFacts;
 use crate::threads::inline_reads::Here;
 use crate::threads::jobs::{Asker, WriteJob, WriterJob};
 use crate::threads::keeper::Keeper;
+use crate::threads::read_queue::{self, Waiting};
 use crate::threads::reader;
 use crate::threads::shared::{Role, Shared};
 use crate::threads::writer::{self, Writer};
@@ -48,6 +49,8 @@ use crate::threads::writer::{self, Writer};
 pub struct Engine {
     shared: Arc<Shared>,
     threads: Mutex<Vec<JoinHandle<()>>>,
+    /// Reader threads that are started when reads need them.
+    unstarted: AtomicUsize,
     here: Here,
     /// There is one from the moment that this node takes writes.
     writer: OnceLock<Arc<Writer>>,
@@ -79,7 +82,7 @@ impl Engine {
     }
 
     /// The same for a named database, if `tenant` is one.
-    pub fn open_for(options: Options, tenant: Option<Arc<Tenant>>) -> Result<Arc<Self>> {
+    pub fn open_for(mut options: Options, tenant: Option<Arc<Tenant>>) -> Result<Arc<Self>> {
         if clock::offset_ms() != 0 {
             tracing::warn!(
                 offset_ms = clock::offset_ms(),
@@ -88,7 +91,7 @@ impl Engine {
         }
         let store = Store::open_with(&options.data_dir, options.synchronous, options.cache_kib)?;
         if let Some(tenant) = &tenant {
-            store.database().reserve().share(&tenant.node_dir);
+            options.readers = (options.readers / 2).max(1);
             meta::set_cluster_id(&mut store.internal()?, tenant.id())?;
         }
         store.database().reserve().keep();
@@ -105,15 +108,18 @@ impl Engine {
         connection.close()?;
         let files = OpenFiles::of(&store.database_path())?;
         let files = (HighWater::open(store.dir())?, files);
-        let mut shared = Shared::new(options, store, facts, log, files);
-        shared.tenant = tenant;
+        let shared = Shared::new(options, store, facts, log, files, tenant);
         shared.has_databases.send_replace(has_databases);
         let shared = Arc::new(shared);
         let here = Here::open(&shared)?;
-        let threads = reader::spawn(&shared)?;
+        let readers = read_queue::threads(&shared.options);
+        let unstarted = shared.tenant.as_ref().map_or(0, |_| readers);
+        let threads = (unstarted..readers).map(|slot| reader::spawn(&shared, slot));
+        let threads = threads.collect::<Result<_>>()?;
         let keeper = Keeper::spawn(&shared)?;
         Ok(Arc::new(Self {
             threads: Mutex::new(threads),
+            unstarted: unstarted.into(),
             here,
             writer: OnceLock::new(),
             keeper: Mutex::new(Some(keeper)),
@@ -530,6 +536,28 @@ impl Engine {
             Some(writer) if self.shared.check_writable().is_ok() => writer.run_here(job),
             _ => Some(job),
         }
+    }
+
+    /// Hands a read to the readers, and starts one if none is free.
+    pub(crate) fn push_read(&self, read: Waiting) {
+        if self.unstarted.load(Ordering::Relaxed) == 0 {
+            return self.shared.push_read(read);
+        }
+        // Held until the read is queued: two reads must not count on the same thread.
+        let mut threads = self.lock_threads();
+        if self.role() == Role::Closed {
+            return read.job.refuse(Error::Closed);
+        }
+        if let Some(slot) = self.unstarted.load(Ordering::Relaxed).checked_sub(1)
+            && !self.shared.reads.has_spare_thread()
+        {
+            match reader::spawn(&self.shared, slot) {
+                Ok(thread) => threads.push(thread),
+                Err(error) => return read.job.refuse(error),
+            }
+            self.unstarted.store(slot, Ordering::Relaxed);
+        }
+        self.shared.push_read(read);
     }
 
     pub(crate) fn here(&self) -> &Here {

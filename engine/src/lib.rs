@@ -29,6 +29,7 @@
 pub mod activity;
 pub mod adapter;
 pub mod batch;
+mod budget;
 mod bulk;
 pub mod change;
 pub mod checks;

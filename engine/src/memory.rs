@@ -9,6 +9,8 @@
 
 pub(crate) mod usage;
 
+use std::cell::RefCell;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use crate::value::{Value, ValueRef};
@@ -21,6 +23,16 @@ const SMALL_BYTES: usize = 2 << 20;
 const NODE_BYTES: usize = 40 << 20;
 
 static RESULTS: Budget = Budget::new(usize::MAX);
+
+thread_local! {
+    /// Bytes of the results of the named database that this thread works for.
+    static OWNER: RefCell<Option<Arc<AtomicUsize>>> = const { RefCell::new(None) };
+}
+
+/// What this thread reserves from now on is also counted here, and gets half of the memory for results.
+pub(crate) fn count_thread_in(owner: Arc<AtomicUsize>) {
+    OWNER.set(Some(owner));
+}
 
 /// Sets the memory that this process may use. Until then there is no limit.
 pub fn set_limit(bytes: u64) {
@@ -47,6 +59,7 @@ pub fn shortages() -> u64 {
 #[derive(Debug, Default)]
 pub struct Reservation {
     bytes: usize,
+    owner: Option<Arc<AtomicUsize>>,
 }
 
 impl Reservation {
@@ -71,8 +84,8 @@ impl Reservation {
     pub fn try_resize(&mut self, bytes: usize) -> bool {
         if bytes <= self.bytes {
             self.resize(bytes);
-        } else if RESULTS.try_grow(self.bytes, bytes) {
-            self.bytes = bytes;
+        } else if self.is_fair(bytes) && RESULTS.try_grow(self.bytes, bytes) {
+            self.note(bytes);
         }
         self.bytes == bytes
     }
@@ -85,12 +98,36 @@ impl Reservation {
         } else if bytes < self.bytes {
             reserved.fetch_sub(self.bytes - bytes, Ordering::Relaxed);
         }
-        self.bytes = bytes;
+        self.note(bytes);
     }
 
     /// Takes another one over.
     pub fn merge(&mut self, mut other: Self) {
-        self.bytes += std::mem::take(&mut other.bytes);
+        let bytes = self.bytes + other.bytes;
+        other.note(0);
+        if other.owner.is_some() {
+            self.note(0);
+            self.owner = other.owner.take();
+        }
+        self.note(bytes);
+    }
+
+    /// Whether its database may hold that much more.
+    fn is_fair(&mut self, bytes: usize) -> bool {
+        if self.bytes == 0 {
+            self.owner = OWNER.with_borrow(Clone::clone);
+        }
+        self.owner
+            .as_ref()
+            .is_none_or(|owner| RESULTS.is_fair(owner.load(Ordering::Relaxed) - self.bytes, bytes))
+    }
+
+    /// Sets its size, here and for its database.
+    fn note(&mut self, bytes: usize) {
+        if let Some(owner) = &self.owner {
+            owner.fetch_add(bytes.wrapping_sub(self.bytes), Ordering::Relaxed);
+        }
+        self.bytes = bytes;
     }
 }
 
@@ -113,6 +150,17 @@ impl Budget {
             reserved: AtomicUsize::new(0),
             shortages: AtomicU64::new(0),
         }
+    }
+
+    /// Half of what [`Self::try_grow`] allows, for a named database whose other results hold `others`.
+    fn is_fair(&self, others: usize, to: usize) -> bool {
+        let limit = self.limit.load(Ordering::Relaxed);
+        let share = if to <= SMALL_BYTES { 4 } else { 6 };
+        let is_fair = others + to <= limit / share || others <= limit / 8;
+        if !is_fair {
+            self.shortages.fetch_add(1, Ordering::Relaxed);
+        }
+        is_fair
     }
 
     /// Results get a third of the limit, and small ones up to half. One result may exceed that while

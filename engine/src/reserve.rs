@@ -12,7 +12,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rustix::fs::{FallocateFlags, fallocate};
 
@@ -26,6 +26,9 @@ const BYTES_MAX: u64 = 32 << 20;
 const HEADROOM_BYTES_MAX: u64 = 16 << 20;
 /// Stays free for small files: votes, and the high-water mark.
 const SPARE_BYTES: u64 = 64 << 10;
+
+/// Loans to named databases.
+static SHARED_LOANS: AtomicU64 = AtomicU64::new(0);
 
 /// Who wants the database file to grow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,8 +45,8 @@ pub(crate) enum Claim {
 #[derive(Default)]
 pub(crate) struct Reserve {
     path: PathBuf,
-    /// Of a named database: the reserve of `default`, which it uses instead.
-    shared: OnceLock<PathBuf>,
+    /// A named database uses the reserve of `default`, and leaves it to that engine to fill it.
+    is_shared: bool,
     /// The size that it should have; zero until [`Self::keep`] is called.
     bytes: AtomicU64,
     is_short: AtomicBool,
@@ -55,22 +58,28 @@ pub(crate) struct Reserve {
 pub(crate) struct Loan<'r>(&'r Reserve);
 
 impl Reserve {
-    /// The one beside this database. Touches no file.
+    /// The one that this database uses. Changes no file.
     pub(crate) fn of(database: &Path) -> Self {
+        let node = database.parent().and_then(disk::node_of);
+        let default = node.map(|node| node.join(disk::DATABASE_FILE));
         Self {
-            path: database.with_added_extension("reserve"),
+            path: default
+                .as_deref()
+                .unwrap_or(database)
+                .with_added_extension("reserve"),
+            is_shared: node.is_some(),
             ..Self::default()
         }
     }
 
-    /// Uses the reserve in a node's data directory, and leaves it to that directory's engine to fill it.
-    pub(crate) fn share(&self, node_dir: &Path) {
-        self.shared
-            .get_or_init(|| Self::of(&node_dir.join(disk::DATABASE_FILE)).path);
-    }
-
-    fn path(&self) -> &Path {
-        self.shared.get().unwrap_or(&self.path)
+    /// How far ahead a database of this size allocates. A node may have thousands of small named ones.
+    pub(crate) fn step(&self, database_bytes: u64) -> u64 {
+        let step = self.bytes() / 128;
+        if self.is_shared {
+            step.min(database_bytes / 16)
+        } else {
+            step
+        }
     }
 
     /// The size that it should have.
@@ -80,7 +89,7 @@ impl Reserve {
 
     /// What it holds. A sparse copy of the file holds nothing.
     pub(crate) fn held_bytes(&self) -> u64 {
-        std::fs::metadata(self.path()).map_or(0, |file| file.len().min(file.blocks() * 512))
+        std::fs::metadata(&self.path).map_or(0, |file| file.len().min(file.blocks() * 512))
     }
 
     /// True when the room was last seen below the floor for clients.
@@ -103,7 +112,11 @@ impl Reserve {
         if space.free_bytes < SPARE_BYTES {
             // Not without end: another program may take whatever becomes free.
             self.shorten(SPARE_BYTES, bytes / 4 * 3);
-        } else if wanted > held && !*is_lent && self.shared.get().is_none() {
+        } else if wanted > held
+            && !*is_lent
+            && !self.is_shared
+            && SHARED_LOANS.load(Ordering::Relaxed) == 0
+        {
             // A file system that cannot allocate leaves the node with the floors alone.
             let allocate = |file| Ok(fallocate(file, FallocateFlags::empty(), 0, wanted)?);
             self.open().and_then(allocate).ok();
@@ -112,7 +125,7 @@ impl Reserve {
 
     /// Makes space for the small files of a process that starts.
     pub(crate) fn release_for_start(&self) {
-        if (self.space()).is_some_and(|space| space.free_bytes < SPARE_BYTES) {
+        if !self.is_shared && (self.space()).is_some_and(|space| space.free_bytes < SPARE_BYTES) {
             self.release(SPARE_BYTES, 0);
         }
     }
@@ -155,6 +168,7 @@ impl Reserve {
     /// For a compaction, which may need the reserve and the space that it makes itself.
     pub(crate) fn lend(&self) -> Loan<'_> {
         *self.lock() = true;
+        SHARED_LOANS.fetch_add(self.is_shared.into(), Ordering::Relaxed);
         Loan(self)
     }
 
@@ -217,7 +231,7 @@ impl Reserve {
     fn open(&self) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(false).mode(0o600);
-        options.open(self.path())
+        options.open(&self.path)
     }
 
     fn lock(&self) -> MutexGuard<'_, bool> {
@@ -235,6 +249,7 @@ impl Loan<'_> {
 impl Drop for Loan<'_> {
     fn drop(&mut self) {
         *self.0.lock() = false;
+        SHARED_LOANS.fetch_sub(self.0.is_shared.into(), Ordering::Relaxed);
         self.0.keep();
     }
 }

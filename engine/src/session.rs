@@ -114,6 +114,9 @@ impl Session {
 
     /// Its statements run for this session of a client from now on, and are stopped when that is killed.
     pub fn set_activity(&mut self, activity: Activity) {
+        if let Some(tenant) = self.engine.tenant() {
+            activity.set_database(Some(tenant.clone()));
+        }
         self.activity = Some(activity);
         self.locks.is_introduced = false;
     }
@@ -477,7 +480,7 @@ impl Session {
         /// An instant cannot be any time away.
         const FOR_EVER: Duration = Duration::from_secs(1 << 30);
         let shared = self.shared();
-        shared.push_read(Waiting {
+        self.engine.push_read(Waiting {
             job,
             bytes,
             deadline: Instant::now() + shared.options.read_wait_max.min(FOR_EVER),

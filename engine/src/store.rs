@@ -31,12 +31,13 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use crate::adapter::{CaptureSetting, Connection, Database};
+use crate::budget::{Account, CACHES, CacheShare};
 use crate::corrections::recheck::{Recheck, last_opening};
-use crate::disk::{create_dir, sync_dir};
+use crate::disk::{create_dir, node_of, sync_dir};
 use crate::error::{Error, Result};
 use crate::gate::ReadGate;
 use crate::schema::{declared, spelling, texts};
-use crate::{corrections, names};
+use crate::{corrections, memory, names};
 
 pub use crate::adapter::table_exists;
 pub use crate::disk::{DATABASE_FILE, lock_dir};
@@ -51,6 +52,8 @@ pub const FORMAT_VERSION: i64 = 1;
 /// Page cache of a connection, in KiB, set explicitly: the engine's own default is 7.6 MB
 /// and is never given back.
 pub(crate) const CACHE_KIB_DEFAULT: u32 = 2_000;
+/// The page caches of all named databases share this part of the memory.
+const CACHES_DIVISOR: usize = 10;
 /// Checkpoints and the node's own writes are over within this time.
 const BUSY_WAIT_MAX: Duration = Duration::from_secs(5);
 
@@ -71,6 +74,8 @@ pub struct Store {
     /// None in a [scratch copy](Self::into_scratch).
     synchronous: Option<Synchronous>,
     cache_kib: u32,
+    /// Of a named database.
+    caches: Option<Arc<Account>>,
     gate: Arc<ReadGate>,
     turn: Arc<Mutex<()>>,
     capture: OnceLock<CaptureSetting>,
@@ -122,6 +127,7 @@ impl Store {
             database,
             synchronous: Some(synchronous),
             cache_kib,
+            caches: node_of(dir).map(|_| Arc::new(CACHES.account(true))),
             gate: Arc::new(ReadGate::new()),
             turn: Arc::default(),
             capture: OnceLock::new(),
@@ -245,7 +251,12 @@ impl Store {
                 "the database is in journal mode {mode:?}; Tidegate replicates in WAL mode only"
             )));
         }
-        let cache = format!("PRAGMA cache_size = -{}", self.cache_kib);
+        let mut kib = self.cache_kib as usize;
+        if let Some((caches, limit)) = self.caches.as_ref().zip(memory::limit()) {
+            let share = CacheShare::take(caches, kib << 10, limit / CACHES_DIVISOR);
+            kib = connection.cache_share.insert(share).bytes() >> 10;
+        }
+        let cache = format!("PRAGMA cache_size = -{kib}");
         connection.execute(&cache, &[])?;
         Ok(connection)
     }

@@ -1,7 +1,9 @@
 //! What sets the engine of a named database apart from that of its node's `default`.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use crate::log::meta::ClusterId;
 
@@ -9,9 +11,12 @@ use crate::log::meta::ClusterId;
 #[derive(Debug)]
 pub struct Tenant {
     id: ClusterId,
-    /// The node's data directory, whose reserve it shares.
+    name: OnceLock<String>,
+    /// The node's data directory.
     pub(crate) node_dir: PathBuf,
     size_limit: AtomicU64,
+    /// Bytes that its results hold.
+    pub(crate) results: Arc<AtomicUsize>,
 }
 
 impl Tenant {
@@ -19,9 +24,21 @@ impl Tenant {
     pub fn new(id: ClusterId, node_dir: PathBuf) -> Self {
         Self {
             id,
+            name: OnceLock::new(),
             node_dir,
             size_limit: AtomicU64::new(u64::MAX),
+            results: Arc::default(),
         }
+    }
+
+    /// Its name, once this node knows it.
+    pub fn name(&self) -> Option<&str> {
+        self.name.get().map(String::as_str)
+    }
+
+    /// A database never changes its name.
+    pub fn set_name(&self, name: &str) {
+        self.name.get_or_init(|| name.to_owned());
     }
 
     /// Its id.

@@ -40,6 +40,7 @@ pub(crate) mod remake;
 mod replay;
 mod rows;
 pub(crate) mod shared;
+mod size_limit;
 pub(crate) mod statement;
 pub(crate) mod step;
 pub(crate) mod suspendable;

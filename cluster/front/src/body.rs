@@ -23,19 +23,23 @@ pub struct BodyBudget {
     units: Arc<Semaphore>,
     /// Those of them that may be [retained](Retained).
     retainable: Arc<Semaphore>,
+    /// Of a named database: its part of each of the two.
+    own: Option<[Arc<Semaphore>; 2]>,
+    all_max: u64,
     one_max: u64,
     time_max: Duration,
 }
 
 /// A share of the budget for bytes that are held elsewhere; given back when dropped.
 pub struct Held {
-    _permit: OwnedSemaphorePermit,
+    permit: OwnedSemaphorePermit,
+    own: Option<OwnedSemaphorePermit>,
 }
 
 /// A body in memory; its share of the budget is given back when dropped.
 pub struct HeldBody {
     bytes: Bytes,
-    permit: Option<OwnedSemaphorePermit>,
+    permit: Option<Held>,
 }
 
 impl BodyBudget {
@@ -46,14 +50,19 @@ impl BodyBudget {
         Self {
             units: Arc::new(Semaphore::new(units)),
             retainable: Arc::new(Semaphore::new(units - units / 4)),
+            own: None,
+            all_max,
             one_max,
             time_max,
         }
     }
 
-    /// For a named database: it takes from the same memory.
+    /// For a named database: it takes up to half of the same memory, or what the largest body needs.
     pub fn share(&self) -> Self {
+        let bytes = (self.all_max / 2).max(self.one_max.saturating_add(UNIT - 1));
+        let own = Self::new(bytes, self.one_max, self.time_max);
         Self {
+            own: Some([own.units, own.retainable]),
             units: self.units.clone(),
             retainable: self.retainable.clone(),
             ..*self
@@ -62,13 +71,15 @@ impl BodyBudget {
 
     /// Counts bytes that have arrived and are kept for a while.
     pub fn hold(&self, bytes: usize) -> Result<Held, WireError> {
-        let permit = self.take((bytes as u64).div_ceil(UNIT))?;
-        Ok(Held { _permit: permit })
+        self.take((bytes as u64).div_ceil(UNIT))
     }
 
     /// An empty share, for what a connection keeps between its requests.
     pub fn retained(&self) -> Retained {
-        Retained::new([self.units.clone(), self.retainable.clone()])
+        Retained::new(
+            [self.units.clone(), self.retainable.clone()],
+            self.own.clone(),
+        )
     }
 
     /// Reads a body to its end.
@@ -89,7 +100,7 @@ impl BodyBudget {
     }
 
     async fn collect(&self, mut body: Body) -> Result<HeldBody, WireError> {
-        let mut permit: Option<OwnedSemaphorePermit> = None;
+        let mut permit: Option<Held> = None;
         let mut held = 0;
         let mut first = Bytes::new();
         let mut rest: Vec<u8> = Vec::new();
@@ -131,17 +142,20 @@ impl BodyBudget {
         Ok(HeldBody { bytes, permit })
     }
 
-    fn take(&self, units: u64) -> Result<OwnedSemaphorePermit, WireError> {
+    fn take(&self, units: u64) -> Result<Held, WireError> {
         let units = u32::try_from(units).unwrap_or(u32::MAX);
-        self.units
-            .clone()
-            .try_acquire_many_owned(units)
-            .map_err(|_| {
+        let take = |budget: &Arc<Semaphore>| {
+            budget.clone().try_acquire_many_owned(units).map_err(|_| {
                 WireError::new(
                     "TIDEGATE_OVERLOADED",
                     "no memory left for request bodies (http.request_memory); nothing was run",
                 )
             })
+        };
+        Ok(Held {
+            own: self.own.as_ref().map(|[own, _]| take(own)).transpose()?,
+            permit: take(&self.units)?,
+        })
     }
 
     fn too_large(&self) -> WireError {
@@ -155,10 +169,19 @@ impl BodyBudget {
     }
 }
 
+impl Held {
+    fn merge(&mut self, more: Self) {
+        self.permit.merge(more.permit);
+        if let Some((own, more)) = self.own.as_mut().zip(more.own) {
+            own.merge(more);
+        }
+    }
+}
+
 impl HeldBody {
     /// Lets go of the bytes, and keeps their share for what was made of them.
     pub fn decoded(self) -> Option<Held> {
-        self.permit.map(|permit| Held { _permit: permit })
+        self.permit
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::body::UNIT;
 
@@ -16,30 +16,33 @@ const FREE_BYTES: usize = 16 << 10;
 pub struct Retained {
     /// Of all requests, and of all that is retained.
     budgets: [Arc<Semaphore>; 2],
+    /// The same of a named database.
+    own: Option<[Arc<Semaphore>; 2]>,
     units: usize,
 }
 
 impl Retained {
-    pub(super) fn new(budgets: [Arc<Semaphore>; 2]) -> Self {
-        Self { budgets, units: 0 }
+    pub(super) fn new(budgets: [Arc<Semaphore>; 2], own: Option<[Arc<Semaphore>; 2]>) -> Self {
+        Self {
+            budgets,
+            own,
+            units: 0,
+        }
     }
 
     /// Makes the share cover so many bytes. False where it cannot grow, and stays as it was.
     pub fn resize(&mut self, bytes: usize) -> bool {
         let units = bytes.saturating_sub(FREE_BYTES).div_ceil(UNIT as usize);
+        let budgets = self.budgets.iter().chain(self.own.iter().flatten());
         if units > self.units {
             let more = u32::try_from(units - self.units).unwrap_or(u32::MAX);
-            let [all, retained] = &self.budgets;
-            let Ok(first) = retained.try_acquire_many(more) else {
+            let taken = budgets.rev().map(|budget| budget.try_acquire_many(more));
+            let Ok(taken) = taken.collect::<Result<Vec<_>, _>>() else {
                 return false;
             };
-            let Ok(second) = all.try_acquire_many(more) else {
-                return false;
-            };
-            first.forget();
-            second.forget();
+            taken.into_iter().for_each(SemaphorePermit::forget);
         } else if units < self.units {
-            for budget in &self.budgets {
+            for budget in budgets {
                 budget.add_permits(self.units - units);
             }
         }

@@ -54,7 +54,7 @@ impl Database {
         if bytes <= blocks.end {
             return Ok(());
         }
-        let more = bytes - blocks.end + reserve.bytes() / 128;
+        let more = bytes - blocks.end + reserve.step(bytes);
         reserve.grant(claim, more, || file.allocate(path, blocks.end, more))
     }
 }

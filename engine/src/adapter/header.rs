@@ -20,6 +20,14 @@ impl Connection {
         Ok(pages.unsigned_abs() * self.page_bytes())
     }
 
+    /// The same without free pages.
+    pub(crate) fn used_bytes(&mut self) -> Result<u64> {
+        let free = self.of_header("PRAGMA freelist_count", |it| it.freelist_pages.get().into())?;
+        Ok(self
+            .database_bytes()?
+            .saturating_sub(free.unsigned_abs() * self.page_bytes()))
+    }
+
     pub(crate) fn user_version(&mut self) -> Result<i64> {
         self.of_header("PRAGMA user_version", |it| it.user_version.get().into())
     }

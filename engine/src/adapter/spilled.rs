@@ -54,6 +54,20 @@ impl Connection {
         Ok(frames * self.page_bytes())
     }
 
+    /// A page as the open transaction sees it, with its own changes.
+    pub(crate) fn current_page(&mut self, number: u32) -> Result<Vec<u8>> {
+        use tc::IOExt;
+        let pager = self.inner.get_pager();
+        let read = contain(|| {
+            let (page, reading) = pager.io.block(|| pager.read_page(number.into()))?;
+            if let Some(reading) = reading {
+                pager.io.wait_for_completion(reading)?;
+            }
+            Ok(page.get_contents().as_ptr().to_vec())
+        });
+        read.map_err(|error| self.note(error))
+    }
+
     /// Has COMMIT write only the changed pages that are in the cache. The others are in the log already, and its
     /// commit frame covers them, as in SQLite. No statement may be running. After an error, roll back.
     pub fn commit_only_cached_pages(&mut self) -> Result<()> {

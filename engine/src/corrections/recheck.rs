@@ -11,7 +11,7 @@ use std::path::Path;
 use super::{dependents, reindex};
 use crate::adapter::{Connection, table_exists};
 use crate::checks::index_check::{Index, Sum};
-use crate::disk::LOCK_FILE;
+use crate::disk::{LOCK_FILE, node_of};
 use crate::error::Result;
 use crate::log::meta;
 use crate::names::CORRECTED_TABLE;
@@ -22,8 +22,12 @@ use crate::sqlite_file::walk::Seen;
 /// Indexes in doubt, each with the entries that it should have.
 pub(crate) struct Recheck(Vec<(Index, Sum)>);
 
-/// Tells one opening of a data directory from the next.
+/// Tells one opening of a data directory from the next. No earlier release opens a named database, so all its openings
+/// count as one.
 pub(crate) fn last_opening(dir: &Path) -> String {
+    if node_of(dir).is_some() {
+        return "named".to_owned();
+    }
     let lock = std::fs::metadata(dir.join(LOCK_FILE));
     lock.map_or_else(
         |_| String::new(),
@@ -69,6 +73,10 @@ impl Recheck {
             outcome = outcome.and(connection.execute(&reindex(index), &[]).map(drop));
         }
         outcome?;
-        connection.in_transaction(|it| meta::set_indexes_checked(it, &last_opening(dir)))
+        let opening = last_opening(dir);
+        if meta::indexes_checked(connection)?.as_deref() == Some(opening.as_str()) {
+            return Ok(());
+        }
+        connection.in_transaction(|it| meta::set_indexes_checked(it, &opening))
     }
 }

@@ -4,13 +4,14 @@
 //! transaction that nobody waits for is never rolled back for being idle. The same holds for a session's table locks.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::oneshot;
 
 use crate::activity::Activity;
+use crate::budget::{Account, JOURNALS};
 use crate::ddl::fold;
 use crate::error::{Error, Result};
 use crate::locking::phantoms::{Phantoms, Suspects};
@@ -32,10 +33,9 @@ pub(crate) const LOCK_BYTES: usize = 256;
 const SERIAL_WAIT_LOGGED: Duration = Duration::from_secs(1);
 
 /// See the module's head.
-#[derive(Default)]
 pub(crate) struct Locks {
     state: Mutex<State>,
-    bytes: Arc<AtomicUsize>,
+    bytes: Arc<Account>,
 }
 
 /// A transaction, as the holder of locks.
@@ -56,7 +56,7 @@ pub(crate) struct Expired {
 
 /// Memory of a journal or of locks, counted until this is dropped.
 pub(crate) struct Charge {
-    total: Arc<AtomicUsize>,
+    total: Arc<Account>,
     bytes: usize,
 }
 
@@ -117,11 +117,8 @@ impl Charge {
     /// Counts more. False, and nothing is counted, when that is beyond a limit.
     pub(crate) fn grow(&mut self, bytes: usize) -> bool {
         let all = memory::limit().map_or(BYTES_MAX_DEFAULT, |limit| limit / MEMORY_DIVISOR);
-        let add = |total: usize| Some(total + bytes).filter(|total| *total <= all);
         let fits = self.bytes + bytes <= TRANSACTION_BYTES_MAX.min(all / 4)
-            && (self.total)
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, add)
-                .is_ok();
+            && self.total.try_add(bytes, all);
         self.bytes += if fits { bytes } else { 0 };
         fits
     }
@@ -130,7 +127,7 @@ impl Charge {
     pub(crate) fn shrink(&mut self, bytes: usize) {
         let bytes = bytes.min(self.bytes);
         self.bytes -= bytes;
-        self.total.fetch_sub(bytes, Ordering::Relaxed);
+        self.total.subtract(bytes);
     }
 }
 
@@ -162,6 +159,13 @@ impl Open {
 }
 
 impl Locks {
+    pub(crate) fn new(is_named: bool) -> Self {
+        Self {
+            state: Mutex::default(),
+            bytes: Arc::new(JOURNALS.account(is_named)),
+        }
+    }
+
     /// Nothing is counted yet.
     pub(crate) fn charge(&self) -> Charge {
         Charge {
@@ -521,7 +525,7 @@ impl Locks {
             suspended: suspended.count() as u64,
             waiting: state.waiters.len() as u64,
             locks: state.table.locks() as u64,
-            memory_bytes: self.bytes.load(Ordering::Relaxed) as u64,
+            memory_bytes: self.bytes.bytes() as u64,
             events: state.events.clone(),
             pinned: state.pinned.clone(),
         }

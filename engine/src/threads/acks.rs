@@ -29,6 +29,7 @@ use crate::error::{Error, Result};
 pub(crate) struct Acks {
     wanted: usize,
     wait_max: Duration,
+    is_quiet: bool,
     state: Mutex<State>,
 }
 
@@ -56,8 +57,14 @@ impl Acks {
         Self {
             wanted,
             wait_max,
+            is_quiet: false,
             state: Mutex::default(),
         }
+    }
+
+    /// For a named database, whose replicas attach at each opening: that is not logged.
+    pub(crate) fn quiet(self, is_quiet: bool) -> Self {
+        Self { is_quiet, ..self }
     }
 
     /// The positions that the attached replicas have acknowledged, one for each of them.
@@ -66,7 +73,9 @@ impl Acks {
         let mut state = self.lock();
         let was_enough = state.attached >= self.wanted;
         state.attached = applied.len();
-        self.tell(was_enough, state.attached);
+        if !self.is_quiet {
+            self.tell(was_enough, state.attached);
+        }
         let reached = self
             .wanted
             .checked_sub(1)

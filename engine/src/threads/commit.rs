@@ -15,6 +15,7 @@ use crate::error::{Error, Result};
 use crate::log::logged::{self, Ledger, Sealed};
 use crate::reserve::Claim;
 use crate::threads::shared::Shared;
+use crate::threads::size_limit;
 
 /// Why a transaction was not committed.
 #[derive(Debug, Clone)]
@@ -89,9 +90,12 @@ pub(crate) fn commit(
     }
 }
 
-/// Fails when the disk has no room for the transaction.
+/// Fails when the size limit or the disk has no room for the transaction.
 fn admit(connection: &mut Connection, sealed: Sealed, shared: &Shared) -> Result<Sealed> {
     if sealed.moved() {
+        if let Some(limit) = shared.tenant.as_ref().and_then(|it| it.size_limit()) {
+            size_limit::check(connection, sealed, &shared.store, limit)?;
+        }
         let is_deletion = |connection: &mut Connection| sealed.is_deletion(connection);
         (shared.store.database()).admit(connection, Claim::Client, 0, is_deletion)?;
     }
@@ -133,7 +137,11 @@ fn sort_seal_failure(error: Error, shared: &Shared) -> CommitFailure {
                 format!("{message}; it was rolled back, because no replica would ever see it"),
             ))
         }
-        Error::NoSpace(_) => CommitFailure::NoSpace(error),
+        Error::NoSpace(_)
+        | Error::Sql {
+            code: "SQLITE_FULL",
+            ..
+        } => CommitFailure::NoSpace(error),
         // Before COMMIT nothing is durable, so the caller's rollback settles it.
         other => CommitFailure::Uncaptured(other),
     }

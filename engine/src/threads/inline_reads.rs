@@ -57,6 +57,7 @@ impl Here {
         let try_lock = |slot: usize| Some((slot, self.readers[slot].try_lock().ok()?));
         let (slot, mut reader) = slots.find_map(try_lock)?;
         LAST.set(slot);
+        reader.as_mut()?.connect()?;
         sparing(self.spared, || reader.as_mut()?.read_briefly(statement))
     }
 

@@ -7,6 +7,8 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::budget::{Account, WRITES};
+
 /// Why an entry was not taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Refused {
@@ -36,7 +38,7 @@ pub(crate) struct Queue<T> {
 
 struct State<T> {
     entries: VecDeque<(T, usize)>,
-    bytes: usize,
+    bytes: Account,
     closed: bool,
     /// Threads that wait for an entry: without one nobody need be woken, which is a system call.
     waiting: usize,
@@ -45,10 +47,15 @@ struct State<T> {
 impl<T> Queue<T> {
     /// An empty queue with its bounds.
     pub(crate) fn new(entries_max: usize, bytes_max: usize) -> Self {
+        Self::of_database(entries_max, bytes_max, false)
+    }
+
+    /// The same for any database. The bound in bytes is that of the whole node.
+    pub(crate) fn of_database(entries_max: usize, bytes_max: usize, is_named: bool) -> Self {
         Self {
             state: Mutex::new(State {
                 entries: VecDeque::new(),
-                bytes: 0,
+                bytes: WRITES.account(is_named),
                 closed: false,
                 waiting: 0,
             }),
@@ -75,11 +82,12 @@ impl<T> Queue<T> {
             return Err((entry, Refused::Closed));
         }
         let too_many = state.entries.len() >= self.entries_max;
-        let too_large = !state.entries.is_empty() && state.bytes + bytes > self.bytes_max;
+        let too_large = !state.entries.is_empty()
+            && state.bytes.bytes() + bytes > state.bytes.allowance(self.bytes_max);
         if is_bounded && (too_many || too_large) {
             return Err((entry, Refused::Full));
         }
-        state.bytes += bytes;
+        state.bytes.add(bytes);
         state.entries.push_back((entry, bytes));
         let is_awaited = state.waiting > 0;
         drop(state);
@@ -133,7 +141,7 @@ impl<T> Queue<T> {
             if !wanted(entry) {
                 at += 1;
             } else if let Some((entry, bytes)) = state.entries.remove(at) {
-                state.bytes -= bytes;
+                state.bytes.subtract(bytes);
                 taken.push(entry);
             }
         }
@@ -164,7 +172,7 @@ impl<T> Queue<T> {
 impl<T> State<T> {
     fn take_front(&mut self) -> Option<T> {
         let (entry, bytes) = self.entries.pop_front()?;
-        self.bytes -= bytes;
+        self.bytes.subtract(bytes);
         Some(entry)
     }
 }

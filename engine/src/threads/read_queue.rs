@@ -16,6 +16,7 @@ use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::budget::{Account, READS};
 use crate::memory::Reservation;
 use crate::options::Options;
 use crate::threads::jobs::ReadJob;
@@ -53,6 +54,7 @@ pub(crate) struct ReadQueue {
     /// Of each line: long reads that wait keep no short one out.
     entries_max: usize,
     bytes_max: usize,
+    account: Account,
 }
 
 #[derive(Default)]
@@ -86,7 +88,7 @@ pub(crate) fn threads(options: &Options) -> usize {
 
 impl ReadQueue {
     /// An empty queue.
-    pub(crate) fn new(options: &Options) -> Self {
+    pub(crate) fn new(options: &Options, is_named: bool) -> Self {
         let readers = options.readers.max(1);
         Self {
             state: Mutex::new(State {
@@ -96,6 +98,7 @@ impl ReadQueue {
             changed: Condvar::new(),
             entries_max: options.read_queue_max,
             bytes_max: options.queue_bytes_max,
+            account: READS.account(is_named),
         }
     }
 
@@ -113,7 +116,8 @@ impl ReadQueue {
         };
         let line = &mut state.lines[index];
         let is_full = |line: &Line| {
-            let too_large = !line.reads.is_empty() && line.bytes + read.bytes > self.bytes_max;
+            let too_large = !line.reads.is_empty()
+                && line.bytes + read.bytes > self.account.allowance(self.bytes_max);
             too_large || line.reads.len() >= self.entries_max
         };
         if is_full(line) {
@@ -124,6 +128,7 @@ impl ReadQueue {
         }
         line.bytes += read.bytes;
         line.reads.push_back(read);
+        self.account.set(state.bytes());
         state.first_deadline = Some(state.first_deadline.map_or(deadline, |d| d.min(deadline)));
         let is_awaited = state.idle > 0;
         drop(state);
@@ -143,9 +148,11 @@ impl ReadQueue {
             let now = Instant::now();
             let expired = state.expire(now);
             if !expired.is_empty() {
+                self.account.set(state.bytes());
                 return Next::Expired(expired);
             }
             if let Some(next) = state.take() {
+                self.account.set(state.bytes());
                 return next;
             }
             if state.closed {
@@ -191,6 +198,12 @@ impl ReadQueue {
         self.changed.notify_all();
     }
 
+    /// True when a thread would take one more read at once.
+    pub(crate) fn has_spare_thread(&self) -> bool {
+        let state = self.lock();
+        state.idle > state.len()
+    }
+
     /// Reads waiting.
     pub(crate) fn len(&self) -> usize {
         self.lock().len()
@@ -202,6 +215,10 @@ impl ReadQueue {
 }
 
 impl State {
+    fn bytes(&self) -> usize {
+        self.lines.iter().map(|line| line.bytes).sum()
+    }
+
     fn len(&self) -> usize {
         self.lines.iter().map(|line| line.reads.len()).sum()
     }

@@ -26,7 +26,7 @@ use crate::supervision;
 use crate::threads::inline_reads;
 use crate::threads::jobs::ReadJob;
 use crate::threads::known::Class;
-use crate::threads::read_queue::{self, Next, Waiting};
+use crate::threads::read_queue::{Next, Waiting};
 use crate::threads::shared::{STACK_BYTES, Shared};
 use crate::threads::statement::{self, NO_RESULT_MEMORY, RunLimits, Statement};
 
@@ -38,18 +38,13 @@ const SCHEMA_RETRIES_MAX: u32 = 20;
 /// the error. The checkpoint emptied the log, so the next one is as many writes away.
 const CHECKPOINT_RETRIES_MAX: u32 = 3;
 
-/// Starts the reader threads.
-pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<Vec<JoinHandle<()>>> {
-    (0..read_queue::threads(&shared.options))
-        .map(|slot| {
-            let mut reader = Reader::open(shared, slot)?;
-            let thread = thread::Builder::new()
-                .name(format!("reader-{slot}"))
-                .stack_size(STACK_BYTES)
-                .spawn(move || reader.work())?;
-            Ok(thread)
-        })
-        .collect()
+/// Starts a reader thread.
+pub(crate) fn spawn(shared: &Arc<Shared>, slot: usize) -> Result<JoinHandle<()>> {
+    let mut reader = Reader::open(shared, slot)?;
+    let thread = thread::Builder::new().name(format!("reader-{slot}"));
+    Ok(thread
+        .stack_size(STACK_BYTES)
+        .spawn(move || reader.work())?)
 }
 
 /// How far the read on this thread has come.
@@ -85,10 +80,14 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// Opens the connection. What it runs is noted under `slot`.
+    /// Opens the connection; that of a named database at its first read. What it runs is noted under `slot`.
     pub(crate) fn open(shared: &Arc<Shared>, slot: usize) -> Result<Self> {
         Ok(Self {
-            connection: Some(shared.store.reader()?),
+            connection: shared
+                .tenant
+                .is_none()
+                .then(|| shared.store.reader())
+                .transpose()?,
             describing: None,
             known: None,
             shared: shared.clone(),
@@ -96,7 +95,17 @@ impl Reader {
         })
     }
 
+    /// Opens the connection if there is none. `None` when that is not possible at once.
+    pub(crate) fn connect(&mut self) -> Option<()> {
+        if self.connection.is_none() {
+            let _pass = self.shared.store.gate().try_enter()?;
+            self.connection = Some(self.shared.store.reader().ok()?);
+        }
+        Some(())
+    }
+
     fn work(&mut self) {
+        self.shared.adopt_thread();
         let (slot, class) = (Class::Short, Class::Short);
         let progress = Rc::new(Cell::new(Progress { slot, class }));
         slice_time(self.shared.clone(), progress.clone());

@@ -105,19 +105,21 @@ impl Shared {
         facts: CurrentFacts,
         (head, floor): (Seq, Seq),
         (high_water, files): (HighWater, OpenFiles),
+        tenant: Option<Arc<Tenant>>,
     ) -> Self {
+        let is_named = tenant.is_some();
         let here = options.reads_here + usize::from(options.reads_here > 0);
         let readers = read_queue::threads(&options) + here;
         Self {
             counters: Counters::new(),
-            acks: Acks::new(options.ack, options.ack_wait_max),
+            acks: Acks::new(options.ack, options.ack_wait_max).quiet(is_named),
             facts,
             schema_changed: LastChange::default(),
-            writes: Queue::new(options.write_queue_max, options.queue_bytes_max),
-            reads: ReadQueue::new(&options),
+            writes: Queue::of_database(options.write_queue_max, options.queue_bytes_max, is_named),
+            reads: ReadQueue::new(&options, is_named),
             reading: (0..readers).map(|_| Mutex::new(None)).collect(),
             transactions: Transactions::new(options.transactions_max),
-            locks: Locks::default(),
+            locks: Locks::new(is_named),
             head: watch::Sender::new(Head {
                 seq: head,
                 committed_ms: clock::now_ms(),
@@ -130,7 +132,7 @@ impl Shared {
             compaction: Latest::default(),
             fence: Fence::default(),
             node_fence: OnceLock::new(),
-            tenant: None,
+            tenant,
             has_databases: watch::Sender::new(false),
             panics: Mutex::new(Vec::new()),
             committing: Mutex::new(None),
@@ -140,6 +142,13 @@ impl Shared {
             led_since: OnceLock::new(),
             options,
             store,
+        }
+    }
+
+    /// Call it first on each thread that runs statements: their results count for this database.
+    pub(crate) fn adopt_thread(&self) {
+        if let Some(tenant) = &self.tenant {
+            crate::memory::count_thread_in(tenant.results.clone());
         }
     }
 

@@ -70,6 +70,7 @@ fn spawn_thread(shared: Arc<Shared>) -> Result<()> {
         .name("transaction".into())
         .stack_size(STACK_BYTES)
         .spawn(move || {
+            shared.adopt_thread();
             Worker::new(shared).work();
             drop(alive);
         })

@@ -70,7 +70,10 @@ pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(Arc<Writer>, JoinHandle<()>
     let thread = thread::Builder::new()
         .name("writer".into())
         .stack_size(STACK_BYTES)
-        .spawn(move || while of_thread.contained(Writer::work).is_none() {})?;
+        .spawn(move || {
+            of_thread.shared.adopt_thread();
+            while of_thread.contained(Writer::work).is_none() {}
+        })?;
     Ok((writer, thread))
 }
 
@@ -311,7 +314,8 @@ pub(crate) fn answer_probes(shared: &Shared) {
 pub(crate) fn waited_too_long(shared: &Shared, lock: Option<String>) -> Error {
     let message =
         "the write waited too long for the write lock and was not executed; try again in a moment";
-    let holder = describe_write_lock_holder(shared.options.permit_wait_max);
+    let database = shared.tenant.as_ref().map(|tenant| tenant.id());
+    let holder = describe_write_lock_holder(database, shared.options.permit_wait_max);
     match holder.or(lock.map(|lock| format!("it needs {lock}"))) {
         Some(holder) => shared.overloaded("permit_wait", &format!("{message}: {holder}")),
         None => shared.overloaded("permit_wait", message),

@@ -1,0 +1,152 @@
+//! Memory that the databases of a node share. A named database gets at most half of a budget.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+/// Journals and locks of transactions.
+pub(crate) static JOURNALS: Pool = Pool::new();
+/// Writes that wait.
+pub(crate) static WRITES: Pool = Pool::new();
+/// Reads that wait.
+pub(crate) static READS: Pool = Pool::new();
+/// Page caches of named databases.
+pub(crate) static CACHES: Pool = Pool::new();
+
+/// No page cache is made smaller than this.
+const CACHE_BYTES_MIN: usize = 1 << 20;
+
+/// What the databases of this process hold of one budget.
+pub(crate) struct Pool {
+    default: AtomicUsize,
+    named: AtomicUsize,
+}
+
+/// What one database holds of it.
+pub(crate) struct Account {
+    pool: &'static Pool,
+    is_named: bool,
+    bytes: AtomicUsize,
+}
+
+/// The page cache of a connection, counted until this is dropped.
+pub(crate) struct CacheShare {
+    account: Arc<Account>,
+    bytes: usize,
+}
+
+impl Pool {
+    const fn new() -> Self {
+        Self {
+            default: AtomicUsize::new(0),
+            named: AtomicUsize::new(0),
+        }
+    }
+
+    pub(crate) fn account(&'static self, is_named: bool) -> Account {
+        Account {
+            pool: self,
+            is_named,
+            bytes: AtomicUsize::new(0),
+        }
+    }
+}
+
+impl Account {
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes.load(Relaxed)
+    }
+
+    /// The most that it may hold now, of a budget of this size.
+    pub(crate) fn allowance(&self, budget: usize) -> usize {
+        let named = self.pool.named.load(Relaxed);
+        if !self.is_named {
+            return budget.saturating_sub(named);
+        }
+        let others = named.saturating_sub(self.bytes()) + self.pool.default.load(Relaxed);
+        budget.saturating_sub(others).min(budget / 2)
+    }
+
+    /// False, and nothing is counted, beyond its allowance.
+    pub(crate) fn try_add(&self, bytes: usize, budget: usize) -> bool {
+        let allowance = self.allowance(budget);
+        let add = |own: usize| Some(own + bytes).filter(|own| *own <= allowance);
+        let fits = self.bytes.fetch_update(Relaxed, Relaxed, add).is_ok();
+        if fits {
+            self.total().fetch_add(bytes, Relaxed);
+        }
+        fits
+    }
+
+    pub(crate) fn add(&self, bytes: usize) {
+        self.bytes.fetch_add(bytes, Relaxed);
+        self.total().fetch_add(bytes, Relaxed);
+    }
+
+    pub(crate) fn subtract(&self, bytes: usize) {
+        self.bytes.fetch_sub(bytes, Relaxed);
+        self.total().fetch_sub(bytes, Relaxed);
+    }
+
+    /// For an account that is changed under a lock.
+    pub(crate) fn set(&self, bytes: usize) {
+        let own = self.bytes();
+        if bytes > own {
+            self.add(bytes - own);
+        } else if bytes < own {
+            self.subtract(own - bytes);
+        }
+    }
+
+    fn total(&self) -> &AtomicUsize {
+        if self.is_named {
+            &self.pool.named
+        } else {
+            &self.pool.default
+        }
+    }
+}
+
+impl Drop for Account {
+    fn drop(&mut self) {
+        self.set(0);
+    }
+}
+
+impl CacheShare {
+    /// Caches get smaller as the budget runs out, so that a connection never waits for one.
+    pub(crate) fn take(account: &Arc<Account>, wanted: usize, budget: usize) -> Self {
+        let left = account.allowance(budget).saturating_sub(account.bytes());
+        let bytes = wanted.min((left / 4).max(CACHE_BYTES_MIN));
+        account.add(bytes);
+        Self {
+            account: account.clone(),
+            bytes,
+        }
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+}
+
+impl Drop for CacheShare {
+    fn drop(&mut self) {
+        self.account.subtract(self.bytes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_named_database_gets_half_and_default_the_rest() {
+        static POOL: Pool = Pool::new();
+        let [default, a, b] = [false, true, true].map(|is_named| POOL.account(is_named));
+        assert!(a.try_add(50, 100) && !a.try_add(1, 100));
+        assert!(default.try_add(30, 100));
+        assert_eq!((b.allowance(100), default.allowance(100)), (20, 50));
+        drop(a);
+        assert_eq!((b.allowance(100), default.allowance(100)), (50, 100));
+    }
+}
