@@ -54,6 +54,7 @@ use crate::control::recovery::Outset;
 use crate::control::service::Service;
 use crate::control::{self, Control, Links};
 use crate::dashboard::{self, Dashboard};
+use crate::databases::{Resolver, Shared};
 use crate::front::authentication::Authentication;
 use crate::front::body::BodyBudget;
 use crate::front::hrana::streams::Streams;
@@ -121,6 +122,12 @@ async fn serve(
     let node = Node::new(config, extra, sizes)?;
     node.serve_health(health);
     node.retain_for_feed(extra.changes_retention);
+    let is_empty = !node
+        .config
+        .node
+        .data_dir
+        .join(tidegate_engine::disk::DATABASE_FILE)
+        .exists();
     let prepared = async {
         node.consult_archive(extra.restore_if_empty).await?;
         node.prepare_recovery().await
@@ -155,7 +162,7 @@ async fn serve(
             () = signals.any() => return Ok(Ended::BySignal),
         }
         node.tasks.spawn("role", keeper.run());
-        node.archive(extra.restore_if_empty);
+        node.archive(extra.restore_if_empty, is_empty, databases.clone());
     } else {
         drop(keeper);
     }
@@ -315,7 +322,7 @@ impl Node {
             status: self.status.subscribe(),
             bounds,
             engine: self.slot.clone(),
-            metrics: Metrics::new(self.config.is_open_to_others()),
+            metrics: Metrics::new(self.config.is_open_to_others()).with(self.databases.clone()),
             guards: self.guards,
             test_now: Notify::new(),
         });
@@ -469,7 +476,9 @@ impl Node {
         self.hear_acknowledgements();
         self.keep_log_short();
         let stopping = self.tasks.stopping();
-        let tell = replication_status::tell_peers(self.status.subscribe(), facts, stopping);
+        let (named, status) = (self.databases.clone(), self.status.subscribe());
+        let are_ready = move || !matches!(named.get().and_then(|it| it.readiness()), Some(Err(_)));
+        let tell = replication_status::tell_peers_with(are_ready, status, facts, stopping);
         self.tasks.spawn("peer facts", tell);
         meetings
     }
@@ -501,7 +510,7 @@ impl Node {
     }
 
     /// `is_restored`: at each start without a database.
-    fn archive(&self, is_restored: bool) {
+    fn archive(&self, is_restored: bool, was_empty: bool, databases: Arc<Databases>) {
         let Some(backup) = self.config.backup.clone() else {
             return;
         };
@@ -518,10 +527,18 @@ impl Node {
             beside: Mutex::default(),
         };
         let (tasks, stopping) = (&self.archiving, self.archiving.stopping());
-        match is_restored {
-            true => tasks.spawn("archive", archiver.run_with_successors(stopping)),
-            false => tasks.spawn("archive", archiver.run_with_peers(self.settings, stopping)),
-        }
+        let (peers, status) = ((!is_restored).then_some(self.settings), self.status.clone());
+        tasks.spawn("archive", async move {
+            if is_restored
+                && was_empty
+                && !empty::wait_for_named(&databases, &status, &stopping).await
+            {
+                return Ok(());
+            }
+            archiver
+                .run_beside(peers, databases.archive_problem(), stopping)
+                .await
+        });
     }
 
     /// What the client listeners need of `default`.
@@ -567,24 +584,42 @@ impl Node {
         });
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
         let probes = probes.layer(Extension(self.members.clone()));
-        let others = probes.merge(admin::router(admin));
+        let others = probes.merge(
+            admin::router(admin.clone())
+                .layer(Extension(databases.clone()))
+                .layer(Extension(databases.clone())),
+        );
+        let others = others.merge(crate::databases::router(databases));
         let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));
         let auth = self.guards.desk.map(Authentication::new);
         let with =
             |more: Router| front::router_with(frontend.clone(), auth, others.clone().merge(more));
+        let mut shared = Shared {
+            dashboard: None,
+            databases: databases.clone(),
+            admin,
+            routes: databases.feed_router(self.tasks.clone()),
+        };
+        shared.routes = shared.routes.merge(health::database_routes(health.clone()));
         let routes = match &self.dashboard {
             Some(ui) => {
                 let Extension(versions) = self.peer_versions();
                 let reports =
                     dashboard::report_routes(health.clone(), versions, role.follower.clone());
-                ui.answer_with(with(reports));
+                let mut relayed = shared.clone();
+                relayed.routes = relayed
+                    .routes
+                    .merge(dashboard::database_reports(health.clone()));
+                ui.answer_with(Resolver::new(relayed, auth, with(reports)).router());
+                shared.dashboard = Some(ui.clone());
                 ui.admit_own_pages(with(dashboard::router(ui.clone())))
             }
             None => with(dashboard::turned_off()),
         };
-        self.serve_locally(routes.clone(), limits);
-        let routes = front::direct::around(routes, frontend.clone(), auth);
+        let resolver = Resolver::new(shared, auth, routes);
+        self.serve_locally(resolver.clone().router(), limits);
+        let routes = resolver.routes();
         let serve = listener::serve_with(socket, self.guards, routes, limits, self.tasks.clone());
         self.tasks.spawn("client listener", serve);
         self.tasks.spawn("stream expiry", expire(frontend.clone()));

@@ -3,6 +3,7 @@
 //! Its engine is open only on demand. One task opens and closes it (`life`), as the primary's (`leading`) or as a
 //! replica's (`following`). Everybody else states a wish, and waits.
 
+mod changes;
 mod fingerprint;
 mod following;
 mod leading;
@@ -60,18 +61,24 @@ pub struct Database {
     server: Mutex<Option<ReplicationServer<PeerService>>>,
 }
 
-struct Opener(Weak<Database>);
+struct Opener(Weak<Database>, Arc<Tenant>);
 
 impl Database {
     pub(crate) fn new(host: Arc<Host>, id: Id) -> Arc<Self> {
         let (parts, node) = (&host.parts, &host.parts.frontend);
         let cluster = id.cluster_id(&node.status.borrow().cluster_id);
         let tenant = Arc::new(Tenant::new(cluster, parts.config.node.data_dir.clone()));
+        if let Some(row) = host.view.borrow().rows.get(&id) {
+            tenant.set_name(row.name.as_str());
+        }
         let options = Options {
             data_dir: host.files.dir(id),
             ..parts.mount.options().clone()
         };
-        let mount = Arc::new(Mount::for_tenant(options, tenant.clone()));
+        let counted = host.clone();
+        let mount = Mount::for_tenant(options, tenant.clone())
+            .observed(move |engine, is_open| counted.tally.note_engine(id, engine, is_open));
+        let mount = Arc::new(mount);
         let status = watch::Sender::new(NodeStatus {
             cluster_id: cluster.to_string(),
             ..NodeStatus::starting(parts.node.as_str(), &parts.config.cluster.name)
@@ -89,7 +96,10 @@ impl Database {
             .as_ref()
             .map(|url| format!("{}/db/{name}/", url.trim_end_matches('/')));
         Arc::new_cyclic(|this| {
-            let engine = EngineSlot::on_demand(mount.current(), Arc::new(Opener(this.clone())));
+            let engine = EngineSlot::on_demand(
+                mount.current(),
+                Arc::new(Opener(this.clone(), tenant.clone())),
+            );
             let limits = ForwardLimits {
                 idle_sessions_max: 4,
                 ..ForwardLimits::default()
@@ -123,7 +133,7 @@ impl Database {
             Self {
                 id,
                 frontend: Arc::new(frontend),
-                followers: Arc::default(),
+                followers: host.tally.followers(),
                 follower: watch::Sender::new(None),
                 demand: Arc::new(Demand::new(EngineSlot::new(mount.current()))),
                 files: Arc::default(),
@@ -297,6 +307,10 @@ impl Database {
 }
 
 impl OnDemand for Opener {
+    fn tenant(&self) -> &Arc<Tenant> {
+        &self.1
+    }
+
     fn acquire(&self) -> Pin<Box<dyn Future<Output = Result<InUse, Unavailable>> + Send + '_>> {
         Box::pin(async {
             let database = self

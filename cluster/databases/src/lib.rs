@@ -11,29 +11,46 @@
 //! | `database`, `demand`, `places` | one database; who wants it open; the limit on open ones |
 //! | [`files`] | the directories, and what is noted of a closed database |
 //! | `wire`, `service`, `link` | calls between nodes: their bodies, the side that answers, and the replica's side |
+//! | `feeds` | the change feeds that have subscribers |
 //! | `chores`, `upkeep` | a replica's queue of databases to copy and verify; roles and clean-up |
+//! | `archiving`, `archive_book`, [`archived`] | writing the archives; how far they are; restoring them offline |
+//! | `copies`, `importing`, `uploads`, `on_demand` | forks, restores, imports and backups in a running cluster |
 //! | `elections`, [`report`] | answers for the control plane, and for operators |
+//! | `inspecting` | the checks and repairs that operators ask for |
+//! | [`standing`], [`tally`] | the replicas' states and lags; counters that outlast an opening |
 //!
 //! Internal to Tidegate.
 
+mod archive_book;
+pub mod archived;
+mod archiving;
 pub mod catalog;
 mod cataloging;
 mod chores;
+mod copies;
 mod database;
 mod databases;
 mod demand;
 mod elections;
+mod enabling;
 mod error;
+mod feeds;
 pub mod files;
 mod host;
+mod importing;
+mod inspecting;
 pub mod ledger;
 mod link;
 mod name;
+mod on_demand;
 mod orders;
 mod places;
 pub mod report;
 mod service;
+pub mod standing;
+pub mod tally;
 mod upkeep;
+mod uploads;
 mod wire;
 
 pub use database::Database;
@@ -41,4 +58,5 @@ pub use databases::Databases;
 pub use demand::Hold;
 pub use host::Parts;
 pub use name::{DEFAULT, Id, Name};
+pub use uploads::check_import_size;
 pub use wire::{Done, Order};

@@ -128,7 +128,7 @@ impl Databases {
                 let page = self.host.ledger().own.page(after);
                 encode(page)
             }
-            Question::Watch { term, after } => encode(self.bulletin(term, after).await?),
+            Question::Watch { term, after } => encode(self.bulletin(node, term, after).await?),
             Question::Report {
                 term,
                 member,
@@ -140,16 +140,27 @@ impl Databases {
                 .wait_acknowledged(mark)
                 .await
                 .map(encode)?,
+            Question::FeedsUsed(ids) => {
+                self.note_feeds_used(ids).await;
+                encode(())
+            }
+            Question::Found(number, finding) => {
+                let inspections = &mut self.host.ledger().inspections;
+                encode(inspections.note(number, node, finding, Instant::now()))
+            }
             Question::Revision => {
                 self.leading()?;
                 self.refresh().await?;
                 encode(self.host.view.borrow().revision)
             }
+            Question::Upload(id, offset, piece) => {
+                self.receive(id, offset, piece).await.map(encode)?
+            }
             Question::Order(order) => encode(self.carry_out(order).await?),
         })
     }
 
-    async fn bulletin(&self, known: u64, after: u64) -> Result<Bulletin> {
+    async fn bulletin(&self, node: &str, known: u64, after: u64) -> Result<Bulletin> {
         let mut news = self.host.news.subscribe();
         if self.leading()?.0 == known && self.host.ledger().announced <= after {
             let has_moved = self.host.ledger().own.version() > after;
@@ -167,7 +178,7 @@ impl Databases {
             term,
             epoch: leading.epoch,
             is_proven: leading.is_proven,
-            request: ledger.replicas.request,
+            inspections: ledger.inspections.due(node, Instant::now()),
             page,
         })
     }

@@ -18,7 +18,7 @@ use tonic::transport::Channel;
 
 use crate::catalog::Row;
 use crate::error::{Result, not_ready, refused};
-use crate::ledger::{Mark, Mirror, Page, Report};
+use crate::ledger::{Finding, Inspection, Mark, Mirror, Page, Report};
 use crate::name::{Id, Name};
 
 /// An answer from memory comes within this time.
@@ -37,6 +37,26 @@ pub enum Order {
     Undrop(Name),
     /// Sets or removes its size limit.
     Limit(Name, Option<u64>),
+    /// A copy of a database.
+    Fork {
+        /// The original.
+        from: Name,
+        /// The copy.
+        name: Name,
+        /// A time or position in the archive, as `--at` takes it. Without it, the present state.
+        at: Option<String>,
+    },
+    /// Moves the name to a copy of its database at this time or position.
+    Restore(Name, String),
+    /// The last step of [`Databases::import`](crate::Databases::import).
+    Import {
+        /// The new database.
+        name: Name,
+        /// The file, which the primary has received.
+        upload: Id,
+        /// Its length.
+        bytes: u64,
+    },
 }
 
 /// An order that was carried out.
@@ -71,10 +91,16 @@ pub(crate) enum Question {
     Fingerprint(Id),
     /// Answered when the database is acknowledged up to this mark.
     Held(Id, Mark),
+    /// For any node: the change feeds of these have subscribers.
+    FeedsUsed(Vec<Id>),
+    /// How far a replica has come with the [`Inspection`] of this number.
+    Found(u64, Finding),
     /// The revision of the catalog.
     Revision,
     /// Answered with [`Done`].
     Order(Order),
+    /// A piece of a file to import, in base64, at this offset.
+    Upload(Id, u64, String),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -82,8 +108,8 @@ pub(crate) struct Bulletin {
     pub term: u64,
     pub epoch: u64,
     pub is_proven: bool,
-    /// Counts the requests to verify every database.
-    pub request: u64,
+    /// Those that the replica has yet to begin.
+    pub inspections: Vec<Inspection>,
     pub page: Page,
 }
 

@@ -81,6 +81,10 @@ impl Cursor {
         }
     }
 
+    pub(crate) fn is_reset(&self) -> bool {
+        self.reset.is_some()
+    }
+
     /// Sends the definition and the rows of this table anew.
     pub(crate) fn copy(&mut self, table: &str) {
         self.copies.insert(table.to_owned(), None);

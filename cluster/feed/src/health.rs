@@ -6,10 +6,16 @@ use tidegate_engine::{Engine, Role as EngineRole};
 use tidegate_front::error::WireError;
 use tidegate_node::status::{NodeStatus, Role, State, Verdict};
 
+use crate::named::Named;
 use crate::parts::Parts;
 
 /// The node's state is looked at this often while it has subscribers.
 const PERIOD: Duration = Duration::from_millis(100);
+
+/// The same for the node of a named database.
+const NAMED_PERIOD: Duration = Duration::from_secs(1);
+/// A replica is given so long to verify a named database that is new.
+const VERIFY_MAX: Duration = Duration::from_secs(5);
 
 /// Why the streams of this node end.
 #[derive(Debug, Clone)]
@@ -73,8 +79,46 @@ pub(crate) async fn ending(parts: &Parts) -> Ending {
     };
     Ending {
         error,
-        has_diverged: verdict(&parts.status.borrow()) == Some(Verdict::Diverged),
+        has_diverged: has_diverged(&parts.status.borrow()),
     }
+}
+
+/// Waits until a stream of a named database must end, whether or not that is open.
+pub(crate) async fn named_ending(parts: &Parts, named: &dyn Named) -> WireError {
+    let (node, stopping) = (named.node(), parts.tasks.stopping());
+    let mut was_draining = node.status.borrow().draining;
+    let mut look = || {
+        named.check()?;
+        node.engine
+            .get()
+            .map_or(Ok(()), |engine| check_lease(&engine))?;
+        let status = node.status.borrow();
+        if !std::mem::replace(&mut was_draining, status.draining) && status.draining {
+            return Err(not_ready("is being drained"));
+        }
+        check(&status).and(check_current(&status))
+    };
+    while tokio::time::timeout(NAMED_PERIOD, stopping.cancelled())
+        .await
+        .is_err()
+    {
+        if let Err(error) = look() {
+            return error;
+        }
+    }
+    not_ready("is shutting down")
+}
+
+/// Gives a named database that was just opened time to pass [`check`].
+pub(crate) async fn settled(parts: &Parts) {
+    let mut status = parts.status.clone();
+    let settled =
+        status.wait_for(|it| check(it).and(check_current(it)).is_ok() || has_diverged(it));
+    tokio::time::timeout(VERIFY_MAX, settled).await.ok();
+}
+
+pub(crate) fn has_diverged(status: &NodeStatus) -> bool {
+    verdict(status) == Some(Verdict::Diverged)
 }
 
 /// A drain ends the open streams once, so that they move to other nodes. The node keeps serving new ones.

@@ -1,8 +1,10 @@
 //! When a state may be sent: once `cluster.ack` replicas hold it, so that a failover does not take it back.
 //!
 //! A primary knows. A replica is one of those replicas itself, which settles `ack = 1`. For more it asks its primary
-//! for the positions of the others, with a call that every released version answers.
+//! for the positions of the others, with a call that every released version answers. A named database needs the whole
+//! in-sync set, so its replica always asks.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -16,6 +18,7 @@ use tokio::time::{sleep, timeout};
 use tonic::transport::Channel;
 
 use crate::health;
+use crate::named::Named;
 use crate::parts::Parts;
 
 /// A replica waits so long for the others, and asks at most this often.
@@ -26,15 +29,17 @@ const ASK_AGAIN: Duration = Duration::from_millis(200);
 /// For one open database.
 pub(crate) struct Held {
     parts: Parts,
+    named: Option<Arc<dyn Named>>,
     /// On a replica: what the primary last reported.
     known: AtomicU64,
     primary: Mutex<Option<ReplicationClient<Channel>>>,
 }
 
 impl Held {
-    pub(crate) fn new(parts: Parts) -> Self {
+    pub(crate) fn new(parts: Parts, named: Option<Arc<dyn Named>>) -> Self {
         Self {
             parts,
+            named,
             known: AtomicU64::new(0),
             primary: Mutex::default(),
         }
@@ -42,6 +47,16 @@ impl Held {
 
     /// Waits until the state at `seq` may be sent.
     pub(crate) async fn wait(&self, engine: &Engine, seq: Seq) -> Result<(), WireError> {
+        if let Some(named) = &self.named
+            && engine.role() == Role::Replica
+            && self.parts.ack > 0
+        {
+            if self.known.load(Ordering::Relaxed) < seq.get() {
+                named.wait_held(seq).await?;
+                self.known.fetch_max(seq.get(), Ordering::Relaxed);
+            }
+            return Ok(());
+        }
         let is_held = match engine.role() {
             Role::Primary => engine.wait_held(seq).await,
             Role::Replica if self.parts.ack <= 1 => true,

@@ -9,16 +9,17 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{Error, ReadView, Result};
+use tidegate_engine::{Error, ReadView, Result, Seq};
 use tidegate_front::error::WireError;
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::blocks::Blocks;
 use crate::cursor::{Cursor, Step};
 use crate::filter::Filter;
 use crate::health::{self, Ending};
 use crate::held::Held;
+use crate::named::Named;
 use crate::parts::Parts;
 use crate::reader::Reader;
 use crate::subscriber::{Reached, Subscriber};
@@ -31,6 +32,8 @@ const GATHER_PER_RECEIVER: Duration = Duration::from_micros(250);
 const GATHER_MAX: Duration = Duration::from_millis(500);
 /// A step is taken this often although nothing was committed.
 const IDLE_STEP: Duration = Duration::from_secs(1);
+/// A subscriber of a named database rests when nothing was committed, or it has read nothing, for this long.
+const REST_AFTER: Duration = Duration::from_secs(1);
 /// One view serves joining subscribers for about this long, and at most so many.
 const JOINING_MAX: Duration = Duration::from_millis(10);
 const JOINERS_MAX: usize = 256;
@@ -42,11 +45,20 @@ pub(crate) struct Hub {
     /// At most one for each subscriber.
     joins: mpsc::UnboundedSender<Joiner>,
     ending: watch::Receiver<Option<Ending>>,
+    is_named: bool,
+}
+
+/// A subscriber that the hub no longer feeds.
+pub(crate) struct Left {
+    pub(crate) subscriber: Subscriber,
+    pub(crate) cursor: Cursor,
+    /// It lacks nothing.
+    pub(crate) is_idle: bool,
 }
 
 struct Member {
     subscriber: Subscriber,
-    back: oneshot::Sender<Result<(Subscriber, Cursor), WireError>>,
+    back: oneshot::Sender<Result<Left, WireError>>,
 }
 
 struct Joiner {
@@ -65,11 +77,14 @@ struct Shared {
     /// Of all members together.
     filter: Arc<Filter>,
     cursor: Cursor,
+    /// Of a named database: its head, and since when.
+    quiet: Option<(Seq, Instant)>,
 }
 
 impl Hub {
-    pub(crate) fn start(parts: Parts, reader: Reader) -> Self {
-        let (reader, held) = (Arc::new(reader), Arc::new(Held::new(parts.clone())));
+    pub(crate) fn start(parts: Parts, named: Option<Arc<dyn Named>>, reader: Reader) -> Self {
+        let is_named = named.is_some();
+        let (reader, held) = (Arc::new(reader), Arc::new(Held::new(parts.clone(), named)));
         let (joins, joining) = mpsc::unbounded_channel();
         let (end, ending) = watch::channel(None);
         let mut shared = Shared {
@@ -81,6 +96,7 @@ impl Hub {
             members: Vec::new(),
             filter: Arc::default(),
             cursor: Cursor::default(),
+            quiet: is_named.then(|| (Seq::ZERO, Instant::now())),
         };
         parts.tasks.clone().spawn_short(async move {
             tokio::select! {
@@ -95,6 +111,7 @@ impl Hub {
             held,
             joins,
             ending,
+            is_named,
         }
     }
 
@@ -113,14 +130,26 @@ impl Hub {
         })
     }
 
-    /// Feeds a subscriber, alone while it is behind and with the others while it keeps up.
+    /// Feeds a subscriber, alone while it is behind and with the others while it keeps up. Returns when one of a named
+    /// database should rest.
     pub(crate) async fn feed(
         &self,
         mut subscriber: Subscriber,
         mut cursor: Cursor,
-    ) -> Result<Infallible, WireError> {
+    ) -> Result<Left, WireError> {
         loop {
-            subscriber.outbox.emptied().await;
+            if !self.is_named || subscriber.seen.is_none() {
+                subscriber.outbox.emptied().await;
+            } else if timeout(REST_AFTER, subscriber.outbox.emptied())
+                .await
+                .is_err()
+            {
+                return Ok(Left {
+                    subscriber,
+                    cursor,
+                    is_idle: false,
+                });
+            }
             let (filter, blocks) = (subscriber.filter.clone(), self.reader.blocks.clone());
             let read = self
                 .reader
@@ -131,17 +160,17 @@ impl Hub {
             cursor = step.cursor;
             drop(step.sections);
             if step.is_complete {
-                (subscriber, cursor) = self.join(subscriber, cursor).await?;
+                let left = self.join(subscriber, cursor).await?;
+                if left.is_idle {
+                    return Ok(left);
+                }
+                (subscriber, cursor) = (left.subscriber, left.cursor);
             }
         }
     }
 
-    /// Returns when the subscriber has fallen behind.
-    async fn join(
-        &self,
-        subscriber: Subscriber,
-        cursor: Cursor,
-    ) -> Result<(Subscriber, Cursor), WireError> {
+    /// Returns when the subscriber has fallen behind, or is idle.
+    async fn join(&self, subscriber: Subscriber, cursor: Cursor) -> Result<Left, WireError> {
         let (back, left) = oneshot::channel();
         let member = Member { subscriber, back };
         self.joins.send(Joiner { member, cursor }).ok();
@@ -155,7 +184,17 @@ impl Hub {
 
 impl Member {
     fn leave(self, cursor: Cursor) {
-        self.back.send(Ok((self.subscriber, cursor))).ok();
+        self.send_back(cursor, false);
+    }
+
+    fn send_back(self, cursor: Cursor, is_idle: bool) {
+        let Self { subscriber, back } = self;
+        back.send(Ok(Left {
+            subscriber,
+            cursor,
+            is_idle,
+        }))
+        .ok();
     }
 }
 
@@ -231,6 +270,7 @@ impl Shared {
             self.admit(step, &reached);
         }
         health::check_current(&self.parts.status.borrow())?;
+        self.dismiss_if_quiet(position.seq, &reached);
         let members = u32::try_from(self.members.len()).unwrap_or(u32::MAX);
         let gather = GATHER + GATHER_PER_MEMBER * members + GATHER_PER_RECEIVER * receivers;
         Ok(Some(gather.min(GATHER_MAX)))
@@ -248,6 +288,20 @@ impl Shared {
         Arc::make_mut(&mut self.filter).add(&member.subscriber.filter);
         self.members.push(member);
         self.cursor = step.cursor;
+    }
+
+    fn dismiss_if_quiet(&mut self, head: Seq, reached: &Reached) {
+        match self.quiet {
+            Some((seq, _)) if seq != head => self.quiet = Some((head, Instant::now())),
+            Some((_, since)) if since.elapsed() >= REST_AFTER => {
+                for mut member in self.members.drain(..) {
+                    member.subscriber.settle(reached);
+                    member.send_back(self.cursor.clone(), true);
+                }
+                self.filter = Arc::default();
+            }
+            _ => {}
+        }
     }
 
     fn dismiss_slow_members(&mut self) {

@@ -12,6 +12,7 @@
 //! | `cursor`, `blocks`, `rows`, `events` | one step: from the log to rows, and from rows to events |
 //! | `reader`, `held`, `health` | read views; when a state may be sent; when this node may send at all |
 //! | `subscriber`, `outbox`, `hub` | one stream, its buffer, and the shared reader of streams that are caught up |
+//! | `named` | a named database, which a subscriber lets go of while it has nothing to read |
 //! | `retention` | keeping the log for subscribers that are away |
 //! | [`counts`] | metrics |
 //!
@@ -25,6 +26,7 @@ mod filter;
 mod health;
 mod held;
 mod hub;
+mod named;
 mod outbox;
 mod parts;
 mod position;
@@ -36,7 +38,8 @@ mod rows;
 mod start;
 mod subscriber;
 
+pub use named::Named;
 pub use parts::Parts;
 pub use position::START;
 pub use retention::Retention;
-pub use route::router;
+pub use route::{Feed, router};

@@ -31,11 +31,14 @@ const NOTHING: Seq = Seq::new(u64::MAX);
 pub struct Retention {
     parts: Parts,
     retention: Duration,
-    file: PathBuf,
+    dir: PathBuf,
     used: Option<SystemTime>,
 }
 
 impl Retention {
+    /// Subscribers must be reported this often.
+    pub const REPORT_EVERY: Duration = TELL_EVERY;
+
     /// Call it before the log is first trimmed.
     pub fn new(parts: Parts, retention: Duration, data_dir: &Path) -> Self {
         let file = data_dir.join(USED_FILE);
@@ -43,7 +46,7 @@ impl Retention {
         let this = Self {
             parts,
             retention,
-            file,
+            dir: data_dir.to_owned(),
             used,
         };
         if this.is_wanted() {
@@ -57,18 +60,38 @@ impl Retention {
         let (parts, stopping) = (self.parts.clone(), self.parts.tasks.stopping());
         tokio::select! {
             () = stopping.cancelled() => Ok(()),
-            never = self.keep() => match never {},
+            never = self.keep(0, || COUNTS.has_subscribers_of_default()) => match never {},
             never = tell_peers(&parts, &peers) => match never {},
         }
     }
 
-    async fn keep(&mut self) -> Infallible {
+    /// For one opening of a named database. Call it before the log is first trimmed. The node reports subscribers, its
+    /// own and its peers', with [`Self::record_use`] and then `Followers::note_feed_used`.
+    pub fn start_named(parts: Parts, retention: Duration, data_dir: &Path) {
+        let (tasks, counted) = (parts.tasks.clone(), *parts.followers.feed_uses().borrow());
+        let (mut this, stopping) = (Self::new(parts, retention, data_dir), tasks.stopping());
+        tasks.spawn_short(async move {
+            stopping
+                .run_until_cancelled(this.keep(counted, || false))
+                .await;
+        });
+    }
+
+    /// Notes that the feed of a database is in use, whether or not that is open. Blocks.
+    pub fn record_use(data_dir: &Path) {
+        let recorded = File::create(data_dir.join(USED_FILE))
+            .and_then(|file| file.set_modified(SystemTime::now()));
+        if let Err(error) = recorded {
+            tracing::debug!(%error, "cannot record the use of the change feed");
+        }
+    }
+
+    async fn keep(&mut self, mut counted: u64, has_subscribers: fn() -> bool) -> Infallible {
         let followers = self.parts.followers.clone();
         let mut uses = followers.feed_uses();
-        let mut counted = 0;
         loop {
             let count = *uses.borrow_and_update();
-            if count != counted || COUNTS.subscribers() > 0 {
+            if count != counted || has_subscribers() {
                 counted = count;
                 self.note_use().await;
             }
@@ -99,18 +122,18 @@ impl Retention {
         if !self.is_wanted() {
             self.parts.followers.keep_for_feed(Seq::ZERO);
         }
-        let (file, now) = (self.file.clone(), SystemTime::now());
-        self.used = Some(now);
-        if let Err(error) = blocking(move || Ok(File::create(file)?.set_modified(now)?)).await {
-            tracing::debug!(%error, "cannot record the use of the change feed");
-        }
+        self.used = Some(SystemTime::now());
+        let dir = self.dir.clone();
+        tokio::task::spawn_blocking(move || Self::record_use(&dir))
+            .await
+            .ok();
     }
 }
 
 async fn tell_peers(parts: &Parts, peers: &watch::Receiver<Sightings>) -> Infallible {
     let mut uses = parts.followers.feed_uses();
     loop {
-        while COUNTS.subscribers() == 0 {
+        while !COUNTS.has_subscribers_of_default() {
             uses.changed().await.ok();
         }
         let urls: Vec<String> = peers.borrow().peers.keys().cloned().collect();

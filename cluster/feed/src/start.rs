@@ -1,6 +1,6 @@
 //! Where a stream begins on this node's history.
 //!
-//! It is decided once: while a database is open its history only grows, and streams end when it closes.
+//! While a database is open its history only grows. So it is decided once, and for a named database after each rest.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -21,11 +21,13 @@ pub(crate) struct Subscriber {
     pub(crate) outbox: Arc<Outbox>,
     /// The last position that it was sent, and when; `None` while it is owed one.
     sent: Option<(Seq, Instant)>,
+    /// Of the last view that it was fed from.
+    pub(crate) seen: Option<Position>,
 }
 
 /// The position of a view, with its event.
 pub(crate) struct Reached {
-    seq: Seq,
+    position: Position,
     event: Bytes,
     at: Instant,
 }
@@ -33,7 +35,7 @@ pub(crate) struct Reached {
 impl Reached {
     pub(crate) fn new(position: Position) -> Self {
         Self {
-            seq: position.seq,
+            position,
             event: events::position(&position.to_string()),
             at: Instant::now(),
         }
@@ -46,11 +48,22 @@ impl Subscriber {
             filter,
             outbox,
             sent: None,
+            seen: None,
+        }
+    }
+
+    /// Before a rest at the head: queues the position that a quiet subscriber is still owed.
+    pub(crate) fn settle(&mut self, reached: &Reached) {
+        let seq = reached.position.seq;
+        if self.sent.is_none_or(|(sent, _)| sent != seq) {
+            self.sent = Some((seq, reached.at));
+            self.outbox.push([reached.event.clone()]);
         }
     }
 
     /// Queues its events of a step. True if there were any, other than a quiet subscriber's position.
     pub(crate) fn deliver(&mut self, step: &Step, reached: &Reached) -> bool {
+        self.seen = Some(reached.position);
         let mut pieces = Vec::new();
         if let Some(reset) = step.reset {
             COUNTS.note_reset(reset);
@@ -68,11 +81,11 @@ impl Subscriber {
         }
         let is_active = self.sent.is_none() || self.filter.has_all();
         let is_due = self.sent.is_none_or(|(seq, at)| {
-            seq != reached.seq && (is_active || reached.at - at >= QUIET_POSITION_EVERY)
+            seq != reached.position.seq && (is_active || reached.at - at >= QUIET_POSITION_EVERY)
         });
         if step.is_complete && is_due {
             pieces.push(reached.event.clone());
-            self.sent = Some((reached.seq, reached.at));
+            self.sent = Some((reached.position.seq, reached.at));
         }
         if pieces.is_empty() {
             return false;

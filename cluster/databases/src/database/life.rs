@@ -106,6 +106,20 @@ impl Database {
 
     /// Starts what runs beside an open engine.
     pub(super) fn start_services(self: &Arc<Self>, tasks: &Tasks) {
+        if self.host.parts.config.backup.is_some() {
+            // A replica trims no more than its primary, which waits for the archive.
+            let archived = match self.host.term().leading {
+                Some(_) => self
+                    .host
+                    .archives
+                    .reach(self.id)
+                    .map_or(0, |(_, position)| position),
+                None => u64::MAX,
+            };
+            self.followers
+                .keep_for_archive(tidegate_engine::Seq::new(archived));
+        }
+        self.retain_for_feed(tasks);
         let trimmer = Trimmer::new(
             self.mount.current(),
             self.followers.clone(),
