@@ -15,6 +15,8 @@ pub struct Client {
     http: reqwest::Client,
     host: String,
     ports: [u16; 3],
+    /// Stands before each path of the client listener.
+    prefix: String,
 }
 
 /// What became of a statement, as its client knows it.
@@ -50,6 +52,7 @@ impl Client {
             http: http(HeaderMap::new(), Duration::from_secs(60)),
             host: host.to_owned(),
             ports,
+            prefix: String::new(),
         }
     }
 
@@ -83,9 +86,17 @@ impl Client {
         }
     }
 
+    /// The same client, of a named database.
+    pub fn in_database(&self, name: &str) -> Self {
+        Self {
+            prefix: format!("/db/{name}"),
+            ..self.clone()
+        }
+    }
+
     /// Address of the client listener.
     pub fn url(&self) -> String {
-        format!("http://{}:{}", self.host, self.ports[0])
+        format!("http://{}:{}{}", self.host, self.ports[0], self.prefix)
     }
 
     /// Address of the health listener.

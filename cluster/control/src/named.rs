@@ -14,6 +14,9 @@ pub type Later<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 /// By node, what it lacks of the others: a line for each database.
 pub type Shortfalls = BTreeMap<String, Vec<String>>;
 
+/// How far a node's databases have come, all together. A node that is nowhere ahead of another has no greater one.
+pub type Extent = [u64; 4];
+
 /// See the module's head.
 pub trait NamedDatabases: Send + Sync {
     /// False until `tidegate db enable`.
@@ -24,6 +27,9 @@ pub trait NamedDatabases: Send + Sync {
 
     /// On the primary: the replicas that are awaited or have reported.
     fn replicas(&self) -> Vec<Seen>;
+
+    /// Of this node.
+    fn extent(&self) -> Extent;
 
     /// A database that this node has lost, or holds wrongly.
     fn unsound(&self) -> Option<String>;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::{join_all, try_join_all};
 use tidegate_control::control::full_set::{Awaited, FullSet, Seen};
 use tidegate_control::control::state::State as Agreed;
-use tidegate_control::named::{Later, NamedDatabases, Shortfalls};
+use tidegate_control::named::{Extent, Later, NamedDatabases, Shortfalls};
 use tidegate_engine::Engine;
 
 use crate::catalog::State;
@@ -35,7 +35,26 @@ impl NamedDatabases for Databases {
     }
 
     fn replicas(&self) -> Vec<Seen> {
-        self.host.ledger().replicas.seen(Instant::now())
+        let has_fault = self.first_fault().is_some();
+        let replicas = &self.host.ledger().replicas;
+        let mut seen = replicas.seen(Instant::now());
+        // Only the members have the head of what the primary has lost, so nobody may take their place.
+        if has_fault && !replicas.awaited.members.is_empty() {
+            for it in &mut seen {
+                it.has_heads = false;
+            }
+        }
+        seen
+    }
+
+    fn extent(&self) -> Extent {
+        let (view, ledger) = (self.host.view.borrow(), self.host.ledger());
+        let mark = |id: &Id| ledger.own.get(*id).sound_mark().unwrap_or_default();
+        let (catalog, live) = (mark(&Id::CATALOG), view.live.values().map(mark));
+        let (epochs, positions) = live.fold((0, 0), |(epochs, positions), it| {
+            (epochs + it.epoch, positions + it.seq)
+        });
+        [catalog.epoch, catalog.seq, epochs, positions]
     }
 
     fn unsound(&self) -> Option<String> {

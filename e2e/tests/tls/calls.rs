@@ -92,6 +92,8 @@ async fn call(name: &str, node: &str, url: &str, settings: &Settings) -> Result<
     let mut rows = dial::dial(url, settings).await.map_err(unreached)?;
     let endpoint = dial::endpoint(url, settings).map_err(unreached)?;
     let mut control = ControlClient::new(dial::connect_lazy(&endpoint, settings));
+    let mut databases =
+        pb::databases_client::DatabasesClient::new(dial::connect_lazy(&endpoint, settings));
     let mut dashboard = DashboardClient::new(dial::connect_lazy(&endpoint, settings));
     let (node_id, cluster_id) = (node.to_owned(), "0".repeat(32));
     let hello = pb::Hello {
@@ -155,6 +157,7 @@ async fn call(name: &str, node: &str, url: &str, settings: &Settings) -> Result<
             };
             Ok(format!("{:?}", dashboard.relay(said).await?))
         }
+        "Databases/Ask" => Ok(format!("{:?}", databases.ask(question).await?)),
         "Control/Ask" => Ok(format!("{:?}", control.ask(question).await?)),
         _ => Err(Status::internal(
             "this test does not know how to make the call",

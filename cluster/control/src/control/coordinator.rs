@@ -330,7 +330,7 @@ impl Coordinator {
         let patience = self.control.terms.hold() * 2;
         let deadline = Instant::now() + patience;
         let (accepts_loss, mut recovers_in) = (ballot.accepts_loss, None);
-        let mut has_databases = false;
+        let mut extents = BTreeMap::new();
         let seal = WordCall::Seal {
             epoch,
             accepts_loss,
@@ -365,14 +365,13 @@ impl Coordinator {
             };
             if Instant::now() >= wait_until {
                 self.note_reach(&ballot, recovers_in)?;
-                let grant = choice?.grant;
-                return match has_databases {
-                    true => {
-                        self.control
-                            .with_all_databases(&ballot, members, grant)
-                            .await
-                    }
-                    false => Ok(grant),
+                let grant = self
+                    .control
+                    .with_all_databases(&ballot, members, choice?.grant, &extents)
+                    .await?;
+                return match only {
+                    Some(only) if only != grant.primary => Err(paused(members, only)),
+                    _ => Ok(grant),
                 };
             }
             tokio::select! {
@@ -381,7 +380,7 @@ impl Coordinator {
                     match answer.map_err(|error| error.to_string()).flatten() {
                         Ok(own) => {
                             recovers_in = recovers_in.max(own.recovers_in);
-                            has_databases |= own.has_databases;
+                            extents.extend(own.extent.map(|it| (self.control.id, it)));
                             note(&mut ballot, self.control.id, own);
                         }
                         // The others may be enough.
@@ -392,7 +391,7 @@ impl Coordinator {
                     Some((member, answer)) => {
                         self.highest = self.highest.max(answer.promised);
                         recovers_in = recovers_in.max(answer.recovers_in);
-                        has_databases |= answer.has_databases;
+                        extents.extend(answer.extent.map(|it| (member, it)));
                         note(&mut ballot, member, answer);
                     }
                     None => others_are_over = true,

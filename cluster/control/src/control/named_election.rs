@@ -1,12 +1,16 @@
-//! An election without an in-sync set, in a cluster with named databases.
+//! An election in a cluster with named databases.
 //!
-//! The ballot compares only `default`. At the first election, and when an operator accepts a loss, that says nothing of
-//! the other databases. So they are compared too, and the winner begins alone in the set.
+//! The ballot compares only `default`. Within an in-sync set that is enough, but the member that is farthest in the other
+//! databases is preferred: another's disk may have been restored, or `ack` may be 0. At the first election, and when an
+//! operator accepts a loss, there is no such set. Then every database is compared, and the winner begins alone.
+
+use std::collections::BTreeMap;
 
 use super::ballot::Ballot;
+use super::quorum::MemberId;
 use super::state::Grant;
 use super::{Control, Members};
-use crate::named::summary;
+use crate::named::{Extent, summary};
 
 impl Control {
     /// The grant, or one for another of the members that are level in `default`.
@@ -15,14 +19,27 @@ impl Control {
         ballot: &Ballot,
         members: &Members,
         grant: Grant,
+        extents: &BTreeMap<MemberId, Extent>,
     ) -> Result<Grant, String> {
-        let Some(named) = self
-            .named
-            .get()
-            .filter(|_| ballot.state.epoch == 0 || ballot.accepts_loss)
-        else {
+        let Some(named) = self.named.get().filter(|_| !extents.is_empty()) else {
             return Ok(grant);
         };
+        if ballot.state.epoch > 0 && !ballot.accepts_loss {
+            let rank = |id: &MemberId| {
+                (
+                    ballot.wanted == Some(*id),
+                    extents.get(id),
+                    *id == grant.primary,
+                )
+            };
+            let primary = grant
+                .in_sync
+                .iter()
+                .copied()
+                .max_by_key(rank)
+                .unwrap_or(grant.primary);
+            return Ok(Grant { primary, ..grant });
+        }
         let spoken = ballot.answers.iter().filter(|(_, it)| it.holding.is_some());
         let nodes = spoken.filter_map(|(id, _)| members.all.get(id));
         let shortfalls = named

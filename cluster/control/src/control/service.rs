@@ -273,18 +273,23 @@ impl Control {
         };
         if let Some(holding) = &mut holding {
             holding.is_fit &= !self.is_unfit();
-            // A database that every member has lost must not keep an operator from choosing a primary.
+            // One database must not stop the others where no member can have more of it, or an operator has decided.
+            let is_alone = self
+                .agreed()
+                .holders()
+                .iter()
+                .all(|it| it.members.iter().eq([&self.id]));
             if let Some(why) = self
                 .named()
                 .and_then(|it| it.unsound())
-                .filter(|_| !accepts_loss)
+                .filter(|_| !accepts_loss && !is_alone)
             {
                 tracing::warn!("this member cannot be elected: {why}");
                 holding.is_sound = false;
             }
         }
         Ok(SealedWord {
-            has_databases: self.named().is_some(),
+            extent: self.named().map(|it| it.extent()),
             recovers_in: self.outset.first_epoch.filter(|_| self.agreed().epoch == 0),
             promised: promised.epoch,
             hold_left_ms: u64::try_from(promised.hold_left.as_millis()).unwrap_or(u64::MAX) + 1,

@@ -338,6 +338,14 @@ impl Control {
                     || !self.asked.is_lowered(state)
                     || named.is_some_and(|named| named.is_near && !named.is_unfit)
             });
+            for replica in &mut company {
+                if seen
+                    .iter()
+                    .any(|it| it.member == replica.member && it.is_unfit)
+                {
+                    (replica.is_attached, replica.differs) = (false, true);
+                }
+            }
             if let Some(member) = full.worst(state, &seen) {
                 counting.dismiss(state, &joinable, engine.held(), member);
             }

@@ -185,9 +185,9 @@ pub struct SealedWord {
     /// If this is the first election of a recovery: the lowest epoch that outranks the former members.
     #[serde(default)]
     pub recovers_in: Option<u64>,
-    /// It holds named databases.
+    /// Of its named databases, if it has any.
     #[serde(default)]
-    pub has_databases: bool,
+    pub extent: Option<crate::named::Extent>,
 }
 
 /// Everything else.

@@ -15,10 +15,12 @@ pub struct Checks {
     /// The live ones, those that are not verified first.
     by_age: BTreeSet<(Option<Instant>, Id)>,
     diverged: HashMap<Id, PassReport>,
+    /// Checks that began before this prove nothing.
+    voided: Option<Instant>,
+    /// The peer address of the primary that they were made with.
+    pub reference: Option<String>,
     /// Checks that began before this are repeated at once.
     pub required_after: Option<Instant>,
-    /// The primary's last request for that.
-    pub request: u64,
     /// At one time in this process, every live database was verified.
     pub has_passed: bool,
 }
@@ -46,6 +48,7 @@ impl Checks {
 
     /// A check that began then has found so many rows equal. With `None`, earlier ones are void.
     pub fn note(&mut self, id: Id, equal: Option<(Instant, u64)>) {
+        let equal = equal.filter(|(at, _)| Some(*at) >= self.voided);
         if self.by_age.remove(&(self.verified(id), id)) {
             self.by_age.insert((equal.map(|(at, _)| at), id));
         }
@@ -53,6 +56,13 @@ impl Checks {
             Some(equal) => self.equal.insert(id, equal),
             None => self.equal.remove(&id),
         };
+    }
+
+    /// Every database has to be verified again before the node is ready.
+    pub fn void(&mut self, now: Instant) {
+        self.by_age = self.by_age.iter().map(|(_, id)| (None, *id)).collect();
+        self.equal.clear();
+        (self.voided, self.has_passed) = (Some(now), false);
     }
 
     /// Keeps what a follower has found.

@@ -16,6 +16,7 @@ static ABSENT: Entry = Entry {
     bytes: 0,
     is_active: false,
     is_building: false,
+    is_dropped: false,
     fault: None,
 };
 
@@ -42,6 +43,9 @@ pub struct Entry {
     /// On the primary: no client waits for it, because it is not live.
     #[serde(skip)]
     pub is_building: bool,
+    /// By the catalog.
+    #[serde(skip)]
+    pub is_dropped: bool,
     /// Why this copy does not count.
     pub fault: Option<Fault>,
 }

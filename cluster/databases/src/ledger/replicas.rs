@@ -13,8 +13,8 @@ use crate::name::Id;
 
 /// A replica that has not reported for so long is away.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
-/// A replica is near while it is behind in no more closed databases than this.
-const NEAR_DATABASES: usize = 32;
+/// A replica is near when it has been watched for so long, and is not further behind in any database.
+const NEAR: Duration = Duration::from_secs(2);
 
 /// See the module's head.
 #[derive(Debug, Default)]
@@ -27,8 +27,6 @@ pub struct Replicas {
     pub all: BTreeMap<MemberId, Replica>,
     /// The databases in which this process has written the epoch's record, with their marks before and after it.
     pub recorded: HashMap<Id, (Option<Mark>, Mark)>,
-    /// Counts the requests to verify every database.
-    pub request: u64,
 }
 
 /// What a replica says, twice a second and at each change.
@@ -47,14 +45,12 @@ pub struct Report {
 /// How far a replica's checks have come.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Verification {
-    /// The primary's last request to verify every database, as far as it has heard.
-    pub request: u64,
-    /// Live databases that are not verified since that request, and not known to differ.
-    pub pending: usize,
     /// Its databases let it be ready.
     pub is_ready: bool,
     /// None of the live ones has a fault.
     pub is_sound: bool,
+    /// The age of its oldest check; `None` while a live database has neither a check nor a fault that stops it.
+    pub oldest: Option<Duration>,
 }
 
 /// One replica.
@@ -75,6 +71,8 @@ pub struct Replica {
     /// It is shutting down.
     pub is_leaving: bool,
     boot: u64,
+    /// Since when its whole inventory is known.
+    known: Option<Instant>,
     /// What its streams have acknowledged.
     streamed: HashMap<Id, Mark>,
     /// Of `behind`, those that clients write.
@@ -147,6 +145,7 @@ impl Replicas {
             replica.compare(*id, own.get(*id), now);
         }
         if replica.mirror.is_complete && !was_complete {
+            replica.known = Some(now);
             replica.compare_all(own, now);
         }
         ids
@@ -196,9 +195,7 @@ impl Replicas {
     pub fn seen(&self, now: Instant) -> Vec<Seen> {
         let see = |(member, it): (&MemberId, &Replica)| Seen {
             member: *member,
-            is_near: it.is_linked(now)
-                && it.mirror.is_complete
-                && it.behind.count() <= it.delaying.count() + NEAR_DATABASES,
+            is_near: it.is_linked(now) && it.is_near(now),
             has_heads: self.awaited.candidates.contains(member)
                 && it.mirror.is_complete
                 && it.goals.is_empty(),
@@ -237,7 +234,14 @@ impl Replica {
             .filter(|_| reported.fault.is_none())
     }
 
+    fn is_near(&self, now: Instant) -> bool {
+        let worst = self.behind.iter(now).next();
+        self.known
+            .is_some_and(|known| worst.is_none_or(|(_, lag)| lag < NEAR && now >= known + NEAR))
+    }
+
     fn restart(&mut self, own: &Inventory) {
+        self.known = None;
         for (id, entry) in own.iter() {
             if let (Some(held), Some(head)) = (self.mark(id), entry.mark)
                 && held.nonce == head.nonce
@@ -258,7 +262,10 @@ impl Replica {
     }
 
     fn compare(&mut self, id: Id, own: &Entry, now: Instant) {
-        let (at, head) = (self.mark(id), own.sound_mark());
+        // Dropping a database is one way to deal with its fault.
+        let is_given_up = own.is_dropped && self.mirror.get(id).fault.is_some();
+        let (at, head) = (self.mark(id), own.sound_mark().filter(|_| !is_given_up));
+        let is_written = own.is_active || self.delaying.since(id).is_some();
         let has =
             |goal: &Mark| head.is_none_or(|head| at.is_some_and(|at| at.has_reached(*goal, head)));
         for goals in [&mut self.goals, &mut self.owed] {
@@ -271,7 +278,7 @@ impl Replica {
         self.delaying.note(
             id,
             at,
-            lacks.filter(|_| own.is_active && !own.is_building),
+            lacks.filter(|_| is_written && !own.is_building),
             now,
         );
         let reported = self.mirror.get(id);

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use super::inventory::{Entry, Inventory, Mirror, Page};
+use super::inventory::{Entry, Fault, Inventory, Mirror, Page};
 use super::lags::Lags;
 use crate::name::Id;
 
@@ -36,6 +36,12 @@ impl Upstream {
             self.compare(*id, own.get(*id), now);
         }
         ids
+    }
+
+    /// The databases that have a fault on the primary.
+    pub fn lost(&self) -> impl Iterator<Item = (Id, &Fault)> {
+        let entries = self.mirror.entries.iter();
+        entries.filter_map(|(id, it)| Some((*id, it.fault.as_ref()?)))
     }
 
     /// The primary answers, and has a copy that counts.
