@@ -9,6 +9,7 @@
 mod client;
 mod database;
 mod invariants;
+mod many;
 mod network;
 mod primary;
 mod replica;
