@@ -260,17 +260,47 @@ async fn copy(State(admin): State<Arc<Admin>>, uri: Uri) -> Response<Body> {
 }
 
 /// A backup of the database as it is now, in the place where this node archives itself.
-async fn backup(State(admin): State<Arc<Admin>>) -> Response<Body> {
-    let Some(BackupConfig { to, access, .. }) = admin.backup.clone() else {
+async fn backup(
+    State(admin): State<Arc<Admin>>,
+    extensions: axum::http::Extensions,
+) -> Response<Body> {
+    let Some(config) = admin.backup.clone() else {
         let why = "this node has no backup destination: set backup.to, or pass one with `tidegate backup --to`";
         return told(StatusCode::CONFLICT, why.to_owned());
     };
     let status = admin.status.borrow().clone();
-    match copy::put(admin.engine.clone(), status, to, access).await {
-        Ok(found) => {
+    let databases = extensions
+        .get::<Arc<tidegate_databases::Databases>>()
+        .filter(|it| it.is_enabled())
+        .cloned();
+    // It goes on if the client goes away.
+    let all = tokio::spawn(async move {
+        let found = copy::put(
+            admin.engine.clone(),
+            status,
+            config.to.clone(),
+            config.access.clone(),
+        )
+        .await?;
+        match databases {
+            Some(databases) => Ok((found, Some(databases.back_up(&config).await?))),
+            None => Ok((found, None)),
+        }
+    });
+    match all
+        .await
+        .unwrap_or_else(|error| Err(Refused::Now(error.to_string())))
+    {
+        Ok((found, named)) => {
             let mut body = copy::told(&found.base, Some(found.dir()));
             let (rows, at) = (found.base.holds.rows(), found.base.position);
-            let text = format!("backed up {rows} rows, position {at}, into {}", found.dir());
+            let more = named
+                .map(|count| format!(", and {count} named databases"))
+                .unwrap_or_default();
+            let text = format!(
+                "backed up {rows} rows, position {at}, into {}{more}",
+                found.dir()
+            );
             body["message"] = Value::String(text);
             axum::Json(body).into_response()
         }

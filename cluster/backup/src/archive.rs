@@ -21,6 +21,7 @@ mod making;
 mod repair;
 mod rotation;
 mod tip;
+mod visit;
 mod work;
 
 use std::collections::BTreeSet;
@@ -420,7 +421,7 @@ impl Archive {
     }
 
     /// Why the last base backup failed, while log segments go on from an earlier one.
-    pub(super) fn base_problem(&self) -> Option<String> {
+    pub fn base_problem(&self) -> Option<String> {
         let why = self.making.problem()?;
         Some(format!(
             "base_backup_failed: {why}; log segments continue from the previous one"

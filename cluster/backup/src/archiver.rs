@@ -73,30 +73,58 @@ impl Archiver {
         settings: Settings,
         stopping: CancellationToken,
     ) -> Result<(), Infallible> {
-        let sharing = Sharing {
-            to: self.to.clone(),
-            access: self.access.clone(),
-            settings,
-            status: self.status.subscribe(),
-        };
-        let (alarm, not_shared) = watch::channel(None);
-        tokio::select! {
-            ended = self.archive(not_shared, stopping) => ended,
-            never = sharing.run(alarm) => Err(never),
-        }
+        self.run_beside(Some(settings), watch::channel(None).1, stopping)
+            .await
     }
 
     /// Like [`Archiver::run`], for a node that is restored at each start: checks that no other one was meanwhile.
     pub async fn run_with_successors(self, stopping: CancellationToken) -> Result<(), Infallible> {
-        let (place, status) = (
-            (self.to.clone(), self.access.clone()),
+        self.run_beside(None, watch::channel(None).1, stopping)
+            .await
+    }
+
+    /// With `peers` the first of those two, otherwise the second. Its alarm also shows the problem of `named` databases.
+    pub async fn run_beside(
+        self,
+        peers: Option<Settings>,
+        mut named: watch::Receiver<Option<String>>,
+        stopping: CancellationToken,
+    ) -> Result<(), Infallible> {
+        let (to, access, status, every) = (
+            self.to.clone(),
+            self.access.clone(),
             self.status.subscribe(),
+            self.pace.every,
         );
-        let (alarm, replaced) = watch::channel(None);
-        let watch = succession::watch(place, self.pace.every, status, alarm);
-        tokio::select! {
-            ended = self.archive(replaced, stopping) => ended,
-            never = watch => Err(never),
+        let ((alarm, mut own), (either, shown)) = (watch::channel(None), watch::channel(None));
+        named.mark_changed();
+        let check = async move {
+            match peers {
+                Some(settings) => {
+                    Sharing {
+                        to,
+                        access,
+                        settings,
+                        status,
+                    }
+                    .run(alarm)
+                    .await
+                }
+                None => succession::watch((to, access), every, status, alarm).await,
+            }
+        };
+        let (mut check, mut archive) = (
+            std::pin::pin!(check),
+            std::pin::pin!(self.archive(shown, stopping)),
+        );
+        loop {
+            tokio::select! {
+                ended = &mut archive => return ended,
+                never = &mut check => return Err(never),
+                Ok(()) = own.changed() => {}
+                Ok(()) = named.changed() => {}
+            }
+            either.send_replace(own.borrow().clone().or(named.borrow().clone()));
         }
     }
 

@@ -43,7 +43,8 @@ impl Error {
         Self::Damaged(format!("{} {CHANGED}", destination.place(name)))
     }
 
-    pub(crate) fn failed(why: impl std::fmt::Display) -> Self {
+    /// A [`Self::Failed`].
+    pub fn failed(why: impl std::fmt::Display) -> Self {
         Self::Failed(why.to_string())
     }
 
@@ -61,7 +62,8 @@ impl Error {
     }
 
     /// The same cause, with `context` before the message.
-    pub(crate) fn within(mut self, context: &str) -> Self {
+    #[must_use]
+    pub fn within(mut self, context: &str) -> Self {
         let (Self::Unavailable(why)
         | Self::Damaged(why)
         | Self::WrongKey(why)

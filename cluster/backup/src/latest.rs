@@ -42,6 +42,16 @@ pub fn clusters(to: &str, access: &Access) -> Result<Vec<Folder>, Error> {
 
 /// Restores into a data directory; `None` when `to` holds no backup.
 pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Restored>, Error> {
+    restore_with(to, access, data_dir, |_| Ok(false))
+}
+
+/// The same. `named` first restores the named databases of the chosen cluster, and says whether it found their catalog.
+pub fn restore_with(
+    to: &str,
+    access: &Access,
+    data_dir: &Path,
+    named: impl FnOnce(&str) -> Result<bool, Error>,
+) -> Result<Option<Restored>, Error> {
     let by_hand = |error: Error| {
         Error::Failed(format!(
             "{error}. Restore the data directory with `tidegate restore`"
@@ -73,8 +83,15 @@ pub fn restore(to: &str, access: &Access, data_dir: &Path) -> Result<Option<Rest
             later.cluster()
         )));
     }
-    let proven =
-        restore::restore(folder, plan, &Becomes::Node(data_dir.to_owned())).map_err(by_hand)?;
+    let has_catalog = named(folder.cluster()).map_err(by_hand)?;
+    let (proven, has_databases) =
+        restore::restore_once(folder, plan, &Becomes::Node(data_dir.to_owned()))
+            .map_err(by_hand)?;
+    if has_databases && !has_catalog {
+        tracing::error!(
+            "named databases were enabled, but the archive lacks their catalog: only `default` was restored"
+        );
+    }
     if let Err(why) = notes::note_restore(folder, reached.position) {
         tracing::warn!(%why, "the restore could not be noted in the archive, so a node that still runs will not notice");
     }

@@ -16,6 +16,8 @@
 //! | `latest` | restoring at startup, without an operator to choose a cluster |
 //! | `notes`, `succession`, `catch_up` | recoveries and restores as the archive records them; a survivor that is behind it |
 //! | `retention`, `removal` | removing expired backups, and those of earlier clusters |
+//! | `at` | recovery targets as users write them |
+//! | `named`, `gaps` | the archives of named databases; times that those cover only roughly |
 //! | `error`, `released` | the error type; released signatures that report errors as text |
 //!
 //! A node copies the pages of one read view, and computes digests of the rows in that same view. A restore computes
@@ -25,6 +27,7 @@
 
 pub mod archive;
 pub mod archiver;
+pub mod at;
 pub mod base;
 pub mod bucket;
 pub mod catch_up;
@@ -37,8 +40,10 @@ pub mod encrypted;
 mod error;
 pub mod folder;
 pub mod found;
+pub mod gaps;
 pub mod heads;
 pub mod latest;
+pub mod named;
 pub mod notes;
 pub mod pieces;
 pub mod plan;

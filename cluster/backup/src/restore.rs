@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use tidegate_engine::Seq;
+use tidegate_engine::log::meta;
 use tidegate_engine::snapshot::Installer;
 use tidegate_engine::snapshot::restored::Restoring;
 use tidegate_node::autosize::Limits;
@@ -25,6 +26,8 @@ pub use crate::released::{replay, run};
 /// Of the memory that this process may use, for changed pages. A commit takes as much again, and it may be a node that
 /// serves.
 const CACHE_SHARE: u64 = 16;
+/// Other ways to the same state that are tried when one meets a damaged object.
+const DETOURS_MAX: usize = 3;
 
 /// What is to become of it.
 #[derive(Debug, Clone)]
@@ -86,6 +89,42 @@ impl Export {
 
 /// Goes it, and says what was proven last.
 pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, Error> {
+    restore_once(folder, plan, into).map(|(proven, _)| proven)
+}
+
+/// Restores by the plan, or by another way to the same state. If none works, the error is that of the first.
+/// Also tells whether it is the `default` of a cluster with named databases.
+pub fn with_detours(
+    folder: &Folder,
+    plan: &Plan,
+    into: &Becomes,
+    warnings: &mut Vec<String>,
+) -> Result<(Proven, bool), Error> {
+    let (mut plan, mut failures) = (plan.clone(), Vec::new());
+    loop {
+        let why = match restore_once(folder, &plan, into) {
+            Ok(proven) => {
+                let told =
+                    |why| format!("the archive is damaged, and another backup was used: {why}");
+                warnings.extend(failures.into_iter().map(told));
+                return Ok(proven);
+            }
+            Err(why) => why,
+        };
+        let detour = plan.detour(folder, &why);
+        failures.push(why);
+        match detour.filter(|_| failures.len() <= DETOURS_MAX) {
+            Some(other) => plan = other,
+            None => return Err(failures.swap_remove(0)),
+        }
+    }
+}
+
+pub(crate) fn restore_once(
+    folder: &Folder,
+    plan: &Plan,
+    into: &Becomes,
+) -> Result<(Proven, bool), Error> {
     let scratch;
     let dir = match into {
         Becomes::Node(dir) | Becomes::Replica(dir) => dir.as_path(),
@@ -98,6 +137,11 @@ pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, E
         .map(Restoring::hurried)
         .and_then(|restoring| {
             let proven = follow_segments(folder, plan, &restoring)?;
+            let has_databases = restoring
+                .store()
+                .reader()
+                .and_then(|mut it| meta::has_databases(&mut it))
+                .map_err(of_engine)?;
             let installed = match into {
                 Becomes::Node(_) => restoring
                     .into_cluster(plan.archived)
@@ -105,7 +149,9 @@ pub fn restore(folder: &Folder, plan: &Plan, into: &Becomes) -> Result<Proven, E
                 Becomes::Replica(_) => restoring.into_replica().and_then(|c| c.install()),
                 Becomes::File(file) => restoring.into_file(file),
             };
-            installed.map(|()| proven).map_err(of_engine)
+            installed
+                .map(|()| (proven, has_databases))
+                .map_err(of_engine)
         })
 }
 

@@ -127,7 +127,7 @@ impl Verifier {
 }
 
 /// When one went well last; before the first one, when the oldest base was committed.
-fn last(folder: &Folder) -> Result<i64, Error> {
+pub(crate) fn last(folder: &Folder) -> Result<i64, Error> {
     let names = folder.site().names(&folder.below(EXAMS))?;
     let passed = names.iter().filter_map(|name| name.parse().ok()).max();
     if let Some(passed) = passed {
@@ -163,15 +163,20 @@ fn newest(folder: &Folder, scratch: &Path) -> Result<Passed, Error> {
     };
     let seconds = began.elapsed().as_secs();
     tracing::info!(base = %base, seconds, "restore verification passed");
+    Ok(Passed {
+        at_ms: note_passed(folder, base)?,
+        damage,
+    })
+}
+
+/// Records that one has passed now, and gives that time.
+pub(crate) fn note_passed(folder: &Folder, base: Mark) -> Result<i64, Error> {
     let passed_ms = clock::now_ms();
     let name = format!("{}/{passed_ms:020}", folder.below(EXAMS));
     folder
         .site()
         .create(&name, format!("{base}\n").into_bytes())?;
-    Ok(Passed {
-        at_ms: passed_ms,
-        damage,
-    })
+    Ok(passed_ms)
 }
 
 /// Bases from which the archive goes on, and not those of what only a former primary had.

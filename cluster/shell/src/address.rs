@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use http_body_util::BodyExt;
 use hyper::body::{Bytes, Incoming};
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde_json::Value;
 
 use super::Failure;
@@ -184,6 +185,21 @@ impl Node {
         })
     }
 
+    /// A client of a named database on this node.
+    pub fn in_database(&self, name: &str) -> Result<Self, Failure> {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
+        if name.is_empty() || !name.bytes().all(is_allowed) {
+            return Err(Failure::usage(format!(
+                "{name:?} is not a database name: use a-z, 0-9, `_` and `-`"
+            )));
+        }
+        let prefix = format!("/db/{name}");
+        Ok(Self {
+            http: Arc::new(self.http.under(&prefix)),
+            base: format!("{}{prefix}", self.base),
+        })
+    }
+
     /// The address.
     pub fn base(&self) -> &str {
         &self.base
@@ -264,6 +280,16 @@ impl Node {
     /// Posts JSON; status and text of the answer.
     pub async fn post(&self, path: &str, body: String) -> Result<(u16, String), Failure> {
         self.told(self.http.ask(path, Some(body)).await)
+    }
+
+    /// Posts a file; status and text of the answer.
+    pub async fn upload(&self, path: &str, file: Vec<u8>) -> Result<(u16, String), Failure> {
+        let headers = HeaderMap::from_iter([(
+            CONTENT_TYPE,
+            HeaderValue::from_static("application/octet-stream"),
+        )]);
+        let answer = self.http.ask_bytes(path, Some(file.into()), &headers).await;
+        self.told(answer.map(|answer| (answer.status().as_u16(), answer.into_body())))
     }
 
     /// Gives a node an order: `POST /admin/v1/…`. Status and JSON of the answer.

@@ -76,6 +76,7 @@ pub struct Certificates {
 }
 
 /// Where it is.
+#[derive(Clone)]
 enum To {
     Socket(PathBuf),
     Plain(Uri),
@@ -153,6 +154,15 @@ impl Http {
         self
     }
 
+    /// Another client of the same node, with this before every path.
+    pub(crate) fn under(&self, prefix: &str) -> Self {
+        Self {
+            prefix: format!("{}{prefix}", self.prefix),
+            authorization: self.authorization.clone(),
+            ..Self::new(self.to.clone(), self.host.clone())
+        }
+    }
+
     fn new(to: To, host: HeaderValue) -> Self {
         let is_near = |uri: &Uri| matches!(uri.host(), Some("localhost" | "127.0.0.1" | "[::1]"));
         let is_private = !matches!(&to, To::Plain(uri) if !is_near(uri));
@@ -179,6 +189,16 @@ impl Http {
         body: Option<String>,
         headers: &HeaderMap,
     ) -> Result<Response<String>, Failed> {
+        self.ask_bytes(path, body.map(Bytes::from), headers).await
+    }
+
+    /// The same with any body.
+    pub(crate) async fn ask_bytes(
+        &self,
+        path: &str,
+        body: Option<Bytes>,
+        headers: &HeaderMap,
+    ) -> Result<Response<String>, Failed> {
         let (answer, sender) = self.exchange(path, body, headers).await?;
         let (head, body) = answer.into_parts();
         let text = body.collect().await.map_err(broke_off)?.to_bytes();
@@ -198,14 +218,13 @@ impl Http {
     async fn exchange(
         &self,
         path: &str,
-        body: Option<String>,
+        body: Option<Bytes>,
         headers: &HeaderMap,
     ) -> Result<Exchanged, Failed> {
         let path = format!("{}{path}", self.prefix);
         let path: Uri = path
             .parse()
             .map_err(|error| Failed::Unreached(format!("{path} is not a valid path: {error}")))?;
-        let body = body.map(Bytes::from);
         let request = || {
             let mut request = self.request(&path, &body);
             request.headers_mut().extend(headers.clone());

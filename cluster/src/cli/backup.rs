@@ -1,5 +1,6 @@
 //! `tidegate backup`: a copy now, and the subcommands for backups that are there.
 
+mod chosen;
 mod expire;
 mod look;
 
@@ -7,9 +8,12 @@ use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use serde_json::json;
+use serde_json::{Value, json};
+use tidegate_backup::named;
+use tidegate_databases::catalog::{Row, State};
+use tidegate_databases::{DEFAULT, Id, Name};
 
-use super::address::{Address, CLIENT_DEFAULT, Chunks};
+use super::address::{Address, CLIENT_DEFAULT, Chunks, Node};
 use super::interrupt::Interrupt;
 use super::store::StoreArgs;
 use super::{Exit, Failure, Output, compact, counted, restore, terminal};
@@ -40,6 +44,9 @@ pub struct BackupArgs {
     /// Writes the database into a plain SQLite file instead, which `tidegate import` accepts; `-` is standard output
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
+    /// Backs up only this database, with --to or --file. Default: all databases, or `default` with --file
+    #[arg(long, value_name = "NAME", value_parser = super::db::name)]
+    database: Option<Name>,
     #[command(flatten)]
     store: StoreArgs,
 }
@@ -56,6 +63,9 @@ enum BackupCommand {
         /// Lists all schema changes, for which it downloads every log segment
         #[arg(long, help_heading = None)]
         all_changes: bool,
+        /// Lists the backups of this database, also of dropped ones of its name. Default: `default`
+        #[arg(long, value_name = "NAME", value_parser = super::db::name, help_heading = None)]
+        database: Option<Name>,
     },
     /// Removes the backups of earlier clusters, which retention never does
     Expire(expire::ExpireArgs),
@@ -67,6 +77,9 @@ enum BackupCommand {
         /// digests
         #[arg(long, help_heading = None)]
         deep: bool,
+        /// Verifies only this database. Default: all
+        #[arg(long, value_name = "NAME", value_parser = super::db::name, help_heading = None)]
+        database: Option<Name>,
     },
 }
 
@@ -75,22 +88,49 @@ pub async fn backup(args: BackupArgs, output: Output) -> Result<Exit, Failure> {
     match args.command {
         Some(BackupCommand::Base(address)) => order(&address, "base-backup", output).await,
         Some(BackupCommand::Expire(args)) => expire::run(&args, output),
-        Some(BackupCommand::List { at, all_changes }) => look(
+        Some(BackupCommand::List {
+            at,
+            all_changes,
+            database,
+        }) => look(
             &at,
+            database.as_ref(),
             Closely::Heads,
             Some(if all_changes { ALL } else { RECENT }),
             output,
         ),
-        Some(BackupCommand::Verify { at, deep: false }) => {
-            look(&at, Closely::Everything, None, output)
-        }
-        Some(BackupCommand::Verify { at, deep: true }) => look(&at, Closely::Rows, None, output),
+        Some(BackupCommand::Verify { at, deep, database }) => look(
+            &at,
+            database.as_ref(),
+            if deep {
+                Closely::Rows
+            } else {
+                Closely::Everything
+            },
+            None,
+            output,
+        ),
         None => match (args.to.filter(|to| !to.is_empty()), args.file) {
             (Some(to), Some(_)) if std::env::var("TIDEGATE_BACKUP_TO").as_ref() != Ok(&to) => {
                 Err(Failure::usage("use either --to or --file"))
             }
-            (_, Some(file)) => export(&args.address, &file, output).await,
-            (Some(to), None) => copy(&args.address, &args.store.open(&to)?, output).await,
+            (_, Some(file)) => {
+                let node =
+                    exported(args.address.node(CLIENT_DEFAULT)?, args.database.as_ref()).await?;
+                export(&node, &file, output).await
+            }
+            (Some(to), None) => {
+                copy_all(
+                    &args.address.node(CLIENT_DEFAULT)?,
+                    args.database.as_ref(),
+                    (&args.store, &to),
+                    output,
+                )
+                .await
+            }
+            (None, None) if args.database.is_some() => {
+                Err(Failure::usage("--database needs --to or --file"))
+            }
             (None, None) => order(&args.address, "backup", output).await,
         },
     }
@@ -122,8 +162,7 @@ struct Download {
     rest: Chunks,
 }
 
-async fn download(address: &Address, path: &str) -> Result<Download, Failure> {
-    let node = address.node(CLIENT_DEFAULT)?;
+async fn download(node: &Node, path: &str) -> Result<Download, Failure> {
     let mut copy = node.stream(path).await?;
     let mut head = Vec::new();
     let rest = loop {
@@ -169,19 +208,19 @@ impl Download {
     }
 }
 
-async fn export(address: &Address, file: &Path, output: Output) -> Result<Exit, Failure> {
+async fn export(node: &Node, file: &Path, output: Output) -> Result<Exit, Failure> {
     Interrupt::listen()?;
     if file.as_os_str() == "-" {
-        return export_to_standard_output(address, output).await;
+        return export_to_standard_output(node, output).await;
     }
     restore::require_room(&Becomes::File(file.to_owned()))?;
-    let report = write_file(address, file, &file.display().to_string(), output).await?;
+    let report = write_file(node, file, &file.display().to_string(), output).await?;
     println!("{report}");
     Ok(Exit::Success)
 }
 
 /// Nothing is written before the whole file is verified.
-async fn export_to_standard_output(address: &Address, output: Output) -> Result<Exit, Failure> {
+async fn export_to_standard_output(node: &Node, output: Output) -> Result<Exit, Failure> {
     if std::io::stdout().is_terminal() {
         return Err(Failure::usage(
             "--file - writes a database to standard output: redirect it to a file or a pipe",
@@ -189,7 +228,7 @@ async fn export_to_standard_output(address: &Address, output: Output) -> Result<
     }
     let scratch = Scratch::temporary().map_err(Failure::failed)?;
     let file = scratch.dir().join("plain.db");
-    let report = write_file(address, &file, "standard output", output).await?;
+    let report = write_file(node, &file, "standard output", output).await?;
     let mut out = std::io::stdout().lock();
     let copied = std::fs::File::open(&file).and_then(|mut file| std::io::copy(&mut file, &mut out));
     copied
@@ -201,12 +240,12 @@ async fn export_to_standard_output(address: &Address, output: Output) -> Result<
 
 /// Downloads and verifies the database. Gives the report, which calls the file `place`.
 async fn write_file(
-    address: &Address,
+    node: &Node,
     file: &Path,
     place: &str,
     output: Output,
 ) -> Result<String, Failure> {
-    let download = download(address, "/admin/v1/copy?unready").await?;
+    let download = download(node, "/admin/v1/copy?unready").await?;
     let (base, warning) = (download.base.clone(), download.warning.clone());
     let mut export = Export::begin(&base, file).map_err(Failure::failed)?;
     download
@@ -233,8 +272,97 @@ async fn write_file(
     ))
 }
 
-async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exit, Failure> {
-    let download = download(address, "/admin/v1/copy").await?;
+/// The live named databases; `None` if the cluster cannot have any.
+async fn live(node: &Node) -> Result<Option<Vec<Row>>, Failure> {
+    let (status, text) = node.get("/admin/v1/databases").await?;
+    let mut list: Value = serde_json::from_str(&text).unwrap_or_default();
+    if status == 404 || list["enabled"] == false {
+        return Ok(None);
+    }
+    if status != 200 || !list.is_object() {
+        return Err(Failure::failed(format!(
+            "{}: {}",
+            node.base(),
+            list["message"].as_str().unwrap_or(&text)
+        )));
+    }
+    let rows: Vec<Row> =
+        serde_json::from_value(list["databases"].take()).map_err(Failure::failed)?;
+    Ok(Some(
+        rows.into_iter()
+            .filter(|row| row.state == State::Live)
+            .collect(),
+    ))
+}
+
+/// The node, with the database that goes into a file.
+async fn exported(node: Node, only: Option<&Name>) -> Result<Node, Failure> {
+    if only.is_none() && matches!(live(&node).await, Ok(Some(_))) {
+        eprintln!(
+            "tidegate: warning: the file holds only `default`: --database NAME exports a named database"
+        );
+    }
+    only.map_or(Ok(node.clone()), |name| node.in_database(name.as_str()))
+}
+
+/// `default` goes last, so that an interrupted first backup does not look whole.
+async fn copy_all(
+    node: &Node,
+    only: Option<&Name>,
+    (store, to): (&StoreArgs, &str),
+    output: Output,
+) -> Result<Exit, Failure> {
+    let (root, mut report, mut reports) = (store.open(to)?, json!({}), Vec::new());
+    let one = only.filter(|name| name.as_str() != DEFAULT);
+    let mut rows = if only == one { live(node).await? } else { None };
+    if let Some(name) = one {
+        let row = rows.into_iter().flatten().find(|row| row.name == *name);
+        let unknown = || {
+            Failure::failed(format!(
+                "database `{name}` does not exist: see `tidegate db list`"
+            ))
+        };
+        rows = Some(vec![row.ok_or_else(unknown)?]);
+    }
+    if let Some(rows) = &rows {
+        let (place, path) = (store.open_named(to)?, |id: Id| {
+            format!("/admin/v1/databases/copy?id={id}")
+        });
+        for row in rows {
+            let (mut told, text) = copy(node, &path(row.id), &place).await?;
+            told["name"] = json!(row.name);
+            reports.push(told);
+            if output == Output::Text {
+                println!("database `{}`: {text}", row.name);
+            }
+        }
+        copy(node, &path(Id::CATALOG), &place).await?;
+        let status = node.get_json("/status").await?;
+        let cluster = status["cluster_id"]
+            .as_str()
+            .and_then(Id::parse)
+            .ok_or_else(|| Failure::failed("unexpected response from the node"))?;
+        named::note_cluster(&place, &cluster.to_string()).map_err(Failure::failed)?;
+    }
+    if one.is_none() {
+        let text;
+        (report, text) = copy(node, "/admin/v1/copy", &root).await?;
+        if output == Output::Text {
+            println!("{text}");
+        }
+    }
+    if rows.is_some() {
+        report["databases"] = reports.into();
+    }
+    if output == Output::Json {
+        println!("{report}");
+    }
+    Ok(Exit::Success)
+}
+
+/// Gives the report for programs, and that for people.
+async fn copy(node: &Node, path: &str, to: &Destination) -> Result<(Value, String), Failure> {
+    let download = download(node, path).await?;
     let base = download.base.clone();
     let begun = Writer::start(to, COPIES, base.clone()).map_err(Failure::failed)?;
     let Some(mut writer) = begun else {
@@ -242,8 +370,7 @@ async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exi
             "an intact backup of position {} exists there already",
             base.position
         );
-        tell(output, &base, None, &found);
-        return Ok(Exit::Success);
+        return Ok((told_of(&base, None), found));
     };
     download
         .pour(|chunk| writer.append(chunk).map_err(Failure::failed))
@@ -255,13 +382,5 @@ async fn copy(address: &Address, to: &Destination, output: Output) -> Result<Exi
         found.base.position,
         found.dir()
     );
-    tell(output, &found.base, Some(found.dir()), &text);
-    Ok(Exit::Success)
-}
-
-fn tell(output: Output, base: &Base, place: Option<String>, text: &str) {
-    match output {
-        Output::Text => println!("{text}"),
-        Output::Json => println!("{}", told_of(base, place)),
-    }
+    Ok((told_of(&found.base, Some(found.dir())), text))
 }

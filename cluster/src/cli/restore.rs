@@ -1,8 +1,7 @@
 //! `tidegate restore`: a database as it was at a position, or in a second.
 
-mod at;
+mod named;
 mod table;
-mod times;
 
 use std::path::{Path, PathBuf};
 
@@ -17,7 +16,6 @@ use tidegate_replica::wire::Asking;
 use super::interrupt::Interrupt;
 use super::store::StoreArgs;
 use super::{Exit, Failure, Output, clusters, counted};
-use crate::backup::Error;
 use crate::backup::destination::GLIMPSE;
 use crate::backup::folder::{self, Folder};
 use crate::backup::found::{BASE, Found};
@@ -26,13 +24,14 @@ use crate::backup::restore::{self, Becomes, Proven};
 use crate::backup::scratch::Scratch;
 use crate::config::{Config, ConfigFlags};
 use crate::guards::Guards;
-use at::{At, described};
+use named::Named;
+use tidegate_backup::at::{At, described};
+use tidegate_backup::gaps;
+use tidegate_databases::archived::{Archived, resolve};
+use tidegate_databases::{DEFAULT, Id, Name};
 use tidegate_node::seen::leads;
 use tidegate_node::unfinished::Unfinished;
 use tidegate_shell::sql::transfer::Arrived;
-
-/// Other ways to the same state that are tried when one meets a damaged object.
-const DETOURS_MAX: usize = 3;
 
 /// What to bring back, and where to.
 #[derive(Args)]
@@ -49,6 +48,10 @@ pub struct RestoreArgs {
     /// Restores the latest state as a replica of the original cluster, instead of as a new cluster
     #[arg(long, conflicts_with_all = ["file", "at"])]
     as_replica: bool,
+    /// Restores only this database, which may be `default`. In a data directory it becomes `default`. Default: all
+    /// databases, or `default` with --file and --table
+    #[arg(long, value_name = "NAME", value_parser = super::db::name, conflicts_with_all = ["as_replica", "config"])]
+    database: Option<Name>,
     /// Recovery target: a time such as 2026-12-17T18:00:05Z, '5m ago' or @1797530405, or a position (a bare number).
     /// The last state at or before it is restored. Default: the latest state
     #[arg(long, value_name = "TIME|POSITION", value_parser = At::parse)]
@@ -76,6 +79,14 @@ pub struct RestoreArgs {
     store: StoreArgs,
 }
 
+impl RestoreArgs {
+    fn named(&self) -> Option<&Name> {
+        self.database
+            .as_ref()
+            .filter(|name| name.as_str() != DEFAULT)
+    }
+}
+
 /// Brings it back. Exit code 1 when it does not hold what it should; nothing is restored then. 2 when nothing was read
 /// from live rows at the very state that was reached.
 pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
@@ -90,7 +101,7 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
             .map_err(Failure::usage)
     });
     let config = config.transpose()?;
-    let transfer = args.tables.transfer().await?;
+    let transfer = args.tables.transfer(args.named()).await?;
     let interrupt = (transfer.is_some() || args.file.is_some()).then(Interrupt::listen);
     let interrupt = interrupt.transpose()?;
     let scratch = transfer.as_ref().map(|_| Scratch::temporary());
@@ -100,30 +111,18 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         (None, Some(config)) => &config.node.data_dir,
         (None, None) => &args.data_dir,
     };
-    let into = match &args.file {
-        Some(file) if file.as_os_str() == "-" => {
-            return Err(Failure::usage(
-                "restore cannot write to standard output: pass a file name, such as ./- for a file named -",
-            ));
-        }
-        Some(file) => Becomes::File(file.clone()),
-        None if args.as_replica => Becomes::Replica(data_dir.clone()),
-        None => Becomes::Node(data_dir.clone()),
-    };
+    let into = target(&args, data_dir)?;
     require_room(&into)?;
     let fills = args.file.is_none() && !args.dry_run && transfer.is_none();
     let _unfinished = fills.then(|| Unfinished::mark(data_dir));
     let mut warnings = Vec::new();
     let (folder, mut plan) = plan(&args, &mut warnings)?;
-    let unreadable = plan.unreadable().iter();
-    warnings.extend(unreadable.map(|why| format!("a backup was skipped: {why}")));
-    if let Some(at) = &args.at {
-        at.require_no_time(&plan).map_err(Failure::usage)?;
-        warnings.extend(at.warnings(&plan));
-    }
-    if args.prove {
-        plan.end_proven();
-    }
+    check(&args, &folder, &mut plan, &mut warnings)?;
+    let is_whole = args.database.is_none() && transfer.is_none();
+    let named = match into {
+        Becomes::Node(_) if is_whole => plan_all(&args, folder.cluster(), &mut warnings)?,
+        _ => None,
+    };
     if let Some(config) = config.as_ref().filter(|_| !args.as_replica) {
         require_no_original(config, folder.cluster()).await?;
     }
@@ -131,24 +130,37 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
         tell(
             &args,
             &into,
-            (&folder, &plan),
+            (&folder, &plan, named.as_ref()),
             (None, &warnings),
             transfer.as_ref().map(|_| &[][..]),
             output,
         );
         return Ok(Exit::Success);
     }
-    let proven = follow(&folder, &plan, &into, &mut warnings).map_err(Failure::failed)?;
+    let restored = match &named {
+        Some(named) => Some(named.restore(data_dir, &mut warnings).await?),
+        None => None,
+    };
+    let (proven, has_databases) =
+        restore::with_detours(&folder, &plan, &into, &mut warnings).map_err(Failure::failed)?;
+    let mut is_proven =
+        proven.at == plan.reached() && named.as_ref().is_none_or(|it| it.missing.is_empty());
+    if let Some(restored) = restored {
+        is_proven &= restored.is_proven;
+        restored.keep().map_err(Failure::failed)?;
+    } else if is_whole && (has_databases || has_catalog(&args, folder.cluster())) {
+        is_proven &= !matches!(into, Becomes::Node(_));
+        warnings.push(omission(&into).to_owned());
+    }
     let mut tables = None;
     if let Some((transfer, interrupt)) = transfer.as_ref().zip(interrupt) {
         let arrived = tables.insert(table::run(transfer, data_dir, &interrupt).await?);
         warnings.extend(arrived.iter().flat_map(table::warnings));
     }
-    let is_proven = proven.at == plan.reached();
     tell(
         &args,
         &into,
-        (&folder, &plan),
+        (&folder, &plan, named.as_ref()),
         (Some(&proven), &warnings),
         tables.as_deref(),
         output,
@@ -159,29 +171,104 @@ pub async fn run(args: RestoreArgs, output: Output) -> Result<Exit, Failure> {
     })
 }
 
-/// Restores by the plan, or by another way to the same state. If none works, the error is that of the first.
-fn follow(
+fn target(args: &RestoreArgs, data_dir: &Path) -> Result<Becomes, Failure> {
+    let into = match &args.file {
+        Some(file) if file.as_os_str() == "-" => {
+            return Err(Failure::usage(
+                "restore cannot write to standard output: pass a file name, such as ./- for a file named -",
+            ));
+        }
+        Some(file) => Becomes::File(file.clone()),
+        None if args.as_replica => Becomes::Replica(data_dir.to_owned()),
+        None => Becomes::Node(data_dir.to_owned()),
+    };
+    Ok(into)
+}
+
+/// Holds a plan against `--at` and `--prove`.
+fn check(
+    args: &RestoreArgs,
     folder: &Folder,
-    plan: &Plan,
-    into: &Becomes,
+    plan: &mut Plan,
     warnings: &mut Vec<String>,
-) -> Result<Proven, Error> {
-    let (mut plan, mut failures) = (plan.clone(), Vec::new());
-    loop {
-        let why = match restore::restore(folder, &plan, into) {
-            Ok(proven) => {
-                let told =
-                    |why| format!("the archive is damaged, and another backup was used: {why}");
-                warnings.extend(failures.into_iter().map(told));
-                return Ok(proven);
-            }
-            Err(why) => why,
-        };
-        let detour = plan.detour(folder, &why);
-        failures.push(why);
-        match detour.filter(|_| failures.len() <= DETOURS_MAX) {
-            Some(other) => plan = other,
-            None => return Err(failures.swap_remove(0)),
+) -> Result<(), Failure> {
+    let unreadable = plan.unreadable().iter();
+    warnings.extend(unreadable.map(|why| format!("a backup was skipped: {why}")));
+    if let Some(at) = &args.at {
+        at.require_no_time(plan).map_err(Failure::usage)?;
+        warnings.extend(at.warnings(plan));
+        if args.named().is_some() {
+            warnings.extend(gaps::warning(folder, plan, at.target).map_err(Failure::failed)?);
+        }
+    }
+    if args.prove {
+        plan.end_proven();
+    }
+    Ok(())
+}
+
+/// `None` if the destination has no catalog of this cluster.
+fn plan_all(
+    args: &RestoreArgs,
+    cluster: &str,
+    warnings: &mut Vec<String>,
+) -> Result<Option<Named>, Failure> {
+    let archived =
+        Archived::read(&args.store.open_named(&args.from)?, cluster).map_err(Failure::failed)?;
+    let how = (args.epoch.unwrap_or(u64::MAX), args.prove);
+    archived
+        .map(|it| Named::plan(it, args.at.as_ref(), how, warnings))
+        .transpose()
+}
+
+/// The archive of the database that had this name at the target.
+fn folder_of(
+    args: &RestoreArgs,
+    name: &Name,
+    warnings: &mut Vec<String>,
+) -> Result<Folder, Failure> {
+    let (root, named) = (
+        args.store.open(&args.from)?,
+        args.store.open_named(&args.from)?,
+    );
+    let all = tidegate_backup::named::clusters(&root, &named).map_err(Failure::usage)?;
+    let archived =
+        Archived::read(&named, cluster(args, all, warnings)?.cluster()).map_err(Failure::failed)?;
+    let found =
+        archived.and_then(|it| Some(it.folder(resolve(it.rows.iter(), name, args.at.as_ref())?)));
+    let when = if args.at.is_some() {
+        " at that time or position"
+    } else {
+        ""
+    };
+    found.ok_or_else(|| {
+        Failure::failed(format!(
+            "{} holds no database named `{name}`{when}: see `tidegate backup list`",
+            args.from
+        ))
+    })
+}
+
+/// A base backup from before `db enable` does not tell that by itself.
+fn has_catalog(args: &RestoreArgs, cluster: &str) -> bool {
+    let root = folder::single(&args.from).map_or(args.from.as_str(), |(root, _)| root);
+    let id = Id::CATALOG.cluster_id(cluster).to_string();
+    args.store
+        .open_named(root)
+        .is_ok_and(|place| Folder::new(&place, &id).is_unfinished() == Ok(false))
+}
+
+/// For a restore of only the `default` of a cluster with named databases.
+fn omission(into: &Becomes) -> &'static str {
+    match into {
+        Becomes::Node(_) => {
+            "the named databases are NOT restored: their catalog is not here. Pass the whole destination"
+        }
+        Becomes::Replica(_) => {
+            "only `default` is restored: the replica copies the named databases from its primary"
+        }
+        Becomes::File(_) => {
+            "the file holds only `default`: --database NAME restores a named database"
         }
     }
 }
@@ -220,6 +307,14 @@ pub(super) fn require_room(into: &Becomes) -> Result<(), Failure> {
 }
 
 fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan), Failure> {
+    let target = args.at.as_ref().map_or(Target::End, |at| at.target);
+    let within = |folder| {
+        let plan = Plan::within(&folder, target, args.epoch.unwrap_or(u64::MAX));
+        Ok((folder, plan.map_err(Failure::failed)?))
+    };
+    if let Some(name) = args.named() {
+        return within(folder_of(args, name, warnings)?);
+    }
     let (root, name) = folder::single(&args.from).unwrap_or((&args.from, BASE.to_owned()));
     let destination = args.store.open(root)?;
     let single = destination
@@ -254,10 +349,7 @@ fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan)
         Folder::find_all(&destination).map_err(Failure::usage)?,
         warnings,
     )?;
-    let target = args.at.as_ref().map_or(Target::End, |at| at.target);
-    let plan =
-        Plan::within(&folder, target, args.epoch.unwrap_or(u64::MAX)).map_err(Failure::failed)?;
-    Ok((folder, plan))
+    within(folder)
 }
 
 /// The one of these that `--cluster` and `--at` leave.
@@ -266,7 +358,11 @@ fn cluster(
     mut all: Vec<Folder>,
     warnings: &mut Vec<String>,
 ) -> Result<Folder, Failure> {
-    let of_position = args.at.as_ref().and_then(At::cluster);
+    let of_position = args
+        .at
+        .as_ref()
+        .and_then(At::cluster)
+        .filter(|_| args.named().is_none());
     let named: Vec<&str> = args
         .cluster
         .as_deref()
@@ -329,7 +425,7 @@ async fn require_no_original(config: &Config, origin: &str) -> Result<(), Failur
 fn tell(
     args: &RestoreArgs,
     into: &Becomes,
-    (folder, plan): (&Folder, &Plan),
+    (folder, plan, named): (&Folder, &Plan, Option<&Named>),
     (proven, warnings): (Option<&Proven>, &[String]),
     tables: Option<&[Arrived]>,
     output: Output,
@@ -340,7 +436,7 @@ fn tell(
         Becomes::File(file) => file,
     };
     if output == Output::Json {
-        let body = json!({
+        let mut body = json!({
             "cluster": folder.cluster(),
             "position": reached.position,
             "epoch": plan.end().epoch.get(),
@@ -353,6 +449,9 @@ fn tell(
             "tables": tables,
             "warnings": warnings,
         });
+        if let Some(named) = named {
+            named.add_to(&mut body);
+        }
         println!("{body}");
         return;
     }
@@ -360,6 +459,9 @@ fn tell(
         Some(_) => "restored",
         None => "would restore",
     };
+    if let Some(named) = named {
+        named.print(did);
+    }
     println!("{did} {}", described(reached));
     for warning in warnings {
         eprintln!("tidegate: warning: {warning}");

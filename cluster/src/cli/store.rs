@@ -48,11 +48,26 @@ pub struct StoreArgs {
 impl StoreArgs {
     /// The place that was named.
     pub fn open(&self, to: &str) -> Result<Destination, Failure> {
+        let access = self.access();
+        let ignored = destination::ignored_variables(to, &access);
+        for warning in destination::doubt(to, &access).into_iter().chain(ignored) {
+            eprintln!("tidegate: warning: {warning}");
+        }
+        destination::connect(to, &access).map_err(Failure::usage)
+    }
+
+    /// The part of it that holds named databases.
+    pub fn open_named(&self, to: &str) -> Result<Destination, Failure> {
+        destination::connect(&tidegate_backup::named::place(to), &self.access())
+            .map_err(Failure::usage)
+    }
+
+    fn access(&self) -> Access {
         // Variables of a configuration may be there and empty.
         let text = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
         let path =
             |path: &Option<PathBuf>| path.clone().filter(|path| !path.as_os_str().is_empty());
-        let access = Access {
+        Access {
             endpoint: text(&self.backup_endpoint),
             region: text(&self.backup_region),
             path_style: self.backup_path_style,
@@ -60,11 +75,6 @@ impl StoreArgs {
             credentials: path(&self.backup_credentials_file),
             ca: path(&self.backup_ca),
             keys: path(&self.backup_key_file),
-        };
-        let ignored = destination::ignored_variables(to, &access);
-        for warning in destination::doubt(to, &access).into_iter().chain(ignored) {
-            eprintln!("tidegate: warning: {warning}");
         }
-        destination::connect(to, &access).map_err(Failure::usage)
     }
 }

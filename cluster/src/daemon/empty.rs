@@ -1,13 +1,20 @@
 //! A start without a database, which may be the first one or follow the loss of a volume. The archive tells which.
 
+use std::path::Path;
+use std::time::Duration;
+
+use tidegate_backup::{destination, named};
+use tidegate_databases::Databases;
+use tidegate_databases::archived::{Archived, Provisional};
 use tidegate_engine::disk::DATABASE_FILE;
 use tokio::task::spawn_blocking;
+use tokio_util::sync::CancellationToken;
 
 use super::{Error, Node};
 use crate::backup::clock::utc;
 use crate::backup::latest;
 use crate::config::BackupConfig;
-use crate::status::{NodeStatus, Role, State};
+use crate::status::{BackupStatus, NodeStatus, Role, State, StatusSender};
 
 impl Node {
     /// If there is no database: restores it when `restores`, and otherwise warns later if that would have been possible.
@@ -28,8 +35,7 @@ impl Node {
             status.detail = format!("restoring from {from}");
         });
         tracing::info!(from, "no database: looking for a backup to restore");
-        let restored =
-            spawn_blocking(move || latest::restore(&backup.to, &backup.access, &dir)).await;
+        let restored = spawn_blocking(move || restore_all(&backup, &dir)).await;
         let restored = restored.map_err(|error| Error::Task("restore", error.to_string()))?;
         match restored.map_err(|error| Error::Task("backup.restore_if_empty", error.to_string()))? {
             Some(restored) => tracing::warn!(
@@ -80,4 +86,62 @@ impl Node {
             stopping.run_until_cancelled(warn).await;
         });
     }
+}
+
+/// Blocks.
+fn restore_all(
+    backup: &BackupConfig,
+    dir: &Path,
+) -> Result<Option<latest::Restored>, tidegate_backup::Error> {
+    let (mut databases, mut warnings) = (None, Vec::new());
+    let restored = latest::restore_with(&backup.to, &backup.access, dir, |cluster| {
+        let place = destination::connect(&named::place(&backup.to), &backup.access)?;
+        if let Some(archived) = Archived::read(&place, cluster)? {
+            let (planned, _) = archived.plan(None, u64::MAX, &mut warnings)?;
+            tracing::info!(count = planned.len(), "restoring named databases");
+            databases = Some(tokio::runtime::Handle::current().block_on(archived.restore(
+                &planned,
+                dir,
+                &mut warnings,
+            ))?);
+        }
+        Ok(databases.is_some())
+    })?;
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    databases.map(Provisional::keep).transpose()?;
+    Ok(restored)
+}
+
+/// The next start restores this cluster as soon as its `default` has a base backup, so the restored named databases
+/// get theirs first. False if the node stops before that.
+pub(super) async fn wait_for_named(
+    databases: &Databases,
+    status: &StatusSender,
+    stopping: &CancellationToken,
+) -> bool {
+    while databases.is_enabled() && !databases.are_all_archived() {
+        if stopping.is_cancelled() {
+            tracing::warn!(
+                "the first base backups are not finished: the next restore will lack all commits since this start"
+            );
+            return false;
+        }
+        let problem = databases.archive_problem().borrow().clone();
+        let problem = problem.or(Some(
+            "the first base backups of the restored databases are not finished".to_owned(),
+        ));
+        let backup = BackupStatus {
+            writes: true,
+            position: 0,
+            recoverable_ms: 0,
+            still_since: None,
+            proven_ms: 0,
+            problem,
+        };
+        status.send_modify(|status| status.backup = Some(backup));
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    true
 }

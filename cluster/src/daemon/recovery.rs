@@ -5,6 +5,9 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
 
+use tidegate_backup::named;
+use tidegate_databases::archived::Archived;
+use tidegate_databases::files::DATABASES_DIR;
 use tidegate_engine::disk::DATABASE_FILE;
 use tidegate_replica::history::Standing;
 use tokio::task::spawn_blocking;
@@ -71,6 +74,14 @@ impl Node {
         off_thread(move || {
             let caught_up = folder(&backup, &cluster.to_string()).and_then(|folder| {
                 outset.outrank(catch_up::latest_epoch(&folder)?);
+                let place = destination::connect(&named::place(&backup.to), &backup.access)?;
+                match Archived::read(&place, folder.cluster())? {
+                    Some(archived) => outset.outrank(archived.catch_up(&dir)?),
+                    None if dir.join(DATABASES_DIR).exists() => {
+                        tracing::warn!("the archive has no named databases to catch up from")
+                    }
+                    None => {}
+                }
                 catch_up::catch_up(&folder, &dir)
             });
             match &caught_up {

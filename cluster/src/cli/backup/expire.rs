@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use serde_json::json;
+use tidegate_backup::destination::Destination;
+use tidegate_backup::named;
+use tidegate_databases::archived::Archived;
 use tidegate_engine::Seq;
 use tidegate_engine::clock::now_ms;
 
@@ -48,7 +51,8 @@ pub(super) fn run(args: &ExpireArgs, output: Output) -> Result<Exit, Failure> {
         let kept = if args.on_demand { 0 } else { copies };
         let mut objects = None;
         if !args.dry_run {
-            objects = Some(removal::remove(&one.folder, args.on_demand).map_err(Failure::failed)?);
+            let place = args.at.store.open_named(&args.at.at)?;
+            objects = Some(remove(&one.folder, &place, args.on_demand).map_err(Failure::failed)?);
         }
         if output == Output::Text {
             let did = if args.dry_run {
@@ -71,6 +75,20 @@ pub(super) fn run(args: &ExpireArgs, output: Output) -> Result<Exit, Failure> {
         Output::Text => {}
     }
     Ok(Exit::Success)
+}
+
+/// Its named databases go first: they are found only through it.
+fn remove(folder: &Folder, place: &Destination, copies: bool) -> Result<usize, Error> {
+    let mut objects = 0;
+    if let Some(archived) = Archived::read(place, folder.cluster())? {
+        let all: Vec<Folder> = archived
+            .rows
+            .iter()
+            .map(|row| archived.folder(row))
+            .collect();
+        objects = named::remove(folder.cluster(), &archived.catalog, &all, copies)?;
+    }
+    Ok(objects + removal::remove(folder, copies)?)
 }
 
 fn chosen<'a>(args: &ExpireArgs, all: &'a [Dated]) -> Result<Vec<&'a Dated>, Failure> {

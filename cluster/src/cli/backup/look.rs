@@ -2,16 +2,18 @@
 
 use clap::Args;
 use serde_json::json;
+use tidegate_databases::Name;
 
+use super::chosen::Chosen;
 use crate::backup::clock::utc;
-use crate::backup::folder::{BASES, Folder};
+use crate::backup::folder::BASES;
 use crate::backup::schema_changes::{self, Budget, SchemaChanges};
 use crate::backup::scratch::Scratch;
 use crate::backup::survey::{Abandoned, Survey, inspect_all};
 use crate::backup::verification;
 use crate::cli::interrupt::Interrupt;
 use crate::cli::store::StoreArgs;
-use crate::cli::{Exit, Failure, Output, clusters, compact, terminal};
+use crate::cli::{Exit, Failure, Output, compact, terminal};
 
 /// What `list` reads for schema changes: about a day of a database that is written all the time, or less if it is large.
 pub(super) const RECENT: Budget = Budget {
@@ -50,6 +52,7 @@ pub(super) enum Closely {
 
 pub(super) fn look(
     at: &Looked,
+    database: Option<&Name>,
     closely: Closely,
     budget: Option<Budget>,
     output: Output,
@@ -63,8 +66,9 @@ pub(super) fn look(
     let temporary =
         (restored.as_ref()).map_or_else(std::env::temp_dir, |scratch| scratch.dir().to_owned());
     let scratch = (closely >= Closely::Everything).then_some(temporary.as_path());
-    let clusters = clusters::by_time(Folder::find_all(&destination).map_err(Failure::usage)?);
-    let clusters: Vec<Folder> = clusters.into_iter().map(|dated| dated.folder).collect();
+    let named = at.store.open_named(&at.at)?;
+    let chosen = Chosen::find(&destination, &named, database, closely > Closely::Heads)?;
+    let clusters = &chosen.folders;
     let surveys = clusters.iter().map(|cluster| inspect_all(cluster, scratch));
     let surveys: Result<(Vec<Survey>, Vec<_>), _> = surveys.collect();
     let (mut surveys, abandoned) = surveys.map_err(Failure::failed)?;
@@ -85,6 +89,13 @@ pub(super) fn look(
     for ((cluster, survey), abandoned) in clusters.iter().zip(&surveys).zip(&abandoned) {
         let mut one = json!(survey);
         one["abandoned"] = json!(abandoned);
+        if let Some(label) = chosen.labels.get(cluster.cluster()) {
+            one["database"] = json!(label);
+            text += &format!("database `{label}` of ");
+        }
+        if let Some(names) = chosen.names.get(cluster.cluster()) {
+            one["databases"] = json!(names);
+        }
         text += &told(survey, abandoned, closely);
         if let Some(budget) = budget {
             let found =
@@ -95,7 +106,18 @@ pub(super) fn look(
         }
         listed.push(one);
     }
-    if let Some((_, earlier @ [_, ..])) = surveys.split_last() {
+    for (cluster, names) in &chosen.names {
+        text += &format!(
+            "named databases of {cluster} (see --database): {}\n",
+            Vec::from_iter(names.iter().map(Name::as_str)).join(", ")
+        );
+    }
+    for problem in &chosen.problems {
+        eprintln!("tidegate: {problem}");
+    }
+    if let Some((_, earlier @ [_, ..])) =
+        surveys[..surveys.len() - chosen.labels.len()].split_last()
+    {
         text += &format!(
             "Retention leaves the backups of the {} earlier {} ({} uncompressed); if none runs any more, \
              `tidegate backup expire` removes them\n",
@@ -110,11 +132,12 @@ pub(super) fn look(
     }
     match output {
         Output::Json => println!("{}", json!(listed)),
-        Output::Text if surveys.is_empty() => println!("{} holds no backup", at.at),
+        Output::Text if text.is_empty() => println!("{} holds no backup", at.at),
         Output::Text => print!("{text}"),
     }
     Ok(
-        match surveys.iter().all(|survey| survey.problems.is_empty()) {
+        match chosen.problems.is_empty() && surveys.iter().all(|survey| survey.problems.is_empty())
+        {
             true => Exit::Success,
             false => Exit::Failure,
         },

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
+use tidegate_databases::Name;
 use tidegate_engine::{Engine, Options, names};
 use tidegate_shell::sql::transfer::{Arrived, Transfer};
 
@@ -20,7 +21,7 @@ pub struct TableArgs {
     /// Restores only this table, with its indexes, triggers and counter, into a running cluster; can be repeated, or be a list such as a,b
     #[arg(long, value_name = "NAME", requires = "into", conflicts_with_all = ["file", "config", "as_replica"])]
     table: Vec<String>,
-    /// Client address of any node of the cluster that receives the tables
+    /// Client address of any node of the cluster that receives the tables. They go into the database of --database, unless it ends in /db/NAME/
     #[arg(long, value_name = "URL", requires = "table")]
     into: Option<String>,
     /// Drops a table of the same name first, with its current rows and any columns, indexes and triggers added since the backup; a warning lists their SQL
@@ -35,12 +36,18 @@ pub struct TableArgs {
 
 impl TableArgs {
     /// What they ask for, if anything, once the cluster has been found to allow it.
-    pub async fn transfer(&self) -> Result<Option<Transfer>, Failure> {
+    pub async fn transfer(&self, database: Option<&Name>) -> Result<Option<Transfer>, Failure> {
         let Some(url) = &self.into else {
             return Ok(None);
         };
+        let node = Node::open(url, &self.access)?;
         let transfer = Transfer {
-            node: Node::open(url, &self.access)?,
+            node: match database
+                .filter(|_| !url.replacen("//", "", 1).contains("/db/") || url.starts_with("unix:"))
+            {
+                Some(name) => node.in_database(name.as_str())?,
+                None => node,
+            },
             tables: self.table.clone(),
             replaces: self.replace,
             in_steps: self.in_steps,

@@ -3,7 +3,7 @@
 use time::format_description::well_known::{Iso8601, Rfc2822};
 use time::{Date, Month, OffsetDateTime, PrimitiveDateTime, Time, UtcOffset};
 
-use crate::config::units;
+use tidegate_node::config::units;
 
 /// `now`, `5m ago`, `5 minutes ago`, `-5m` or `5m`.
 pub(super) fn relative(text: &str, now: i64) -> Option<i64> {

@@ -1,13 +1,14 @@
 //! `--at`: what was asked for, and how far the state that can be restored falls short of it.
 
+mod times;
+
 use std::ops::Range;
 
 use tidegate_engine::clock::now_ms;
 use tidegate_replica::ids::ClusterId;
 
-use super::times;
-use crate::backup::clock::utc;
-use crate::backup::plan::{Plan, Point, Target};
+use crate::clock::utc;
+use crate::plan::{Plan, Point, Target};
 
 /// Unix times from 2001 to 2100.
 const UNIX_SECONDS: Range<u64> = 1_000_000_000..4_102_444_800;
@@ -18,8 +19,9 @@ const UNARCHIVED_MAX: u64 = 1_000_000;
 
 /// The value of `--at`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct At {
-    pub(super) target: Target,
+pub struct At {
+    /// Where a restore ends.
+    pub target: Target,
     /// The cluster and the epoch that a `tidegate-position` value names.
     origin: Option<(String, u64)>,
     /// A time without a zone, as tables print it.
@@ -27,7 +29,8 @@ pub(super) struct At {
 }
 
 impl At {
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    /// The error is advice for the user.
+    pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.trim();
         let mut at = Self {
             target: Target::End,
@@ -58,12 +61,12 @@ impl At {
     }
 
     /// The cluster, if the value names one.
-    pub(super) fn cluster(&self) -> Option<&str> {
+    pub fn cluster(&self) -> Option<&str> {
         self.origin.as_ref().map(|(cluster, _)| cluster.as_str())
     }
 
     /// An error when a number was read as a position, but a time was meant.
-    pub(super) fn require_no_time(&self, plan: &Plan) -> Result<(), String> {
+    pub fn require_no_time(&self, plan: &Plan) -> Result<(), String> {
         let (Target::Position(number), None) = (self.target, &self.origin) else {
             return Ok(());
         };
@@ -92,7 +95,7 @@ impl At {
     }
 
     /// An error when the one backup that was named is later than this.
-    pub(super) fn require_not_before(&self, point: Point) -> Result<(), String> {
+    pub fn require_not_before(&self, point: Point) -> Result<(), String> {
         match self.target.admits(point) {
             true => Ok(()),
             false => Err(format!(
@@ -103,7 +106,7 @@ impl At {
     }
 
     /// What the user must know before trusting the result.
-    pub(super) fn warnings(&self, plan: &Plan) -> Vec<String> {
+    pub fn warnings(&self, plan: &Plan) -> Vec<String> {
         let (reached, mut warnings) = (plan.reached(), Vec::new());
         let asked = match self.target {
             Target::Second(second) => {
@@ -179,7 +182,7 @@ fn advice(text: &str) -> String {
 }
 
 /// A state, as it is printed.
-pub(super) fn described(point: Point) -> String {
+pub fn described(point: Point) -> String {
     format!(
         "position {}, committed at {} UTC",
         point.position,

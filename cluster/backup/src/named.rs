@@ -1,0 +1,99 @@
+//! The archives of named databases: where they lie, and the work on them that needs no open database.
+
+use std::path::Path;
+
+use tidegate_engine::{Seq, clock};
+use tidegate_replica::archive::line::Mark;
+use tidegate_replica::ids::ClusterId;
+
+use crate::archive::Pace;
+use crate::destination::Destination;
+use crate::folder::{BASES, Folder};
+use crate::plan::{Plan, Target};
+use crate::{Error, gaps, removal, retention, verification};
+
+const CLUSTERS: &str = "clusters";
+
+/// Their destination within a cluster's. Earlier releases ignore it.
+pub fn place(to: &str) -> String {
+    format!("{}/databases", to.trim_end_matches('/'))
+}
+
+/// The nonce of the epoch record of this state, if the archive ends there. Reads two objects at most.
+pub fn ends_at(folder: &Folder, mark: Mark) -> Result<Option<[u8; 16]>, Error> {
+    let bases = folder.marks(BASES)?;
+    let opening = if bases.contains(&mark) {
+        Some(folder.base_backup(BASES, mark)?.base.opening)
+    } else {
+        let segments = folder.list_segments(bases.last().map_or(Seq::ZERO, |base| base.at))?;
+        let last = segments
+            .iter()
+            .rfind(|it| it.epoch == mark.epoch && !bases.is_empty());
+        let last = last
+            .map(|last| folder.segment(*last))
+            .transpose()?
+            .flatten();
+        last.filter(|it| {
+            it.link
+                .end()
+                .is_some_and(|end| end.position == mark.at.get())
+        })
+        .map(|it| it.link.opening)
+    };
+    Ok(opening
+        .and_then(|text| u128::from_str_radix(&text, 16).ok())
+        .map(u128::to_be_bytes))
+}
+
+/// Checks that the archive still reaches `position`, restores it if that is due, and then applies retention.
+pub fn tend(folder: &Folder, position: u64, pace: Pace, scratch: &Path) -> Result<(), Error> {
+    let plan = Plan::to(folder, Target::End)?;
+    if plan.reached().position < position {
+        return Err(Error::missing(folder.site(), &folder.link_name(plan.end())));
+    }
+    plan.base.require_pieces()?;
+    let since_ms = u128::try_from(clock::now_ms() - verification::last(folder)?).unwrap_or(0);
+    if !pace.exam_every.is_zero() && since_ms >= pace.exam_every.as_millis() {
+        verification::verify_latest(folder, scratch)?;
+        verification::note_passed(folder, plan.base.base.mark())?;
+    }
+    if !pace.keep.is_zero() && retention::expire(folder, pace.keep, clock::now_ms())? > 0 {
+        gaps::expire(folder)?;
+    }
+    Ok(())
+}
+
+/// Records that their destination has a catalog of this cluster, for when there is no backup of `default` beside it.
+pub fn note_cluster(destination: &Destination, cluster: &str) -> Result<(), Error> {
+    destination.create(&format!("{CLUSTERS}/{cluster}"), b"\n".to_vec())?;
+    Ok(())
+}
+
+/// The folders of all clusters in `root`, with those that have backups only in `named`.
+pub fn clusters(root: &Destination, named: &Destination) -> Result<Vec<Folder>, Error> {
+    let mut all = Folder::find_all(root)?;
+    for id in named.names(CLUSTERS)? {
+        if ClusterId::parse(&id).is_some() && all.iter().all(|it| it.cluster() != id) {
+            all.push(Folder::new(root, &id));
+        }
+    }
+    Ok(all)
+}
+
+/// Removes a cluster's archives, its catalog's last, and with `copies` its on-demand backups. Counts the objects.
+pub fn remove(
+    cluster: &str,
+    catalog: &Folder,
+    others: &[Folder],
+    copies: bool,
+) -> Result<usize, Error> {
+    let removed = others
+        .iter()
+        .chain([catalog])
+        .map(|folder| removal::remove(folder, copies))
+        .sum::<Result<_, _>>()?;
+    if copies {
+        catalog.site().remove(&format!("{CLUSTERS}/{cluster}"))?;
+    }
+    Ok(removed)
+}

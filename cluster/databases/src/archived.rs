@@ -1,0 +1,275 @@
+//! A cluster's named databases as a backup destination has them, for restores without a running cluster. It blocks.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use tidegate_backup::at::At;
+use tidegate_backup::destination::Destination;
+use tidegate_backup::folder::{BASES, Folder};
+use tidegate_backup::plan::{Plan, Point, Target};
+use tidegate_backup::restore::{self, Becomes};
+use tidegate_backup::scratch::Scratch;
+use tidegate_backup::{Error, catch_up, gaps};
+use tidegate_engine::clock;
+
+use crate::catalog::{self, Row, State};
+use crate::files::{DATABASES_DIR, Files};
+use crate::name::{Id, Name};
+
+/// Lies among the named databases until `default` is restored too, so that a second attempt may remove them.
+const UNFINISHED: &str = "restoring";
+
+/// The latest archived catalog of a cluster.
+pub struct Archived {
+    /// The catalog's own archive.
+    pub catalog: Folder,
+    /// Every database that was ever live, the oldest first.
+    pub rows: Vec<Row>,
+}
+
+/// The way to one database's state.
+pub struct Planned {
+    /// The database.
+    pub row: Row,
+    /// The way.
+    pub plan: Plan,
+}
+
+/// Restored databases, which are removed again unless they are kept.
+pub struct Provisional {
+    dir: PathBuf,
+    /// Each was compared with digests of the very state that it has.
+    pub is_proven: bool,
+}
+
+/// The database that had this name at the target; the last one, unless that is a time.
+pub fn resolve<'a>(
+    rows: impl Iterator<Item = &'a Row>,
+    name: &Name,
+    at: Option<&At>,
+) -> Option<&'a Row> {
+    let id = at.and_then(At::cluster).and_then(Id::parse);
+    let rows = rows.filter(|row| {
+        row.name == *name && row.created_ms.is_some() && id.is_none_or(|id| id == row.id)
+    });
+    match at.map(|at| at.target) {
+        Some(Target::Second(second)) => rows
+            .filter(|row| {
+                is_created(row, second) && row.dropped_ms.is_none_or(|ms| ms / 1000 >= second)
+            })
+            .max_by_key(|row| row.created_ms),
+        _ => rows.max_by_key(|row| row.dropped_ms.unwrap_or(i64::MAX)),
+    }
+}
+
+fn is_created(row: &Row, second: i64) -> bool {
+    row.created_ms.is_some_and(|ms| ms / 1000 <= second)
+}
+
+/// What the user must know before trusting a plan.
+pub(crate) fn warnings(
+    folder: &Folder,
+    plan: &Plan,
+    at: Option<&At>,
+) -> Result<Vec<String>, Error> {
+    let mut all: Vec<_> = plan
+        .unreadable()
+        .iter()
+        .map(|why| format!("a backup was skipped: {why}"))
+        .collect();
+    if let Some(at) = at {
+        all.extend(at.warnings(plan));
+        all.extend(gaps::warning(folder, plan, at.target)?);
+    }
+    Ok(all)
+}
+
+impl Archived {
+    /// `None` if the cluster has archived no catalog. `destination` is at [`tidegate_backup::named::place`].
+    pub fn read(destination: &Destination, cluster: &str) -> Result<Option<Self>, Error> {
+        let catalog = Folder::new(destination, &Id::CATALOG.cluster_id(cluster).to_string());
+        if catalog.is_unfinished()? {
+            return Ok(None);
+        }
+        let scratch = Scratch::temporary()?;
+        let staged = Plan::to(&catalog, Target::End)
+            .and_then(|plan| restore::stage(&catalog, &plan, scratch.dir()));
+        let (copy, _) = staged.map_err(|error| error.within("the catalog of named databases"))?;
+        let rows = copy
+            .store()
+            .reader()
+            .and_then(|mut it| catalog::read(&mut it, 0))
+            .map_err(Error::failed)?;
+        let mut rows: Vec<Row> = rows
+            .into_iter()
+            .map(|(_, row)| row)
+            .filter(|row| row.created_ms.is_some())
+            .collect();
+        rows.sort_by_key(|row| row.created_ms);
+        Ok(Some(Self { catalog, rows }))
+    }
+
+    /// The archive of one of them.
+    pub fn folder(&self, row: &Row) -> Folder {
+        Folder::new(self.catalog.site(), &row.id.to_string())
+    }
+
+    /// Plans all that were live at a time, or at the end. Also gives the names of those that had no backup yet.
+    pub fn plan(
+        &self,
+        at: Option<&At>,
+        epoch: u64,
+        told: &mut Vec<String>,
+    ) -> Result<(Vec<Planned>, Vec<Name>), Error> {
+        let target = at.map_or(Target::End, |at| at.target);
+        let was_live = |row: &&Row| match target {
+            Target::Second(second) => {
+                is_created(row, second) && row.dropped_ms.is_none_or(|ms| ms / 1000 > second)
+            }
+            _ => row.state == State::Live,
+        };
+        let live: BTreeMap<&Name, &Row> = self
+            .rows
+            .iter()
+            .filter(was_live)
+            .map(|row| (&row.name, row))
+            .collect();
+        let (mut planned, mut missing) = (Vec::new(), Vec::new());
+        for (name, row) in live {
+            let (folder, label) = (self.folder(row), format!("database `{name}`"));
+            match Plan::within(&folder, target, epoch) {
+                Ok(plan) => {
+                    told.extend(
+                        warnings(&folder, &plan, at)?
+                            .iter()
+                            .map(|why| format!("{label}: {why}")),
+                    );
+                    planned.push(Planned {
+                        row: row.clone(),
+                        plan,
+                    });
+                }
+                Err(Error::NotRecoverable(why)) if begins_after(&folder, target)? => {
+                    told.push(format!("{label} is NOT restored: {why}"));
+                    missing.push(name.clone());
+                }
+                Err(error) => return Err(error.within(&label)),
+            }
+        }
+        Ok((planned, missing))
+    }
+
+    /// Restores them under new ids, with a new catalog. `default` must follow: without it no node starts there.
+    pub async fn restore(
+        &self,
+        planned: &[Planned],
+        data_dir: &Path,
+        told: &mut Vec<String>,
+    ) -> Result<Provisional, Error> {
+        let (mut restored, files, mut rows) = (
+            Provisional::begin(data_dir)?,
+            Files::of(data_dir),
+            Vec::new(),
+        );
+        for Planned { row, plan } in planned {
+            let id = Id::random().map_err(Error::failed)?;
+            let staged = files.stage(id).map_err(Error::failed)?;
+            let (proven, _) = restore::with_detours(
+                &self.folder(row),
+                plan,
+                &Becomes::Node(staged.dir().to_owned()),
+                told,
+            )
+            .map_err(|error| error.within(&format!("database `{}`", row.name)))?;
+            if proven.at != plan.reached() {
+                restored.is_proven = false;
+                told.push(format!(
+                    "database `{}` is complete, but has no digests after position {}",
+                    row.name, proven.at.position
+                ));
+            }
+            staged.install().map_err(Error::failed)?;
+            rows.push(Row {
+                id,
+                state: State::Live,
+                created_ms: Some(clock::now_ms()),
+                dropped_ms: None,
+                ..row.clone()
+            });
+        }
+        catalog::found(data_dir, &rows)
+            .await
+            .map_err(Error::failed)?;
+        Ok(restored)
+    }
+
+    /// Brings a survivor's closed databases up to their archives. Gives the latest epoch that those name.
+    pub fn catch_up(&self, data_dir: &Path) -> Result<u64, Error> {
+        let (files, mut epoch) = (Files::of(data_dir), 0);
+        files.create().map_err(Error::failed)?;
+        let kept = self.rows.iter().filter(|row| row.state != State::Gone);
+        let kept = kept.map(|row| (row.id, row.name.as_str(), self.folder(row)));
+        for (id, name, folder) in kept.chain([(Id::CATALOG, "(catalog)", self.catalog.clone())]) {
+            if folder.is_unfinished()? {
+                tracing::warn!(database = name, "it has no archive to catch up from");
+                continue;
+            }
+            epoch = epoch.max(catch_up::latest_epoch(&folder)?);
+            let end = catch_up::catch_up(&folder, &files.dir(id))
+                .map_err(|error| error.within(&format!("database `{name}`")))?;
+            if let Some((_, end)) = end {
+                tracing::warn!(
+                    database = name,
+                    position = end.position,
+                    "caught up from the archive"
+                );
+            }
+        }
+        Ok(epoch)
+    }
+}
+
+/// Its first base backup was not finished at the target.
+fn begins_after(folder: &Folder, target: Target) -> Result<bool, Error> {
+    match folder.list_bases(BASES)?.first() {
+        None => folder.is_unfinished(),
+        Some(first) => Ok(folder.kept()?.is_empty()
+            && !target.admits(Point::of(&folder.base_backup(BASES, *first)?))),
+    }
+}
+
+impl Provisional {
+    fn begin(data_dir: &Path) -> Result<Self, Error> {
+        let dir = data_dir.join(DATABASES_DIR);
+        if dir.join(UNFINISHED).exists() {
+            std::fs::remove_dir_all(&dir)?;
+        }
+        if std::fs::read_dir(&dir).is_ok_and(|mut entries| entries.next().is_some()) {
+            return Err(Error::Failed(format!(
+                "{} holds named databases already: restore into an empty directory",
+                dir.display()
+            )));
+        }
+        Files::of(data_dir).create().map_err(Error::failed)?;
+        std::fs::write(dir.join(UNFINISHED), "")?;
+        Ok(Self {
+            dir,
+            is_proven: true,
+        })
+    }
+
+    /// Once `default` is restored.
+    pub fn keep(mut self) -> Result<(), Error> {
+        Ok(std::fs::remove_file(
+            std::mem::take(&mut self.dir).join(UNFINISHED),
+        )?)
+    }
+}
+
+impl Drop for Provisional {
+    fn drop(&mut self) {
+        if !self.dir.as_os_str().is_empty() {
+            std::fs::remove_dir_all(&self.dir).ok();
+        }
+    }
+}

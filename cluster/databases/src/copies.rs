@@ -1,0 +1,293 @@
+//! Forks and restores in a running cluster. Each makes a new database; a restore then moves the name to it.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidegate_backup::at::{At, described};
+use tidegate_backup::copy::off_thread;
+use tidegate_backup::folder::Folder;
+use tidegate_backup::plan::{Plan, Target};
+use tidegate_backup::{Error, destination, restore};
+use tidegate_engine::checks::fingerprint::Fingerprint;
+use tidegate_engine::snapshot::{CHUNK_BYTES, Installer, Snapshot};
+use tidegate_engine::{ReadView, Seq, clock};
+use tidegate_front::error::WireError;
+use tidegate_node::blocking::blocking;
+use tidegate_node::mounted::EngineSlot;
+use tokio::sync::Semaphore;
+
+use crate::archived::{resolve, warnings};
+use crate::catalog::{Row, State};
+use crate::databases::Databases;
+use crate::error::{Result, not_ready, refused, unknown};
+use crate::host::{Term, WAIT_MAX};
+use crate::name::{Id, Name};
+use crate::orders::New;
+use crate::wire::Done;
+
+/// Databases that are being copied or imported at once. Each takes a core and a share of the memory.
+pub(crate) static COPYING: Semaphore = Semaphore::const_new(2);
+
+/// A state in an archive.
+struct Source {
+    folder: Folder,
+    plan: Plan,
+    size_limit: Option<u64>,
+    /// For the end of the message.
+    remarks: String,
+}
+
+impl Databases {
+    pub(crate) async fn fork(
+        self: &Arc<Self>,
+        term: &Term,
+        from: Name,
+        name: Name,
+        at: Option<String>,
+    ) -> Result<Done> {
+        self.refresh().await?;
+        let what = format!("was forked from `{from}`");
+        if at.is_some() {
+            let source = self.source(&from, at).await?;
+            let new = New {
+                name,
+                size_limit: source.size_limit,
+                replaces: None,
+            };
+            return self.create_from(term, new, source, &what).await;
+        }
+        let (slot, _open) = match self.is_default(from.as_str()) {
+            true => (self.parts().frontend.engine.clone(), None),
+            false => {
+                let database = self.find(&from).await?;
+                (database.demand.engine.clone(), Some(database.open().await?))
+            }
+        };
+        let new = New {
+            name,
+            size_limit: self.row(&from).and_then(|row| row.size_limit),
+            replaces: None,
+        };
+        let build = |dir: PathBuf| async {
+            let _turn = COPYING.acquire().await;
+            Ok(blocking(move || copy(&slot, &dir)).await?)
+        };
+        Ok(done(self.create(term, new, build).await?, &what))
+    }
+
+    /// Without `at`: the last archived state of a database that no longer has files.
+    pub(crate) async fn restore(
+        self: &Arc<Self>,
+        term: &Term,
+        name: Name,
+        at: Option<String>,
+    ) -> Result<Done> {
+        self.check_named(&name)?;
+        self.refresh().await?;
+        let live = self
+            .row(&name)
+            .filter(|live| at.is_some() || self.is_lost(live.id));
+        let source = self.source(&name, at).await?;
+        let size_limit = live
+            .as_ref()
+            .map_or(source.size_limit, |row| row.size_limit);
+        let new = New {
+            name,
+            size_limit,
+            replaces: live.map(|row| row.id),
+        };
+        self.create_from(term, new, source, "was restored").await
+    }
+
+    /// True if only the archive can bring back the last database of this name.
+    pub(crate) fn needs_archive(&self, name: &Name) -> bool {
+        let last = resolve(self.host.view.borrow().rows.values(), name, None).cloned();
+        self.parts().config.backup.is_some()
+            && last.is_some_and(|row| row.state == State::Gone || self.is_lost(row.id))
+    }
+
+    fn is_lost(&self, id: Id) -> bool {
+        self.host.ledger().own.get(id).sound_mark().is_none()
+    }
+
+    async fn create_from(
+        self: &Arc<Self>,
+        term: &Term,
+        new: New,
+        source: Source,
+        what: &str,
+    ) -> Result<Done> {
+        let Source {
+            folder,
+            plan,
+            remarks,
+            ..
+        } = source;
+        let what = format!("{what} at {}{remarks}", described(plan.reached()));
+        let build = |dir: PathBuf| async {
+            let _turn = COPYING.acquire().await;
+            let work = move || {
+                let (copy, _) = restore::stage(&folder, &plan, &dir)?;
+                copy.into_cluster(plan.archived)
+                    .and_then(|it| it.install())
+                    .map_err(Error::failed)
+            };
+            off_thread(work).await.map_err(of_archive)
+        };
+        Ok(done(self.create(term, new, build).await?, &what))
+    }
+
+    async fn source(&self, name: &Name, at: Option<String>) -> Result<Source> {
+        let at = at
+            .as_deref()
+            .map(At::parse)
+            .transpose()
+            .map_err(|why| WireError::new("TIDEGATE_MALFORMED", why))?;
+        let config = self
+            .parts()
+            .config
+            .backup
+            .clone()
+            .ok_or_else(|| refused("the primary has no archive: set backup.to"))?;
+        let target = at.as_ref().map_or(Target::End, |at| at.target);
+        wait_until_past(target).await?;
+        let is_default = self.is_default(name.as_str());
+        let (folder, size_limit, head) = if is_default {
+            let cluster = self.parts().frontend.status.borrow().cluster_id.clone();
+            if at
+                .as_ref()
+                .and_then(At::cluster)
+                .is_some_and(|of| of != cluster)
+            {
+                return Err(refused("the position belongs to another database"));
+            }
+            let open = move || {
+                Ok(Folder::new(
+                    &destination::connect(&config.to, &config.access)?,
+                    &cluster,
+                ))
+            };
+            (off_thread(open).await, None, None)
+        } else {
+            let row = resolve(self.host.view.borrow().rows.values(), name, at.as_ref()).cloned();
+            let message = format!("no database was named `{name}` at that time or position");
+            let row = row.ok_or_else(|| WireError::new(unknown(name).code, message))?;
+            let head = self.host.ledger().own.get(row.id).sound_mark();
+            self.flush_archive(row.id, 2 * WAIT_MAX).await;
+            (
+                self.folder(&config, row.id).await,
+                row.size_limit,
+                head.map(|it| (it.epoch, it.seq)),
+            )
+        };
+        let plan = move || {
+            let folder = folder?;
+            let plan = Plan::to(&folder, target)?;
+            let remarks = remarks(&folder, &plan, at.as_ref(), head, is_default)?;
+            Ok(Source {
+                folder,
+                plan,
+                size_limit,
+                remarks,
+            })
+        };
+        off_thread(plan).await.map_err(of_archive)
+    }
+}
+
+/// `head`: the epoch and position of the database at a moment after the target.
+fn remarks(
+    folder: &Folder,
+    plan: &Plan,
+    at: Option<&At>,
+    head: Option<(u64, u64)>,
+    is_default: bool,
+) -> Result<String, Error> {
+    let (mut all, reached) = (warnings(folder, plan, at)?, plan.reached().position);
+    let mut text = String::new();
+    at.map_or(Ok(()), |at| at.require_no_time(plan))
+        .map_err(Error::NotRecoverable)?;
+    match at.map_or(Target::End, |at| at.target) {
+        Target::Second(_) if head == Some((plan.end().epoch.get(), reached)) => {
+            all.retain(|it| it.contains("time zone"))
+        }
+        Target::Second(second)
+            if plan
+                .next
+                .is_some_and(|next| next.committed_ms / 1000 == second + 1) =>
+        {
+            text += "; the archive has one state per second, which may precede that second's last commits";
+        }
+        // Its archive has no notes of gaps.
+        Target::Second(_) if is_default => all.extend(plan.next.map(|next| {
+            format!(
+                "commits that were archived late, if any, are missing: the next state is {}",
+                described(next)
+            )
+        })),
+        Target::Position(asked) if reached < asked && plan.next.is_some() => {
+            all.push(format!("the archive has no state at position {asked}, so the commits after {reached} are missing"));
+        }
+        Target::End => all
+            .push("this is the end of its archive: later commits, if any, are missing".to_owned()),
+        _ => {}
+    }
+    Ok(all
+        .iter()
+        .fold(text, |text, why| text + "; warning: " + why))
+}
+
+/// The present second may still get commits.
+async fn wait_until_past(target: Target) -> Result<()> {
+    let Target::Second(second) = target else {
+        return Ok(());
+    };
+    let left =
+        Duration::from_millis(u64::try_from((second + 1) * 1000 - clock::now_ms()).unwrap_or(0));
+    if left > Duration::from_secs(2) {
+        return Err(refused(
+            "the requested time is in the future, by the primary's clock: check its time zone",
+        ));
+    }
+    tokio::time::sleep(left).await;
+    Ok(())
+}
+
+/// Copies what is committed now, and compares the copy with the rows of the same view.
+fn copy(slot: &EngineSlot, dir: &Path) -> tidegate_engine::Result<()> {
+    let (snapshot, holds) = {
+        let (engine, stop) = (slot.get().ok_or(tidegate_engine::Error::Closed)?, || {
+            slot.get().is_none()
+        });
+        let mut connection = engine.store().reader()?;
+        let mut view = ReadView::begin_long(&mut connection, engine.store().gate())?;
+        (
+            Snapshot::take_in(&mut view, engine.store(), &stop)?,
+            Fingerprint::read(&mut view, &stop)?,
+        )
+    };
+    let (content, mut chunk) = (snapshot.content(), vec![0; CHUNK_BYTES]);
+    let mut installer = Installer::begin(dir, content.bytes)?;
+    while let length @ 1.. = snapshot.read_at(installer.bytes(), &mut chunk)? {
+        installer.write(&chunk[..length])?;
+    }
+    drop(snapshot);
+    let copy = installer.finish_restored(content)?;
+    copy.prove(&holds)?;
+    copy.into_cluster(Seq::ZERO)?.install()
+}
+
+fn of_archive(error: Error) -> WireError {
+    match error {
+        Error::Unavailable(why) => not_ready(why).into(),
+        other => refused(format!("{other}. Nothing was changed")),
+    }
+}
+
+pub(crate) fn done(row: Row, what: &str) -> Done {
+    Done {
+        message: format!("database `{}` {what}", row.name),
+        database: Some(row),
+    }
+}

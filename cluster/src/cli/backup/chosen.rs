@@ -1,0 +1,102 @@
+//! Which archives `tidegate backup list` and `verify` look at.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tidegate_backup::destination::Destination;
+use tidegate_backup::folder::Folder;
+use tidegate_backup::{Error, named};
+use tidegate_databases::archived::Archived;
+use tidegate_databases::catalog::State;
+use tidegate_databases::{DEFAULT, Name};
+use tidegate_shell::Failure;
+
+use crate::cli::clusters;
+
+#[derive(Default)]
+pub(super) struct Chosen {
+    /// Those of each `default` first, in the order of time.
+    pub folders: Vec<Folder>,
+    /// The names of the others, by id.
+    pub labels: BTreeMap<String, String>,
+    /// The named databases that are not looked at, by cluster.
+    pub names: BTreeMap<String, BTreeSet<Name>>,
+    pub problems: Vec<String>,
+}
+
+impl Chosen {
+    /// Without a name: `default`, and the others too if `takes_all`.
+    pub fn find(
+        root: &Destination,
+        place: &Destination,
+        only: Option<&Name>,
+        takes_all: bool,
+    ) -> Result<Self, Failure> {
+        let (mut chosen, one) = (
+            Self::default(),
+            only.filter(|name| name.as_str() != DEFAULT),
+        );
+        if one.is_none() {
+            let all = clusters::by_time(Folder::find_all(root).map_err(Failure::usage)?);
+            chosen
+                .folders
+                .extend(all.into_iter().map(|dated| dated.folder));
+        }
+        if only == one {
+            for cluster in named::clusters(root, place).map_err(Failure::usage)? {
+                let added = chosen.add(place, cluster.cluster(), one, takes_all);
+                chosen.problems.extend(added.err().map(String::from));
+            }
+        }
+        if let Some(name) = one.filter(|_| chosen.folders.is_empty() && chosen.problems.is_empty())
+        {
+            return Err(Failure::failed(format!(
+                "there is no backup of a database named `{name}`"
+            )));
+        }
+        Ok(chosen)
+    }
+
+    fn add(
+        &mut self,
+        place: &Destination,
+        cluster: &str,
+        one: Option<&Name>,
+        takes_all: bool,
+    ) -> Result<(), Error> {
+        let Some(archived) = Archived::read(place, cluster)? else {
+            return Ok(());
+        };
+        if one.is_none() && !takes_all {
+            self.names.insert(
+                cluster.to_owned(),
+                archived.rows.into_iter().map(|row| row.name).collect(),
+            );
+            return Ok(());
+        }
+        for row in archived
+            .rows
+            .iter()
+            .filter(|row| one.is_none_or(|name| *name == row.name))
+        {
+            let folder = archived.folder(row);
+            if !folder.is_unfinished()? {
+                self.push(folder, row.name.as_str());
+            } else if row.state == State::Live {
+                self.problems.push(format!(
+                    "database `{}` of cluster {cluster} has no backup",
+                    row.name
+                ));
+            }
+        }
+        if one.is_none() {
+            self.push(archived.catalog, "(catalog)");
+        }
+        Ok(())
+    }
+
+    fn push(&mut self, folder: Folder, label: &str) {
+        self.labels
+            .insert(folder.cluster().to_owned(), label.to_owned());
+        self.folders.push(folder);
+    }
+}

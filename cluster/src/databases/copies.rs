@@ -1,0 +1,100 @@
+//! `/admin/v1/databases`: importing, forking and restoring. Any node takes these.
+
+use std::sync::Arc;
+
+use axum::body::{Body, Bytes, HttpBody};
+use axum::extract::{DefaultBodyLimit, State};
+use axum::http::{Extensions, Uri};
+use axum::response::Response;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use serde::Deserialize;
+use tidegate_databases::{DEFAULT, Databases, Done, Id, Name, Order, check_import_size};
+
+use super::admin::{BODY_BYTES_MAX, parse};
+use crate::auth::Role;
+use crate::front::authentication::authorize_in;
+use crate::front::error::WireError;
+
+type Shared = State<Arc<Databases>>;
+type Answer = Result<Json<Done>, WireError>;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Fork {
+    name: Name,
+    from: Name,
+    at: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Restore {
+    name: Name,
+    at: Option<String>,
+}
+
+pub(super) fn router(databases: Arc<Databases>) -> Router {
+    Router::new()
+        .route("/admin/v1/databases/fork", post(fork))
+        .route("/admin/v1/databases/restore", post(restore))
+        .route("/admin/v1/databases/import", post(import))
+        .route("/admin/v1/databases/copy", get(copy))
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .with_state(databases)
+}
+
+async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
+    let Fork { name, from, at } = parse(&body)?;
+    let from = if databases.is_default(from.as_str()) {
+        Name::parse(DEFAULT)?
+    } else {
+        from
+    };
+    // A copy of the pages shows more than a query can: deleted rows, and internal tables.
+    for name in [&from, &name] {
+        authorize_in(&extensions, name.as_str(), Role::Schema)?;
+    }
+    databases
+        .order(Order::Fork { from, name, at })
+        .await
+        .map(Json)
+}
+
+async fn restore(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
+    let Restore { name, at } = parse(&body)?;
+    authorize_in(&extensions, name.as_str(), Role::Schema)?;
+    let order = match at {
+        Some(at) => Order::Restore(name, at),
+        None => Order::Undrop(name),
+    };
+    databases.order(order).await.map(Json)
+}
+
+async fn import(State(databases): Shared, extensions: Extensions, uri: Uri, body: Body) -> Answer {
+    let name = Name::parse(parameter(&uri, "name=")?)?;
+    authorize_in(&extensions, name.as_str(), Role::Admin)?;
+    check_import_size(body.size_hint().lower())?;
+    databases.import(name, body).await.map(Json)
+}
+
+/// As `/admin/v1/copy`, by id: the catalog has no name.
+async fn copy(State(databases): Shared, uri: Uri) -> Result<Response, WireError> {
+    let id = Id::try_from(parameter(&uri, "id=")?.to_owned());
+    databases
+        .stream_backup(id.map_err(|why| WireError::new("TIDEGATE_MALFORMED", why))?)
+        .await
+}
+
+fn parameter<'a>(uri: &'a Uri, key: &str) -> Result<&'a str, WireError> {
+    let value = uri
+        .query()
+        .and_then(|query| query.strip_prefix(key))
+        .filter(|value| !value.contains('&'));
+    value.ok_or_else(|| {
+        WireError::new(
+            "TIDEGATE_MALFORMED",
+            format!("this route takes exactly one parameter: ?{key}"),
+        )
+    })
+}
