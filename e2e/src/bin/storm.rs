@@ -64,6 +64,9 @@ struct DrillArguments {
     /// Keeps the steps of each seed, and the logs and the archive of failed ones, in this directory.
     #[arg(long)]
     keep_in: Option<String>,
+    /// Also creates, writes, drops, forks and restores named databases.
+    #[arg(long)]
+    databases: bool,
 }
 
 fn main() -> Result<ExitCode> {
@@ -82,8 +85,13 @@ fn drill(arguments: &DrillArguments) -> Result<ExitCode> {
         let number = seed.to_string();
         let mut again = vec!["drill", "--seed", &number];
         again.extend(keep_in.into_iter().flat_map(|dir| ["--keep-in", dir]));
+        again.extend(arguments.databases.then_some("--databases"));
+        let play = match arguments.databases {
+            true => drill::play_with_databases,
+            false => drill::play,
+        };
         let inside = |dir: &std::path::Path| {
-            let played = drill::play(dir, seed, keep_in.map(AsRef::as_ref));
+            let played = play(dir, seed, keep_in.map(AsRef::as_ref));
             if let Err(error) = &played {
                 println!("{error:#}");
             }

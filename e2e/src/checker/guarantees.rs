@@ -69,6 +69,10 @@ pub enum Rule {
     ReachableLeads,
     /// No node ends by itself, and the manual's steps make every node ready.
     WayOut,
+    /// A named database exists as its orders say, with every acknowledged row and no other.
+    EveryDatabase,
+    /// A token sees nothing of a database that it is not for.
+    Isolation,
 }
 
 /// The time for which a machine that was given up stood outside the cluster.
@@ -213,6 +217,27 @@ impl Checker {
         self.kept.clone_from(keys);
         self.epochs.extend(history.iter().cloned());
         self.destroyed.clear();
+    }
+
+    /// Whether a change to a named database may be lost, given its node, its time and its epoch. Ask before [`Self::live`].
+    pub fn excuses(
+        &self,
+        via: &str,
+        sent: Duration,
+        epoch: Option<u64>,
+        history: &[Epoch],
+    ) -> bool {
+        let mut later = history
+            .iter()
+            .filter(|it| !self.epochs.contains(it) && Some(it.epoch) > epoch);
+        let is_recorded = later.clone().any(|it| it.why.contains("los"));
+        let is_destroyed =
+            |it: &Destroyed| it.during.contains(&sent) && (it.is_told || is_recorded);
+        self.outcasts
+            .iter()
+            .any(|(node, it)| node == via && it.during.contains(&sent))
+            || self.destroyed.iter().any(is_destroyed)
+            || !self.is_synchronous && later.next().is_some()
     }
 
     /// A restore of a cluster to a second gave these rows, or failed.

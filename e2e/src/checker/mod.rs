@@ -9,6 +9,7 @@ mod bank;
 mod blobs;
 mod churn;
 pub mod condition;
+pub mod databases;
 pub mod guarantees;
 mod register;
 mod schema;

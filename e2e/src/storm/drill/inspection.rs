@@ -42,6 +42,7 @@ impl Drill {
         self.wait_until_well().await?;
         let held = self.load.hold().await;
         let (rows, history) = self.read_cluster().await?;
+        self.audit_tenants(&history).await?;
         self.checker
             .live(&self.load.writes.records(), &rows.all, &history);
         let deadline = Instant::now() + ARCHIVING_MAX;

@@ -37,7 +37,7 @@ pub(super) struct Load {
     pub staging_consumer: Consumer,
     targets: Targets,
     /// Each write holds it for reading.
-    turn: Arc<RwLock<()>>,
+    pub turn: Arc<RwLock<()>>,
 }
 
 /// The tables. `spare` is for procedures that drop or replace one.

@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `site` | machines, processes and the store |
 //! | `load`, `receipts`, `consumer` | the clients |
+//! | `tenants` | named databases, their clients and their operators |
 //! | `faults` | what strikes, and how it ends |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
 //! | `inspection` | what is read for the checker |
@@ -21,8 +22,10 @@ mod load;
 mod procedures;
 mod receipts;
 mod site;
+mod tenants;
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
@@ -33,6 +36,7 @@ use crate::sizes::number;
 use faults::Fault;
 use load::Load;
 use site::{Shape, Site};
+use tenants::Tenants;
 
 const EPISODES: u64 = 5;
 
@@ -40,6 +44,7 @@ const EPISODES: u64 = 5;
 struct Drill {
     site: Site,
     load: Load,
+    tenants: Option<Arc<Tenants>>,
     checker: Checker,
     /// Of the present episode, so that timing in one does not change the choices of the next.
     rng: Rng,
@@ -60,11 +65,20 @@ struct Drill {
 /// Plays one seed inside a [lab](crate::lab::enter). The error of a failed one has its steps and its violations.
 /// `keep_in` gets the steps of any, and the logs and the archive of a failed one.
 pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
+    play_as(dir, seed, keep_in, false)
+}
+
+/// The same, with named databases beside `default`.
+pub fn play_with_databases(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
+    play_as(dir, seed, keep_in, true)
+}
+
+fn play_as(dir: &Path, seed: u64, keep_in: Option<&Path>, has_databases: bool) -> Result<()> {
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(2).enable_all().build()?;
     let mut seeds = Rng::new(seed);
-    let shape = Shape::choose(&mut seeds);
-    let mut drill = runtime.block_on(async { Drill::new(dir, shape) })?;
+    let shape = Shape::choose(&mut seeds, has_databases);
+    let mut drill = runtime.block_on(Drill::new(dir, shape))?;
     if let Err(error) = runtime.block_on(drill.run(&mut seeds)) {
         let account = runtime.block_on(drill.site.account());
         drill
@@ -72,12 +86,16 @@ pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
             .violated(Rule::WayOut, format!("{error:#}\n{account}"));
     }
     let (writes, lost) = (drill.load.writes.tally(), drill.checker.lost());
-    let summary = format!(
+    let mut summary = format!(
         "seed {seed}, {shape}: {} steps in {} s, {} writes acknowledged, {lost} of them lost",
         drill.steps.len(),
         drill.now().as_secs(),
         writes.acknowledged
     );
+    if let Some(tenants) = &drill.tenants {
+        summary += &format!("\n  {}", tenants.summary());
+        drill.step("the end");
+    }
     if let Some(keep_in) = keep_in {
         std::fs::create_dir_all(keep_in)?;
         std::fs::write(
@@ -100,10 +118,15 @@ pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
 }
 
 impl Drill {
-    fn new(dir: &Path, shape: Shape) -> Result<Self> {
+    async fn new(dir: &Path, shape: Shape) -> Result<Self> {
+        let tokens = match shape.has_databases {
+            true => Some(tenants::tokens(dir).await?),
+            false => None,
+        };
         let (site, began) = (Site::new(dir, shape)?, Instant::now());
         Ok(Self {
             load: Load::new(site.targets(), began),
+            tenants: tokens.map(|tokens| Tenants::new(tokens, began)),
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
             began,
@@ -125,7 +148,14 @@ impl Drill {
         for sql in load::setup() {
             self.execute(&sql).await?;
         }
-        self.load.start(seeds.next_u64());
+        let seed = seeds.next_u64();
+        self.load.start(seed);
+        if let Some(tenants) = self.tenants.clone() {
+            let url = self.site.url(&self.site.members[0]);
+            self.insist_calmly(&["db", "enable", "--url", &url], &[])
+                .await?;
+            tenants.start(&self.site.targets(), &self.load.turn, seed);
+        }
         self.settle().await?;
         let episodes = number("TIDEGATE_DRILL_EPISODES", EPISODES);
         for episode in 1..=episodes {
@@ -138,7 +168,13 @@ impl Drill {
     async fn episode(&mut self, is_last: bool) -> Result<()> {
         let procedure = self.choose_procedure();
         let settles = self.rng.percent(70) || is_last || procedure.needs_settling();
-        self.pause(2_000).await;
+        // Named databases need some time without faults, for forks and restores to succeed.
+        self.pause(if self.tenants.is_some() {
+            10_000
+        } else {
+            2_000
+        })
+        .await;
         for _ in 0..self.rng.below(3) {
             self.strike().await?;
             self.pause(4_000).await;
@@ -158,8 +194,11 @@ impl Drill {
     }
 
     fn step(&mut self, what: impl std::fmt::Display) {
-        self.steps
-            .push(format!("{:7.1} s  {what}", self.now().as_secs_f64()));
+        let earlier = self.tenants.iter().flat_map(|it| it.take_steps());
+        for (at, what) in earlier.chain([(self.now(), what.to_string())]) {
+            self.steps
+                .push(format!("{:7.1} s  {what}", at.as_secs_f64()));
+        }
     }
 
     /// Lets the clients work for up to so many milliseconds.

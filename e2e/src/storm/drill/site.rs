@@ -18,6 +18,7 @@ use crate::rng::Rng;
 use crate::s3::{self, Store};
 
 pub(super) const MYSQL_PORT: u16 = 3306;
+pub(super) const TOKENS_FILE: &str = "tokens";
 const DISK_MIB: u32 = 160;
 /// A frozen node does not answer at all.
 const PATIENCE: Duration = Duration::from_millis(1_500);
@@ -35,6 +36,7 @@ pub(super) struct Shape {
     pub has_archive: bool,
     pub is_store_slow: bool,
     pub is_concurrent: bool,
+    pub has_databases: bool,
 }
 
 /// How the store treats requests: so many in a hundred get a fault.
@@ -66,7 +68,7 @@ pub(super) struct Site {
 }
 
 impl Shape {
-    pub fn choose(rng: &mut Rng) -> Self {
+    pub fn choose(rng: &mut Rng, has_databases: bool) -> Self {
         let nodes = [1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 5][rng.below(12) as usize];
         let ack = match nodes {
             1 => 0,
@@ -80,6 +82,7 @@ impl Shape {
             has_archive: nodes == 1 || rng.percent(85),
             is_store_slow: rng.percent(30),
             is_concurrent: rng.percent(50),
+            has_databases,
         }
     }
 
@@ -253,6 +256,9 @@ impl Site {
         settings.push(format!("--mysql-addr=0.0.0.0:{MYSQL_PORT}"));
         let peers = self.machines[name].peers.iter();
         settings.extend(peers.map(|peer| format!("--peer={peer}=http://{peer}:9070")));
+        if shape.has_databases {
+            settings.extend(database_settings(&self.dir));
+        }
         let mut words = Vec::new();
         if shape.is_managed() {
             words.push("--mode=managed");
@@ -352,4 +358,20 @@ impl Site {
         }
         Ok(())
     }
+}
+
+/// Fewer places than databases, and times short enough to pass. The drill's other clients have no token.
+fn database_settings(dir: &Path) -> Vec<String> {
+    let fixed = [
+        "--databases-open-max=4",
+        "--databases-idle=2s",
+        "--databases-keep-dropped=30s",
+        "--auth-mode=prefer",
+    ];
+    let tokens = format!("--tokens-file={}", dir.join(TOKENS_FILE).display());
+    fixed
+        .map(str::to_owned)
+        .into_iter()
+        .chain([tokens])
+        .collect()
 }
