@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tidegate_engine::activity::statistics::{self, SHAPES_MAX, Totals};
 use tidegate_engine::activity::{self, Listed, Scope, Viewer, millis, slow_log};
+use tidegate_engine::log::meta::ClusterId;
 use tidegate_front::authentication::sender;
 use tidegate_front::kill::{KillError, Killed, viewer};
 use tidegate_front::{Frontend, error_reply};
@@ -72,7 +73,8 @@ async fn sessions(State(frontend): State<Arc<Frontend>>, extensions: Extensions)
         Err(error) => return error_reply(&error),
     };
     let viewer = viewer(&who);
-    let mut listed = activity::list(viewer);
+    let mut listed =
+        activity::list_where(&|client, database| frontend.shows(&who, client, database));
     let omitted = listed.len().saturating_sub(SESSIONS_MAX);
     listed.truncate(SESSIONS_MAX);
     shorten_texts(&mut listed);
@@ -82,15 +84,20 @@ async fn sessions(State(frontend): State<Arc<Frontend>>, extensions: Extensions)
         "omitted": omitted,
         "sessions": listed.iter().map(session).collect::<Vec<_>>(),
     });
-    add_locks(&mut body);
+    add_locks_in(&mut body, database_of(&frontend));
     Json(body).into_response()
 }
 
 /// Adds who holds the write lock and who keeps others waiting. `/status` needs no token, so they have only numbers.
 pub(crate) fn add_locks(body: &mut Value) {
-    let write_lock = activity::write_lock_holder()
+    add_locks_in(body, None);
+}
+
+/// The same for any database.
+pub(crate) fn add_locks_in(body: &mut Value, database: Option<ClusterId>) {
+    let write_lock = activity::write_lock_holder_in(database)
         .map(|(holder, held)| json!({"session": holder.id(), "held_ms": millis(held)}));
-    let blocker = activity::main_blocker().map(|blocker| {
+    let blocker = activity::main_blocker_in(database).map(|blocker| {
         json!({
             "session": blocker.session,
             "state": blocker.phase.as_str(),
@@ -100,6 +107,18 @@ pub(crate) fn add_locks(body: &mut Value) {
     });
     body["write_lock"] = json!(write_lock);
     body["blocker"] = json!(blocker);
+}
+
+fn database_of(frontend: &Frontend) -> Option<ClusterId> {
+    frontend.engine.tenant().map(|tenant| tenant.id())
+}
+
+/// What belongs to `default` has no such field.
+fn with_database(mut body: Value, database: Option<&str>) -> Value {
+    if let Some(name) = database {
+        body["database"] = name.into();
+    }
+    body
 }
 
 fn shorten_texts(listed: &mut [Listed]) {
@@ -118,7 +137,7 @@ fn shorten_texts(listed: &mut [Listed]) {
 
 fn session(session: &Listed) -> Value {
     let (client, age) = (&session.client, millis(session.age));
-    json!({
+    let body = json!({
         "id": session.id,
         "protocol": client.protocol.as_str(),
         "client": client.address.map(|address| address.to_string()),
@@ -136,7 +155,8 @@ fn session(session: &Listed) -> Value {
         "killed": session.is_killed,
         "text": session.text,
         "truncated": session.is_truncated,
-    })
+    });
+    with_database(body, session.database.as_deref())
 }
 
 async fn kill(
@@ -205,7 +225,10 @@ async fn statements(State(frontend): State<Arc<Frontend>>, uri: Uri) -> Response
         Ok(asked) => asked,
         Err(why) => return told(StatusCode::BAD_REQUEST, why),
     };
-    let mut snapshot = statistics::snapshot();
+    let mut snapshot = match database_of(&frontend) {
+        None => statistics::snapshot(),
+        named => statistics::snapshot_in(named),
+    };
     let shapes = &mut snapshot.shapes;
     shapes.sort_by_key(|totals| std::cmp::Reverse((measure(totals), totals.total)));
     let body = json!({
@@ -243,7 +266,7 @@ fn read_query(query: &str) -> Result<(Measure, usize), String> {
 }
 
 fn totals(totals: &Totals) -> Value {
-    json!({
+    let body = json!({
         "id": format!("{:016x}", totals.id),
         "source": totals.source.as_str(),
         "shape": totals.shape,
@@ -254,11 +277,12 @@ fn totals(totals: &Totals) -> Value {
         "mean_ms": millis(totals.total.div_f64(totals.calls as f64)),
         "p99_ms": millis(totals.p99),
         "max_ms": millis(totals.max),
-    })
+    });
+    with_database(body, totals.database.as_deref())
 }
 
-async fn reset() -> Response<Body> {
-    statistics::reset();
+async fn reset(State(frontend): State<Arc<Frontend>>) -> Response<Body> {
+    database_of(&frontend).map_or_else(statistics::reset, statistics::reset_in);
     told(
         StatusCode::OK,
         "the statement statistics were reset".to_owned(),

@@ -44,6 +44,7 @@ impl Databases {
         blocking(move || {
             let is_enabled = host.files.dir(Id::CATALOG).exists();
             for id in host.files.list()? {
+                host.tally.note_found(id);
                 host.enter(id, host.files.survey(id, None));
             }
             Ok(Arc::new(Self {
@@ -113,7 +114,9 @@ impl Databases {
                 not_ready(format!("database `{name}` is being dropped or replaced")).into(),
             );
         }
-        Ok(self.get(id().ok_or_else(|| unknown(name))?))
+        let database = self.get(id().ok_or_else(|| unknown(name))?);
+        database.tenant.set_name(name.as_str());
+        Ok(database)
     }
 
     /// The row of a live database, as far as this node knows.

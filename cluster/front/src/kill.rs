@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use tidegate_access::auth::{Role, Who};
-use tidegate_engine::activity::{self, Activity, Progress, Scope, Viewer};
+use tidegate_engine::activity::{self, Activity, Client, Progress, Scope, Viewer};
+use tidegate_engine::tenant::Tenant;
 
 use crate::Frontend;
 
@@ -52,6 +53,13 @@ pub fn killer(who: &Who) -> &str {
 }
 
 impl Frontend {
+    /// Whether a caller of this database sees a session. Through `default`, an admin sees those of all databases.
+    pub fn shows(&self, who: &Who, client: &Client, database: Option<&Tenant>) -> bool {
+        let own = self.engine.tenant().map(|tenant| tenant.id());
+        (own.is_none() && who.role == Role::Admin)
+            || (own == database.map(Tenant::id) && viewer(who).sees(client))
+    }
+
     /// Kills in the session with this number. With `only`, a statement of another number is left alone.
     pub async fn kill(
         &self,
@@ -60,7 +68,24 @@ impl Frontend {
         scope: Scope,
         only: Option<u64>,
     ) -> Result<Killed, KillError> {
-        let activity = activity::find(id, viewer(who)).ok_or(KillError::Unknown(id))?;
+        let found = activity::find_where(id, &|client, database| self.shows(who, client, database));
+        self.kill_found(who, found.ok_or(KillError::Unknown(id))?, scope, only)
+            .await
+    }
+
+    /// The same for a session that the caller may kill. It may be of any database: all have the same primary.
+    pub async fn kill_found(
+        &self,
+        who: &Who,
+        activity: Activity,
+        scope: Scope,
+        only: Option<u64>,
+    ) -> Result<Killed, KillError> {
+        // A kill is forwarded over a session of this database.
+        let _open = match activity.forwarded_key(scope) {
+            Some(_) => self.engine.acquire().await.ok(),
+            None => None,
+        };
         let by = killer(who);
         activity.log_kill(scope, by);
         let statement = activity.kill(scope, only, by);

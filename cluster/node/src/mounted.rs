@@ -7,6 +7,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use tidegate_engine::Engine;
+use tidegate_engine::tenant::Tenant;
 use tokio::sync::watch;
 
 /// Opens a named database when a client needs it.
@@ -16,6 +17,8 @@ pub trait OnDemand: Send + Sync {
 
     /// See [`EngineSlot::is_behind`].
     fn is_behind(&self) -> bool;
+    /// See [`EngineSlot::tenant`].
+    fn tenant(&self) -> &Arc<Tenant>;
 }
 
 /// While this is kept, the database is closed only for a change of role or a snapshot.
@@ -55,6 +58,11 @@ impl EngineSlot {
             current,
             on_demand: Some(opener),
         }
+    }
+
+    /// Which named database it is, also while that is closed.
+    pub fn tenant(&self) -> Option<&Arc<Tenant>> {
+        self.on_demand.as_ref().map(|opener| opener.tenant())
     }
 
     /// True for a named database.

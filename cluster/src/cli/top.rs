@@ -14,7 +14,8 @@ use clap::{Args, ValueEnum};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::address::{Address, CLIENT_DEFAULT, Node};
+use super::address::{CLIENT_DEFAULT, Node};
+use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, write_out};
 use crate::config::units;
 use screen::View;
@@ -26,7 +27,7 @@ const INTERVAL_MIN: Duration = Duration::from_millis(100);
 #[derive(Args)]
 pub struct TopArgs {
     #[command(flatten)]
-    address: Address,
+    address: DatabaseAddress,
     /// Print one sample and exit; the default when the output is no terminal
     #[arg(long)]
     once: bool,
@@ -96,6 +97,7 @@ struct Session {
     #[serde(default)]
     killed: bool,
     text: Option<String>,
+    database: Option<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -108,6 +110,7 @@ struct Statistics {
 
 #[derive(Debug, Deserialize)]
 struct Shape {
+    database: Option<String>,
     source: String,
     shape: String,
     calls: u64,

@@ -57,7 +57,10 @@ impl Node {
             return;
         }
         let server = MysqlServer::new(front.clone(), self.guards, self.config.mysql.clone());
-        let server = Arc::new(server);
+        let server = Arc::new(match self.databases.get() {
+            Some(databases) => server.with_databases(databases.clone()),
+            None => server,
+        });
         self.tasks
             .spawn("MySQL temporary tables", sweep(server.clone()));
         let serve = serve(server, sockets.port, sockets.socket, self.tasks.clone());

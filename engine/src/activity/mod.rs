@@ -15,6 +15,7 @@
 //!
 //! A statement takes only its session's lock, which is contended only while the list is read. Like the memory limit,
 //! all of this belongs to the process: sessions and statistics outlast an engine that is closed and opened again.
+//! Each names its database, where `None` stands for `default`.
 
 mod registry;
 mod running;
@@ -32,15 +33,20 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
+use crate::log::meta::ClusterId;
 use crate::rights::Rights;
+use crate::tenant::Tenant;
 use crate::threads::cancel::Cancel;
-pub use registry::{Blocker, Listed, Viewer, find, find_forwarded, list, main_blocker, next_id};
+pub use registry::{
+    Blocker, Listed, Sees, Viewer, find, find_forwarded, find_where, list, list_where,
+    main_blocker, main_blocker_in, next_id,
+};
 pub use running::{Outcome, Running, TEXT_BYTES_MAX};
 pub use shape::{Dialect, IsName};
 pub use stopping::{Forwarding, KILLED, Progress, Scope, TIME_LIMIT};
 pub(crate) use waits::LockWait;
-pub use write_lock::write_lock_holder;
 pub(crate) use write_lock::{WriteLockHold, describe_write_lock_holder};
+pub use write_lock::{write_lock_holder, write_lock_holder_in};
 
 /// A session as operators see it. Clones refer to the same session.
 #[derive(Clone)]
@@ -127,6 +133,7 @@ pub(crate) trait LocalTransaction: Send + Sync {
 #[derive(Default)]
 struct State {
     client: Client,
+    database: Option<Arc<Tenant>>,
     /// Number of the running statement, or of the last one.
     statement: u64,
     is_running: bool,
@@ -186,6 +193,19 @@ impl Activity {
         state.text.clear();
     }
 
+    /// It uses this database from now on. Nothing that it ran in another is shown there.
+    pub fn set_database(&self, database: Option<Arc<Tenant>>) {
+        let mut state = self.lock();
+        if state.database_id() != database.as_deref().map(Tenant::id) {
+            state.text.clear();
+            (state.database, state.shape) = (database, None);
+        }
+    }
+
+    fn database_name(&self) -> Option<String> {
+        name_of(self.lock().database.as_deref())
+    }
+
     /// Names it in an error for another client: `session 12 (token app, idle in transaction)`.
     pub fn describe(&self) -> String {
         let state = self.lock();
@@ -236,6 +256,10 @@ impl Slot {
 }
 
 impl State {
+    fn database_id(&self) -> Option<ClusterId> {
+        self.database.as_deref().map(Tenant::id)
+    }
+
     fn current_phase(&self) -> Phase {
         match (self.is_running, self.phase) {
             (true, Phase::Running) => self.cancel.upgrade().map_or(Phase::Running, |c| c.phase()),
@@ -290,6 +314,10 @@ impl Phase {
 /// A time in milliseconds, to the microsecond.
 pub fn millis(time: Duration) -> f64 {
     time.as_micros() as f64 / 1e3
+}
+
+fn name_of(database: Option<&Tenant>) -> Option<String> {
+    database.map(|it| it.name().unwrap_or_default().to_owned())
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

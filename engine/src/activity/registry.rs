@@ -10,8 +10,10 @@ use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use super::{Activity, Client, Origin, Phase, Slot, State, lock, waits, write_lock_holder};
+use super::{Activity, Client, Origin, Phase, Slot, State, lock, name_of, waits};
+use crate::log::meta::ClusterId;
 use crate::rights::Rights;
+use crate::tenant::Tenant;
 
 const SHARDS: usize = 32;
 /// A shard with fewer entries is not swept.
@@ -46,6 +48,9 @@ pub enum Viewer<'a> {
     Token(&'a str, Rights),
 }
 
+/// Whether a caller may see and kill a session of this owner in this database.
+pub type Sees<'a> = &'a (dyn Fn(&Client, Option<&Tenant>) -> bool + Sync);
+
 /// A session at one moment.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
@@ -54,6 +59,8 @@ pub struct Listed {
     pub id: u32,
     /// Its owner.
     pub client: Client,
+    /// The name of its database: `None` for `default`, and empty if it has none.
+    pub database: Option<String>,
     /// What it is doing.
     pub phase: Phase,
     /// Number of its running statement, or of the last one.
@@ -104,7 +111,12 @@ impl Shard {
 }
 
 impl Viewer<'_> {
-    fn sees(self, client: &Client) -> bool {
+    fn sees_from_default(self, client: &Client, database: Option<&Tenant>) -> bool {
+        self == Self::Admin || database.is_none() && self.sees(client)
+    }
+
+    /// True for a session that it may see, in a database that it may use.
+    pub fn sees(self, client: &Client) -> bool {
         match self {
             Self::Admin => true,
             Self::Token(name, rights) => {
@@ -168,9 +180,17 @@ pub(super) fn all() -> Vec<Activity> {
 
 /// The session with this number, if the viewer may see it.
 pub fn find(id: u32, viewer: Viewer<'_>) -> Option<Activity> {
+    find_where(id, &|client, database| {
+        viewer.sees_from_default(client, database)
+    })
+}
+
+/// The same among the sessions of all databases.
+pub fn find_where(id: u32, sees: Sees<'_>) -> Option<Activity> {
+    let is_seen = |state: &State| sees(&state.client, state.database.as_deref());
     let has_id = |one: &Activity| id != 0 && one.0.id.load(Ordering::Relaxed) == id;
     let mut all = all().into_iter();
-    all.find(|one| has_id(one) && viewer.sees(&one.lock().client))
+    all.find(|one| has_id(one) && is_seen(&one.lock()))
 }
 
 /// The sessions that have run statements for this session of a replica.
@@ -183,11 +203,21 @@ pub fn find_forwarded(origin: &Origin) -> Vec<Activity> {
 /// Every statement, open transaction and MySQL connection that the viewer may see. The holder of the write lock and
 /// those that others wait for come first, then statements, transactions and idle connections, each by age.
 pub fn list(viewer: Viewer<'_>) -> Vec<Listed> {
-    let holder = write_lock_holder().map(|(holder, _)| holder.id());
+    list_where(&|client, database| viewer.sees_from_default(client, database))
+}
+
+/// The same among the sessions of all databases.
+pub fn list_where(sees: Sees<'_>) -> Vec<Listed> {
+    let all = all();
+    let holds = |one: &Activity| {
+        let state = one.lock();
+        state
+            .write_lock_since
+            .map(|_| (state.database_id(), one.id()))
+    };
+    let holders = all.iter().filter_map(holds).collect();
     let now = Instant::now();
-    let listed = all()
-        .into_iter()
-        .filter_map(|one| one.listed(viewer, holder, now));
+    let listed = all.iter().filter_map(|one| one.listed(sees, &holders, now));
     let mut listed: Vec<Listed> = listed.collect();
     let awaited: HashSet<u32> = listed.iter().filter_map(|one| one.blocked_by).collect();
     listed.sort_by_key(|one| {
@@ -201,9 +231,14 @@ pub fn list(viewer: Viewer<'_>) -> Vec<Listed> {
     listed
 }
 
-/// The blocker of the oldest waiting statement.
+/// The blocker of the oldest waiting statement in `default`.
 pub fn main_blocker() -> Option<Blocker> {
-    let sessions = list(Viewer::Admin);
+    main_blocker_in(None)
+}
+
+/// The same in any database.
+pub fn main_blocker_in(database: Option<ClusterId>) -> Option<Blocker> {
+    let sessions = list_where(&|_, of| of.map(Tenant::id) == database);
     let edge = |one: &Listed| Some((one.id, one.blocked_by?));
     let blocked_by: HashMap<u32, u32> = sessions.iter().filter_map(edge).collect();
     let heads = waits::heads(&blocked_by);
@@ -219,15 +254,21 @@ pub fn main_blocker() -> Option<Blocker> {
 }
 
 impl Activity {
-    fn listed(&self, viewer: Viewer<'_>, holder: Option<u32>, now: Instant) -> Option<Listed> {
+    fn listed(
+        &self,
+        sees: Sees<'_>,
+        holders: &HashMap<Option<ClusterId>, u32>,
+        now: Instant,
+    ) -> Option<Listed> {
         let state = self.lock();
         let phase = state.current_phase();
         let is_shown = phase != Phase::Idle || state.client.is_connection();
-        if !is_shown || !viewer.sees(&state.client) {
+        if !is_shown || !sees(&state.client, state.database.as_deref()) {
             return None;
         }
         let age = |since: Instant| now.saturating_duration_since(since);
         let id = self.id();
+        let holder = holders.get(&state.database_id()).copied();
         let wait = || state.cancel.upgrade()?.lock_wait();
         let (blocked_by, waits_for) = match (phase == Phase::WaitingForLock).then(wait) {
             None => (None, None),
@@ -238,6 +279,7 @@ impl Activity {
         Some(Listed {
             id,
             client: state.client.clone(),
+            database: name_of(state.database.as_deref()),
             phase,
             statement: state.statement,
             is_running: state.is_running,

@@ -108,13 +108,13 @@ impl Activity {
         state
             .text
             .extend_from_slice(&text[..text.len().min(TEXT_BYTES_MAX)]);
-        let source = statistics::Source::of(&state.client);
+        let group = statistics::Group::of(&state);
         drop(state);
         Running {
             activity: self.clone(),
             began,
             slow_from: None,
-            shape: Some(Shape::of(source, (sql, dialect), is_name)),
+            shape: Some(Shape::of(&group, (sql, dialect), is_name)),
         }
     }
 }
@@ -137,10 +137,10 @@ impl Running {
         parts: impl IntoIterator<Item = (&'a str, Duration, Outcome)>,
         is_name: IsName<'_>,
     ) {
-        let source = statistics::Source::of(&self.activity.lock().client);
+        let group = statistics::Group::of(&self.activity.lock());
         let mut parts = parts.into_iter().peekable();
         while let Some((sql, took, outcome)) = parts.next() {
-            let shape = Shape::of(source, (sql, Dialect::Sqlite), is_name);
+            let shape = Shape::of(&group, (sql, Dialect::Sqlite), is_name);
             if parts.peek().is_some() {
                 self.count(shape, took, outcome);
             } else {

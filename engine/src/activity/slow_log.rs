@@ -129,6 +129,7 @@ pub(super) fn kill(activity: &Activity, scope: Scope, by: &str) {
         who = by,
         scope,
         session = activity.id(),
+        database = activity.database_name(),
         token = client.token.as_deref(),
         client = client.address.map(display),
         "kill"
@@ -152,6 +153,7 @@ fn write(
         outcome = outcome.map(Outcome::as_str),
         rows = outcome.and_then(Outcome::rows),
         session = activity.id(),
+        database = activity.database_name(),
         protocol = client.protocol.as_str(),
         client = client.address.map(display),
         token = client.token.as_deref(),

@@ -12,7 +12,9 @@ use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::shape::{self, Dialect, IsName, Words};
-use super::{Client, Protocol, lock};
+use super::{Client, Protocol, State, lock, name_of};
+use crate::log::meta::ClusterId;
+use crate::tenant::Tenant;
 
 /// Shapes that are kept, about 3 kB each. At this number the tenth with the least total time is dropped.
 pub const SHAPES_MAX: usize = 1_000;
@@ -41,6 +43,13 @@ pub enum Source {
     Forwarded,
 }
 
+/// Statements of one shape are counted together if they share this.
+#[derive(Clone)]
+pub(super) struct Group {
+    source: Source,
+    database: Option<Arc<Tenant>>,
+}
+
 /// The statistics at one moment.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
@@ -57,10 +66,12 @@ pub struct Snapshot {
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct Totals {
-    /// A hash of source and shape.
+    /// A hash of database, source and shape.
     pub id: u64,
     /// How its statements arrived.
     pub source: Source,
+    /// See [`Listed::database`](super::Listed::database).
+    pub database: Option<String>,
     /// Their text without values.
     pub shape: String,
     /// Statements, failed ones included.
@@ -82,7 +93,7 @@ pub(super) enum Shape {
     Known(Arc<Entry>),
     /// Which of its two forms is kept depends on how the statement ends.
     New {
-        source: Source,
+        group: Group,
         if_valid: String,
         otherwise: String,
     },
@@ -91,7 +102,7 @@ pub(super) enum Shape {
 /// The counters of one shape.
 pub(super) struct Entry {
     id: u64,
-    source: Source,
+    group: Group,
     shape: Box<str>,
     /// It has left the table, and caches must let go of it.
     is_dropped: AtomicBool,
@@ -116,11 +127,23 @@ struct Cache {
 
 /// The statistics as they are now.
 pub fn snapshot() -> Snapshot {
+    snapshot_where(|_| true)
+}
+
+/// Those of one database. `age` and `evicted` are the node's.
+pub fn snapshot_in(database: Option<ClusterId>) -> Snapshot {
+    snapshot_where(|group| group.database_id() == database)
+}
+
+fn snapshot_where(is_wanted: impl Fn(&Group) -> bool) -> Snapshot {
     let table = lock(&TABLE);
     let entries: Vec<Arc<Entry>> = table.entries.values().cloned().collect();
     let (age, evicted) = (table.since.elapsed(), table.evicted);
     drop(table);
-    let totals = entries.iter().map(|entry| entry.totals());
+    let totals = entries
+        .iter()
+        .filter(|entry| is_wanted(&entry.group))
+        .map(|entry| entry.totals());
     Snapshot {
         age,
         evicted,
@@ -132,6 +155,17 @@ pub fn snapshot() -> Snapshot {
 pub fn reset() {
     let before = std::mem::replace(&mut *lock(&TABLE), Table::new());
     for entry in before.entries.values() {
+        entry.is_dropped.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Forgets the shapes of a named database.
+pub fn reset_in(database: ClusterId) {
+    let mut table = lock(&TABLE);
+    for (_, entry) in table
+        .entries
+        .extract_if(|_, entry| entry.group.database_id() == Some(database))
+    {
         entry.is_dropped.store(true, Ordering::Relaxed);
     }
 }
@@ -153,21 +187,38 @@ impl Source {
             Protocol::Hrana | Protocol::Unknown => Self::Hrana,
         }
     }
+}
 
-    fn hash(self, text: &str) -> u64 {
-        xxh3_64_with_seed(text.as_bytes(), self as u64)
+impl Group {
+    pub(super) fn of(state: &State) -> Self {
+        Self {
+            source: Source::of(&state.client),
+            database: state.database.clone(),
+        }
+    }
+
+    fn database_id(&self) -> Option<ClusterId> {
+        self.database.as_deref().map(Tenant::id)
+    }
+
+    fn hash(&self, text: &str) -> u64 {
+        let source = self.source as u64;
+        let seed = self
+            .database_id()
+            .map_or(source, |id| xxh3_64_with_seed(id.as_bytes(), source));
+        xxh3_64_with_seed(text.as_bytes(), seed)
     }
 }
 
 impl Shape {
-    pub(super) fn of(source: Source, (sql, dialect): (&str, Dialect), is_name: IsName<'_>) -> Self {
-        let text = source.hash(shape::scanned(sql));
+    pub(super) fn of(group: &Group, (sql, dialect): (&str, Dialect), is_name: IsName<'_>) -> Self {
+        let text = group.hash(shape::scanned(sql));
         CACHE.with_borrow_mut(|cache| {
             if let Some(entry) = cached(&cache.by_text, text) {
                 return Self::Known(entry);
             }
             shape::write(&mut cache.scratch, (sql, dialect), Words::All, is_name);
-            let id = source.hash(&cache.scratch);
+            let id = group.hash(&cache.scratch);
             let known = cached(&cache.by_shape, id);
             if let Some(entry) = known.or_else(|| lock(&TABLE).entries.get(&id).cloned()) {
                 cache.by_shape[id as usize % CACHED] = Some((id, entry.clone()));
@@ -177,7 +228,7 @@ impl Shape {
             let if_valid = cache.scratch.clone();
             shape::write(&mut cache.scratch, (sql, dialect), Words::Known, is_name);
             Self::New {
-                source,
+                group: group.clone(),
                 if_valid,
                 otherwise: cache.scratch.clone(),
             }
@@ -188,10 +239,10 @@ impl Shape {
         match self {
             Self::Known(entry) => entry,
             Self::New {
-                source,
+                group,
                 if_valid,
                 otherwise,
-            } => lock(&TABLE).entry(source, if is_valid { if_valid } else { otherwise }),
+            } => lock(&TABLE).entry(group, if is_valid { if_valid } else { otherwise }),
         }
     }
 }
@@ -220,12 +271,12 @@ impl Table {
         }
     }
 
-    fn entry(&mut self, source: Source, shape: String) -> Arc<Entry> {
-        let id = source.hash(&shape);
+    fn entry(&mut self, group: Group, shape: String) -> Arc<Entry> {
+        let id = group.hash(&shape);
         if self.entries.len() >= SHAPES_MAX && !self.entries.contains_key(&id) {
             self.evict();
         }
-        let new = || Arc::new(Entry::new(id, source, shape));
+        let new = || Arc::new(Entry::new(id, group, shape));
         self.entries.entry(id).or_insert_with(new).clone()
     }
 
@@ -241,10 +292,10 @@ impl Table {
 }
 
 impl Entry {
-    fn new(id: u64, source: Source, shape: String) -> Self {
+    fn new(id: u64, group: Group, shape: String) -> Self {
         Self {
             id,
-            source,
+            group,
             shape: shape::shortened(shape).into(),
             is_dropped: AtomicBool::new(false),
             errors: AtomicU64::new(0),
@@ -290,7 +341,8 @@ impl Entry {
         let p99 = p99.filter(|bucket| *bucket < BUCKETS - 1);
         Totals {
             id: self.id,
-            source: self.source,
+            source: self.group.source,
+            database: name_of(self.group.database.as_deref()),
             shape: self.shape.to_string(),
             calls,
             errors: read(&self.errors),
@@ -319,6 +371,11 @@ fn bucket_end(bucket: usize) -> Duration {
 mod tests {
     use super::*;
 
+    const GROUP: Group = Group {
+        source: Source::Mysql,
+        database: None,
+    };
+
     #[test]
     fn a_bucket_ends_at_most_an_eighth_above_its_times() {
         for micros in (0..5_000).chain((13..31).map(|bits| (1 << bits) + 77)) {
@@ -333,7 +390,7 @@ mod tests {
 
     #[test]
     fn the_99th_percentile_ignores_one_outlier_in_a_hundred() {
-        let entry = Entry::new(1, Source::Hrana, String::new());
+        let entry = Entry::new(1, GROUP, String::new());
         for _ in 0..99 {
             entry.record(Duration::from_millis(1), Some(2));
         }
@@ -349,11 +406,11 @@ mod tests {
     #[test]
     fn a_flood_of_shapes_is_bounded_and_keeps_the_costly_one() {
         let mut table = Table::new();
-        let costly = table.entry(Source::Mysql, "costly".into());
+        let costly = table.entry(GROUP, "costly".into());
         costly.record(Duration::from_secs(1), Some(0));
-        let first = table.entry(Source::Mysql, "never finished".into());
+        let first = table.entry(GROUP, "never finished".into());
         for number in 0..3 * SHAPES_MAX {
-            let entry = table.entry(Source::Mysql, format!("SELECT c{number}"));
+            let entry = table.entry(GROUP, format!("SELECT c{number}"));
             entry.record(Duration::from_micros(20), Some(0));
             assert!(table.entries.len() <= SHAPES_MAX);
         }

@@ -4,14 +4,19 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use super::{Activity, lock, registry, slow_log};
+use crate::log::meta::ClusterId;
 
 /// A shorter hold is never the reason why a write timed out.
 const REMEMBERED_FROM: Duration = Duration::from_millis(100);
 
-/// The last long hold. Writes that wait behind a statement are refused only when it has ended.
-static LAST_LONG: Mutex<Option<Past>> = Mutex::new(None);
+/// Long holds are remembered for so many databases.
+const REMEMBERED_MAX: usize = 256;
+
+/// Each database's last long hold. Writes that wait behind a statement are refused only when it has ended.
+static LAST_LONG: Mutex<Vec<Past>> = Mutex::new(Vec::new());
 
 struct Past {
+    database: Option<ClusterId>,
     holder: String,
     held: Duration,
     ended: Instant,
@@ -35,19 +40,37 @@ impl Drop for WriteLockHold {
             return;
         }
         let (holder, ended) = (self.0.describe(), Instant::now());
-        *lock(&LAST_LONG) = Some(Past {
-            holder,
-            held,
-            ended,
-        });
+        let database = self.0.lock().database_id();
+        let mut all = lock(&LAST_LONG);
+        all.retain(|past| past.database != database);
+        all.insert(
+            0,
+            Past {
+                database,
+                holder,
+                held,
+                ended,
+            },
+        );
+        all.truncate(REMEMBERED_MAX);
+        drop(all);
         slow_log::write_lock(&self.0, held);
     }
 }
 
-/// The session that holds the write lock, and for how long it has. The node's own work is no session.
+/// The session that holds the write lock of `default`, and for how long it has. The node's own work is no session.
 pub fn write_lock_holder() -> Option<(Activity, Duration)> {
+    write_lock_holder_in(None)
+}
+
+/// The same in any database.
+pub fn write_lock_holder_in(database: Option<ClusterId>) -> Option<(Activity, Duration)> {
     let holds = |one: Activity| {
-        let since = one.lock().write_lock_since?;
+        let state = one.lock();
+        let since = state
+            .write_lock_since
+            .filter(|_| state.database_id() == database)?;
+        drop(state);
         Some((one, since.elapsed()))
     };
     let holders = registry::all().into_iter().filter_map(holds);
@@ -55,10 +78,16 @@ pub fn write_lock_holder() -> Option<(Activity, Duration)> {
 }
 
 /// For the error of a write that has waited for so long: who held the lock longest meanwhile.
-pub(crate) fn describe_write_lock_holder(waited: Duration) -> Option<String> {
-    let now = write_lock_holder().map(|(holder, held)| (held, holder.describe(), "has held"));
+pub(crate) fn describe_write_lock_holder(
+    database: Option<ClusterId>,
+    waited: Duration,
+) -> Option<String> {
+    let now =
+        write_lock_holder_in(database).map(|(holder, held)| (held, holder.describe(), "has held"));
     let past = lock(&LAST_LONG);
-    let past = past.as_ref().filter(|past| past.ended.elapsed() < waited);
+    let past = past
+        .iter()
+        .find(|past| past.database == database && past.ended.elapsed() < waited);
     let past = past.map(|past| (past.held, past.holder.clone(), "held"));
     let (held, holder, verb) = now
         .max(past)

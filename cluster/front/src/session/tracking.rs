@@ -13,6 +13,8 @@ impl Session {
     pub fn set_activity(&mut self, activity: Activity) {
         if let Ok(local) = self.local.open() {
             local.set_activity(activity.clone());
+        } else if let Some(tenant) = self.forwarder.as_ref().and_then(|way| way.engine.tenant()) {
+            activity.set_database(Some(tenant.clone()));
         }
         self.activity = Some(activity);
     }

@@ -14,6 +14,7 @@
 
 mod conditional;
 mod stored_programs;
+mod surroundings;
 mod translate;
 mod translation;
 
@@ -21,6 +22,8 @@ use sqlparser::tokenizer::TokenWithSpan;
 
 use parsing::{parse, tokens};
 pub use stored_programs::refusal_of_body;
+#[doc(hidden)]
+pub use surroundings::Surroundings;
 #[doc(hidden)]
 pub use tidegate_mysql_query::estimated_rows;
 use tidegate_mysql_query::{Input, filtered, with_current_views};
@@ -75,6 +78,19 @@ pub fn translation(
     variant: Variant,
     lookups: &Lookups,
 ) -> Translation {
+    translation_among(shape, context, contents, variant, lookups, None)
+}
+
+/// The same on a server with several databases.
+#[doc(hidden)]
+pub fn translation_among(
+    shape: &str,
+    context: &Context<'_>,
+    contents: &[Content],
+    variant: Variant,
+    lookups: &Lookups,
+    others: Option<&Surroundings>,
+) -> Translation {
     let older =
         (variant == Variant::EarlierPrimary).then(|| context.definitions.with_older_member());
     let context = &Context {
@@ -88,8 +104,11 @@ pub fn translation(
         lookups: Some(lookups),
     };
     let mut made = Translation::of(|outline| {
-        try_plan(input, context, outline).map(|plan| lookups.measures.before(plan))
+        try_plan(input, context, outline, others).map(|plan| lookups.measures.before(plan))
     });
+    if let Some(others) = others {
+        others.list(context, &mut made.plan);
+    }
     made.questions = lookups.time_contents.all();
     made
 }
@@ -98,17 +117,21 @@ fn try_plan(
     input: Input<'_>,
     context: &Context<'_>,
     outline: &mut Outline,
+    others: Option<&Surroundings>,
 ) -> Result<Plan, MysqlError> {
     let tokens = tokens(input.shape)?;
     let depth = limits::depth(&tokens)?;
-    limits::with_stack(depth, || plan_tokens(input, tokens, context, outline))
+    limits::with_stack(depth, || {
+        plan_tokens(input, tokens, context, outline, others)
+    })
 }
 
 fn plan_tokens(
     input: Input<'_>,
-    tokens: Vec<TokenWithSpan>,
+    mut tokens: Vec<TokenWithSpan>,
     context: &Context<'_>,
     outline: &mut Outline,
+    others: Option<&Surroundings>,
 ) -> Result<Plan, MysqlError> {
     if let Some((start, format)) = parsing::explained_statement(&tokens) {
         let plan = plan_tokens(
@@ -116,6 +139,7 @@ fn plan_tokens(
             tokens[start..].to_vec(),
             context,
             &mut Outline::default(),
+            others,
         )?;
         return query_plan::explained_as(plan, format);
     }
@@ -135,7 +159,11 @@ fn plan_tokens(
         definitions: current.as_ref().unwrap_or(context.definitions),
         ..*context
     };
-    match show::read(&tokens, context) {
+    let mut shown = show::read(&tokens, context);
+    if let (Some(others), Some(Ok(shown))) = (others, &mut shown) {
+        others.show(&tokens, shown);
+    }
+    match shown {
         None => {}
         Some(Ok(Shown::Plan(plan))) => return Ok(plan),
         Some(Ok(Shown::Where(listing, condition))) => {
@@ -148,6 +176,9 @@ fn plan_tokens(
     }
     let titles = titles::of(input.shape, &tokens);
     outline.read_rows(&tokens);
+    if let Some(others) = others {
+        others.replace_calls(&mut tokens);
+    }
     let statement = parse(tokens, context.modes)?;
     outline.read_statement(&statement, context.modes);
     translate::translate(input, &statement, context, titles)

@@ -120,8 +120,9 @@ impl Connection {
     }
 
     async fn welcome(&mut self, database: Option<String>) -> Result<(), Broken> {
+        self.session.identify()?;
         if let Some(name) = database {
-            self.session.choose(&name)?;
+            Box::pin(self.session.choose(&name)).await?;
         }
         self.packets = Packets::from(self.wire.sequence);
         reply::ok(&mut self.packets, 0, 0, self.session.status());
@@ -136,9 +137,13 @@ impl Connection {
     ) -> bool {
         let patience = Duration::from_secs(self.session.wait_timeout_s()).min(WAIT_MAX);
         late.as_mut().reset(Instant::now() + patience);
-        let mut engine = self.server.front.engine.clone();
+        let mut engine = self.session.server.front.engine.clone();
         loop {
+            let held_for = self.session.rest();
             tokio::select! {
+                () = async { tokio::time::sleep(held_for.unwrap_or_default()).await }, if held_for.is_some() => {
+                    self.session.selection.hold = None;
+                }
                 begins = self.wire.begins() => return begins && !self.session.activity.is_terminated(),
                 () = &mut ended => return false,
                 () = engine.closed(), if self.session.holds_engine() => {
@@ -155,7 +160,7 @@ impl Connection {
     /// Reads one command and answers it.
     async fn serve(&mut self) -> Result<(), Broken> {
         let mut held: Vec<Held> = Vec::new();
-        let bodies = &self.server.front.bodies;
+        let bodies = &self.session.server.front.bodies;
         let reserve = |bytes: usize| {
             if bytes > COUNTED_BYTES {
                 let share = bodies.hold(bytes);
@@ -205,6 +210,8 @@ impl Connection {
                 if self.session.rules().latin1 {
                     given = given.into_iter().map(sent_in_latin1).collect();
                 }
+                let home = self.session.prepared.home(id);
+                self.session.route(&statement, &given, Some(home)).await?;
                 let text = statement.shape.as_bytes();
                 let answer = self.answer(text, &statement, &given).await??;
                 return self.show(answer, Form::Binary, false).await;
@@ -217,7 +224,9 @@ impl Connection {
             }
             Command::Fields(table) => return self.fields(table).await,
             Command::Ping | Command::LongData { .. } | Command::Close(_) => {}
-            Command::InitDb(name) => self.session.choose(&String::from_utf8_lossy(name))?,
+            Command::InitDb(name) => {
+                Box::pin(self.session.choose(&String::from_utf8_lossy(name))).await?
+            }
             Command::Kill(id) => {
                 let id = Value::Integer(id.into());
                 Box::pin(self.session.kill(&id, Scope::Session)).await?;
@@ -225,14 +234,17 @@ impl Connection {
             Command::Reset(id) => self.session.prepared.reset(id)?,
             Command::SeveralStatements(on) => {
                 self.takes_several = on;
-                let manner = manner(&self.session, &self.server);
+                let manner = manner(&self.session);
                 manner.end(&mut self.packets, self.session.status(), 0);
                 return Ok(());
             }
             Command::ResetConnection => {
                 let (client, database) =
                     (self.session.client.clone(), self.session.database.take());
+                let was_dropped = self.session.selection.was_dropped;
                 Box::pin(self.session.renew(client)).await;
+                self.session.selection.was_dropped = was_dropped;
+                self.session.identify()?;
                 self.session.database = database;
             }
             Command::ChangeUser(body) => Box::pin(self.change_user(body)).await?,
@@ -283,8 +295,9 @@ impl Connection {
         let who = proof.of(&mut self.wire, &login, host).await?;
         let client = client(&login, who, host, before.connection);
         self.session.renew(client).await;
+        self.session.identify()?;
         if let Some(name) = &login.database {
-            self.session.choose(name)?;
+            self.session.choose(name).await?;
         }
         self.packets = Packets::from(self.wire.sequence);
         Ok(())
@@ -325,7 +338,7 @@ impl Connection {
     fn scan(&self, text: &[u8], at: &mut usize) -> Result<(Statement, Vec<Held>), MysqlError> {
         let mut held = Vec::new();
         let statement = next_within(text, at, self.session.rules(), |values| {
-            let share = self.server.front.bodies.hold(values * VALUE_BYTES);
+            let share = self.session.server.front.bodies.hold(values * VALUE_BYTES);
             let full = "Out of memory; this statement has more values than http.request_memory allows now: send \
                         fewer rows at once";
             held.push(share.map_err(|_| MysqlError::of(errors::OUT_OF_RESOURCES, full))?);
@@ -354,6 +367,7 @@ impl Connection {
                     .unwrap_or(MysqlError::of(errors::PARSE_ERROR, message))
                     .into());
             }
+            self.session.route(&statement, &[], None).await?;
             let answer = self
                 .answer(text[start..at].trim_ascii(), &statement, &[])
                 .await??;
@@ -380,6 +394,7 @@ impl Connection {
                 .unwrap_or(MysqlError::of(errors::PARSE_ERROR, message))
                 .into());
         }
+        self.session.route(&statement, &[], None).await?;
         let first = bulk::first_piece(&statement);
         let mut columns = self
             .session
@@ -388,7 +403,8 @@ impl Connection {
         statement.name_as_written(&mut columns);
         let parameters = vec![column("?", ANY_TEXT); given(&statement)];
         let id = self.session.prepared.add(statement)?;
-        let manner = manner(&self.session, &self.server);
+        self.session.prepared.set_home(id, self.session.home());
+        let manner = manner(&self.session);
         let status = self.session.status();
         manner.prepared(&mut self.packets, id, (&parameters, &columns), status);
         Ok(())
@@ -401,8 +417,9 @@ impl Connection {
             shape: format!("SELECT * FROM `{table}` LIMIT 0"),
             ..Statement::default()
         };
+        self.session.route(&statement, &[], None).await?;
         let columns = self.session.columns(&statement).await?;
-        let manner = manner(&self.session, &self.server);
+        let manner = manner(&self.session);
         manner.fields(&mut self.packets, &columns, self.session.status());
         Ok(())
     }
@@ -429,7 +446,7 @@ impl Connection {
             (rows.iter_mut()).try_for_each(|row| to_own_charsets(row, &columns))?;
         }
         release_copy(&mut memory, &rows);
-        manner(&self.session, &self.server).columns(&mut self.packets, &columns, status);
+        manner(&self.session).columns(&mut self.packets, &columns, status);
         for mut row in rows {
             if self.session.variables.usual().reads_latin1 {
                 to_latin1(&mut row, &columns);
@@ -439,7 +456,7 @@ impl Connection {
                 self.flush().await?;
             }
         }
-        manner(&self.session, &self.server).end(&mut self.packets, status, warnings);
+        manner(&self.session).end(&mut self.packets, status, warnings);
         Ok(())
     }
 
@@ -455,7 +472,7 @@ impl Connection {
         if let Poll::Ready(written) = first.await {
             return Ok(written?);
         }
-        let mut engine = self.server.front.engine.clone();
+        let mut engine = self.session.server.front.engine.clone();
         let mut writing = pin!(tokio::time::timeout(WRITE_MAX, writing));
         loop {
             tokio::select! {
@@ -471,11 +488,11 @@ impl Connection {
     }
 }
 
-fn manner<'a>(session: &Session, server: &'a MysqlServer) -> Manner<'a> {
+fn manner(session: &Session) -> Manner<'_> {
     Manner {
         is_latin1: session.variables.usual().reads_latin1,
         can: session.client.can,
-        database: &server.config.database,
+        database: &session.server.config.database,
     }
 }
 

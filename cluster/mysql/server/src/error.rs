@@ -64,6 +64,28 @@ pub fn conflicting_read_lock() -> MysqlError {
     MysqlError::of(errors::CANT_UPDATE_WITH_READLOCK, message)
 }
 
+/// A table was named without a database, and none is selected.
+pub fn no_database() -> MysqlError {
+    MysqlError::new(1046, "3D000", "No database selected")
+}
+
+/// No live database has this name.
+pub fn unknown_database(name: &str) -> MysqlError {
+    MysqlError::of(errors::BAD_DB, format!("Unknown database '{name:.100}'"))
+}
+
+/// The same for DROP DATABASE.
+pub fn nothing_to_drop(name: &str) -> MysqlError {
+    let message = format!("Can't drop database '{name}'; database doesn't exist");
+    MysqlError::new(1008, "HY000", message)
+}
+
+/// No database can have this name.
+pub fn wrong_database_name(name: &str, why: &WireError) -> MysqlError {
+    let message = format!("Incorrect database name '{name:.100}' ({})", why.message);
+    MysqlError::new(1102, "42000", message)
+}
+
 /// All connections together hold as much as they may.
 pub fn out_of_memory(what: &str) -> MysqlError {
     let message = format!(
@@ -130,6 +152,7 @@ pub fn refusal(error: &WireError, database: &str) -> MysqlError {
             said(errors::CANT_EXECUTE_IN_READ_ONLY_TRANSACTION, READ_ONLY)
         }
         SCHEMA_CHANGED => schema_changed(),
+        "TIDEGATE_UNKNOWN_DATABASE" => unknown_database(database),
         "TIDEGATE_FORBIDDEN" => said(errors::TABLEACCESS_DENIED, "command denied to user"),
         "TIDEGATE_UNAUTHENTICATED" => said(errors::ACCESS_DENIED, "Access denied"),
         "TIDEGATE_REFUSED" => said(

@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tidegate_access::auth::tokens::Hash;
-use tidegate_access::auth::{Unknown, Who};
+use tidegate_access::auth::{Scope, Unknown, Who};
 use tidegate_access::enforcement::Enforcement;
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_mysql_dialect::MysqlError;
@@ -249,8 +249,8 @@ impl Proof<'_> {
         if self.is_secret {
             wire.send(|out| out.extend(SAY_IT)).await?;
             let said = login::said(&wire.login_packet().await?).unwrap_or_default();
-            return Ok(match authenticator.identify(Some(&said)) {
-                Ok(who) if is_called(&who, &login.user) => Ok((who, Credential::Said(said))),
+            return Ok(match authenticator.identify_scoped(Some(&said)) {
+                Ok((who, _)) if is_called(&who, &login.user) => Ok((who, Credential::Said(said))),
                 Ok(_) => Err(Unknown::Wrong),
                 Err(why) => Err(why),
             });
@@ -271,12 +271,14 @@ fn is_called(who: &Who, user: &str) -> bool {
 
 impl Credential {
     /// Who has it now.
-    pub fn identify(&self, server: &MysqlServer) -> Result<Who, MysqlError> {
+    pub fn identify(&self, server: &MysqlServer) -> Result<(Who, Scope), MysqlError> {
         let known = match (server.guards.desk, self) {
-            (None, _) => return Ok(Who::ANYBODY),
-            (Some(authenticator), Self::Nothing) => authenticator.identify(None),
-            (Some(authenticator), Self::Said(token)) => authenticator.identify(Some(token)),
-            (Some(authenticator), Self::Proven(hash)) => authenticator.identify_hash(hash),
+            (None, _) => return Ok((Who::ANYBODY, Scope::ALL)),
+            (Some(authenticator), Self::Nothing) => authenticator.identify_scoped(None),
+            (Some(authenticator), Self::Said(token)) => authenticator.identify_scoped(Some(token)),
+            (Some(authenticator), Self::Proven(hash)) => authenticator
+                .identify_hash(hash)
+                .map(|who| (who, authenticator.scope_of_hash(hash))),
         };
         let ended = "Access denied (this token has expired, or was revoked)";
         known.map_err(|_| MysqlError::of(errors::ACCESS_DENIED, ended))

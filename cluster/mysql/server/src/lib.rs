@@ -14,6 +14,8 @@
 //! | `set`, `user_variables` | statements that the session answers itself |
 //! | `planning`, `plans` | translation against the current schema, and the shared plan cache |
 //! | `step`, `outcome`, `written`, `found_rows`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
+//! | `mentions`, `routing`, `selection` | the databases that a statement names, and how its session gets there |
+//! | `directory`, `holding`, `database_orders` | a server for each database; keeping one open; CREATE and DROP DATABASE |
 //! | `processes` | PROCESSLIST, KILL and time limits |
 //! | `temporary` | temporary tables and their cleanup |
 //! | `error`, `duplicate`, `counts` | MySQL's error numbers and messages; metrics |
@@ -25,7 +27,9 @@
 
 mod connection;
 pub mod counts;
+mod database_orders;
 mod diagnostics;
+mod directory;
 mod dump_state;
 mod duplicate;
 mod error;
@@ -33,8 +37,10 @@ mod explain;
 mod foreign_keys;
 mod found_rows;
 mod handshake;
+mod holding;
 mod listener;
 mod locks;
+mod mentions;
 mod outcome;
 mod planning;
 mod plans;
@@ -44,7 +50,9 @@ mod raised;
 mod read_lock;
 mod reading;
 mod restoring;
+mod routing;
 mod run;
+mod selection;
 mod session;
 mod set;
 mod shared_snapshots;
@@ -57,8 +65,9 @@ mod user_variables;
 mod write_memory;
 mod written;
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Instant;
 
 pub use tidegate_mysql_dialect as sql;
@@ -70,13 +79,15 @@ pub use temporary::sweep;
 
 use plans::Plans;
 use temporary::Claims;
+use tidegate_databases::{Database, Databases, Id};
 use tidegate_engine::activity;
 use tidegate_engine::store::Synchronous;
+use tidegate_engine::tenant::Tenant;
 use tidegate_front::Frontend;
 use tidegate_front::guards::Guards;
 use tidegate_node::config::MysqlConfig;
 
-/// The state that all MySQL connections share.
+/// The state that the MySQL connections of one database share. That of `default` leads to the others.
 pub struct MysqlServer {
     /// The engine and the way to the primary, shared with the other listeners.
     front: Arc<Frontend>,
@@ -88,6 +99,22 @@ pub struct MysqlServer {
     snapshots: reading::Snapshots,
     shared_snapshots: shared_snapshots::SharedSnapshots,
     started: Instant,
+    serves: Serves,
+    databases: Option<Arc<Databases>>,
+    /// The servers of named databases.
+    named: Mutex<HashMap<Id, Weak<Self>>>,
+    /// The one for sessions without a database.
+    empty: OnceLock<Arc<Self>>,
+    /// A task sweeps the temporary tables of its named database.
+    is_swept: AtomicBool,
+}
+
+/// The database of a server.
+enum Serves {
+    Default,
+    Named(Arc<Database>),
+    /// None. The engine of `default` computes expressions for it, but it knows no table and may only read.
+    Nothing(Arc<Tenant>),
 }
 
 impl MysqlServer {
@@ -102,6 +129,11 @@ impl MysqlServer {
             snapshots: reading::Snapshots::default(),
             shared_snapshots: shared_snapshots::SharedSnapshots::default(),
             started: Instant::now(),
+            serves: Serves::Default,
+            databases: None,
+            named: Mutex::default(),
+            empty: OnceLock::new(),
+            is_swept: AtomicBool::new(false),
         }
     }
 

@@ -15,7 +15,7 @@ use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::session_commands::Begin;
 use tidegate_mysql_wire::words::words;
 
-use super::error::{conflicting_read_lock, read_only};
+use super::error::{conflicting_read_lock, no_database, read_only};
 use super::planning::Verb;
 use super::session::Session;
 use super::shared_snapshots::ReadLock;
@@ -287,6 +287,7 @@ impl Session {
         command: LockCommand,
         limit: Option<Duration>,
     ) -> Result<Result<Option<i64>, WireError>, MysqlError> {
+        self.server.name().ok_or_else(no_database)?;
         let mut patience = Patience::default();
         loop {
             let rows = self.rows()?;

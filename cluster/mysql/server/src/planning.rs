@@ -11,7 +11,7 @@ use std::time::Duration;
 use tidegate_engine::Value;
 use tidegate_mysql_dialect::{
     Content, Context, Definitions, Lookups, Modes, MysqlError, Plan, Temporary, Translation,
-    Variant, translation,
+    Variant, translation_among,
 };
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_schema::grammar::INTO_VARIABLES;
@@ -243,6 +243,9 @@ impl Session {
     /// The tables as this session's reads see them, here or at the primary.
     pub(super) async fn definitions_seen(&mut self) -> Result<Arc<Definitions>, MysqlError> {
         let server = self.server.clone();
+        if server.name().is_none() {
+            return Ok(server.plans.known());
+        }
         let seen = server.plans.seen_by(self.rows()?).await;
         seen.map_err(|error| self.refusal(&error))
     }
@@ -347,6 +350,7 @@ impl Session {
             numbers: given.iter().map(is_number).collect(),
             contents: given.iter().map(content).collect(),
             temporary: self.temporary_names(),
+            surroundings: self.selection.surroundings.clone(),
         }
     }
 
@@ -403,10 +407,11 @@ fn make(
         .is_for_variables
         .then(|| [variables, &[(INTO_VARIABLES.to_owned(), String::new())]].concat());
     let variables = marked.as_deref().unwrap_or(variables);
-    let mut made = translation(
+    let others = key.surroundings.as_deref();
+    let mut made = translation_among(
         &key.shape,
         &Context {
-            database: &server.config.database,
+            database: others.map_or(&server.config.database, |it| &it.own),
             modes: key.modes,
             found_rows: key.found_rows,
             foreign_key_checks: key.foreign_key_checks,
@@ -417,11 +422,12 @@ fn make(
         &key.contents,
         key.variant,
         lookups,
+        others,
     );
     mark_locking_reads(&key.shape, &mut made.plan);
     let made = Arc::new(made);
     // It may hold the session's variables.
-    if !is_show(&key.shape) && lookups.is_reusable() {
+    if !is_show(&key.shape) && lookups.is_reusable() && others.is_none_or(|it| it.all.is_none()) {
         server.plans.keep(key, &made, definitions);
     }
     made

@@ -18,8 +18,8 @@ use super::counts::COUNTS;
 use tidegate_front::error::WireError;
 use tidegate_front::session::Session as RowSession;
 use tidegate_mysql_dialect::{
-    Answers, Column, Content, DEFINITIONS_TABLE, Definitions, Modes, Parameter, Plan, Step, Texts,
-    Translation, Variant,
+    Answers, Column, Content, DEFINITIONS_TABLE, Definitions, Modes, Parameter, Plan, Step,
+    Surroundings, Texts, Translation, Variant,
 };
 
 /// Plans that are kept; then all are forgotten, which is rare and cheaper than an order.
@@ -68,6 +68,8 @@ pub struct Key {
     pub contents: Vec<Content>,
     /// The session's temporary tables, as they are stored.
     pub temporary: Vec<String>,
+    /// What it learns of other databases.
+    pub surroundings: Option<Arc<Surroundings>>,
 }
 
 /// Definitions and plans of one version of the schema.
@@ -116,6 +118,20 @@ struct Current {
 }
 
 impl Plans {
+    /// Those of another database, which takes turns with this one.
+    pub fn sibling(&self) -> Self {
+        Self {
+            planners: self.planners.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// Frees the memory of a database that has closed.
+    pub fn forget(&self) {
+        *self.lock() = Current::default();
+        *self.lock_ahead() = Reading::default();
+    }
+
     /// The tables as they are now.
     pub async fn definitions(&self, engine: &Arc<Engine>) -> Result<Arc<Definitions>, WireError> {
         let version = engine.schema_version();
@@ -372,6 +388,7 @@ mod tests {
 
     fn key(number: usize) -> Key {
         Key {
+            surroundings: None,
             shape: format!("SELECT {number}"),
             modes: Modes::DEFAULT,
             found_rows: false,

@@ -32,6 +32,8 @@ pub struct Prepared {
 
 struct One {
     statement: Statement,
+    /// The database that was selected when it was prepared.
+    home: Option<String>,
     text_bytes: usize,
     /// With what holds its parameters.
     bytes: usize,
@@ -101,6 +103,7 @@ impl Prepared {
         self.close(self.last);
         let one = One {
             statement,
+            home: None,
             text_bytes,
             bytes,
             types: Types::new(),
@@ -110,6 +113,18 @@ impl Prepared {
         };
         self.statements.insert(self.last, one);
         Ok(self.last)
+    }
+
+    /// Its tables are in this database, whichever is selected later.
+    pub fn set_home(&mut self, id: u32, home: Option<String>) {
+        if let Some(one) = self.statements.get_mut(&id) {
+            one.home = home;
+        }
+    }
+
+    /// See [`Self::set_home`].
+    pub fn home(&self, id: u32) -> Option<String> {
+        self.statements.get(&id)?.home.clone()
     }
 
     /// Forgets a statement; one that is not known is no error.

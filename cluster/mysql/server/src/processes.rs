@@ -4,10 +4,13 @@
 
 use std::time::Duration;
 
+use tidegate_access::auth::{Role, Who};
+use tidegate_databases::DEFAULT;
 use tidegate_engine::Value;
 use tidegate_engine::activity::{
     self, Dialect, KILLED, Listed, Outcome, Phase, Protocol, Running, Scope,
 };
+use tidegate_engine::tenant::Tenant;
 use tidegate_front::kill::{KillError, killer, viewer};
 use tidegate_mysql_dialect::{MysqlError, ProcessList};
 use tidegate_mysql_functions::errors;
@@ -91,18 +94,46 @@ impl Session {
             self.activity.kill(scope, None, killer(who));
             return Err(interrupted(&format!("{KILLED} by its own session")));
         }
-        match self.server.front.kill(who, id, scope, None).await {
+        let found = activity::find_where(id, &self.sight()).ok_or_else(unknown)?;
+        match self.root.front.kill_found(who, found, scope, None).await {
             Ok(_) => Ok(()),
             Err(KillError::Unknown(_)) => Err(unknown()),
             Err(error) => Err(MysqlError::of(errors::UNKNOWN_ERROR, error.to_string())),
         }
     }
 
+    /// Signed tokens of different databases may share a name, so its role in each session's database decides.
+    fn sight(&self) -> impl Fn(&activity::Client, Option<&Tenant>) -> bool + Sync {
+        let (selection, who) = (&self.selection, &self.client.who);
+        move |client, database| {
+            let role = database
+                .map_or(Some(DEFAULT), Tenant::name)
+                .and_then(|name| selection.role_in(name));
+            selection.role == Role::Admin
+                || role.is_some_and(|role| {
+                    viewer(&Who {
+                        role,
+                        ..who.clone()
+                    })
+                    .sees(client)
+                })
+        }
+    }
+
     /// The sessions that this client may see.
     pub(super) fn process_list(&self, is_full: bool) -> ProcessList {
-        let mut listed = activity::list(viewer(&self.client.who));
+        let mut listed = activity::list_where(&self.sight());
+        if self.server.name().is_none() && self.selection.role != Role::Admin {
+            let without_database =
+                activity::list_where(&|_, database| database.is_some_and(|it| it.name().is_none()));
+            listed.extend(
+                without_database
+                    .into_iter()
+                    .filter(|it| it.id == self.client.connection),
+            );
+        }
         listed.sort_by_key(|session| session.id);
-        let row = |session| row(session, &self.server.config.database, is_full);
+        let row = |session| row(session, self.root.default_name(), is_full);
         ProcessList(listed.into_iter().map(row).collect())
     }
 }
@@ -141,7 +172,10 @@ fn row(session: Listed, database: &str, is_full: bool) -> [Value; 8] {
         Value::Integer(session.id.into()),
         client.token.as_deref().unwrap_or("anonymous").into(),
         Value::Text(host),
-        database.into(),
+        match session.database.as_deref() {
+            Some("") => Value::Null,
+            name => name.unwrap_or(database).into(),
+        },
         command.into(),
         Value::Integer(session.age.as_secs().cast_signed()),
         Value::Text(state),

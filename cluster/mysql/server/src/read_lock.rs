@@ -8,11 +8,13 @@ use tidegate_engine::{Params, ResultSet, Rights, Value};
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors;
 
+use super::error::no_database;
 use super::session::Session;
 use super::shared_snapshots::{Offer, ReadLock, SharedSnapshot};
 
 impl Session {
     pub(super) async fn take_read_lock(&mut self) -> Result<(), MysqlError> {
+        self.server.name().ok_or_else(no_database)?;
         let has_tables = self.rows.as_ref().is_some_and(|rows| rows.holds_tables());
         if self.read_lock.is_none() && (self.is_locked || has_tables) {
             let message = "Can't execute the given command because you have active locked tables or an active transaction";

@@ -22,8 +22,10 @@ use super::diagnostics::EmptyPage;
 use super::dump_state::DumpState;
 use super::error::{self, ends_transaction};
 use super::handshake::Credential;
+use super::mentions::reads_database_variable;
 use super::planning::Verb;
 use super::prepared::Prepared;
+use super::selection::Selection;
 use super::shared_snapshots::ReadLock;
 use super::takeover::Patience;
 use super::temporary::Claim;
@@ -58,7 +60,11 @@ pub struct Client {
 
 /// See the module's head.
 pub struct Session {
+    /// Of the database in which it is.
     pub(super) server: Arc<MysqlServer>,
+    /// Of `default`.
+    pub(super) root: Arc<MysqlServer>,
+    pub(super) selection: Selection,
     pub(super) client: Client,
     /// Of the connection: it outlasts a reset and a change of user.
     pub(super) activity: Activity,
@@ -74,6 +80,8 @@ pub struct Session {
     pub(super) is_released: bool,
     /// Its temporary tables.
     pub(super) temporary: Vec<Claim>,
+    /// Those in other databases.
+    pub(super) temporary_elsewhere: Vec<Claim>,
     pub(super) database: Option<String>,
     /// Open while the engine is, from the first statement that needs it.
     pub(super) rows: Option<RowSession>,
@@ -93,7 +101,7 @@ pub struct Session {
     /// A transaction was rolled back behind the client's back, who has not ended it yet.
     pub(super) lost: Option<Lost>,
     /// What its last session of rows had committed, and this node had not applied.
-    awaited: Option<Seq>,
+    pub(super) awaited: Option<Seq>,
     pub(super) diagnostics: Diagnostics,
     pub(super) last_id: i64,
     pub(super) row_count: i64,
@@ -133,6 +141,9 @@ impl Session {
             variables: Variables::new(&server.variables()),
             user_variables: UserVariables::new(server.front.bodies.retained()),
             prepared: Prepared::new(server.front.bodies.retained()),
+            root: server.clone(),
+            selection: Selection::new(client.who.role),
+            temporary_elsewhere: Vec::new(),
             server,
             client,
             transaction: Transaction::default(),
@@ -169,23 +180,12 @@ impl Session {
         self.leave().await;
         self.activity.set_client(client.listed());
         self.activity.note_no_transaction();
-        let fresh = Self::with_activity(self.server.clone(), client, self.activity.clone());
+        self.activity.set_database(None);
+        let fresh = Self::with_activity(self.root.clone(), client, self.activity.clone());
         let before = std::mem::replace(self, fresh);
         if let Some(rows) = before.rows {
             rows.close().await;
         }
-    }
-
-    /// Asks again who the client is, before each command.
-    pub fn identify(&mut self) -> Result<(), MysqlError> {
-        let who = self.client.credential.identify(&self.server)?;
-        if who.role != self.client.who.role
-            && let Some(rows) = &mut self.rows
-        {
-            rows.set_rights(who.role.rights());
-        }
-        self.client.who = who;
-        Ok(())
     }
 
     /// How long a client may be silent.
@@ -241,8 +241,7 @@ impl Session {
         // A packet may hold a million statements that wait for nothing.
         tokio::task::coop::consume_budget().await;
         self.own_lock_wait = statement.lock_wait;
-        let is_of_database = |slot: &Slot| matches!(slot, Slot::Variable(name) if name.to_ascii_lowercase().ends_with("_database"));
-        if statement.slots.iter().any(is_of_database) {
+        if reads_database_variable(statement) {
             let definitions = Box::pin(self.local_schema()).await?.definitions;
             self.variables
                 .set_database_charset(definitions.charset().resolved());
@@ -259,6 +258,10 @@ impl Session {
                 Box::pin(self.order(order, given)).await
             }
             None if self.lost.is_some() => Err(lost()),
+            None if let Some(databases) = self.taker_of(&statement.shape) => {
+                let values = self.values(statement, given)?;
+                Box::pin(self.order_database(&databases, &statement.shape, &values)).await
+            }
             None => {
                 let inlined = self.user_variables.inlined(statement);
                 let inlined = inlined.filter(|inlined| {
@@ -381,7 +384,7 @@ impl Session {
             }
             SessionCommand::ReadLock => Box::pin(self.take_read_lock()).await?,
             SessionCommand::Unlock => Box::pin(self.unlock_tables()).await?,
-            SessionCommand::Use(name) => self.choose(&name)?,
+            SessionCommand::Use(name) => Box::pin(self.choose(&name)).await?,
             SessionCommand::Set(assignments) => Box::pin(self.set(assignments, given)).await?,
             SessionCommand::Ask(items) => return self.ask(&items),
             SessionCommand::Warnings {
@@ -406,19 +409,6 @@ impl Session {
             SessionCommand::Release(name) => self.savepoint("RELEASE", &name).await?,
         }
         Ok(Answer::NOTHING)
-    }
-
-    /// There is one database, and it has a name.
-    pub fn choose(&mut self, name: &str) -> Result<(), MysqlError> {
-        if name != self.server.config.database {
-            let message = format!(
-                "Unknown database '{name}' (this server has one, '{}': mysql.database sets its name)",
-                self.server.config.database
-            );
-            return Err(MysqlError::of(errors::BAD_DB, message));
-        }
-        self.database = Some(name.to_owned());
-        Ok(())
     }
 
     pub(super) fn ask(&self, items: &[Item]) -> Result<Answer, MysqlError> {
@@ -476,6 +466,7 @@ impl Session {
         values: Vec<Value>,
         wants_rows: bool,
     ) -> Result<ResultSet, MysqlError> {
+        self.hold_if_needed().await?;
         let params = Params::positional(values);
         // A refused COMMIT has ended its transaction, and would find none the next time.
         self.nobody_could = !self.has_engine_transaction();

@@ -37,12 +37,17 @@ impl Patience {
 impl Session {
     /// The tables as this node has them, waited for.
     pub(super) async fn local_schema(&mut self) -> Result<Schema, MysqlError> {
+        self.hold_if_needed().await?;
         let mut patience = Patience::default();
         loop {
             let way = self.server.front.forwarder.as_ref();
             let usable = way.map_or(Ok(()), |way| way.require_database());
             let read = match usable.and_then(|()| self.server.front.engine.get().ok_or_else(closed))
             {
+                Ok(_) if self.server.name().is_none() => Ok(Schema {
+                    definitions: self.server.plans.known(),
+                    read_at: None,
+                }),
                 Ok(engine) => {
                     // Asked first: what is read afterwards is at least as new.
                     let read_at = Some(engine.schema_position());

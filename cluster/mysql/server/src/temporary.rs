@@ -64,6 +64,11 @@ impl Claims {
 }
 
 impl Claim {
+    /// True for a table in this server's database.
+    pub fn is_of(&self, server: &Arc<MysqlServer>) -> bool {
+        Arc::ptr_eq(&self.server, server)
+    }
+
     fn new(server: &Arc<MysqlServer>, name: &str) -> Result<Self, MysqlError> {
         let nonce = getrandom::u64().map_err(|error| {
             MysqlError::of(
@@ -196,7 +201,7 @@ impl Session {
             let what = "CREATE TEMPORARY TABLE under a read lock";
             return Err(MysqlError::unsupported(what));
         }
-        if self.temporary.len() >= TABLES_MAX {
+        if self.temporary.len() + self.temporary_elsewhere.len() >= TABLES_MAX {
             let what = format!("more than {TABLES_MAX} temporary tables in a connection");
             return Err(MysqlError::unsupported(&what));
         }

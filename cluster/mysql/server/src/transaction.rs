@@ -45,7 +45,9 @@ pub(super) struct Transaction {
     /// The snapshot of another connection, in which it reads.
     pub(super) joined: Option<Arc<SharedSnapshot>>,
     /// The isolation level of the last one, for AND CHAIN.
-    level: String,
+    pub(super) level: String,
+    /// While it may move to another database: whether it began WITH CONSISTENT SNAPSHOT.
+    pub(super) unbound: Option<bool>,
     /// What `SET TRANSACTION` has said.
     pub(super) next_read_only: Option<bool>,
     pub(super) next_isolation: Option<String>,
@@ -127,6 +129,7 @@ impl Session {
         self.commit_open().await?;
         self.settle_temporary().await?;
         self.pass_on_foreign_keys().await?;
+        self.transaction.unbound = self.selection.is_unbound.then_some(snapshot);
         let of_session = self
             .variables
             .system("transaction_isolation")

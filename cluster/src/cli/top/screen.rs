@@ -308,8 +308,18 @@ fn session_row(session: &Session, is_under_blocker: bool) -> [Span; 9] {
         state,
         age(session.statement_ms.or(session.idle_ms)),
         age(session.transaction_ms),
-        Span::new(text, if is_running { PLAIN } else { DIM }),
+        Span::new(
+            in_database(session.database.as_deref(), &text),
+            if is_running { PLAIN } else { DIM },
+        ),
     ]
+}
+
+fn in_database(database: Option<&str>, text: &str) -> String {
+    match database {
+        None | Some("") => text.to_owned(),
+        Some(name) => format!("[{name}] {text}"),
+    }
 }
 
 fn shape_row(shape: &Shape, all: &Statistics) -> [Span; 9] {
@@ -331,7 +341,7 @@ fn shape_row(shape: &Shape, all: &Statistics) -> [Span; 9] {
         number(shape.rows, PLAIN),
         number(shape.errors, if shape.errors > 0 { RED } else { DIM }),
         Span::new(&shape.source, DIM),
-        Span::new(&shape.shape, PLAIN),
+        Span::new(in_database(shape.database.as_deref(), &shape.shape), PLAIN),
     ]
 }
 

@@ -1,0 +1,197 @@
+//! CREATE DATABASE and DROP DATABASE, once named databases are enabled.
+
+use std::sync::Arc;
+
+use tidegate_access::auth::Role;
+use tidegate_databases::{DEFAULT, Databases, Name, Order};
+use tidegate_engine::Value;
+use tidegate_mysql_dialect::{MysqlError, Plan};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_functions::warnings::Level;
+use tidegate_mysql_schema::column_type::quote_name;
+use tidegate_mysql_wire::reply::Answer;
+use tidegate_mysql_wire::session_commands::syntax_error;
+use tidegate_mysql_wire::words::{Kind, each_word, words};
+
+use super::error::{nothing_to_drop, read_only, refusal, wrong_database_name};
+use super::session::Session;
+
+/// True for one of these statements.
+pub(super) fn is_order(shape: &str) -> bool {
+    let mut words = each_word(shape);
+    words
+        .next()
+        .is_some_and(|it| it.is("CREATE") || it.is("DROP"))
+        && words
+            .next()
+            .is_some_and(|it| it.is("DATABASE") || it.is("SCHEMA"))
+}
+
+impl Session {
+    /// The databases that carry out this statement, if it is one of these.
+    pub(super) fn taker_of(&self, shape: &str) -> Option<Arc<Databases>> {
+        is_order(shape).then(|| self.root.enabled().cloned())?
+    }
+
+    pub(super) async fn order_database(
+        &mut self,
+        databases: &Arc<Databases>,
+        shape: &str,
+        given: &[Value],
+    ) -> Result<Answer, MysqlError> {
+        let all = words(shape, 6);
+        let creates = all[0].is("CREATE");
+        let (is_conditional, name) = match &all[2..] {
+            [word, not, exists, name]
+                if creates && word.is("IF") && not.is("NOT") && exists.is("EXISTS") =>
+            {
+                (true, name)
+            }
+            [word, exists, name, ..] if !creates && word.is("IF") && exists.is("EXISTS") => {
+                (true, name)
+            }
+            [name, ..] if !name.is("IF") => (false, name),
+            _ => return Err(syntax_error(&shape[all[1].end()..])),
+        };
+        let options = shape[name.end()..].trim();
+        if !matches!(name.kind, Kind::Plain | Kind::Name) || !(creates || options.is_empty()) {
+            return Err(syntax_error(&shape[name.at..]));
+        }
+        if self.is_locked
+            || self.read_lock.is_some()
+            || self.rows.as_ref().is_some_and(|rows| rows.holds_tables())
+        {
+            let message = "Can't execute the given command because you have active locked tables or an active transaction";
+            return Err(MysqlError::of(errors::LOCK_OR_ACTIVE_TRANSACTION, message));
+        }
+        self.commit_open().await?;
+        if self.is_read_only() {
+            return Err(read_only());
+        }
+        let name = name.name();
+        let (done, needless) = match creates {
+            true => (
+                self.create_database(databases, &name, (options, given))
+                    .await,
+                errors::DB_CREATE_EXISTS,
+            ),
+            false => (self.drop_database(databases, &name).await, errors::BAD_DB),
+        };
+        let error = match done {
+            Ok(()) => {
+                return Ok(Answer::Done {
+                    changes: creates.into(),
+                    last_id: 0,
+                });
+            }
+            Err(error) if !error.is(needless) => return Err(error),
+            Err(_) if creates => exists(&name),
+            Err(_) => nothing_to_drop(&name),
+        };
+        if !is_conditional {
+            return Err(error);
+        }
+        self.diagnostics
+            .raised
+            .push(Level::Note, needless, || error.message);
+        Ok(Answer::NOTHING)
+    }
+
+    async fn create_database(
+        &mut self,
+        databases: &Arc<Databases>,
+        name: &str,
+        (options, given): (&str, &[Value]),
+    ) -> Result<(), MysqlError> {
+        // Applications say IF NOT EXISTS as they start, whatever their role.
+        match self.resolve(name).await {
+            Ok(_) => return Err(exists(name)),
+            Err(error) if error.is(errors::BAD_DB) => self.require(name, Role::Schema)?,
+            Err(error) => return Err(error),
+        }
+        let parsed = Name::parse(name).map_err(|error| wrong_database_name(name, &error))?;
+        let alter = |name: &str| format!("ALTER DATABASE {} {options}", quote_name(name));
+        let trial = alter(&self.server.config.database);
+        let has_options = !options.is_empty()
+            && match &self.plan_for(&Arc::default(), &trial, given).await.plan {
+                Plan::Refuse(error) => return Err(error.clone()),
+                plan => matches!(plan, Plan::Run(_)),
+            };
+        if has_options && self.holds_any_lock() {
+            return Err(MysqlError::unsupported(
+                "CREATE DATABASE with a character set while holding a named lock",
+            ));
+        }
+        self.send(
+            databases,
+            Order::Create(parsed, None),
+            "CREATE DATABASE",
+            name,
+        )
+        .await?;
+        if !has_options {
+            return Ok(());
+        }
+        let altered = async {
+            let server = self.resolve(name).await?;
+            self.move_to(server).await?;
+            self.planned(&alter(name), given).await
+        };
+        altered.await.map(drop).map_err(|error| MysqlError {
+            message: format!(
+                "{} (the database was created without its options: run ALTER DATABASE)",
+                error.message
+            ),
+            ..error
+        })
+    }
+
+    async fn drop_database(
+        &mut self,
+        databases: &Arc<Databases>,
+        name: &str,
+    ) -> Result<(), MysqlError> {
+        self.require(name, Role::Schema)?;
+        if self.root.proper_name(name) == DEFAULT {
+            return Err(MysqlError::unsupported(
+                "dropping the default database (drop its tables)",
+            ));
+        }
+        let parsed = Name::parse(name).map_err(|error| wrong_database_name(name, &error))?;
+        let is_there = self.server.name() == Some(parsed.as_str());
+        self.send(databases, Order::Drop(parsed), "DROP DATABASE", name)
+            .await?;
+        if is_there {
+            self.abandon();
+        }
+        self.selection.was_dropped |= self
+            .database
+            .take_if(|it| it.eq_ignore_ascii_case(name))
+            .is_some();
+        Ok(())
+    }
+
+    async fn send(
+        &mut self,
+        databases: &Arc<Databases>,
+        order: Order,
+        what: &str,
+        name: &str,
+    ) -> Result<(), MysqlError> {
+        let who = self.client.who.name.as_deref();
+        tracing::info!(target: "audit", who, database = name, "{what}");
+        let done = self.meanwhile(databases.order(order)).await;
+        done.map(drop).map_err(|error| match &*error.code {
+            "TIDEGATE_DATABASE_EXISTS" => exists(name),
+            "TIDEGATE_REFUSED" => MysqlError::of(errors::UNKNOWN_ERROR, &error.message),
+            _ => refusal(&error, name),
+        })
+    }
+}
+
+fn exists(name: &str) -> MysqlError {
+    MysqlError::of(
+        errors::DB_CREATE_EXISTS,
+        format!("Can't create database '{name}'; database exists"),
+    )
+}

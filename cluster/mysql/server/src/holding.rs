@@ -1,0 +1,57 @@
+//! Keeping a named database open for as long as a session needs it, and no longer.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use tidegate_mysql_dialect::MysqlError;
+
+use super::session::Session;
+
+impl Session {
+    /// Opens its database for this command.
+    pub(super) async fn hold(&mut self) -> Result<(), MysqlError> {
+        if !self.server.front.engine.is_on_demand() {
+            return Ok(());
+        }
+        let server = self.server.clone();
+        let held = self.meanwhile(server.front.engine.acquire()).await;
+        self.selection.hold = held.map_err(|error| self.refusal(&error.into()))?;
+        server.note_open();
+        Ok(())
+    }
+
+    /// The same for a statement that turns out to need the engine. In a transaction each begins with [`Self::hold`].
+    pub(super) async fn hold_if_needed(&mut self) -> Result<(), MysqlError> {
+        match self.server.front.engine.is_on_demand()
+            && self.selection.hold.is_none()
+            && !self.is_in_transaction()
+        {
+            true => Box::pin(self.hold()).await,
+            false => Ok(()),
+        }
+    }
+
+    /// Waits for something that may need the engine to close first.
+    pub(super) async fn meanwhile<T>(&mut self, work: impl Future<Output = T>) -> T {
+        let (mut work, mut engine) = (pin!(work), self.server.front.engine.clone());
+        loop {
+            tokio::select! {
+                biased;
+                () = engine.closed(), if self.holds_engine() => self.release(),
+                done = &mut work => return done,
+            }
+        }
+    }
+
+    /// Between two commands. A replica's engine does not know of a transaction or a lock on the primary, so the session
+    /// keeps its hold for those. Gives the time after which the primary has ended that transaction.
+    pub(super) fn rest(&mut self) -> Option<Duration> {
+        if self.selection.hold.is_none() || self.holds_locks() {
+            return None;
+        }
+        let is_open = self.has_engine_transaction() && self.transaction.reading.is_none();
+        let engine = self.server.front.engine.get().filter(|_| is_open);
+        self.selection.hold.take_if(|_| engine.is_none());
+        engine.map(|it| it.options().transaction_idle_max.saturating_mul(2))
+    }
+}

@@ -1,0 +1,368 @@
+//! Takes a session to the database of its next statement.
+//!
+//! A session is in one database at a time, which need not be the selected one. Names are resolved for each statement, so
+//! one that was dropped or restored is noticed. Locks keep a session where it is, and so does a transaction from its
+//! first table on. Before that the transaction moves along: `mysqldump` begins one, and then selects a database.
+
+use std::sync::Arc;
+
+use tidegate_access::auth::Role;
+use tidegate_databases::{DEFAULT, Name};
+use tidegate_engine::Value;
+use tidegate_mysql_dialect::{MysqlError, Surroundings};
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_wire::literals::Statement;
+use tidegate_mysql_wire::session_commands::{Begin, SessionCommand};
+use tidegate_mysql_wire::words::each_word;
+
+use super::MysqlServer;
+use super::database_orders::is_order;
+use super::error::{no_database, unknown_database, wrong_database_name};
+use super::mentions::{Mentions, reads_database_variable};
+use super::session::Session;
+use super::transaction::Lost;
+
+impl Session {
+    /// Asks again who the client is, before each command.
+    pub fn identify(&mut self) -> Result<(), MysqlError> {
+        let (who, scope) = self.client.credential.identify(&self.root)?;
+        (self.selection.role, self.selection.scope) = (who.role, scope);
+        let before = std::mem::replace(&mut self.client.who, who).role;
+        if self
+            .server
+            .name()
+            .is_some_and(|name| !self.selection.scope.allows(name))
+        {
+            self.abandon();
+        }
+        self.take_role(before);
+        Ok(())
+    }
+
+    /// USE. The database is not opened.
+    pub async fn choose(&mut self, name: &str) -> Result<(), MysqlError> {
+        let only = &self.root.config.database;
+        if self.root.enabled().is_none() && name != only {
+            let message = format!(
+                "Unknown database '{name}' (this server has one, '{only}': mysql.database sets its name)"
+            );
+            return Err(MysqlError::of(errors::BAD_DB, message));
+        }
+        let server = self.resolve(name).await?;
+        // At once: `mysqldump` takes a failed SHOW TABLES for an empty database.
+        if server.name() != self.server.name() {
+            self.check_movable(&server)?;
+        }
+        self.database = Some(spelling(&server, Some(name)).to_owned());
+        if !self.is_pinned() {
+            self.enter(server);
+        }
+        Ok(())
+    }
+
+    /// The database of tables that a statement names without one.
+    pub(super) fn home(&self) -> Option<String> {
+        let has_default = !self.selection.was_dropped && self.selection.scope.allows(DEFAULT);
+        self.database
+            .clone()
+            .or_else(|| has_default.then(|| self.root.default_name().to_owned()))
+    }
+
+    /// Before each statement. A prepared one has the [home](Self::home) in which it was prepared.
+    pub(super) async fn route(
+        &mut self,
+        statement: &Statement,
+        given: &[Value],
+        home: Option<Option<String>>,
+    ) -> Result<(), MysqlError> {
+        (self.selection.surroundings, self.selection.is_unbound) = (None, false);
+        if Arc::ptr_eq(&self.server, &self.root) && self.root.enabled().is_none() {
+            return Ok(());
+        }
+        let home = home.unwrap_or_else(|| self.home());
+        Box::pin(self.route_from(statement, given, home)).await
+    }
+
+    async fn route_from(
+        &mut self,
+        statement: &Statement,
+        given: &[Value],
+        home: Option<String>,
+    ) -> Result<(), MysqlError> {
+        let verb = each_word(&statement.shape).next();
+        let is = |any: &[&str]| verb.is_some_and(|verb| any.iter().any(|it| verb.is(it)));
+        if self.is_pinned() {
+            match self.hold().await {
+                Err(refusal) if refusal.is(errors::BAD_DB) => self.abandon(),
+                Err(_) if is(&["ROLLBACK"]) => {}
+                held => held?,
+            }
+        }
+        if self.dropped_locks {
+            self.rows()?;
+        }
+        self.selection.is_unbound = true;
+        if is(&["USE", "COMMIT", "ROLLBACK"])
+            || (self.root.enabled().is_some() && is_order(&statement.shape))
+        {
+            return Ok(());
+        }
+        let mut mentions = Mentions::of(&statement.shape);
+        mentions.selected |=
+            is(&["SAVEPOINT"]) && (self.transaction.unbound.is_some() || !self.is_pinned());
+        mentions.catalogue |= reads_database_variable(statement);
+        let binds = mentions.selected || !mentions.named.is_empty();
+        let name = self
+            .target(&mentions, (statement, given), home.as_deref())
+            .await?;
+        let is_there = name.as_deref().map(|it| self.root.proper_name(it)) == self.server.name();
+        // BEGIN commits what is open, and should not then wait for its turn in a database that the client has left.
+        if is(&["BEGIN", "START"])
+            && !is_there
+            && !self.holds_any_lock()
+            && SessionCommand::read(statement).is_ok()
+        {
+            self.commit_open().await?;
+        }
+        if !self.is_pinned() || (!is_there && (binds || mentions.catalogue)) {
+            let found = match &name {
+                Some(name) => self.resolve(name).await,
+                None => Ok(self.root.without_database()),
+            };
+            let server = match found {
+                Err(refusal)
+                    if !binds
+                        && matches!(refusal.code(), errors::BAD_DB | errors::DBACCESS_DENIED) =>
+                {
+                    self.root.without_database()
+                }
+                found => found?,
+            };
+            self.move_to(server).await?;
+        }
+        if binds {
+            (self.selection.is_unbound, self.transaction.unbound) = (false, None);
+        }
+        if binds || is(&["BEGIN", "START"]) {
+            self.hold_if_needed().await?;
+        }
+        let all = match mentions.lists {
+            true => Some(self.visible_names().await),
+            false => None,
+        };
+        let own = spelling(&self.server, name.as_deref());
+        if all.is_some() || own != self.server.config.database || home.as_deref() != Some(own) {
+            self.selection.surroundings = Some(Arc::new(Surroundings {
+                own: own.to_owned(),
+                selected: home,
+                all,
+            }));
+        }
+        Ok(())
+    }
+
+    /// The one database that a statement is about.
+    async fn target(
+        &mut self,
+        mentions: &Mentions,
+        (statement, given): (&Statement, &[Value]),
+        home: Option<&str>,
+    ) -> Result<Option<String>, MysqlError> {
+        let mut names = mentions.named.clone();
+        if mentions.selected {
+            names.push(home.ok_or_else(no_database)?.to_owned());
+        }
+        let asks_for_one = mentions.lists && mentions.compared.len() == 1 && names.is_empty();
+        if (mentions.catalogue || asks_for_one) && !mentions.compared.is_empty() {
+            let (values, visible) = (
+                self.values(statement, given).unwrap_or_default(),
+                self.visible_names().await,
+            );
+            let compared = mentions
+                .compared
+                .iter()
+                .filter_map(|at| values.get(*at)?.as_text());
+            names.extend(
+                compared
+                    .filter_map(|name| visible.iter().find(|it| it.eq_ignore_ascii_case(name)))
+                    .cloned(),
+            );
+        }
+        let Some(first) = names.first() else {
+            return Ok(home.map(str::to_owned));
+        };
+        let Some(second) = names
+            .iter()
+            .find(|it| self.root.proper_name(it) != self.root.proper_name(first))
+        else {
+            return Ok(Some(first.clone()));
+        };
+        self.resolve(first).await?;
+        self.resolve(second).await?;
+        Err(MysqlError::unsupported(&format!(
+            "two databases in one statement (`{first}` and `{second}`)"
+        )))
+    }
+
+    /// Error 1044 unless the token has this role in the database that its client calls so.
+    pub(super) fn require(&self, name: &str, needed: Role) -> Result<(), MysqlError> {
+        let why = match self.selection.role_in(self.root.proper_name(name)) {
+            Some(role) if role >= needed => return Ok(()),
+            Some(_) => "this needs a token with the role `schema`",
+            None => "the token is for other databases",
+        };
+        let (user, host) = self.client.user.rsplit_once('@').unwrap_or_default();
+        let message =
+            format!("Access denied for user '{user}'@'{host}' to database '{name:.100}' ({why})");
+        Err(MysqlError::of(errors::DBACCESS_DENIED, message))
+    }
+
+    /// Rights are checked before existence.
+    pub(super) async fn resolve(&mut self, name: &str) -> Result<Arc<MysqlServer>, MysqlError> {
+        self.require(name, Role::Read)?;
+        let root = self.root.clone();
+        if root.proper_name(name) == DEFAULT {
+            return Ok(root);
+        }
+        let databases = root.enabled().ok_or_else(|| unknown_database(name))?;
+        let parsed = Name::parse(name).map_err(|error| {
+            match (1..=64).contains(&name.len()) && !name.ends_with(' ') {
+                true => unknown_database(name),
+                false => wrong_database_name(name, &error),
+            }
+        })?;
+        let found = self.meanwhile(databases.find(&parsed)).await;
+        let database = found.map_err(|error| super::error::refusal(&error, name))?;
+        Ok(match self.server.id() == Some(database.id) {
+            true => self.server.clone(),
+            false => root.of(parsed.as_str(), database),
+        })
+    }
+
+    /// The databases that the token may use. Without a primary, as far as this node knows.
+    async fn visible_names(&mut self) -> Vec<String> {
+        const REFRESH_MAX: std::time::Duration = std::time::Duration::from_millis(500);
+        let mut names = Vec::new();
+        if let Some(databases) = self.root.enabled() {
+            tokio::time::timeout(REFRESH_MAX, databases.refresh())
+                .await
+                .ok();
+            names.extend(databases.names().iter().map(Name::to_string));
+        }
+        let scope = &self.selection.scope;
+        names.retain(|name| scope.allows(name));
+        names.extend(
+            scope
+                .allows(DEFAULT)
+                .then(|| self.root.default_name().to_owned()),
+        );
+        names.sort();
+        names
+    }
+
+    pub(super) fn holds_any_lock(&self) -> bool {
+        self.holds_locks() || self.read_lock.is_some() || self.is_locked
+    }
+
+    fn is_pinned(&self) -> bool {
+        self.is_in_transaction() || self.holds_any_lock()
+    }
+
+    /// Error 1235 if locks or a transaction keep it from another database.
+    fn check_movable(&self, server: &MysqlServer) -> Result<(), MysqlError> {
+        let (from, to) = (&self.server.config.database, &server.config.database);
+        let what = if self.holds_any_lock() {
+            format!("using `{to}` while holding locks in `{from}` (release them first)")
+        } else if self.is_in_transaction() && self.transaction.unbound.is_none() {
+            format!("two databases in one transaction (`{from}` and `{to}`)")
+        } else {
+            return Ok(());
+        };
+        Err(MysqlError::unsupported(&what))
+    }
+
+    /// Enters a database, with the open transaction if that has used no table.
+    pub(super) async fn move_to(&mut self, server: Arc<MysqlServer>) -> Result<(), MysqlError> {
+        if Arc::ptr_eq(&server, &self.server) || !self.is_pinned() {
+            self.enter(server);
+            return Ok(());
+        }
+        self.check_movable(&server)?;
+        let snapshot = self.transaction.unbound == Some(true);
+        let read_only = self.transaction.begun == Begin::Read;
+        self.transaction.next_isolation = Some(self.transaction.level.clone());
+        self.forget_transaction().await;
+        self.enter(server);
+        let begun = match self.hold().await {
+            Ok(()) => self.start(Some(read_only), snapshot).await,
+            failed => failed,
+        };
+        begun.inspect_err(|_| self.lost = Some(Lost::Untold))
+    }
+
+    /// Its database is gone, or no longer the token's. So are its transaction and its locks.
+    pub(super) fn abandon(&mut self) {
+        if self.transaction.reading.take().is_some() {
+            self.lost = Some(Lost::Untold);
+        }
+        self.is_locked = false;
+        self.temporary.clear();
+        self.enter(self.root.without_database());
+    }
+
+    fn enter(&mut self, server: Arc<MysqlServer>) {
+        if Arc::ptr_eq(&server, &self.server) {
+            return;
+        }
+        self.release();
+        self.selection.hold = None;
+        let awaited = &mut self.selection.awaited;
+        awaited.extend(
+            self.awaited
+                .take()
+                .map(|position| (self.server.id(), position)),
+        );
+        self.awaited = awaited
+            .extract_if(.., |(id, _)| *id == server.id())
+            .last()
+            .map(|(_, position)| position);
+        self.temporary_elsewhere.append(&mut self.temporary);
+        self.temporary = self
+            .temporary_elsewhere
+            .extract_if(.., |claim| claim.is_of(&server))
+            .collect();
+        if let Some(page) = &mut self.empty_page {
+            page.query = None;
+        }
+        self.restoring = Default::default();
+        self.activity.set_database(server.tenant());
+        self.server = server;
+        self.note_new_snapshot();
+        self.take_role(self.client.who.role);
+    }
+
+    fn take_role(&mut self, before: Role) {
+        let role = self
+            .server
+            .name()
+            .and_then(|name| self.selection.role_in(name))
+            .unwrap_or(Role::Read);
+        self.client.who.role = role;
+        if role != before {
+            self.activity.set_client(self.client.listed());
+            if let Some(rows) = &mut self.rows {
+                rows.set_rights(role.rights());
+            }
+        }
+    }
+}
+
+/// `default` has two names, and answers to the one by which it was called.
+fn spelling<'a>(server: &'a MysqlServer, called: Option<&str>) -> &'a str {
+    match server.name() == Some(DEFAULT)
+        && called.is_some_and(|it| it.eq_ignore_ascii_case(DEFAULT))
+    {
+        true => DEFAULT,
+        false => &server.config.database,
+    }
+}
