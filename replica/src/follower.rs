@@ -482,9 +482,17 @@ impl Follower {
     /// Waits before the next dial.
     async fn pause(&mut self, begun: Instant, stop: &CancellationToken) {
         let wait = self.backoff.after(begun.elapsed(), random());
+        // A named database has no source most of the time, and its owner watches its files.
+        let is_named = self
+            .mount
+            .current()
+            .borrow()
+            .as_ref()
+            .is_some_and(|it| it.tenant().is_some());
+        let is_idle = is_named && self.draft.is_at_rest && self.draft.phase == Phase::Connecting;
         tokio::select! {
             () = stop.cancelled() => {}
-            () = tokio::time::sleep(wait) => {}
+            () = tokio::time::sleep(wait), if !is_idle => {}
             () = moved(&mut self.config.source) => self.backoff.reset(),
             Some(request) = self.requests.recv() => {
                 if let Request::Repair { why } = request {

@@ -273,3 +273,61 @@ async fn a_database_gets_half_of_the_subscribers() -> Result<()> {
     drop(first);
     eventually(async || Changes::open(&a, "tables=t").await.map(drop)).await
 }
+
+#[tokio::test]
+async fn a_database_gets_half_of_the_memory_for_bodies() -> Result<()> {
+    use tokio::io::AsyncWriteExt;
+    let (node, _dir) = lone(&["--request-memory=4MiB", "--request-bytes-max=2MiB"]).await?;
+    let admin = node.client();
+    let (a, b) = (create(&admin, "a").await?, create(&admin, "b").await?);
+    let large = [tidegate_e2e::client::text(&"x".repeat(1 << 20))];
+    let ask = async |client: &Client| client.execute("SELECT length(?)", &large).await;
+    let address = admin.url().replace("http://", "");
+    let head = format!(
+        "POST /db/a/v2/pipeline HTTP/1.1\r\nHost: {address}\r\nContent-Length: 2000000\r\n\r\n"
+    );
+    let unfinished = eventually(async || {
+        let mut socket = tokio::net::TcpStream::connect(&address).await?;
+        socket
+            .write_all((head.clone() + &" ".repeat(1_900_000)).as_bytes())
+            .await?;
+        let outcome = ask(&a).await;
+        ensure!(
+            format!("{outcome:?}").contains("http.request_memory"),
+            "{outcome:?}"
+        );
+        Ok(socket)
+    })
+    .await?;
+    ask(&b).await.rows()?;
+    drop(unfinished);
+    eventually(async || ask(&a).await.rows().map(drop)).await
+}
+
+#[tokio::test]
+async fn an_idle_subscriber_misses_nothing_in_a_failover() -> Result<()> {
+    let (mut cluster, _dir) = trio(&[CLOSING]).await?;
+    let primary = cluster.primary().await?;
+    let other = cluster.nodes[(primary + 1) % 3].client();
+    let shop = create(&other, "shop").await?;
+    let mut changes = Changes::open(&shop, "tables=t").await?;
+    changes.puts(0).await?;
+    wait_closed(&other, "shop").await?;
+    cluster.nodes[primary].kill()?;
+    eventually(async || run(&shop, "INSERT OR IGNORE INTO t VALUES (7, 7)").await).await?;
+    loop {
+        match changes.puts(1).await {
+            Ok(ids) => {
+                ensure!(ids == [7]);
+                return Ok(());
+            }
+            Err(end) => ensure!(end.to_string().contains(r#""retryable":true"#), "{end}"),
+        }
+        let position = changes.position;
+        let query = format!("tables=t&since={position}");
+        changes = Changes {
+            position,
+            ..eventually(async || Changes::open(&shop, &query).await).await?
+        };
+    }
+}

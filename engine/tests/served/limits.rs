@@ -335,3 +335,32 @@ async fn functions_whose_size_is_checked_answer_as_the_engines_own() {
         assert_eq!(code(&refused), "TIDEGATE_TOO_LARGE");
     }
 }
+
+#[test]
+fn a_node_compacts_one_database_at_a_time() {
+    use tidegate_engine::compaction::{Limits, Step};
+    use tidegate_engine::log::meta::ClusterId;
+    use tidegate_engine::tenant::Tenant;
+    use tidegate_engine::{Engine, Options};
+
+    let dir = tempfile::tempdir().expect("a directory");
+    let default = Engine::open(Options::new(dir.path())).expect("default opens");
+    let id = ClusterId::from_bytes([7; 16]);
+    let options = Options::new(dir.path().join(format!("databases/{id}")));
+    let named = Engine::open_for(options, Some(Tenant::new(id, dir.path().to_owned()).into()))
+        .expect("it opens");
+    for engine in [&default, &named] {
+        engine.start_primary("n1", "test").expect("it leads");
+    }
+    for (one, other) in [(&default, &named), (&named, &default)] {
+        let done = one.compact(Limits::default(), &|report| {
+            if report.step != Step::Done {
+                let refused = other
+                    .compact(Limits::default(), &|_| ())
+                    .expect_err("refused");
+                assert!(refused.to_string().contains("another database"));
+            }
+        });
+        done.expect("compacted");
+    }
+}

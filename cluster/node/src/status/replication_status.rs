@@ -14,7 +14,7 @@ use tidegate_replica::history::Refusal;
 use tidegate_replica::proof::repair;
 use tidegate_replica::proof::{self, PassReport};
 use tidegate_replica::source::followers::{FollowerStatus, Followers};
-use tidegate_replica::source::service::NodeFacts;
+use tidegate_replica::source::service::{DATABASES_UNREADY, NodeFacts};
 use tidegate_replica::wire::ProofDescription;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -28,6 +28,8 @@ use crate::status::{
 
 /// Lag and silence are looked at this often.
 const PERIOD: Duration = Duration::from_millis(100);
+/// The same on a ready replica that will have no lag by then.
+const LEVEL_PERIOD: Duration = Duration::from_millis(750);
 /// The same for replicas that say nothing.
 const AWAY_PERIOD: Duration = Duration::from_secs(1);
 /// A replica's positions are shown no more often: each change of the status wakes many tasks.
@@ -338,9 +340,13 @@ pub async fn watch_follower(
             }
             of_follower(status, &snapshot, &source_url, admitted, &bounds, now);
         });
+        let stays_level = snapshot.is_attached()
+            && snapshot.lag(now + LEVEL_PERIOD, bounds.silence) == Some(Duration::ZERO)
+            && status.borrow().state == State::Ready;
+        let period = if stays_level { LEVEL_PERIOD } else { PERIOD };
         tokio::select! {
             changed = state.changed() => if changed.is_err() { stopping.cancelled().await },
-            () = tokio::time::sleep(PERIOD) => {}
+            () = tokio::time::sleep(period) => {}
             () = stopping.cancelled() => return Ok(()),
         }
         let is_news = |it: &FollowerState| {
@@ -404,12 +410,26 @@ pub fn of_lost_files(status: &mut NodeStatus, why: &str) {
 
 /// Keeps what the peer listener says of this node.
 pub async fn tell_peers(
+    status: StatusReceiver,
+    facts: watch::Sender<NodeFacts>,
+    stopping: CancellationToken,
+) -> Result<(), std::convert::Infallible> {
+    tell_peers_with(|| true, status, facts, stopping).await
+}
+
+/// The same for a node that may have named databases.
+pub async fn tell_peers_with(
+    are_databases_ready: impl Fn() -> bool,
     mut status: StatusReceiver,
     facts: watch::Sender<NodeFacts>,
     stopping: CancellationToken,
 ) -> Result<(), std::convert::Infallible> {
     loop {
-        facts.send_replace(facts_of(&status.borrow_and_update()));
+        let mut now = facts_of(&status.borrow_and_update());
+        if now.state == State::Ready.as_str() && !are_databases_ready() {
+            DATABASES_UNREADY.clone_into(&mut now.reason);
+        }
+        facts.send_replace(now);
         tokio::select! {
             _ = status.changed() => {}
             () = stopping.cancelled() => return Ok(()),
