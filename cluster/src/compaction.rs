@@ -1,15 +1,17 @@
 //! `/admin/v1/compact`: `POST` starts a compaction of this node's database, and `GET` follows it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
-use axum::http::{Response, StatusCode};
+use axum::http::{Extensions, Response, StatusCode};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tidegate_databases::{Database, Databases, Hold};
 use tidegate_engine::compaction::{Limits, Report, Step};
 use tidegate_engine::{Engine, Error, Role};
 
@@ -21,6 +23,12 @@ const PAUSE_MS_MIN: u64 = 100;
 const LIMIT_MS_MAX: u64 = 86_400_000;
 /// The log reaches a fraction of this between two ordinary checkpoints.
 const WAL_BYTES_MIN: u64 = 16 << 20;
+
+/// A named database stays open so long after its compaction, whose report ends with the engine.
+const REPORT_KEPT: Duration = Duration::from_secs(10);
+
+/// Held from the look at the other databases until the compaction has begun.
+static STARTING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
 /// The route.
 pub fn router(engine: EngineSlot) -> Router {
@@ -47,7 +55,11 @@ struct Request {
     max_wal_bytes: Option<u64>,
 }
 
-async fn start(State(slot): State<EngineSlot>, body: String) -> Response<Body> {
+async fn start(
+    State(slot): State<EngineSlot>,
+    extensions: Extensions,
+    body: String,
+) -> Response<Body> {
     let request = match body.trim() {
         "" => Request::default(),
         body => match serde_json::from_str(body) {
@@ -81,12 +93,56 @@ async fn start(State(slot): State<EngineSlot>, body: String) -> Response<Body> {
         let why = "this node has no database to compact at the moment: it is starting, receiving a snapshot, or a witness";
         return told(StatusCode::SERVICE_UNAVAILABLE, why);
     };
+    let database = extensions.get::<Arc<Database>>();
+    let hold = match database {
+        Some(database) => database.open().await.ok(),
+        None => None,
+    };
+    let _turn = STARTING.lock().await;
+    if let Some(other) = extensions
+        .get::<Arc<Databases>>()
+        .and_then(|all| compacting(all))
+        .filter(|_| !is_running(&slot))
+    {
+        let why = format!(
+            "database `{other}` is being compacted on this node: try again when that has ended"
+        );
+        return told(StatusCode::CONFLICT, &why);
+    }
     match tokio::task::spawn_blocking(move || engine.start_compaction(limits)).await {
-        Ok(Ok(report)) => (StatusCode::ACCEPTED, axum::Json(report_json(&report))).into_response(),
+        Ok(Ok(report)) => {
+            if let Some(hold) = hold {
+                tokio::spawn(keep_open(slot, hold));
+            }
+            (StatusCode::ACCEPTED, axum::Json(report_json(&report))).into_response()
+        }
         Ok(Err(error @ Error::Refused { .. })) => told(StatusCode::CONFLICT, &error.to_string()),
         Ok(Err(error)) => told(StatusCode::SERVICE_UNAVAILABLE, &error.to_string()),
         Err(error) => told(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
     }
+}
+
+fn is_running(slot: &EngineSlot) -> bool {
+    let report = slot.get().and_then(|engine| engine.compaction());
+    report.is_some_and(|it| it.error.is_none() && it.step != Step::Done)
+}
+
+/// The database that is being compacted.
+fn compacting(all: &Databases) -> Option<String> {
+    let named = all
+        .resident()
+        .into_iter()
+        .find(|it| is_running(&it.frontend.engine));
+    let default =
+        || is_running(&all.parts().frontend.engine).then(|| tidegate_databases::DEFAULT.to_owned());
+    named.map(|it| it.label()).or_else(default)
+}
+
+async fn keep_open(slot: EngineSlot, _hold: Hold) {
+    while is_running(&slot) {
+        tokio::time::sleep(REPORT_KEPT / 10).await;
+    }
+    tokio::time::sleep(REPORT_KEPT).await;
 }
 
 async fn follow(State(slot): State<EngineSlot>) -> Response<Body> {

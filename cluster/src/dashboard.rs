@@ -21,7 +21,7 @@ mod origins;
 mod relay;
 mod reports;
 
-pub(crate) use reports::routes as report_routes;
+pub(crate) use reports::{database_routes as database_reports, routes as report_routes};
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ use tidegate_replica::settings::Settings;
 use tonic::service::Routes;
 
 use crate::config::Config;
-use crate::front::authentication::sender;
+use crate::front::authentication::{Selected, sender};
 use crate::front::{OwnPage, error_reply, json_reply};
 use crate::status::StatusReceiver;
 use calls::{Answer, Call, Callee};
@@ -158,8 +158,13 @@ async fn call(
         Ok(who) => who,
         Err(error) => return error_reply(&error),
     };
+    let selected = extensions
+        .get::<Selected>()
+        .filter(|it| it.0 != Selected::DEFAULT.0);
+    // Only the selection that the token was checked against may put a database before the name.
+    let name = name.replace('/', "%2F");
     let call = Call {
-        name,
+        name: selected.map_or_else(|| name.clone(), |it| format!("{}/{name}", it.0)),
         query: uri.query().unwrap_or_default().to_owned(),
         body,
         who,

@@ -2,20 +2,23 @@
 //! counters. Names and units are fixed; labels are bounded words and names of nodes.
 
 mod changes;
+mod databases;
 mod locks;
 mod out;
 mod replication;
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
-use std::sync::PoisonError;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::registry::Registry;
+use tidegate_databases::Databases;
+use tidegate_databases::report::Summary;
+use tidegate_databases::tally::Figures;
 use tidegate_engine::Stats;
 use tidegate_engine::activity;
 use tidegate_engine::locking::TransactionStats;
@@ -31,6 +34,7 @@ use out::{Labels, Out};
 pub struct Metrics {
     insecure_listen: bool,
     transitions: Mutex<Transitions>,
+    databases: databases::Slot,
 }
 
 /// Counts how often the node became ready and unready.
@@ -46,40 +50,79 @@ impl Metrics {
     pub fn new(insecure_listen: bool) -> Self {
         Self {
             insecure_listen,
-            transitions: Mutex::default(),
+            ..Self::default()
         }
     }
 
     /// All metrics of a node with this status, and of its engine once that is open.
     pub fn text(&self, status: NodeStatus, bounds: &Bounds, engine: Option<Stats>) -> String {
-        self.text_with_locks(status, bounds, engine, None, None)
+        let checks = readiness::checks(&status, bounds, Instant::now());
+        Scrape {
+            stats: engine,
+            ..self.scrape(status, checks, None)
+        }
+        .text()
     }
 
-    pub(crate) fn text_with_locks(
+    /// The same for a node that may have named databases.
+    pub(crate) fn with(mut self, databases: Arc<OnceLock<Arc<Databases>>>) -> Self {
+        self.databases.0.0 = databases;
+        self
+    }
+
+    /// The named databases, once they are enabled.
+    pub(crate) fn databases(&self) -> Option<&Arc<Databases>> {
+        self.databases.0.get().filter(|it| it.is_enabled())
+    }
+
+    /// Of the node, given the figures of `default`.
+    pub(crate) fn of_node(
         &self,
-        status: NodeStatus,
-        bounds: &Bounds,
-        engine: Option<Stats>,
-        locks: Option<TransactionStats>,
-        compaction_pauses: Option<Histogram>,
+        mut status: NodeStatus,
+        checks: Vec<Check>,
+        mut figures: Option<Figures>,
     ) -> String {
-        let checks = readiness::checks(&status, bounds, Instant::now());
+        let databases = self.databases().map(|all| {
+            all.tally().add_streams(&mut status);
+            databases::mark_diverged(&mut status);
+            if let Some(figures) = &mut figures {
+                all.tally().add_engines(figures);
+            }
+            (all.summary(), all.bytes())
+        });
+        Scrape {
+            databases,
+            ..self.scrape(status, checks, figures)
+        }
+        .text()
+    }
+
+    /// Of one database, without the series of the node.
+    pub(crate) fn of_database(status: NodeStatus, figures: Option<Figures>) -> String {
+        Scrape {
+            is_of_node: false,
+            ..Self::default().scrape(status, Vec::new(), figures)
+        }
+        .text()
+    }
+
+    fn scrape(&self, status: NodeStatus, checks: Vec<Check>, figures: Option<Figures>) -> Scrape {
         let (to_ready, to_unready) = self.observe(&checks);
-        let scrape = Scrape {
+        let (stats, locks, compaction_pauses) = figures.map_or_else(Default::default, |it| {
+            (Some(it.stats), Some(it.locks), Some(it.pauses))
+        });
+        Scrape {
             status,
             checks,
             to_ready,
             to_unready,
-            stats: engine,
+            stats,
             locks,
             compaction_pauses,
             insecure_listen: self.insecure_listen,
-        };
-        let mut registry = Registry::with_prefix("tidegate");
-        registry.register_collector(Box::new(scrape));
-        let mut text = String::new();
-        encode(&mut text, &registry).expect("a String takes everything");
-        text
+            databases: None,
+            is_of_node: true,
+        }
     }
 
     /// Notes whether the node is ready; called by the monitor too, so that a short change
@@ -111,15 +154,25 @@ struct Scrape {
     stats: Option<Stats>,
     locks: Option<TransactionStats>,
     compaction_pauses: Option<Histogram>,
+    /// With their bytes.
+    databases: Option<(Summary, u64)>,
+    is_of_node: bool,
     insecure_listen: bool,
 }
 
 impl Collector for Scrape {
     fn encode(&self, encoder: DescriptorEncoder) -> Result<(), std::fmt::Error> {
         let mut out = Out(encoder);
-        self.node(&mut out)?;
+        if self.is_of_node {
+            self.node(&mut out)?;
+        }
         replication::write(&mut out, &self.status)?;
-        changes::write(&mut out)?;
+        if self.is_of_node {
+            changes::write(&mut out)?;
+        }
+        if let Some((summary, bytes)) = &self.databases {
+            databases::write(&mut out, summary, *bytes)?;
+        }
         if let Some(stats) = &self.locks {
             locks::write(&mut out, stats)?;
         }
@@ -135,6 +188,14 @@ impl Collector for Scrape {
 }
 
 impl Scrape {
+    fn text(self) -> String {
+        let mut registry = Registry::with_prefix("tidegate");
+        registry.register_collector(Box::new(self));
+        let mut text = String::new();
+        encode(&mut text, &registry).expect("a String takes everything");
+        text
+    }
+
     /// Without TLS and tokens these families have no values.
     fn guards(&self, out: &mut Out<'_>) -> Result<(), std::fmt::Error> {
         let status = &self.status;

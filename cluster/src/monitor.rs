@@ -14,7 +14,6 @@ use tokio_util::sync::CancellationToken;
 
 use crate::auth::Authenticator;
 use crate::health::Health;
-use crate::status::readiness;
 use crate::status::{Disk, Probe, Quarantine, Role, StatusSender};
 use crate::tls::{ClientTls, PeerTls};
 
@@ -99,7 +98,7 @@ fn note(
 
 /// Logs when the node becomes ready or unready, once, with the reason.
 fn tell_change(health: &Health, ready: &mut Option<bool>) {
-    let checks = readiness::checks(&health.status(), &health.bounds_now(), Instant::now());
+    let checks = health.checks(&health.default_status());
     health.metrics.observe(&checks);
     let failing: Vec<String> = checks
         .iter()

@@ -9,6 +9,7 @@ import { ActivityView } from "./views/activity.js";
 import { ClusterView } from "./views/cluster.js";
 import { ConvergenceView } from "./views/convergence.js";
 import { DataView } from "./views/data.js";
+import { DatabasesView } from "./views/databases.js";
 import { frame, restoreTheme, SECTIONS } from "./views/frame.js";
 import { signIn } from "./views/sign-in.js";
 
@@ -41,6 +42,7 @@ const app = { connection, monitor, members: [], problems: [], redraw };
 const views = {
   cluster: new ClusterView(app),
   convergence: new ConvergenceView(app),
+  databases: new DatabasesView(app),
   data: new DataView(app),
   activity: new ActivityView(app),
 };

@@ -28,6 +28,7 @@
  * @property {Record<string, string>} alarms
  * @property {{attached: boolean, transfer: {bytes: number, total_bytes: number} | null} | null} link
  * @property {Replica[]} replicas
+ * @property {{live: number}} [databases] Once named databases are enabled.
  * @property {Peer[]} peers
  * @property {{members: {node: string, is_witness: boolean}[]} | null} control
  * @property {{free_bytes: number, total_bytes: number}} disk
@@ -42,7 +43,8 @@
 /** @typedef {{session: number, state: string, waiting: number, longest_ms: number}} Blocker */
 /** @typedef {{ends_unix: number, problem: string | null}} Certificate */
 /** @typedef {{changes: number, seconds: number}} Lag */
-/** @typedef {{node: string, state: string, lag: Lag, proof: Proof | null, pass_rows: number | null}} Replica */
+/** @typedef {{faulty: string | null, detail: string | null}} Worst */
+/** @typedef {{node: string, state: string, lag: Lag, proof: Proof | null, pass_rows: number | null, databases?: Worst}} Replica */
 /** @typedef {{verdict: string, at_seq: number, age_seconds: number, rows: number, detail: string, repair: string | null}} Proof */
 
 /**
@@ -118,6 +120,11 @@
 /**
  * @typedef {{id: string, source: string, shape: string, calls: number, errors: number, rows: number, total_ms: number,
  *   mean_ms: number, p99_ms: number}} Shape
+ */
+
+/**
+ * @typedef {{id: string, name: string, state: string, open: boolean, bytes: number, size_limit: number | null,
+ *   position: number | null, fault: Record<string, string> | null}} Database
  */
 
 export {};

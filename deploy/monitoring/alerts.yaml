@@ -155,3 +155,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports that the archive has not passed restore verification for {{ $value | humanizeDuration }}"
           runbook: docs/monitoring.md#tidegatearchiveunproven
+
+      - alert: TidegateNamedDatabases
+        expr: tidegate_ready{check=~"databases|database_copies"} == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has named databases that are unverified, lagging, unusable or quarantined"
+          runbook: docs/monitoring.md#tidegatenameddatabases

@@ -107,6 +107,8 @@ fn routes() -> Result<BTreeMap<String, bool>> {
         ("cluster/front/src/lib.rs", "let clients = Router::new()"),
         ("cluster/src/admin.rs", "pub fn router"),
         ("cluster/src/admin/members.rs", "fn router"),
+        ("cluster/src/databases/admin.rs", "fn router"),
+        ("cluster/src/databases/inspecting.rs", "fn router"),
         ("cluster/src/compaction.rs", "pub fn router"),
         ("cluster/feed/src/route.rs", "pub fn router"),
         ("cluster/src/activity.rs", "fn router"),

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use tidegate_node::status::replication_status::LagBounds;
 use tidegate_replica::follower::state::{FollowerState, Phase};
 
 use crate::database::Database;
@@ -85,6 +86,10 @@ impl Databases {
             checks.iter().map_while(
                 |(at, id)| match at.filter(|_| at >= checks.required_after) {
                     None => Some((id, Chore::Verify)),
+                    // At the pace of renewals it might expire.
+                    Some(at) if now - at > LagBounds::default().proof_age_max / 2 => {
+                        Some((id, Chore::Verify))
+                    }
                     Some(at) => (renews && now - at > self.parts().settings.proof_renewed_after)
                         .then_some((id, Chore::Renew)),
                 },
@@ -95,6 +100,14 @@ impl Databases {
             .find(|(id, _)| !taken.contains_key(id) && upstream.offers(*id))?;
         taken.insert(next.0, None);
         Some(next)
+    }
+
+    /// Compares one database now, outside the queue.
+    pub(crate) async fn verify(&self, id: Id) {
+        tokio::select! {
+            _ = self.attend(id, Chore::Verify) => {}
+            () = self.host.until(|ledger| (!ledger.upstream.offers(id)).then_some(())) => {}
+        }
     }
 
     /// `None` if it could not be finished.
@@ -133,10 +146,9 @@ impl Databases {
             loop {
                 tokio::time::sleep(Duration::from_millis(200)).await;
                 let now = follower.state.borrow();
-                if chore != Chore::Copy
-                    && now.phase == Phase::Following
-                    && now.proof.running.is_none()
-                {
+                let is_due =
+                    chore != Chore::Copy || self.host.ledger().checks.verified(id).is_none();
+                if is_due && now.phase == Phase::Following && now.proof.running.is_none() {
                     follower.request_pass("verification");
                 }
             }

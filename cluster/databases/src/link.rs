@@ -62,7 +62,7 @@ impl Databases {
     }
 
     /// With one term of the primary.
-    async fn exchange(&self, url: &str, boot: u64) -> Result<Infallible> {
+    async fn exchange(self: &Arc<Self>, url: &str, boot: u64) -> Result<Infallible> {
         let watch = |term, after| {
             self.host
                 .peers
@@ -74,9 +74,9 @@ impl Databases {
         {
             let mut ledger = self.host.ledger();
             if ledger.upstream.term != term {
-                ledger.checks.request = 0;
-                if ledger.upstream.epoch != epoch && !bulletin.is_proven {
-                    ledger.checks.required_after = Some(Instant::now());
+                let before = ledger.checks.reference.replace(url.to_owned());
+                if before.as_deref() != Some(url) && !bulletin.is_proven {
+                    ledger.checks.void(Instant::now());
                 }
             }
             ledger.upstream = Upstream {
@@ -90,7 +90,11 @@ impl Databases {
             let mut active = HashMap::new();
             while bulletin.term == term {
                 let after = bulletin.page.version;
+                let inspections = std::mem::take(&mut bulletin.inspections);
                 self.read(bulletin, &mut active);
+                for asked in inspections {
+                    self.take_on(asked, Some(url));
+                }
                 bulletin = watch(term, after).await?;
             }
             Err(not_ready("the primary has begun another epoch").into())
@@ -117,11 +121,6 @@ impl Databases {
     fn read(&self, bulletin: Bulletin, active: &mut HashMap<Id, Hold>) {
         let mut guard = self.host.ledger();
         let (ledger, now) = (&mut *guard, Instant::now());
-        let is_request =
-            std::mem::replace(&mut ledger.checks.request, bulletin.request) != bulletin.request;
-        if is_request {
-            ledger.checks.required_after = Some(now);
-        }
         let ids = ledger.upstream.apply(bulletin.page, &ledger.own, now);
         let mirror = &ledger.upstream.mirror;
         if ids.iter().any(|id| mirror.get(*id).mark.is_none()) {
@@ -138,7 +137,7 @@ impl Databases {
                 .entry(id)
                 .or_insert_with(|| self.get(id).hold(Purpose::Stream));
         }
-        if is_request || !ids.is_empty() {
+        if !ids.is_empty() {
             self.wake(&ids);
             self.chores.notify_waiters();
             self.host.progress.send_replace(());
@@ -150,9 +149,8 @@ impl Databases {
         loop {
             news.mark_unchanged();
             // Before the page, which then has every difference that the checks have found.
-            let mut verification = self.verification();
+            let verification = self.verification();
             let page = self.host.ledger().own.page(after);
-            verification.pending += usize::from(!page.is_last);
             let sent = page.is_last.then_some(page.version);
             // A report counts as an acknowledgement, so the promise is looked at last.
             self.check_source(epoch)?;

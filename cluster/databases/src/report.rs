@@ -7,8 +7,9 @@ use tidegate_node::status::replication_status::LagBounds;
 
 use crate::catalog::{Row, State};
 use crate::databases::Databases;
-use crate::ledger::{Fault, Verification};
+use crate::ledger::{Fault, Lags, Verification};
 use crate::name::Id;
+use crate::tally::Tally;
 
 /// A replica that has not heard its primary's inventory for so long is not ready.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
@@ -29,7 +30,98 @@ pub struct Listed {
     pub fault: Option<Fault>,
 }
 
+/// The named databases of one node, in numbers.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct Summary {
+    /// That clients can use.
+    pub live: usize,
+    /// That can be brought back.
+    pub dropped: usize,
+    /// On this node.
+    pub open: usize,
+    /// On a replica: not compared with the primary's yet, or found different.
+    pub unverified: usize,
+    /// More than five seconds behind: here, or on the primary's slowest replica.
+    pub lagging: usize,
+    /// Missing, diverged or stalled on this node.
+    pub faulty: usize,
+    /// On a replica: those that have a fault on the primary.
+    pub faulty_on_primary: usize,
+    /// With quarantined changes, or quarantined as a whole.
+    pub quarantined: usize,
+}
+
+impl Summary {
+    /// What needs attention, although the node may be ready. It names no database.
+    pub fn alarm(&self) -> Result<String, String> {
+        let counts = [
+            (self.faulty, "missing, diverged or stalled on this node"),
+            (self.faulty_on_primary, "unusable on the primary"),
+            (self.unverified, "not verified"),
+            (self.lagging, "copying or lagging"),
+            (
+                self.quarantined,
+                "with files in databases/quarantine/ or databases/*/quarantine/",
+            ),
+        ];
+        let wrong: Vec<String> = counts
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, what)| format!("{count} {what}"))
+            .collect();
+        match wrong.is_empty() {
+            true => Ok("no database needs attention".to_owned()),
+            false => Err(format!("databases: {}", wrong.join("; "))),
+        }
+    }
+}
+
 impl Databases {
+    /// Their numbers now.
+    pub fn summary(&self) -> Summary {
+        let (tally, now) = (&self.host.tally, Instant::now());
+        let (open, quarantined) = (tally.open(), tally.quarantined());
+        let follows = self.host.term().leading.is_none();
+        let (view, ledger) = (self.host.view.borrow(), self.host.ledger());
+        let late = |lags: &Lags| {
+            lags.iter(now)
+                .take_while(|(_, it)| *it > LagBounds::default().leave)
+                .count()
+        };
+        let replicas = ledger.replicas.all.values().filter(|it| it.is_linked(now));
+        Summary {
+            live: view.live.len(),
+            dropped: view.dropped.len(),
+            open,
+            unverified: ledger
+                .checks
+                .iter()
+                .take_while(|(at, _)| follows && at.is_none())
+                .count(),
+            lagging: replicas
+                .map(|it| late(&it.behind))
+                .fold(late(&ledger.upstream.behind), usize::max),
+            faulty: ledger.faults.len(),
+            faulty_on_primary: ledger.upstream.lost().count(),
+            quarantined,
+        }
+    }
+
+    /// The size of all their files on this node.
+    pub fn bytes(&self) -> u64 {
+        self.host.ledger().own.iter().map(|(_, it)| it.bytes).sum()
+    }
+
+    /// The size of one's file on this node.
+    pub fn bytes_of(&self, id: Id) -> u64 {
+        self.host.ledger().own.get(id).bytes
+    }
+
+    /// What their engines and streams have counted.
+    pub fn tally(&self) -> &Tally {
+        &self.host.tally
+    }
+
     /// Those that have files, by name.
     pub fn list(&self) -> Vec<Listed> {
         let open: std::collections::HashSet<Id> = self
@@ -66,19 +158,10 @@ impl Databases {
         self.is_enabled().then(|| self.judge(Instant::now()))
     }
 
-    /// Has every database verified again: on the primary by all replicas, and on a replica by itself. That is done when
-    /// their [`Verification`] shows the number that is returned, and none pending.
-    pub fn verify_all(&self) -> u64 {
-        let leads = self.host.term().leading.is_some();
-        let mut ledger = self.host.ledger();
-        if leads {
-            ledger.replicas.request += 1;
-            self.host.news.send_replace(());
-            return ledger.replicas.request;
-        }
-        ledger.checks.required_after = Some(Instant::now());
+    /// On a replica: has every database verified again.
+    pub(crate) fn verify_all(&self) {
+        self.host.ledger().checks.required_after = Some(Instant::now());
         self.chores.notify_waiters();
-        ledger.checks.request
     }
 
     /// On a replica: how far its checks have come.
@@ -88,16 +171,13 @@ impl Databases {
             self.first_fault().is_none(),
         );
         let ledger = self.host.ledger();
-        let due = ledger
-            .checks
-            .iter()
-            .take_while(|(at, _)| at.is_none() || *at < ledger.checks.required_after);
-        let pending = due
-            .filter(|(_, id)| !ledger.faults.get(id).is_some_and(stops))
-            .count();
+        let oldest = ledger.checks.iter().find(|(_, id)| {
+            !ledger.faults.get(id).is_some_and(stops)
+                && ledger.upstream.mirror.get(*id).fault.is_none()
+        });
         Verification {
-            request: ledger.checks.request,
-            pending,
+            oldest: oldest.and_then(|(at, _)| Some(at?.elapsed())),
+
             is_ready,
             is_sound,
         }
@@ -141,6 +221,17 @@ impl Databases {
         {
             return Err("the catalog is behind the primary's".to_owned());
         }
+        // Without a copy this node cannot even forward its statements.
+        let is_lacking = |id: &Id| {
+            view.state(*id) == Some(State::Live)
+                && upstream
+                    .behind
+                    .since(*id)
+                    .is_some_and(|since| now - since > bounds.leave)
+        };
+        if ledger.faults.keys().any(is_lacking) {
+            return Err("a database is missing here, and is being copied".to_owned());
+        }
         // What the primary has lost cannot be compared.
         let checks = || {
             ledger
@@ -174,6 +265,6 @@ impl Databases {
 }
 
 /// Only an operator ends it.
-fn stops(fault: &Fault) -> bool {
+pub(crate) fn stops(fault: &Fault) -> bool {
     !matches!(fault, Fault::Missing(_))
 }

@@ -7,6 +7,8 @@
 //! A pass always compares everything, because only a whole one is a proof. `--table` asks what it
 //! found in one table: the exit code is then that table's.
 
+mod named;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
@@ -17,14 +19,15 @@ use comfy_table::{Attribute, Cell, Color, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
 
-use super::address::{Address, CLIENT_DEFAULT, Node};
+use super::address::{CLIENT_DEFAULT, Node};
+use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output};
 
 /// Which node to ask, and for how long.
 #[derive(Args)]
 pub struct ConvergeArgs {
     #[command(flatten)]
-    address: Address,
+    address: DatabaseAddress,
     /// Reports the verdict for this table only; all tables are still compared
     #[arg(long, value_name = "NAME", conflicts_with = "repair")]
     table: Option<String>,
@@ -56,6 +59,66 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
         must_exist(&node, table).await?;
     }
     let deadline = Instant::now() + Duration::from_secs(args.timeout);
+    let status = node.get_json("/status").await?;
+    let is_named = status["database"]["name"].is_string();
+    if is_named && args.table.is_some() {
+        return Err(Failure::usage(
+            "--table works only in the database `default`: leave it out",
+        ));
+    }
+    let compared = if is_named {
+        Some((Vec::new(), 0))
+    } else {
+        compare_default(&node, deadline, output).await?
+    };
+    let Some((mut verdicts, expected)) = compared else {
+        return Ok(Exit::Inconclusive);
+    };
+    if let Some(table) = &args.table {
+        verdicts = verdicts.iter().map(|v| of_table(v, table)).collect();
+    }
+    let covers_all = status["databases"].is_object()
+        && args.table.is_none()
+        && args.address.database().is_none();
+    let path = if is_named { "" } else { "databases/" };
+    let mut others = Vec::new();
+    if is_named || covers_all {
+        others = named::inspect(&node, path, "converge", deadline).await?;
+    }
+    let differs = exit_of(&verdicts, expected) == Exit::Failure;
+    let others_differ = others.iter().any(named::is_repairable);
+    let found = [&verdicts[..], &others].concat();
+    if args.dry_run {
+        eprintln!("{}", repairs(&found));
+    } else if args.repair && (differs || others_differ) {
+        report(&found, output, "");
+        eprintln!("repairing: replicas copy the primary's rows");
+        if differs {
+            merge(&mut verdicts, repair(&node, deadline, output).await?);
+        }
+        if others_differ {
+            others = named::inspect(&node, path, "repair", deadline).await?;
+        }
+    }
+    for other in others.iter().filter(|_| covers_all) {
+        if verdicts.iter().all(|it| it["node"] != other["node"]) {
+            verdicts.push(
+                json!({"node": other["node"], "verdict": "inconclusive", "detail": BROKEN_OFF}),
+            );
+        }
+    }
+    let expected = expected + others.len();
+    verdicts.extend(others);
+    report(&verdicts, output, "");
+    Ok(exit_of(&verdicts, expected))
+}
+
+/// The verdicts on `default`, and how many there should be. `None`, after saying so, if there is no replica.
+async fn compare_default(
+    node: &Node,
+    deadline: Instant,
+    output: Output,
+) -> Result<Option<(Vec<Value>, usize)>, Failure> {
     // A replica that has left by the next try keeps its verdict.
     let (mut verdicts, mut nodes) = (Vec::new(), BTreeSet::new());
     for _ in 0..TRIES_MAX {
@@ -68,7 +131,7 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
             }
             let none = "no replica is attached, so nothing was compared";
             report(&[], output, started["message"].as_str().unwrap_or(none));
-            return Ok(Exit::Inconclusive);
+            return Ok(None);
         }
         nodes.extend(waiting.keys().cloned());
         let is_lost = |replica: &Value| {
@@ -77,25 +140,14 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
                 && replica["state"] == "disconnected"
                 && asked.elapsed() > STATUS_AGE_MAX
         };
-        let newer = wait(&node, &waiting, (asked, deadline), is_lost, output).await?;
+        let newer = wait(node, &waiting, (asked, deadline), is_lost, output).await?;
         let is_whole = newer.iter().all(|v| v["detail"] != BROKEN_OFF);
         merge(&mut verdicts, newer);
         if is_whole || Instant::now() > deadline {
             break;
         }
     }
-    if let Some(table) = &args.table {
-        verdicts = verdicts.iter().map(|v| of_table(v, table)).collect();
-    }
-    let differs = exit_of(&verdicts, nodes.len()) == Exit::Failure;
-    if args.repair && differs && !args.dry_run {
-        report(&verdicts, output, "");
-        merge(&mut verdicts, repair(&node, deadline, output).await?);
-    } else if args.dry_run {
-        eprintln!("{}", repairs(&verdicts));
-    }
-    report(&verdicts, output, "");
-    Ok(exit_of(&verdicts, nodes.len()))
+    Ok(Some((verdicts, nodes.len())))
 }
 
 fn merge(verdicts: &mut Vec<Value>, newer: Vec<Value>) {
@@ -136,7 +188,9 @@ fn repairs(verdicts: &[Value]) -> String {
             verdict["repair"].as_str()?
         ))
     };
-    let differing = verdicts.iter().filter(|v| v["verdict"] == "diverged");
+    let differing = verdicts
+        .iter()
+        .filter(|v| v["verdict"] == "diverged" || named::is_repairable(v));
     let lines: Vec<String> = differing.filter_map(line).collect();
     match lines.is_empty() {
         true => "a repair would change nothing".to_owned(),
@@ -146,7 +200,6 @@ fn repairs(verdicts: &[Value]) -> String {
 
 /// Repairs what differs, and waits for the pass that follows by itself.
 async fn repair(node: &Node, deadline: Instant, output: Output) -> Result<Vec<Value>, Failure> {
-    eprintln!("repairing: replicas copy the primary's rows");
     let asked = Instant::now();
     let (_, started) = node.order("repair", &json!({})).await?;
     let waiting = passes_before(&started);
@@ -298,7 +351,12 @@ fn report(verdicts: &[Value], output: Output, note: &str) {
     }
     let mut table = Table::new();
     table.load_preset(UTF8_HORIZONTAL_ONLY);
-    table.set_header(["node", "verdict", "at", "details"]);
+    let has_names = verdicts.iter().any(|v| v["database"].is_string());
+    table.set_header(
+        ["node", "database", "verdict", "at", "details"]
+            .into_iter()
+            .filter(|head| has_names || *head != "database"),
+    );
     for verdict in verdicts {
         let word = verdict["verdict"].as_str().unwrap_or("inconclusive");
         let color = match word {
@@ -307,12 +365,21 @@ fn report(verdicts: &[Value], output: Output, note: &str) {
             _ => Color::Yellow,
         };
         let detail = verdict["detail"].as_str().unwrap_or_default();
-        table.add_row(vec![
+        let mut row = vec![
             Cell::new(verdict["node"].as_str().unwrap_or_default()),
             Cell::new(word).fg(color).add_attribute(Attribute::Bold),
-            Cell::new(&verdict["at_seq"]),
+            verdict
+                .get("at_seq")
+                .map_or_else(|| Cell::new("–"), Cell::new),
             Cell::new(super::terminal::inert(detail, &std::io::stdout())),
-        ]);
+        ];
+        if has_names {
+            row.insert(
+                1,
+                Cell::new(verdict["database"].as_str().unwrap_or("default")),
+            );
+        }
+        table.add_row(row);
     }
     println!("{table}");
 }

@@ -9,14 +9,15 @@ use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use serde_json::Value;
 
-use super::address::{Address, HEALTH_DEFAULT};
+use super::address::HEALTH_DEFAULT;
+use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output};
 
 /// Which node to ask, and how often.
 #[derive(Args)]
 pub struct StatusArgs {
     #[command(flatten)]
-    address: Address,
+    address: DatabaseAddress,
     /// Refreshes the status every second
     #[arg(long)]
     watch: bool,
@@ -115,6 +116,7 @@ fn show(status: &Value) -> String {
     text += &note(&versions(status));
     text.extend(built_in_data(status).map(|line| note(&line)));
     text.extend(super::compact::status_line(status).map(|line| note(&line)));
+    text.extend(databases(status).iter().map(|line| note(line)));
     text.extend(locks(status).iter().map(|line| note(line)));
     for (check, reason) in status["failing"].as_object().into_iter().flatten() {
         text += &note(&format!("not ready: {check}: {}", word(reason)));
@@ -134,6 +136,42 @@ fn show(status: &Value) -> String {
         text += &note(&format!("warning: {check}: {}", word(warning)));
     }
     text
+}
+
+/// The named databases in numbers, and each replica's worst.
+fn databases(status: &Value) -> Vec<String> {
+    let (all, one) = (&status["databases"], &status["database"]);
+    if let Some(name) = one["name"].as_str() {
+        let state = if one["open"] == true {
+            "open"
+        } else {
+            "closed"
+        };
+        return vec![format!("selected: {name}, {state} on this node")];
+    }
+    let counts = all.is_object().then(|| {
+        format!(
+            "named databases: {} live, {} open, {} dropped",
+            all["live"], all["open"], all["dropped"]
+        )
+    });
+    let worst = status["replicas"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|replica| {
+            let (node, named) = (word(&replica["node"]), &replica["databases"]);
+            Some(match named["faulty"].as_str() {
+                Some(name) => {
+                    format!("{node}: database {name} is not proven equal; see `tidegate converge`")
+                }
+                None => format!(
+                    "{node}: lags most in database {}",
+                    named["slowest"].as_str()?
+                ),
+            })
+        });
+    counts.into_iter().chain(worst).collect()
 }
 
 /// Who has held the write lock, or kept others waiting, for longer than a usual write does.
@@ -287,7 +325,10 @@ fn proof(proof: &Value) -> String {
         None => "none yet".to_owned(),
         Some(verdict) => {
             let age = proof["age_seconds"].as_f64().unwrap_or_default();
-            format!("{verdict} at {} ({age:.0} s ago)", proof["at_seq"])
+            match matches!(verdict, "equal" | "diverged") && proof["at_seq"] == 0 {
+                true => format!("{verdict} ({age:.0} s ago)"),
+                false => format!("{verdict} at {} ({age:.0} s ago)", proof["at_seq"]),
+            }
         }
     }
 }

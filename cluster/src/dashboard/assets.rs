@@ -40,6 +40,7 @@ const FILES: &[(&str, &str)] = &[
     ("views/console.js", include_str!("../../ui/views/console.js")),
     ("views/convergence.js", include_str!("../../ui/views/convergence.js")),
     ("views/data.js", include_str!("../../ui/views/data.js")),
+    ("views/databases.js", include_str!("../../ui/views/databases.js")),
     ("views/differences.js", include_str!("../../ui/views/differences.js")),
     ("views/frame.js", include_str!("../../ui/views/frame.js")),
     ("views/operations.js", include_str!("../../ui/views/operations.js")),

@@ -10,11 +10,12 @@ use axum::Router;
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::{Method, Request, StatusCode};
 use serde_json::json;
+use tidegate_databases::Name;
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tower::ServiceExt;
 
 use super::origins::Origins;
-use crate::auth::{Need, Role, Who, need};
+use crate::auth::{Need, Role, Scope, Who, need};
 use crate::front::authentication::{Relayed, authorize};
 use crate::status::StatusReceiver;
 
@@ -26,6 +27,7 @@ const READ: &str = "read";
 
 /// A call, as the page made it.
 pub(super) struct Call {
+    /// `CALL`, or `DATABASE/CALL` once the user's right to that database has been checked.
     pub(super) name: String,
     pub(super) query: String,
     pub(super) body: Bytes,
@@ -50,7 +52,8 @@ pub(super) struct Callee {
 impl Call {
     /// It may change something, and take its time.
     pub(super) fn is_command(&self) -> bool {
-        self.name != READ && route_of(&self.name).is_some_and(|(method, _)| method == Method::POST)
+        let (_, name) = split(&self.name);
+        name != READ && route_of(name).is_some_and(|(method, _)| method == Method::POST)
     }
 }
 
@@ -88,6 +91,12 @@ impl Callee {
             let why = format!("{node} is starting.");
             return Answer::failure(StatusCode::SERVICE_UNAVAILABLE, "starting", &why);
         };
+        // A witness has the same to report of every database.
+        if self.status.borrow().role == crate::status::Role::Witness
+            && split(&call.name).1 == "report"
+        {
+            "report".clone_into(&mut call.name);
+        }
         let request = match request_of(call) {
             Ok(request) => request,
             Err(refusal) => return refusal,
@@ -109,6 +118,14 @@ impl Callee {
     }
 }
 
+/// The database of a call, and its own name.
+fn split(call: &str) -> (Option<Name>, &str) {
+    let named = call
+        .split_once('/')
+        .and_then(|(database, name)| Some((Some(Name::parse(database).ok()?), name)));
+    named.unwrap_or((None, call))
+}
+
 fn route_of(call: &str) -> Option<(Method, &'static str)> {
     Some(match call {
         "report" => (Method::GET, "/report"),
@@ -128,7 +145,8 @@ fn route_of(call: &str) -> Option<(Method, &'static str)> {
 
 fn request_of(call: Call) -> Result<Request<Body>, Answer> {
     let malformed = |status, why: &str| Answer::failure(status, "TIDEGATE_MALFORMED", why);
-    let Some((method, path)) = route_of(&call.name) else {
+    let (database, name) = split(&call.name);
+    let Some((method, path)) = route_of(name) else {
         return Err(malformed(
             StatusCode::NOT_FOUND,
             "The dashboard has no such call.",
@@ -140,12 +158,21 @@ fn request_of(call: Call) -> Result<Request<Body>, Answer> {
         authorize(&who, role, path, None)
             .map_err(|error| Answer::failure(StatusCode::FORBIDDEN, &error.code, &error.message))?;
     }
-    if call.name == READ {
+    let (mut request, mut prefix) = (Request::builder(), String::new());
+    if let Some(database) = database.filter(|_| !matches!(name, "switchover" | "drain")) {
+        let scope = match who.role {
+            Role::Admin => Ok(Scope::ALL),
+            _ => database.as_str().parse::<Scope>(),
+        };
+        request = request.extension(scope.map_err(|why| malformed(StatusCode::BAD_REQUEST, &why))?);
+        prefix = format!("/db/{database}");
+    }
+    if name == READ {
         who.role = Role::Read;
     }
-    Request::builder()
+    request
         .method(method)
-        .uri(format!("{path}?{}", call.query))
+        .uri(format!("{prefix}{path}?{}", call.query))
         .extension(Relayed(who))
         .body(Body::from(call.body))
         .map_err(|error| malformed(StatusCode::BAD_REQUEST, &error.to_string()))

@@ -5,15 +5,18 @@
 use std::sync::Arc;
 
 use axum::extract::State;
+use axum::http::Extensions;
 use axum::routing::get;
-use axum::{Json, Router};
+use axum::{Extension, Json, Router};
 use serde_json::{Value, json};
-use tidegate_engine::clock;
+use tidegate_databases::Database;
+use tidegate_engine::{Stats, clock};
 use tidegate_replica::follower::FollowerHandle;
 use tidegate_replica::proof::Proof;
 use tidegate_replica::proof::tables::Tables;
 use tokio::sync::watch;
 
+use crate::front::authentication::scope;
 use crate::health::{Health, PeerVersions};
 
 /// Tables that an answer names. Those that differ or are being compared come first.
@@ -40,17 +43,38 @@ pub(crate) fn routes(
         }))
 }
 
-async fn report(State(sources): State<Arc<Sources>>) -> Json<Value> {
+/// For the database in a request's extensions.
+pub(crate) fn database_routes(health: Arc<Health>) -> Router {
+    let report = async move |Extension(database): Extension<Arc<Database>>| {
+        let status = health.database_json(&database);
+        let stats = database
+            .frontend
+            .engine
+            .get()
+            .map(|engine| engine.stats())
+            .unwrap_or_default();
+        let mut engine = engine_json(&stats);
+        engine["database_bytes"] = status["database"]["bytes"].clone();
+        Json(json!({"status": status, "engine": engine, "now_ms": clock::now_ms()}))
+    };
+    Router::new().route("/report", get(report))
+}
+
+fn engine_json(stats: &Stats) -> Value {
+    json!({
+        "statements": stats.sql_requests.values().sum::<u64>(),
+        "open_transactions": stats.open_transactions,
+        "database_bytes": stats.database_bytes,
+    })
+}
+
+async fn report(State(sources): State<Arc<Sources>>, extensions: Extensions) -> Json<Value> {
     let health = &sources.health;
-    let engine = health.engine.get().map(|engine| {
-        let stats = engine.stats();
-        json!({
-            "statements": stats.sql_requests.values().sum::<u64>(),
-            "open_transactions": stats.open_transactions,
-            "database_bytes": stats.database_bytes,
-        })
-    });
-    let mut status = health.status_json(&health.status());
+    let engine = health
+        .engine
+        .get()
+        .map(|engine| engine_json(&engine.stats()));
+    let mut status = health.status_json(&health.default_status(), &scope(&extensions));
     sources.versions.add_to(&mut status["peers"]);
     Json(json!({"status": status, "engine": engine, "now_ms": clock::now_ms()}))
 }

@@ -3,6 +3,7 @@
 //! It has a port and connections of its own, so that it answers when clients have used up
 //! theirs, and it reads nothing but the status value and counters: no SQL runs for a probe.
 
+mod databases;
 mod members;
 mod query;
 mod versions;
@@ -12,18 +13,22 @@ use std::time::Instant;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
-use axum::http::{HeaderValue, Response, StatusCode, Uri, header};
+use axum::http::{Extensions, HeaderValue, Response, StatusCode, Uri, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Extension, Router};
 use serde_json::{Value, json};
+use tidegate_databases::tally::Figures;
+use tidegate_databases::{Database, Name};
 use tokio::sync::Notify;
 
+use crate::auth::Scope;
 use crate::front::listener::spoke_tls_in_vain;
+use crate::front::{authentication, error_reply};
 use crate::guards::Guards;
 use crate::metrics::Metrics;
 use crate::mounted::EngineSlot;
-use crate::status::readiness::{self, Bounds, CHECKS, Check, LagBound};
+use crate::status::readiness::{self, Bounds, Check, LagBound};
 use crate::status::replication_status;
 use crate::status::{NodeStatus, Position, Role, StatusReceiver, Verdict};
 pub(crate) use members::MemberDetails;
@@ -52,23 +57,56 @@ pub struct Health {
 impl Metrics {
     /// All metrics now.
     pub fn encode(&self, health: &Health) -> String {
-        let mut engine = health.engine.get().map(|engine| engine.stats());
-        if let Some(stats) = &mut engine {
+        let mut engine = health.engine.get().map(|engine| Figures::of(&engine));
+        if let Some(Figures { stats, .. }) = &mut engine {
             let shares = health.guards.shares;
             let refused = shares.map(|shares| ("connections_per_address", shares.refused()));
             let in_vain = ("tls_without_certificate", spoke_tls_in_vain());
             stats.admission_rejected.extend(refused);
             stats.admission_rejected.extend([in_vain]);
         }
-        let locks = health.engine.get().map(|engine| engine.transaction_stats());
-        let pauses = health.engine.get().map(|engine| engine.compaction_pauses());
-        self.text_with_locks(health.status(), &health.bounds_now(), engine, locks, pauses)
+        self.of_node(
+            health.status(),
+            health.checks(&health.default_status()),
+            engine,
+        )
     }
 }
 
 impl Health {
     /// The status with the head of this very moment.
     pub fn status(&self) -> NodeStatus {
+        self.covered(self.default_status())
+    }
+
+    /// With the worst state and lag of all databases.
+    fn covered(&self, mut status: NodeStatus) -> NodeStatus {
+        if let Some(databases) = self.metrics.databases() {
+            databases.cover(&mut status);
+        }
+        status
+    }
+
+    /// All checks of the node, given the status of `default`.
+    pub(crate) fn checks(&self, status: &NodeStatus) -> Vec<Check> {
+        let mut checks = readiness::checks(status, &self.bounds_now(), Instant::now());
+        if let Some(databases) = self.metrics.databases()
+            && let Some(outcome) = databases.readiness()
+        {
+            checks.push(Check {
+                name: readiness::DATABASES_CHECK,
+                outcome,
+            });
+            checks.push(Check {
+                name: readiness::DATABASES_ALARM,
+                outcome: databases.summary().alarm(),
+            });
+        }
+        checks
+    }
+
+    /// The status as if there were no named databases.
+    pub(crate) fn default_status(&self) -> NodeStatus {
         let mut status = self.status.borrow().clone();
         if let Some(engine) = self.engine.get() {
             let head = *engine.head().borrow();
@@ -104,10 +142,20 @@ impl Health {
             .map_or(0, |engine| engine.last_usage().reusable_bytes)
     }
 
-    /// A status as JSON, with what its checks say.
-    pub(crate) fn status_json(&self, status: &NodeStatus) -> Value {
-        let mut body = status.json();
-        let checks = readiness::checks(status, &self.bounds_now(), Instant::now());
+    /// The status of a named database as JSON.
+    pub(crate) fn database_json(&self, database: &Database) -> Value {
+        let checks = self.checks(&self.default_status());
+        json!(
+            self.metrics
+                .databases()
+                .map(|all| databases::status_json(all, database, &checks))
+        )
+    }
+
+    /// The node's status as JSON, with what its checks say, given that of `default`.
+    pub(crate) fn status_json(&self, status: &NodeStatus, scope: &Scope) -> Value {
+        let mut body = self.covered(status.clone()).json();
+        let checks = self.checks(status);
         let (passing, failing): (Vec<_>, Vec<_>) = checks.into_iter().partition(Check::passes);
         body["ready"] = json!(failing.is_empty());
         body["failing"] = reasons(failing);
@@ -118,6 +166,10 @@ impl Health {
                 .map(|engine| crate::compaction::database_json(&engine))
         );
         crate::activity::add_locks(&mut body);
+        if let Some(all) = self.metrics.databases() {
+            body["databases"] = json!(all.summary());
+            databases::name_worst(all, status, scope, &mut body["replicas"]);
+        }
         body["warnings"] = self.guards.expiry_warnings().into_iter().collect();
         body
     }
@@ -132,8 +184,43 @@ struct View {
 }
 
 impl View {
+    /// The status of the request's database, or else the node's.
+    fn status_for(&self, extensions: &Extensions) -> NodeStatus {
+        match self.health.metrics.databases().zip(selected(extensions)) {
+            Some((all, database)) => all.status_of(database.id),
+            None => self.status(),
+        }
+    }
+
+    fn scope(&self, extensions: &Extensions) -> Scope {
+        match self.health.guards.desk {
+            None => Scope::ALL,
+            Some(_) => authentication::scope(extensions),
+        }
+    }
+
+    fn name_worst(&self, extensions: &Extensions, replicas: &mut Value) -> Vec<Verdict> {
+        let all = self
+            .health
+            .metrics
+            .databases()
+            .filter(|_| selected(extensions).is_none());
+        all.map_or_else(Vec::new, |all| {
+            databases::name_worst(
+                all,
+                &self.default_status(),
+                &self.scope(extensions),
+                replicas,
+            )
+        })
+    }
+
     fn status(&self) -> NodeStatus {
-        let mut status = self.health.status();
+        self.health.covered(self.default_status())
+    }
+
+    fn default_status(&self) -> NodeStatus {
+        let mut status = self.health.default_status();
         if !self.tells_keys {
             status.hide_keys();
         }
@@ -141,8 +228,8 @@ impl View {
     }
 
     fn checks(&self, query: &Query) -> Result<Vec<Check>, Rejection> {
-        let status = self.status();
-        let mut checks = readiness::checks(&status, &self.health.bounds_now(), Instant::now());
+        let status = self.default_status();
+        let mut checks = self.health.checks(&status);
         let disk = checks.iter_mut().find(|check| check.name == "disk");
         if let (Some(Ok(detail)), mib @ 1..) = (
             disk.map(|check| &mut check.outcome),
@@ -158,7 +245,7 @@ impl View {
             }
         }
         if let Some(bound) = query.lag_bound("maxlag")? {
-            replace(&mut checks, readiness::lag_check(&status, bound));
+            replace(&mut checks, readiness::lag_check(&self.status(), bound));
         }
         match query.one("role") {
             None | Some("read") => {}
@@ -173,10 +260,10 @@ impl View {
             Some(other) => return Err(bad_request(format!("role={other}: read or write"))),
         }
         for name in query.all("exclude") {
-            if !CHECKS.contains(&name) {
+            if checks.iter().all(|check| check.name != name) {
                 return Err(bad_request(format!(
                     "exclude={name}: the checks are {}",
-                    CHECKS.join(", ")
+                    names(&checks)
                 )));
             }
         }
@@ -220,6 +307,23 @@ pub fn shared_routes(health: Arc<Health>) -> Router {
         .with_state(view)
 }
 
+/// The routes under `/db/NAME/`. They do not open the database.
+pub(crate) fn database_routes(health: Arc<Health>) -> Router {
+    Router::new()
+        .route("/lag", get(lag))
+        .route("/convergence", get(convergence))
+        .route("/status", get(status))
+        .route("/metrics", get(metrics))
+        .with_state(View {
+            health,
+            tells_keys: false,
+        })
+}
+
+fn selected(extensions: &Extensions) -> Option<&Arc<Database>> {
+    extensions.get()
+}
+
 type Shared = State<View>;
 type Answer = Result<Response<Body>, Rejection>;
 
@@ -258,7 +362,10 @@ async fn readyz_one(State(view): Shared, Path(name): Path<String>, uri: Uri) -> 
         }
         None => Err(Rejection(
             StatusCode::NOT_FOUND,
-            format!("no check {name}; there are {}", CHECKS.join(", ")),
+            format!(
+                "no check {name}; there are {}",
+                names(&view.health.checks(&view.default_status()))
+            ),
         )),
     }
 }
@@ -302,9 +409,9 @@ fn role_answer(view: &View, query: &Query, role: Role) -> Answer {
     Ok(answer(&checks, role.as_str(), query.has("verbose")))
 }
 
-async fn lag(State(view): Shared, uri: Uri) -> Answer {
+async fn lag(State(view): Shared, uri: Uri, extensions: Extensions) -> Answer {
     let query = Query::of(&uri);
-    let status = view.status();
+    let status = view.status_for(&extensions);
     let mut body = status.lag_json();
     let mut replicas = status.replica_list();
     if let Some(node) = query.one("node") {
@@ -315,6 +422,7 @@ async fn lag(State(view): Shared, uri: Uri) -> Answer {
         }
         body["replicas"] = json!(replicas);
     }
+    view.name_worst(&extensions, &mut body["replicas"]);
     let late = match query.lag_bound("max")? {
         Some(bound) => replicas.iter().any(|replica| !bound.admits(&replica.lag)),
         None => false,
@@ -329,9 +437,13 @@ async fn lag(State(view): Shared, uri: Uri) -> Answer {
     ))
 }
 
-async fn convergence(State(view): Shared) -> Response<Body> {
-    let status = view.status();
+async fn convergence(State(view): Shared, extensions: Extensions) -> Response<Body> {
+    let status = view.status_for(&extensions);
     let replicas = status.replica_list();
+    let mut nodes: Value = replicas
+        .iter()
+        .map(|replica| json!({"node": replica.node, "proof": replica.proof}))
+        .collect();
     let verdict = replicas
         .iter()
         .map(|replica| {
@@ -340,6 +452,7 @@ async fn convergence(State(view): Shared) -> Response<Body> {
                 .as_ref()
                 .map_or(Verdict::Inconclusive, |p| p.verdict)
         })
+        .chain(view.name_worst(&extensions, &mut nodes))
         .max_by_key(|verdict| match verdict {
             Verdict::Equal => 0,
             Verdict::Running => 1,
@@ -357,10 +470,6 @@ async fn convergence(State(view): Shared) -> Response<Body> {
         Verdict::Inconclusive => StatusCode::FAILED_DEPENDENCY,
         Verdict::Diverged => StatusCode::CONFLICT,
     };
-    let nodes: Vec<Value> = replicas
-        .iter()
-        .map(|replica| json!({"node": replica.node, "proof": replica.proof}))
-        .collect();
     let body = json!({
         "cluster_id": status.cluster_id,
         "epoch": status.epoch,
@@ -374,8 +483,14 @@ async fn status(
     State(view): Shared,
     versions: Option<Extension<PeerVersions>>,
     members: Option<Extension<MemberDetails>>,
+    extensions: Extensions,
 ) -> Response<Body> {
-    let mut body = view.health.status_json(&view.status());
+    let mut body = match selected(&extensions) {
+        Some(database) => view.health.database_json(database),
+        None => view
+            .health
+            .status_json(&view.default_status(), &view.scope(&extensions)),
+    };
     if let Some(Extension(versions)) = versions {
         versions.add_to(&mut body["peers"]);
     }
@@ -393,8 +508,36 @@ fn reasons(checks: Vec<Check>) -> Value {
     Value::Object(wrong.collect())
 }
 
-async fn metrics(State(view): Shared) -> Response<Body> {
-    let mut response = text(StatusCode::OK, view.health.metrics.encode(&view.health));
+async fn metrics(State(view): Shared, uri: Uri, extensions: Extensions) -> Response<Body> {
+    let (health, query) = (&view.health, Query::of(&uri));
+    let one = |status, slot: &EngineSlot| {
+        Metrics::of_database(status, slot.get().map(|engine| Figures::of(&engine)))
+    };
+    let body = match (
+        health.metrics.databases(),
+        selected(&extensions),
+        query.one("database"),
+    ) {
+        (None, ..) | (_, None, None) => health.metrics.encode(health),
+        (Some(all), Some(database), None) => {
+            one(all.status_of(database.id), &database.frontend.engine)
+        }
+        (_, database, _) if database.is_some() || query.all("database").count() > 1 => {
+            return bad_request("select only one database".to_owned()).into_response();
+        }
+        (Some(all), _, Some(name)) if all.is_default(name) => {
+            one(health.default_status(), &health.engine)
+        }
+        _ if !view.tells_keys => {
+            let why = "this needs a token: ask for /db/NAME/metrics on the client listener\n";
+            return text(StatusCode::FORBIDDEN, why.to_owned());
+        }
+        (Some(all), _, Some(name)) => match async { all.find(&Name::parse(name)?).await }.await {
+            Ok(database) => one(all.status_of(database.id), &database.frontend.engine),
+            Err(error) => return error_reply(&error),
+        },
+    };
+    let mut response = text(StatusCode::OK, body);
     response.headers_mut().insert(
         header::CONTENT_TYPE,
         HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8"),
@@ -428,6 +571,10 @@ fn text(status: StatusCode, body: String) -> Response<Body> {
 
 fn json_answer(status: StatusCode, body: &Value) -> Response<Body> {
     (status, axum::Json(body)).into_response()
+}
+
+fn names(checks: &[Check]) -> String {
+    Vec::from_iter(checks.iter().map(|check| check.name)).join(", ")
 }
 
 fn replace(checks: &mut [Check], with: Check) {

@@ -10,6 +10,7 @@ const ICONS = {
   cluster: "M9 3h6v6H9zM3 15h6v6H3zM15 15h6v6h-6zM12 9v3M6 15v-3h12v3",
   proof: "M12 3l8 3v6c0 4.5-3.5 7.5-8 9c-4.5-1.5-8-4.5-8-9V6zM9 10h6M9 14h6",
   data: "M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0",
+  databases: "M12 3l9 5l-9 5l-9-5zM3 12l9 5l9-5M3 16l9 5l9-5",
   activity: "M3 12h4l3-8l4 16l3-8h4",
   table: "M4 5h16v14H4zM4 10h16M10 10v9",
   view: "M2 12c5-9 15-9 20 0c-5 9-15 9-20 0M10 12a2 2 0 1 0 4 0a2 2 0 1 0-4 0",

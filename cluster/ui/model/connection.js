@@ -3,7 +3,7 @@
 // When that node stops answering, the page moves to another one. A request is never sent twice: only the caller
 // knows whether that is harmless.
 
-/** @import { Session } from "../types.js" */
+/** @import { Database, Session } from "../types.js" */
 
 const TOKEN_KEY = "tidegate-token";
 const SESSION_MS = 4000;
@@ -28,6 +28,14 @@ export class RequestError extends Error {
 
 /** The address of the page without `/ui/`: a proxy may have put a path before it. */
 const HOME = new URL("..", location.href).href.replace(/\/$/, "");
+
+/** The named database that the page is for; null for `default`. */
+export const DATABASE =
+  new URLSearchParams(location.search)
+    .get("database")
+    ?.toLowerCase()
+    .replace(/^default$/, "") || null;
+const PREFIX = DATABASE ? `/db/${encodeURIComponent(DATABASE)}` : "";
 
 export class Connection {
   #base = HOME;
@@ -61,6 +69,7 @@ export class Connection {
     const ask = () => this.post("/ui/api/session", {}, AbortSignal.timeout(SESSION_MS));
     /** @type {Session} */
     const session = await ask().catch(async (/** @type {RequestError} */ error) => {
+      if (error.code === "TIDEGATE_FORBIDDEN" && !DATABASE) await this.#selectOwn();
       if ((error.status > 0 && error.status < 500) || !(await this.#moveOn(false))) throw error;
       return ask();
     });
@@ -104,7 +113,7 @@ export class Connection {
     const node = this.session?.node ?? "The node";
     let response, text;
     try {
-      response = await fetch(this.#base + path, { ...request, redirect: "error" });
+      response = await fetch(this.#base + PREFIX + path, { ...request, redirect: "error" });
       text = await response.text();
     } catch {
       throw new RequestError(0, `${node} did not answer.`);
@@ -125,7 +134,22 @@ export class Connection {
    */
   stream(path, signal) {
     const either = AbortSignal.any([signal, this.#requests.signal]);
-    return fetch(this.#base + path, { headers: this.#headers, signal: either, redirect: "error" });
+    return fetch(this.#base + PREFIX + path, { headers: this.#headers, signal: either, redirect: "error" });
+  }
+
+  /** The named databases that the token covers. @returns {Promise<Database[]>} */
+  async databases() {
+    const request = { headers: this.#headers, signal: AbortSignal.timeout(QUERY_MS) };
+    const response = await fetch(`${this.#base}/admin/v1/databases`, { ...request, redirect: "error" });
+    const answer = parse(await response.text());
+    if (response.ok && answer) return answer.databases;
+    throw new RequestError(response.status, answer?.message ?? `The node answered HTTP ${response.status}.`);
+  }
+
+  /** A token without `default` begins in the first of its own databases. */
+  async #selectOwn() {
+    const first = (await this.databases().catch(() => [])).find(({ state }) => state === "live");
+    if (first) location.replace(`?${new URLSearchParams({ database: first.name })}#databases`);
   }
 
   get #headers() {

@@ -59,6 +59,7 @@ const ALARMS = {
     "keeps its log for a missing replica",
     "Bring the replica back, or run `tidegate forget` if it is gone for good.",
   ],
+  database_copies: ["has databases that need attention", "Run `tidegate db list` on it, and `tidegate converge`."],
   copies: ["accepts writes with too few copies", "Do not restart the primary until a replica is back."],
   tls_cert: [
     "has a certificate problem",
@@ -124,12 +125,22 @@ function* ofState(member, now) {
     "`/readyz?verbose` on its health port lists every check.",
   ];
   const failing = Object.entries(member.report?.status.failing ?? {}).filter(([check]) => check !== "draining");
-  const reasons = failing.filter(([check]) => member.state !== "diverged" || check === "convergence");
+  const reasons = failing.filter(
+    ([check]) => member.state !== "diverged" || ["convergence", "databases"].includes(check),
+  );
+  const isOfNamed =
+    reasons.length > 0 && reasons.every(([check]) => check === "databases") && member.report?.status.databases;
   const heard = member.heardMs ? `Last heard ${ago((now - member.heardMs) / 1000)}. ` : "";
   const detail = member.report
     ? reasons.map(([check, why]) => `${check}: ${why.split("\n")[0]}`).join("\n")
     : heard + member.silence;
-  yield { tone: isCutOff ? "warn" : toneOf(member), title: `${member.name} ${what}`, detail, advice, view };
+  yield {
+    tone: isCutOff ? "warn" : toneOf(member),
+    title: `${member.name} ${what}`,
+    detail,
+    advice,
+    view: isOfNamed ? "databases" : view,
+  };
 }
 
 /**

@@ -4,6 +4,7 @@ import { chart } from "../lib/chart.js";
 import { h } from "../lib/dom.js";
 import { ago, compact, count, duration, plural } from "../lib/format.js";
 import { callout, card, facts } from "../lib/widgets.js";
+import { DATABASE } from "../model/connection.js";
 import { isManaged, isProven, primaryOf, rateOf, replicasOf } from "../model/members.js";
 import { topology } from "./topology.js";
 
@@ -36,7 +37,7 @@ export class ClusterView {
       h(".tiles", null, tiles(members)),
       card("Replication", h("span.muted", null, failover), topology(members)),
       h(".columns", null, charts(members, this.cursor)),
-      h(".columns", null, backups(members), security(members)),
+      h(".columns", null, !DATABASE && backups(members), security(members)),
     ];
   }
 }

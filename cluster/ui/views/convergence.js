@@ -4,6 +4,7 @@ import { announce, ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import { ago, compact, count, messageOf, plural } from "../lib/format.js";
 import { badge, bar, button, callout, card, empty, facts, icon } from "../lib/widgets.js";
+import { DATABASE } from "../model/connection.js";
 import { isProven, replicasOf } from "../model/members.js";
 import { listTables } from "../sql/catalog.js";
 import { fold } from "../sql/text.js";
@@ -73,7 +74,8 @@ class Panel {
    * @param {number} [repeats] Bounded, so that the requests end when the view is left.
    */
   async poll(replica, repeats = 3) {
-    if (this.#isAsking || !replica.report) return;
+    // A named database is mostly compared while it is closed, and as a whole.
+    if (DATABASE || this.#isAsking || !replica.report) return;
     this.#isAsking = true;
     clearTimeout(this.#timer);
     const { connection, redraw } = this.app;
@@ -117,7 +119,7 @@ class Panel {
     const isFinal = proof && proof.at_seq > 0;
     const rows = check?.tables.length ? check.tables.reduce((sum, table) => sum + table.rows, 0) : proof?.rows;
     const figures = facts([
-      ["Last result", isFinal ? ago(proof.age_seconds) : "–"],
+      ["Last result", isFinal || proof?.verdict === "equal" ? ago(proof.age_seconds) : "–"],
       ["At position", isFinal ? count(proof.at_seq) : "–"],
       ["Rows compared", rows === undefined ? "–" : count(rows)],
     ]);

@@ -3,6 +3,7 @@
 import { h } from "../lib/dom.js";
 import { ago, plural } from "../lib/format.js";
 import { badge, button, callout, icon } from "../lib/widgets.js";
+import { DATABASE } from "../model/connection.js";
 
 /** @import { Child } from "../lib/dom.js" */
 /** @import { Icon } from "../lib/widgets.js" */
@@ -13,6 +14,7 @@ import { badge, button, callout, icon } from "../lib/widgets.js";
 export const SECTIONS = [
   { id: "cluster", title: "Cluster", icon: "cluster" },
   { id: "convergence", title: "Convergence", icon: "proof" },
+  { id: "databases", title: "Databases", icon: "databases" },
   { id: "data", title: "Data", icon: "data" },
   { id: "activity", title: "Activity", icon: "activity" },
 ];
@@ -36,6 +38,8 @@ export function frame(app, section, content) {
   const serious = problems.filter(({ tone }) => tone !== "info").length;
   const title = [serious ? `(${serious}) ${section.title}` : section.title, status?.cluster_name, "Tidegate"];
   document.title = title.filter(Boolean).join(" · ");
+  const hasNamed = DATABASE !== null || members.some((member) => member.report?.status.databases);
+  const sections = SECTIONS.filter(({ id }) => hasNamed || id !== "databases");
   const link = (/** @type {Section} */ to) =>
     h(
       "a",
@@ -51,7 +55,7 @@ export function frame(app, section, content) {
     ".frame",
     { key: "frame" },
     h("button.skip.button", { onclick: () => document.querySelector("h1")?.focus() }, "Skip to content"),
-    h("header.side", null, brand(), h("nav", { "aria-label": "Views" }, SECTIONS.map(link)), account(app)),
+    h("header.side", null, brand(), h("nav", { "aria-label": "Views" }, sections.map(link)), account(app)),
     h(
       "main",
       null,
@@ -59,6 +63,8 @@ export function frame(app, section, content) {
         ".page-head",
         null,
         h("h1", { tabindex: -1 }, section.title),
+        hasNamed &&
+          h("a.button", { href: "#databases", title: "Select another database" }, icon("data"), DATABASE ?? "default"),
         status &&
           h(
             "span.muted.grow",
@@ -71,7 +77,7 @@ export function frame(app, section, content) {
           badge(isStale ? "bad" : "good", isStale || !monitor.heardMs ? heard : `Live via ${connection.session?.node}`),
         ),
       ),
-      h("div", { role: "alert" }, monitor.error && outage(app)),
+      h("div", { role: "alert" }, unusable(app) || (monitor.error && outage(app))),
       h(
         ".unseen",
         { role: "status" },
@@ -80,6 +86,15 @@ export function frame(app, section, content) {
       h(".stack", { key: section.id, class: isStale && "stale" }, content),
     ),
   );
+}
+
+/** Why the selected database cannot be shown. @param {App} app */
+function unusable({ monitor }) {
+  const errors = [monitor.error, ...[...monitor.nodes.values()].map((node) => node.error)];
+  const codes = ["TIDEGATE_UNKNOWN_DATABASE", "TIDEGATE_FORBIDDEN", "TIDEGATE_MALFORMED", "TIDEGATE_REFUSED"];
+  const error = errors.find((one) => codes.includes(one?.code ?? "") && one?.message.includes("database"));
+  const back = h("a", { href: "./#databases" }, "Select another database");
+  return error && callout("bad", "This database cannot be shown", h("p", null, error.message), back);
 }
 
 /** @param {App} app */

@@ -17,10 +17,13 @@ use tokio::sync::watch;
 /// How long closing waits for those who still hold the engine.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(30);
 
+type Observer = Box<dyn Fn(&Arc<Engine>, bool) + Send + Sync>;
+
 /// Opens and closes the engine of a replica.
 pub struct Mount {
     options: Options,
     tenant: Option<Arc<Tenant>>,
+    observer: Observer,
     current: watch::Sender<Option<Arc<Engine>>>,
 }
 
@@ -30,6 +33,7 @@ impl Mount {
         Self {
             options,
             tenant: None,
+            observer: Box::new(|_, _| ()),
             current: watch::Sender::new(None),
         }
     }
@@ -40,6 +44,13 @@ impl Mount {
             tenant: Some(tenant),
             ..Self::new(options)
         }
+    }
+
+    /// Calls `observer` with `true` when an engine is shown, and with `false` when it has stopped.
+    #[must_use]
+    pub fn observed(self, observer: impl Fn(&Arc<Engine>, bool) + Send + Sync + 'static) -> Self {
+        let observer = Box::new(observer);
+        Self { observer, ..self }
     }
 
     /// The open engine, for everybody else.
@@ -56,12 +67,13 @@ impl Mount {
     pub fn open(&self) -> Result<(Arc<Engine>, Applier)> {
         let engine = Engine::open_for(self.options.clone(), self.tenant.clone())?;
         let applier = engine.start_replica()?;
-        self.current.send_replace(Some(engine.clone()));
+        self.show(engine.clone());
         Ok((engine, applier))
     }
 
     /// Publishes an engine that was opened elsewhere: a primary's.
     pub fn show(&self, engine: Arc<Engine>) {
+        (self.observer)(&engine, true);
         self.current.send_replace(Some(engine));
     }
 
@@ -69,6 +81,7 @@ impl Mount {
     pub fn close(&self, engine: Arc<Engine>) -> Result<()> {
         self.current.send_replace(None);
         engine.shutdown();
+        (self.observer)(&engine, false);
         let deadline = Instant::now() + CLOSE_DEADLINE;
         let mut engine = engine;
         loop {

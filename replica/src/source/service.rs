@@ -112,10 +112,14 @@ pub fn server(peer: Peer, stop: CancellationToken) -> ReplicationServer<PeerServ
         .max_encoding_message_size(MESSAGE_BYTES_MAX)
 }
 
+/// The [`NodeFacts::reason`] of a node that is not ready because of its named databases. Its state is that of `default`.
+pub const DATABASES_UNREADY: &str = "databases";
+
 /// Keeps the health service at what the node says of itself: it serves while it is ready.
 async fn tell_health(health: HealthReporter, mut facts: watch::Receiver<NodeFacts>) -> Infallible {
+    let is_ready = |it: &NodeFacts| it.state == "ready" && it.reason != DATABASES_UNREADY;
     loop {
-        let status = match facts.borrow_and_update().state == "ready" {
+        let status = match is_ready(&facts.borrow_and_update()) {
             true => ServingStatus::Serving,
             false => ServingStatus::NotServing,
         };

@@ -87,9 +87,14 @@ impl Check {
     /// True unless it makes the node unready. An alarm never does: taking traffic from a primary
     /// because of a replica that is away would help nobody.
     pub fn passes(&self) -> bool {
-        self.outcome.is_ok() || ALARMS.contains(&self.name)
+        self.outcome.is_ok() || ALARMS.contains(&self.name) || self.name == DATABASES_ALARM
     }
 }
+
+/// The check that a node has once named databases are enabled.
+pub const DATABASES_CHECK: &str = "databases";
+/// The alarm that it has then.
+pub const DATABASES_ALARM: &str = "database_copies";
 
 /// Checks that only tell.
 const ALARMS: [&str; 5] = ["log_retention", "copies", "tls_cert", "tokens", "backup"];

@@ -1,0 +1,93 @@
+//! The routes that check and repair named databases: `POST` starts, and `GET …/converge?id=` follows.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::{StatusCode, Uri};
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use axum::{Extension, Json, Router};
+use serde_json::{Value, json};
+use tidegate_databases::ledger::{Fault, Finding};
+use tidegate_databases::{Database, Databases, Id};
+
+use crate::front::error::WireError;
+use crate::front::error_reply;
+
+type Shared = State<Arc<Databases>>;
+type Selected = Option<Extension<Arc<Database>>>;
+
+/// The routes for all named databases.
+pub(super) fn router(databases: Arc<Databases>) -> Router {
+    Router::new()
+        .route("/admin/v1/databases/converge", post(start).get(follow))
+        .route("/admin/v1/databases/repair", post(start))
+        .with_state(databases)
+}
+
+/// Those for the database in a request's extensions.
+pub(super) fn of_one(databases: Arc<Databases>) -> Router {
+    Router::new()
+        .route("/admin/v1/converge", post(start).get(follow))
+        .route("/admin/v1/repair", post(start))
+        .with_state(databases)
+}
+
+async fn start(State(databases): Shared, selected: Selected, uri: Uri, body: Bytes) -> Response {
+    if !matches!(body.trim_ascii(), b"" | b"{}") || uri.query().is_some_and(|it| !it.is_empty()) {
+        let why = "this call takes no arguments: select one database with /db/NAME/";
+        return error_reply(&WireError::new("TIDEGATE_MALFORMED", why));
+    }
+    match databases.inspect(selected.map(|it| it.id), uri.path().ends_with("/repair")) {
+        Ok(id) => (StatusCode::ACCEPTED, Json(json!({"id": id}))).into_response(),
+        Err(error) => error_reply(&error),
+    }
+}
+
+async fn follow(State(databases): Shared, selected: Selected, uri: Uri) -> Response {
+    let only = selected.map(|it| it.id);
+    let id = uri
+        .query()
+        .and_then(|it| it.strip_prefix("id=")?.parse().ok());
+    let Some(findings) = id.and_then(|id| databases.findings(id, only)) else {
+        let why =
+            "no such check is known to this node: start one with POST, and pass its number as ?id=";
+        return (StatusCode::NOT_FOUND, Json(json!({"message": why}))).into_response();
+    };
+    let nodes = findings
+        .iter()
+        .flat_map(|(node, it)| verdicts(&databases, only, node, it));
+    let has_ended = findings.iter().all(|(_, it)| it.has_ended);
+    Json(json!({"ended": has_ended, "nodes": Vec::from_iter(nodes)})).into_response()
+}
+
+/// One for each database with a fault, and one for the others.
+fn verdicts(databases: &Databases, only: Option<Id>, node: &str, finding: &Finding) -> Vec<Value> {
+    let of_fault = |(id, fault): &(Id, Fault)| {
+        let label = databases.label(*id);
+        let repair = (!matches!(fault, Fault::Missing(_)))
+            .then(|| format!("copies {label} from the primary"));
+        let verdict = if matches!(fault, Fault::Diverged(_)) {
+            "diverged"
+        } else {
+            "inconclusive"
+        };
+        json!({"node": node, "database": label, "verdict": verdict, "detail": fault.detail(), "repair": repair})
+    };
+    let mut all: Vec<Value> = finding.faults.iter().map(of_fault).collect();
+    let Finding { equal, others, .. } = finding;
+    let (verdict, detail) = match &finding.problem {
+        _ if only.is_some() && !all.is_empty() => return all,
+        Some(problem) => ("inconclusive", problem.clone()),
+        None if !finding.has_ended || *others > all.len() => (
+            "inconclusive",
+            format!("{equal} equal, {others} not proven equal"),
+        ),
+        None if only.is_some() => ("equal", "all rows are equal".to_owned()),
+        None => ("equal", format!("named databases found equal: {equal}")),
+    };
+    let label = only.map_or_else(|| "*".to_owned(), |id| databases.label(id));
+    all.push(json!({"node": node, "database": label, "verdict": verdict, "detail": detail}));
+    all
+}

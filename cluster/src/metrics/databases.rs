@@ -1,0 +1,56 @@
+//! Metrics of the named databases.
+
+use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, OnceLock};
+
+use tidegate_databases::Databases;
+use tidegate_databases::report::Summary;
+
+use super::out::Out;
+use crate::status::{NodeStatus, State, Verdict};
+
+/// Empty while the node starts. It leaves `Metrics` the traits with which that was released.
+#[derive(Default)]
+pub(super) struct Slot(pub(super) AssertUnwindSafe<Arc<OnceLock<Arc<Databases>>>>);
+
+impl fmt::Debug for Slot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Slot").finish_non_exhaustive()
+    }
+}
+
+pub(super) fn write(out: &mut Out<'_>, all: &Summary, bytes: u64) -> fmt::Result {
+    let counts = [
+        ("live", all.live),
+        ("dropped", all.dropped),
+        ("open", all.open),
+        ("unverified", all.unverified),
+        ("lagging", all.lagging),
+        ("faulty", all.faulty),
+        ("quarantined", all.quarantined),
+    ];
+    out.gauges(
+        "databases",
+        "Named databases; one may be in several states",
+        counts.map(|(state, count)| (vec![("state", state)], count as f64)),
+    )?;
+    out.gauge(
+        "databases_bytes",
+        "Size of the files of all named databases",
+        bytes as f64,
+    )
+}
+
+/// The metrics of divergence go by proofs, which are `default`'s. States are those of all databases.
+pub(super) fn mark_diverged(status: &mut NodeStatus) {
+    let replicas = status
+        .replicas
+        .iter_mut()
+        .map(|it| (it.state, &mut it.proof));
+    for (state, proof) in replicas.chain([(status.state, &mut status.proof)]) {
+        if let (State::Diverged, Some(proof)) = (state, proof) {
+            proof.verdict = Verdict::Diverged;
+        }
+    }
+}

@@ -1,0 +1,67 @@
+// Listing and selecting named databases, as an admin and as a tenant.
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+
+import { assertUsable, button, goTo, launch, NARROW, open, picture, sees, submit } from "../support/browser.js";
+import { Cluster, tidegate } from "../support/nodes.js";
+
+const cluster = new Cluster(2);
+const [n1, n2] = cluster.nodes;
+let browser, admin, tenant;
+
+before(async () => {
+  const file = join(cluster.dir, "tokens");
+  admin = await tidegate("token", "create", "root", "--role=admin", "--file", file);
+  tenant = await tidegate("token", "create", "ann", "--role=write", "--database=blog", "--file", file);
+  [browser] = await Promise.all([launch(), cluster.startPair("--tokens-file", file)]);
+  const url = `--url=unix:${n1.dir}/local.sock`;
+  await tidegate("db", "enable", url);
+  await cluster.ready();
+  for (const name of ["blog", "wiki"]) {
+    await tidegate("db", "create", name, url);
+    await tidegate("sql", url, "--database", name, "-c", `CREATE TABLE of_${name} (v)`);
+  }
+});
+after(() => Promise.all([browser?.close(), cluster.remove()]));
+
+async function signedIn(t, token) {
+  const page = await open(t, browser, `${n2.url}/ui/`);
+  await page.locator("input[type=password]").fill(token.trim());
+  await page.keyboard.press("Enter");
+  return page;
+}
+
+test("an admin lists the databases, and every view follows the selection", async (t) => {
+  const page = await signedIn(t, admin);
+  await goTo(page, "Databases");
+  await sees(page, "2 named databases");
+  await assertUsable(page, "databases");
+  await page.getByRole("link", { name: "wiki" }).click();
+  await sees(page, "of_wiki");
+  await submit(page, "INSERT INTO of_wiki VALUES (1)");
+  await sees(page, "1 row changed");
+  await goTo(page, "Convergence");
+  await sees(page, "Proven equal");
+  await button(page, "Run check").click();
+  await sees(page, "The check of n2 has started");
+  await goTo(page, "Activity");
+  await sees(page, "of_wiki");
+  await goTo(page, "Cluster");
+  await picture(page, "databases-cluster");
+  await page.goto(`${n2.url}/ui/?database=none`);
+  await sees(page, "does not exist");
+});
+
+test("a tenant begins in its own database, and sees no other", async (t) => {
+  const page = await signedIn(t, tenant);
+  await sees(page, "1 named database");
+  assert.doesNotMatch(await page.locator("body").innerText(), /wiki/);
+  await page.setViewportSize(NARROW);
+  await assertUsable(page, "databases-narrow");
+  await page.goto(`${n2.url}/ui/?database=blog#data`);
+  await sees(page, "of_blog");
+  await page.goto(`${n2.url}/ui/?database=wiki#data`);
+  await sees(page, "not valid for the database");
+});
