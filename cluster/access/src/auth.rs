@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `role` | the roles that a token can grant |
+//! | `scope` | the databases that a token may use |
 //! | `tokens` | the file of this cluster's own tokens |
 //! | `jwt` | JWTs from another issuer, as libSQL's server accepts them |
 //! | `authenticator` | maps a credential to a name and a role |
@@ -15,11 +16,13 @@ mod authenticator;
 pub mod jwt;
 mod role;
 mod routes;
+mod scope;
 pub mod tokens;
 
 pub use authenticator::{AuthStatus, Authenticator, Sources, Unknown, Who};
 pub use role::Role;
-pub use routes::{Need, need};
+pub use routes::{Need, manages_databases, need};
+pub use scope::Scope;
 
 // Released name.
 #[doc(hidden)]

@@ -1,5 +1,6 @@
 //! Authenticates a request before it reaches its route.
 
+use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -9,7 +10,9 @@ use axum::http::{Extensions, HeaderMap, HeaderValue, Response, header};
 use axum::middleware::Next;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use tidegate_access::auth::{Authenticator, Need, Role, Unknown, Who, need};
+use tidegate_access::auth::{
+    Authenticator, Need, Role, Scope, Unknown, Who, manages_databases, need,
+};
 use tidegate_access::log_throttle::LogThrottle;
 
 use super::error::WireError;
@@ -28,6 +31,15 @@ pub struct Anybody;
 #[derive(Debug, Clone)]
 pub struct Relayed(pub Who);
 
+/// The database that a request is for. It is absent in a cluster that has only `default`.
+#[derive(Debug, Clone)]
+pub struct Selected(pub Cow<'static, str>);
+
+impl Selected {
+    /// `default`.
+    pub const DEFAULT: Self = Self(Cow::Borrowed("default"));
+}
+
 /// About those who were not let in, or asked for more than they may.
 static DENIALS: LogThrottle = LogThrottle::new();
 
@@ -35,7 +47,12 @@ static DENIALS: LogThrottle = LogThrottle::new();
 const PATH_TOLD_MAX: usize = 100;
 
 /// Dashboards and commands poll these, so reading them leaves no audit line.
-const POLLED: [&str; 2] = ["/admin/v1/statements", "/admin/v1/compact"];
+const POLLED: [&str; 4] = [
+    "/admin/v1/converge",
+    "/admin/v1/databases/converge",
+    "/admin/v1/statements",
+    "/admin/v1/compact",
+];
 
 /// Authenticates the requests of the client listener.
 #[derive(Clone, Copy)]
@@ -46,6 +63,7 @@ pub struct Authentication {
 /// Who is at the other end of a WebSocket or of a change stream, as far as it has authenticated.
 pub struct Caller {
     asked: Asked,
+    database: Option<Selected>,
     credential: Option<String>,
     address: Option<IpAddr>,
 }
@@ -68,6 +86,7 @@ impl Caller {
         };
         Ok(Self {
             asked,
+            database: extensions.get().cloned(),
             credential: credential(headers),
             address: address_of(extensions),
         })
@@ -96,8 +115,10 @@ impl Caller {
             Asked::Nobody => Ok(Who::ANYBODY),
             Asked::Local => Ok(Who::local()),
             Asked::By(auth) => {
-                let known = auth.authenticator.identify(self.credential.as_deref());
-                known.map_err(|why| auth.deny(self.address, "an open connection", &why))
+                let known = auth.identify(self.credential.as_deref(), self.database.as_ref());
+                let (who, scope) =
+                    known.map_err(|why| auth.deny(self.address, "an open connection", &why))?;
+                auth.narrow(who, &scope, self.database.as_ref(), self.address)
             }
         }
     }
@@ -116,15 +137,23 @@ pub async fn ask(
         Err(error) => return denied(&error),
     };
     let is_polling = request.method() == "GET" && POLLED.contains(&request.uri().path());
-    let order = match (asked, &who) {
-        (Need::Role(Role::Admin), Some(who)) if !is_polling => Some((
+    let is_order = asked == Need::Role(Role::Admin)
+        || request.method() != "GET" && manages_databases(request.uri().path());
+    let order = match &who {
+        Some((who, _)) if is_order && !is_polling => Some((
             who.name.clone(),
             request.method().clone(),
-            request.uri().path().to_owned(),
+            match request.extensions().get() {
+                Some(Selected(name)) if *name != Selected::DEFAULT.0 => {
+                    format!("/db/{name}{}", request.uri().path())
+                }
+                _ => request.uri().path().to_owned(),
+            },
         )),
         _ => None,
     };
-    if let Some(who) = who {
+    if let Some((who, scope)) = who {
+        request.extensions_mut().insert(scope);
         request.extensions_mut().insert(who);
     }
     // These connections check their token again while they are open.
@@ -153,7 +182,8 @@ impl Authentication {
         address: Option<IpAddr>,
     ) -> Result<Who, WireError> {
         let who = self.admit(need(request.uri().path()), request, address)?;
-        who.ok_or_else(|| told(&Unknown::Missing))
+        who.map(|(who, _)| who)
+            .ok_or_else(|| told(&Unknown::Missing))
     }
 
     fn admit(
@@ -161,9 +191,9 @@ impl Authentication {
         need: Need,
         request: &Request,
         address: Option<IpAddr>,
-    ) -> Result<Option<Who>, WireError> {
+    ) -> Result<Option<(Who, Scope)>, WireError> {
         if request.extensions().get::<Local>().is_some() {
-            return Ok(Some(Who::local()));
+            return Ok(Some((Who::local(), Scope::ALL)));
         }
         let credential = credential(request.headers());
         let role = match need {
@@ -174,15 +204,47 @@ impl Authentication {
         };
         let path = request.uri().path();
         let path = path.get(..PATH_TOLD_MAX).unwrap_or(path);
+        let database = request.extensions().get::<Selected>();
         let who = match request.extensions().get::<Relayed>() {
             // A user without a name came through a node that requires no token, which this one may.
-            Some(Relayed(who)) if who.name.is_some() => Ok(who.clone()),
-            _ => self.authenticator.identify(credential.as_deref()),
+            Some(Relayed(who)) if who.name.is_some() => {
+                Ok((who.clone(), scope(request.extensions())))
+            }
+            _ => self.identify(credential.as_deref(), database),
         };
-        let who = who.map_err(|why| self.deny(address, path, &why))?;
+        let (who, scope) = who.map_err(|why| self.deny(address, path, &why))?;
+        let database =
+            database.filter(|it| it.0 != Selected::DEFAULT.0 || !manages_databases(path));
+        let who = self.narrow(who, &scope, database, address)?;
         authorize(&who, role, path, address)
             .inspect_err(|_| self.authenticator.note_forbidden())?;
-        Ok(Some(who))
+        Ok(Some((who, scope)))
+    }
+
+    fn identify(
+        &self,
+        credential: Option<&str>,
+        database: Option<&Selected>,
+    ) -> Result<(Who, Scope), Unknown> {
+        if database.is_some() {
+            return self.authenticator.identify_scoped(credential);
+        }
+        let who = self.authenticator.identify(credential)?;
+        let scope = Scope::implied_by(who.role);
+        Ok((who, scope))
+    }
+
+    fn narrow(
+        &self,
+        who: Who,
+        scope: &Scope,
+        database: Option<&Selected>,
+        address: Option<IpAddr>,
+    ) -> Result<Who, WireError> {
+        let Some(Selected(name)) = database else {
+            return Ok(who);
+        };
+        within(who, scope, name, address).inspect_err(|_| self.authenticator.note_forbidden())
     }
 
     /// What is wrong is for the log; the client is told no more than it needs.
@@ -213,6 +275,46 @@ pub fn authorize(
     tell_denial(address, &what);
     let text = format!("this needs the role `{needed}`; the token has `{has}`. Nothing was done");
     Err(WireError::new("TIDEGATE_FORBIDDEN", text))
+}
+
+/// The same for the sender of a request, and a database that the request names in its body.
+pub fn authorize_in(extensions: &Extensions, database: &str, role: Role) -> Result<(), WireError> {
+    let address = address_of(extensions);
+    let who = within(sender(extensions)?, &scope(extensions), database, address)?;
+    authorize(&who, role, database, address)
+}
+
+/// The client with the role that it has in a database. The error does not depend on whether that exists.
+fn within(
+    who: Who,
+    scope: &Scope,
+    database: &str,
+    address: Option<IpAddr>,
+) -> Result<Who, WireError> {
+    if let Some(role) = scope.role_in(database, who.role) {
+        return Ok(Who { role, ..who });
+    }
+    let name = who.name.as_deref().unwrap_or("anybody");
+    tell_denial(
+        address,
+        &format!("{name} may not use the database `{database}`"),
+    );
+    let text = format!(
+        "the token is not valid for the database `{database}`: select one of its own with /db/NAME/. Nothing was done"
+    );
+    Err(WireError::new("TIDEGATE_FORBIDDEN", text))
+}
+
+/// The databases that the sender of a request may know of. Without a token where one is required, only `default`.
+pub fn scope(extensions: &Extensions) -> Scope {
+    if let Some(scope) = extensions.get::<Scope>() {
+        return scope.clone();
+    }
+    match sender(extensions) {
+        Ok(who) if who.name.is_none() => Scope::ALL,
+        Ok(who) => Scope::implied_by(who.role),
+        Err(_) => Scope::DEFAULT,
+    }
 }
 
 /// The same about the same address once a minute.

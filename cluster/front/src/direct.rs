@@ -4,40 +4,77 @@
 //! Only what those layers would let pass as it is goes this way: a request of a browser does not, and its sender is asked
 //! at the same entry.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::Request;
 use axum::http::{Method, header};
+use axum::response::Response;
 use tidegate_access::auth::Who;
 
 use super::Frontend;
 use super::authentication::{self, Authentication};
+use super::error::WireError;
 use super::hrana::{Dialect, pipeline};
-use super::listener::Routes;
+use super::listener::{Place, Routes};
+use super::reply::error_reply;
 
 /// A router for this frontend, with the fast path around it.
 pub fn around(router: Router, frontend: Arc<Frontend>, auth: Option<Authentication>) -> Routes {
     Routes::from(router)
         .closed_by(frontend.clone())
         .behind(move |request, place| {
-            let dialect = dialect(request)?;
-            let request = std::mem::take(request);
-            let address = place.address();
-            let who = match &auth {
-                Some(auth) => auth.sender_at(&request, address),
-                None => Ok(Who::ANYBODY),
-            };
-            let frontend = frontend.clone();
-            Some(Box::pin(async move {
-                Ok(match who {
-                    Ok(who) => {
-                        pipeline::answer_for(&frontend, (&who, address), request, dialect).await
-                    }
-                    Err(error) => authentication::denied(&error),
-                })
-            }))
+            let pipeline = Pipeline::take(request, place, auth)?;
+            let frontend = std::future::ready(Ok(frontend.clone()));
+            Some(Box::pin(
+                async move { Ok(pipeline.answer_in(frontend).await) },
+            ))
         })
+}
+
+/// A request on the fast path.
+pub struct Pipeline {
+    request: Request,
+    dialect: Dialect,
+    who: Result<Who, WireError>,
+    address: Option<IpAddr>,
+}
+
+impl Pipeline {
+    /// Takes the request if it may go this way.
+    pub fn take(
+        request: &mut Request,
+        place: &Place,
+        auth: Option<Authentication>,
+    ) -> Option<Self> {
+        let (dialect, address) = (dialect(request)?, place.address());
+        let who = auth.map_or(Ok(Who::ANYBODY), |auth| auth.sender_at(request, address));
+        Some(Self {
+            request: std::mem::take(request),
+            dialect,
+            who,
+            address,
+        })
+    }
+
+    /// The database is looked for only if the sender may use it.
+    pub async fn answer_in(
+        self,
+        database: impl Future<Output = Result<Arc<Frontend>, WireError>>,
+    ) -> Response {
+        let who = match &self.who {
+            Ok(who) => who,
+            Err(error) => return authentication::denied(error),
+        };
+        match database.await {
+            Ok(frontend) => {
+                pipeline::answer_for(&frontend, (who, self.address), self.request, self.dialect)
+                    .await
+            }
+            Err(error) => error_reply(&error),
+        }
+    }
 }
 
 fn dialect(request: &Request) -> Option<Dialect> {

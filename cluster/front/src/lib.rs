@@ -373,11 +373,16 @@ pub fn router_with(
         .route("/wal_log.ReplicationLog/{call}", any(no_embedded_replicas))
         .fallback(any(not_found))
         .with_state(frontend.clone());
+    guarded(frontend, auth, clients.merge(others))
+}
+
+/// Puts routes behind authentication and the rules for browsers.
+pub fn guarded(frontend: Arc<Frontend>, auth: Option<Authentication>, routes: Router) -> Router {
     let known = (frontend.config.origins.iter()).chain(&frontend.config.base_url);
     let known: Arc<[String]> = known.cloned().collect();
     let names = middleware::from_fn_with_state(known, rebinding::refuse);
     let rules = middleware::from_fn_with_state(frontend, browser_rules);
-    let all = clients.merge(others).layer(names);
+    let all = routes.layer(names);
     let guarded = match auth {
         None => all.layer(Extension(Anybody)),
         Some(auth) => all.layer(middleware::from_fn_with_state(

@@ -84,7 +84,8 @@ pub struct Routes {
 }
 
 type First = dyn Fn(&mut Request, &Place) -> Option<Answer> + Send + Sync;
-type Answer = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
+/// A response on its way.
+pub type Answer = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
 
 impl From<Router> for Routes {
     fn from(router: Router) -> Self {
@@ -104,6 +105,17 @@ impl Routes {
     ) -> Self {
         let first: Option<Arc<First>> = Some(Arc::new(first));
         Self { first, ..self }
+    }
+
+    /// `earlier` sees each request before all else, and may change those that it leaves.
+    pub fn preceded_by(
+        self,
+        earlier: impl Fn(&mut Request, &Place) -> Option<Answer> + Send + Sync + 'static,
+    ) -> Self {
+        let later = self.first.clone();
+        self.behind(move |request, place| {
+            earlier(request, place).or_else(|| later.as_ref()?(request, place))
+        })
     }
 
     /// Connections also end as at a shutdown when this node is removed from its cluster.

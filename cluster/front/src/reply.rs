@@ -2,6 +2,7 @@
 
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, Response, StatusCode, header};
+use axum::response::IntoResponse;
 
 use crate::error::WireError;
 
@@ -20,6 +21,12 @@ pub(crate) fn json_bytes_reply(status: u16, body: Bytes) -> Response<Body> {
         HeaderValue::from_static("application/json"),
     );
     response
+}
+
+impl IntoResponse for WireError {
+    fn into_response(self) -> Response<Body> {
+        error_reply(&self)
+    }
 }
 
 /// A failed request.

@@ -3,6 +3,7 @@
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
 pub mod address;
+pub mod database;
 pub mod http;
 pub mod sql;
 pub mod terminal;

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use clap::Args;
 use tidegate_shell::address::{Access, CLIENT_DEFAULT, Node};
+use tidegate_shell::database::Selection;
 use tidegate_shell::{Failure, terminal, write_out};
 
 use super::Exit;
@@ -55,6 +56,8 @@ pub struct ChangesArgs {
     webhook: WebhookArgs,
     #[command(flatten)]
     access: Access,
+    #[command(flatten)]
+    database: Selection,
 }
 
 /// Where the events go, and how far they have come.
@@ -111,9 +114,11 @@ fn nodes(args: &ChangesArgs) -> Result<Vec<Node>, Failure> {
         false => &args.positional,
     };
     if urls.is_empty() {
-        return Ok(vec![args.access.node(None, CLIENT_DEFAULT)?]);
+        return Ok(vec![
+            args.database.on(args.access.node(None, CLIENT_DEFAULT)?)?,
+        ]);
     }
-    let open = |url: &String| Node::open(url, &args.access);
+    let open = |url: &String| args.database.on(Node::open(url, &args.access)?);
     urls.iter().map(open).collect()
 }
 

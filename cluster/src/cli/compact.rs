@@ -6,7 +6,8 @@ use std::time::Duration;
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::address::{Address, CLIENT_DEFAULT, Node};
+use super::address::{CLIENT_DEFAULT, Node};
+use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, roles};
 use crate::config::units;
 
@@ -19,7 +20,7 @@ const WORTHWHILE_BYTES: u64 = 1_000_000;
 #[derive(Args)]
 pub struct CompactArgs {
     #[command(flatten)]
-    address: Address,
+    address: DatabaseAddress,
     /// Longest pause of writes to plan for; the copy catches up until the rest fits
     #[arg(long, value_name = "DURATION", value_parser = units::duration, default_value = "1s")]
     max_pause: Duration,

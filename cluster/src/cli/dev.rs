@@ -48,6 +48,9 @@ pub struct DevArgs {
     /// Whether transactions run one after another; use `concurrent` for MySQL applications. Default: serial
     #[arg(long, value_parser = ["serial", "concurrent"])]
     transactions: Option<String>,
+    /// Enables named databases, as `tidegate db enable` does
+    #[arg(long)]
+    databases: bool,
 }
 
 /// Lines of a log that are held back.
@@ -74,7 +77,7 @@ pub async fn run(args: DevArgs) -> Result<Exit, Failure> {
     let [first, second] = members
         .clone()
         .map(|member| tokio::spawn(member.keep_running(stop.clone())));
-    let greeting = tokio::spawn(greet(members));
+    let greeting = tokio::spawn(greet(members, args.databases));
     let (mut first, mut second) = (first, second);
     let failed = tokio::select! {
         _ = interrupt.recv() => Ok(()),
@@ -286,7 +289,7 @@ async fn stop_child(mut child: Child) -> std::io::Result<()> {
     }
 }
 
-async fn greet([primary, replica]: [Member; 2]) {
+async fn greet([primary, replica]: [Member; 2], has_databases: bool) {
     let deadline = Instant::now() + READY_WAIT;
     loop {
         let ready = primary.is_ready().await && replica.is_ready().await;
@@ -295,6 +298,10 @@ async fn greet([primary, replica]: [Member; 2]) {
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
+    let databases = match has_databases {
+        true => enable_databases(primary.ports[0]).await,
+        false => String::new(),
+    };
     let pid = |member: &Member| member.pid.load(Ordering::Relaxed);
     for member in [&primary, &replica] {
         member.log.begin();
@@ -313,7 +320,7 @@ In another terminal:
   tidegate sql{}
   tidegate status --watch{}
   kill -9 {}    # the replica: it comes back, and catches up
-Ctrl-C stops both; the data stays (--fresh removes it). --verbose shows their logs.{}
+Ctrl-C stops both; the data stays (--fresh removes it). --verbose shows their logs.{}{databases}
 ",
         p[0],
         r[0],
@@ -324,6 +331,19 @@ Ctrl-C stops both; the data stays (--fresh removes it). --verbose shows their lo
         pid(&replica),
         mysql_greeting([&primary, &replica]),
     );
+}
+
+/// Returns a line of the greeting.
+async fn enable_databases(port: u16) -> String {
+    let url = format!("http://127.0.0.1:{port}");
+    let enabling =
+        async { super::db::order(&Http::new(&url)?, "enable", &serde_json::json!({})).await };
+    match enabling.await {
+        Ok(_) => {
+            format!("\n`tidegate db create NAME --url {url}` creates a database at {url}/db/NAME/")
+        }
+        Err(failure) => format!("\nNamed databases were not enabled: {}", failure.message),
+    }
 }
 
 fn mysql_greeting(members: [&Member; 2]) -> String {

@@ -5,7 +5,8 @@ use comfy_table::Table;
 use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use serde_json::Value;
 
-use super::address::{Address, CLIENT_DEFAULT};
+use super::address::CLIENT_DEFAULT;
+use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output};
 use crate::backup::clock::utc;
 
@@ -13,7 +14,7 @@ use crate::backup::clock::utc;
 #[derive(Args)]
 pub struct HistoryArgs {
     #[command(flatten)]
-    address: Address,
+    address: DatabaseAddress,
 }
 
 /// Shows the history. Exit code 3 when the node does not give it.

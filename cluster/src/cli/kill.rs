@@ -3,7 +3,8 @@
 use clap::Args;
 use serde_json::{Value, json};
 
-use super::address::{Address, CLIENT_DEFAULT, Node};
+use super::address::{CLIENT_DEFAULT, Node};
+use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, terminal};
 
 /// Which session, and on which node.
@@ -15,7 +16,7 @@ pub struct KillArgs {
     #[arg(long)]
     session: bool,
     #[command(flatten)]
-    address: Address,
+    address: DatabaseAddress,
 }
 
 /// Kills. Exit code 1 when nothing was stopped, and 2 when the kill has not taken effect yet.

@@ -12,6 +12,7 @@ mod clusters;
 mod compact;
 mod config;
 mod converge;
+mod db;
 mod dev;
 mod forget;
 mod health;
@@ -35,7 +36,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 pub use tidegate_shell::{Failure, Output};
-use tidegate_shell::{address, sql, terminal, text, write_out};
+use tidegate_shell::{address, database, sql, terminal, text, write_out};
 
 pub use tidegate_node::error::Exit;
 
@@ -63,6 +64,9 @@ enum Command {
     Dev(dev::DevArgs),
     /// Opens an interactive SQL shell, or runs statements
     Sql(sql::SqlArgs),
+    /// Enables, lists, creates and drops named databases
+    #[command(subcommand)]
+    Db(Box<db::DbCommand>),
     /// Follows the change feed: prints changed rows as JSON lines, or posts them to a webhook
     Changes(Box<changes::ChangesArgs>),
     /// Shows the role, state, replication lag and version of each node
@@ -154,6 +158,7 @@ pub fn main() -> ExitCode {
         Command::Completions(args) => pages::completions(&args),
         Command::Man(args) => pages::man(&args),
         Command::Sql(args) => block_on(sql::run(args, cli.output)),
+        Command::Db(command) => block_on(db::run(*command, cli.output)),
         Command::Changes(args) => block_on(changes::run(*args)),
         Command::Status(args) => block_on(status::run(args, cli.output)),
         Command::Top(args) => block_on(top::run(args, cli.output)),

@@ -12,9 +12,11 @@ use serde_json::json;
 use tidegate_access::{files, text};
 
 use super::{Exit, Failure, Output};
-use crate::auth::Role;
 use crate::auth::tokens::{self, Entry};
+use crate::auth::{Role, Scope};
 use crate::config::units;
+
+type Listed = (Entry, Scope);
 
 /// What to do.
 #[derive(Subcommand)]
@@ -46,6 +48,9 @@ pub struct CreateArgs {
     /// Validity period, such as 90d, 2w or 1y, in whole days. Default: valid until revoked
     #[arg(long, value_name = "DURATION", value_parser = days)]
     expires: Option<u32>,
+    /// Databases that the token may use, such as `shop,blog_*`. Default: only `default`, or all for an admin
+    #[arg(long, value_name = "NAMES")]
+    database: Vec<String>,
     #[command(flatten)]
     list: List,
 }
@@ -82,10 +87,14 @@ fn create(args: &CreateArgs, output: Output) -> Result<Exit, Failure> {
     if let Some(why) = tokens::objection(&args.name) {
         return Err(Failure::usage(why));
     }
+    let scope = match args.database.is_empty() {
+        true => Scope::implied_by(args.role),
+        false => tokens::limit(args.role, &args.database.join(",")).map_err(Failure::usage)?,
+    };
     let list = args.list.followed();
     let _held = list.hold()?;
     let (mut text, entries) = list.read()?;
-    if entries.iter().any(|entry| entry.name == args.name) {
+    if entries.iter().any(|(entry, _)| entry.name == args.name) {
         return Err(Failure::failed(format!(
             "`{}` has a token already: revoke it, or give the new one another name and revoke the old one later",
             args.name
@@ -101,10 +110,15 @@ fn create(args: &CreateArgs, output: Output) -> Result<Exit, Failure> {
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
     }
-    list.write(&format!("{text}{entry}\n"))?;
+    let listed = (entry, scope);
+    let databases = named(&listed)
+        .map(|list| format!(" db={list}"))
+        .unwrap_or_default();
+    let entry = &listed.0;
+    list.write(&format!("{text}{entry}{databases}\n"))?;
     match output {
         Output::Json => {
-            let mut told = describe(&entry);
+            let mut told = describe(&listed);
             told["token"] = json!(token);
             println!("{told}");
         }
@@ -120,7 +134,7 @@ fn revoke(name: &str, list: &List) -> Result<Exit, Failure> {
     list.must_exist()?;
     let _held = list.hold()?;
     let (text, entries) = list.read()?;
-    if !entries.iter().any(|entry| entry.name == name) {
+    if !entries.iter().any(|(entry, _)| entry.name == name) {
         let file = list.file.display();
         return Err(Failure::failed(format!(
             "{file} has no token named `{name}`"
@@ -152,12 +166,12 @@ impl List {
         Ok(())
     }
 
-    fn read(&self) -> Result<(String, Vec<Entry>), Failure> {
+    fn read(&self) -> Result<(String, Vec<Listed>), Failure> {
         let text = match File::open(&self.file).and_then(text::read) {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             text => text.map_err(|error| self.failed(&error))?,
         };
-        let entries = tokens::parse(&text).map_err(|why| self.failed(&why))?;
+        let entries = tokens::parse_scoped(&text).map_err(|why| self.failed(&why))?;
         Ok((text, entries))
     }
 
@@ -179,25 +193,36 @@ impl List {
     }
 }
 
-fn describe(entry: &Entry) -> serde_json::Value {
-    json!({
+/// Its databases, unless they are those that its role implies.
+fn named((entry, scope): &Listed) -> Option<String> {
+    (*scope != Scope::implied_by(entry.role)).then(|| scope.to_string())
+}
+
+fn describe(listed: &Listed) -> serde_json::Value {
+    let entry = &listed.0;
+    let mut told = json!({
         "name": entry.name,
         "role": entry.role.as_str(),
         "until": entry.until.map(|until| until.to_string()),
-    })
+    });
+    if let Some(list) = named(listed) {
+        told["databases"] = list.split(',').collect();
+    }
+    told
 }
 
-fn table(entries: &[Entry]) -> Table {
+fn table(entries: &[Listed]) -> Table {
     let mut table = Table::new();
     table.load_preset(UTF8_HORIZONTAL_ONLY);
-    table.set_header(["name", "role", "last day (UTC)"]);
-    for entry in entries {
+    let columns = 3 + usize::from(entries.iter().any(|listed| named(listed).is_some()));
+    table.set_header(&["name", "role", "last day (UTC)", "databases"][..columns]);
+    for (entry, scope) in entries {
         let until = match entry.until {
             None => "–".to_owned(),
             Some(until) if until < tokens::days_from_now(0) => format!("{until}, over"),
             Some(until) => until.to_string(),
         };
-        table.add_row([entry.name.clone(), entry.role.as_str().to_owned(), until]);
+        table.add_row(&[&entry.name, entry.role.as_str(), &until, &scope.to_string()][..columns]);
     }
     table
 }

@@ -8,9 +8,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::Role;
 use super::jwt::{Claims, Keys};
+use super::scope::DEFAULT;
 use super::tokens::{self, Hash};
+use super::{Role, Scope};
 use crate::enforcement::Enforcement;
 use crate::expiry;
 use crate::reload::{Reloadable, Renew, read};
@@ -81,14 +82,15 @@ struct Contents {
 }
 
 struct Known {
-    own: HashMap<Hash, Own>,
+    own: HashMap<Hash, Holder>,
     keys: Keys,
     /// Signed tokens that were found good.
-    remembered: Mutex<HashMap<Hash, (Who, Option<i64>)>>,
+    remembered: Mutex<HashMap<Hash, Holder>>,
 }
 
-struct Own {
+struct Holder {
     who: Who,
+    scope: Scope,
     ends: Option<i64>,
 }
 
@@ -132,15 +134,15 @@ impl Sources {
             Some(path) => format!("{}: {why}", path.display()),
             None => why,
         };
-        let entries = tokens::parse(contents.tokens.as_deref().unwrap_or_default())
+        let entries = tokens::parse_scoped(contents.tokens.as_deref().unwrap_or_default())
             .map_err(|why| at(&self.tokens, why))?;
-        let own = entries.into_iter().map(|entry| {
+        let own = entries.into_iter().map(|(entry, scope)| {
             let ends = entry.ends();
             let who = Who {
                 name: Some(entry.name.into()),
                 role: entry.role,
             };
-            (entry.hash, Own { who, ends })
+            (entry.hash, Holder { who, scope, ends })
         });
         let keys = contents.keys.as_deref().map(Keys::parse).transpose();
         Ok(Known {
@@ -151,9 +153,18 @@ impl Sources {
     }
 }
 
-impl Own {
+impl Holder {
     fn if_good(&self) -> Result<Who, Unknown> {
-        if_good(&self.who, self.ends)
+        match self.ends {
+            Some(ends) if ends <= now() => {
+                Err(Unknown::Ended(self.who.name.clone().unwrap_or_default()))
+            }
+            _ => Ok(self.who.clone()),
+        }
+    }
+
+    fn scoped(&self) -> Result<(Who, Scope), Unknown> {
+        Ok((self.if_good()?, self.scope.clone()))
     }
 }
 
@@ -161,30 +172,23 @@ fn now() -> i64 {
     OffsetDateTime::now_utc().unix_timestamp()
 }
 
-fn if_good(who: &Who, ends: Option<i64>) -> Result<Who, Unknown> {
-    match ends {
-        Some(ends) if ends <= now() => Err(Unknown::Ended(who.name.clone().unwrap_or_default())),
-        _ => Ok(who.clone()),
-    }
-}
-
 impl Known {
-    fn find(&self, credential: &str, audience: Option<&str>) -> Result<Who, Unknown> {
+    fn find(&self, credential: &str, audience: Option<&str>) -> Result<(Who, Scope), Unknown> {
         let hash = tokens::hash(credential);
         if let Some(own) = self.own.get(&hash) {
-            return own.if_good();
+            return own.scoped();
         }
         let now = now();
         let mut remembered = self
             .remembered
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        if let Some((who, ends)) = remembered.get(&hash) {
-            return if_good(who, *ends);
+        if let Some(signed) = remembered.get(&hash) {
+            return signed.scoped();
         }
         drop(remembered);
-        let claims = self.keys.check(credential, audience, now);
-        let Claims { name, role, ends } = claims.ok_or(Unknown::Wrong)?;
+        let claims = self.keys.check_scoped(credential, audience, now);
+        let (Claims { name, role, ends }, scope) = claims.ok_or(Unknown::Wrong)?;
         let who = Who {
             name: Some(name.into()),
             role,
@@ -196,8 +200,15 @@ impl Known {
         if remembered.len() >= REMEMBERED_MAX {
             remembered.clear();
         }
-        remembered.insert(hash, (who.clone(), ends));
-        Ok(who)
+        remembered.insert(
+            hash,
+            Holder {
+                who: who.clone(),
+                scope: scope.clone(),
+                ends,
+            },
+        );
+        Ok((who, scope))
     }
 }
 
@@ -220,18 +231,43 @@ impl Authenticator {
         })
     }
 
-    /// Who sends this credential.
+    /// Who sends this credential to `default`. One for other databases only is wrong.
     pub fn identify(&self, credential: Option<&str>) -> Result<Who, Unknown> {
+        self.identify_with(credential, |(who, scope)| {
+            let role = scope.role_in(DEFAULT, who.role).ok_or(Unknown::Wrong)?;
+            Ok(Who { role, ..who })
+        })
+    }
+
+    /// Who sends this credential, with the highest role that it has in a database. See [`Scope::role_in`].
+    pub fn identify_scoped(&self, credential: Option<&str>) -> Result<(Who, Scope), Unknown> {
+        self.identify_with(credential, Ok)
+    }
+
+    /// The databases of the own token with this hash; none once it is revoked.
+    pub fn scope_of_hash(&self, hash: &Hash) -> Scope {
+        let known = self.known.get();
+        known
+            .own
+            .get(hash)
+            .map_or_else(|| Scope::of_names([]), |own| own.scope.clone())
+    }
+
+    fn identify_with<T>(
+        &self,
+        credential: Option<&str>,
+        accept: impl FnOnce((Who, Scope)) -> Result<T, Unknown>,
+    ) -> Result<T, Unknown> {
         let Some(credential) = credential else {
             self.missing.fetch_add(1, Ordering::Relaxed);
             return match self.mode {
-                Enforcement::Prefer => Ok(Who::ANYBODY),
+                Enforcement::Prefer => accept((Who::ANYBODY, Scope::ALL)),
                 Enforcement::Require => Err(Unknown::Missing),
             };
         };
         let audience = self.sources.audience.as_deref();
         let found = match credential.len() <= CREDENTIAL_BYTES_MAX {
-            true => self.known.get().find(credential, audience),
+            true => self.known.get().find(credential, audience).and_then(accept),
             false => Err(Unknown::Wrong),
         };
         self.count(&found);
@@ -260,7 +296,7 @@ impl Authenticator {
     pub fn identify_hash(&self, hash: &Hash) -> Result<Who, Unknown> {
         let known = self.known.get();
         let own = known.own.get(hash);
-        let found = own.map_or(Err(Unknown::Wrong), Own::if_good);
+        let found = own.map_or(Err(Unknown::Wrong), Holder::if_good);
         self.count(&found);
         found
     }

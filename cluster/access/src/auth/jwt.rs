@@ -1,7 +1,7 @@
 //! Tokens that another issuer signs: JSON Web Tokens as libSQL's server takes them.
 //!
 //! EdDSA only. Without a claim about rights a token may change the schema too, as there: its clients run
-//! migrations. `id` and `p` name databases; this cluster is one, which is called `default`.
+//! migrations. `id` and `p` name databases; without them a token has only `default`.
 
 use aws_lc_rs::signature::{ED25519, UnparsedPublicKey};
 use base64::Engine as _;
@@ -10,7 +10,8 @@ use rustls::pki_types::SubjectPublicKeyInfoDer;
 use rustls::pki_types::pem::PemObject;
 use serde::Deserialize;
 
-use super::Role;
+use super::scope::DEFAULT;
+use super::{Role, Scope};
 use crate::log_throttle::LogThrottle;
 
 /// Before the 32 bytes of an Ed25519 key in the form that PEM files hold.
@@ -19,8 +20,6 @@ const SPKI_HEAD: [u8; 12] = [
 ];
 /// Clocks may differ by this much.
 const GRACE_SECONDS: i64 = 60;
-/// The name of the one database here.
-const DATABASE: &str = "default";
 
 /// Whose signatures are good.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -94,12 +93,6 @@ impl Audience {
     }
 }
 
-impl Names {
-    fn covers_this(&self) -> bool {
-        self.ns.iter().flatten().any(|name| name == DATABASE)
-    }
-}
-
 impl Keys {
     /// Reads a file: keys in PEM form, or one a line as libSQL's server has them, in URL-safe base64.
     pub fn parse(text: &str) -> Result<Self, String> {
@@ -123,6 +116,18 @@ impl Keys {
 
     /// What a token says, if one of these keys signed it and it is good at this moment.
     pub fn check(&self, token: &str, audience: Option<&str>, now: i64) -> Option<Claims> {
+        let (claims, scope) = self.check_scoped(token, audience, now)?;
+        let role = scope.role_in(DEFAULT, claims.role)?;
+        Some(Claims { role, ..claims })
+    }
+
+    /// The same for any database. The role is the highest that it has in one.
+    pub(super) fn check_scoped(
+        &self,
+        token: &str,
+        audience: Option<&str>,
+        now: i64,
+    ) -> Option<(Claims, Scope)> {
         let (signed, signature) = token.rsplit_once('.')?;
         let (header, payload) = signed.split_once('.')?;
         let header: Header = json(header)?;
@@ -153,41 +158,43 @@ impl Keys {
         if !is_good_now || !is_for_us {
             return None;
         }
-        let role = payload.role()?;
+        let (role, scope) = payload.rights()?;
         if let (None, Some(named)) = (audience, &payload.aud) {
             named.warn_unchecked();
         }
-        Some(Claims {
+        let claims = Claims {
             role,
             name: match payload.sub {
                 Some(subject) => format!("jwt:{subject}"),
                 None => "jwt".to_owned(),
             },
             ends,
-        })
+        };
+        Some((claims, scope))
     }
 }
 
 impl Payload {
-    /// `None` when it is for another database, or says what nobody knows.
-    fn role(&self) -> Option<Role> {
-        if let Some(databases) = &self.p {
-            let covers = |names: &Option<Names>| names.as_ref().is_some_and(Names::covers_this);
-            let writes = covers(&databases.rw) || covers(&databases.rwa);
-            return match (writes, covers(&databases.ro) || covers(&databases.roa)) {
-                (true, _) => Some(Role::Schema),
-                (false, true) => Some(Role::Read),
-                (false, false) => None,
-            };
+    /// `None` when it is for no database, or says what nobody knows.
+    fn rights(&self) -> Option<(Role, Scope)> {
+        if let Some(Databases { ro, rw, roa, rwa }) = &self.p {
+            let mut grants = Vec::new();
+            for (lists, role) in [([ro, roa], Role::Read), ([rw, rwa], Role::Schema)] {
+                let names = lists
+                    .into_iter()
+                    .flatten()
+                    .flat_map(|list| list.ns.iter().flatten());
+                grants.extend(names.map(|name| (name.clone(), role)));
+            }
+            return Some((grants.last()?.1, Scope::of_names(grants)));
         }
-        if self.id.as_ref().is_some_and(|id| id != DATABASE) {
-            return None;
-        }
-        match self.a.as_deref() {
-            None | Some("rw") => Some(Role::Schema),
-            Some("ro") => Some(Role::Read),
-            Some(_) => None,
-        }
+        let role = match self.a.as_deref() {
+            None | Some("rw") => Role::Schema,
+            Some("ro") => Role::Read,
+            Some(_) => return None,
+        };
+        let only = |name| Scope::of_names([(name, role)]);
+        Some((role, self.id.clone().map_or(Scope::DEFAULT, only)))
     }
 }
 

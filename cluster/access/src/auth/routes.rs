@@ -14,6 +14,11 @@ pub enum Need {
     Role(Role),
 }
 
+/// These routes name their databases themselves, and check the token's scope against those names.
+pub fn manages_databases(path: &str) -> bool {
+    path.starts_with("/admin/v1/databases") || path.starts_with("/v1/namespaces/")
+}
+
 /// A path that nobody thought of is not open.
 pub fn need(path: &str) -> Need {
     match path {
@@ -27,6 +32,9 @@ pub fn need(path: &str) -> Need {
         path if path == "/ui" || path.starts_with("/ui/") => Need::Nothing,
         // A token sees and kills its own sessions.
         "/admin/v1/activity" | "/admin/v1/kill" => Need::Role(Role::Read),
+        "/admin/v1/databases/fork" | "/admin/v1/databases/restore" => Need::Role(Role::Schema),
+        "/admin/v1/databases" => Need::Role(Role::Read),
+        "/admin/v1/databases/create" | "/admin/v1/databases/drop" => Need::Role(Role::Schema),
         path if path.starts_with("/admin/") => Need::Role(Role::Admin),
         _ => Need::Role(Role::Read),
     }

@@ -1,7 +1,7 @@
 //! The file that lists tokens.
 //!
 //! ```text
-//! # name role sha256 [last day]
+//! # name role sha256 [last day] [db=shop,blog_*]
 //! app write 5e884898da28047151d0e56f8dc6292773603d0d6aabbdd62a11ef721d1542d8 2027-03-19
 //! ```
 //!
@@ -18,7 +18,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
 use time::{Date, Month, OffsetDateTime};
 
-use super::Role;
+use super::{Role, Scope};
 
 /// Begins every token, so that one that lies around is recognised.
 const PREFIX: &str = "tgt_";
@@ -54,8 +54,17 @@ pub fn hash(token: &str) -> Hash {
     digest.as_ref().try_into().expect("SHA-256 has 32 bytes")
 }
 
-/// Reads a whole file. An error names the line.
+/// The entries of a file that are valid for `default`. An error names the line.
 pub fn parse(text: &str) -> Result<Vec<Entry>, String> {
+    let all = parse_scoped(text)?.into_iter();
+    Ok(all
+        .filter(|(_, scope)| scope.allows(super::scope::DEFAULT))
+        .map(|(entry, _)| entry)
+        .collect())
+}
+
+/// All entries of a file, each with its databases.
+pub fn parse_scoped(text: &str) -> Result<Vec<(Entry, Scope)>, String> {
     let (mut entries, mut names, mut hashes) = (Vec::new(), HashSet::new(), HashSet::new());
     for (index, line) in crate::files::without_bom(text).lines().enumerate() {
         let line = line.trim();
@@ -63,7 +72,7 @@ pub fn parse(text: &str) -> Result<Vec<Entry>, String> {
             continue;
         }
         let wrong = |why: String| format!("line {}: {why}", index + 1);
-        let entry: Entry = line.parse().map_err(wrong)?;
+        let (entry, scope) = parse_line(line).map_err(wrong)?;
         if !names.insert(entry.name.clone()) {
             return Err(wrong(format!("`{}` has a token already", entry.name)));
         }
@@ -73,9 +82,32 @@ pub fn parse(text: &str) -> Result<Vec<Entry>, String> {
                 entry.name
             )));
         }
-        entries.push(entry);
+        entries.push((entry, scope));
     }
     Ok(entries)
+}
+
+fn parse_line(line: &str) -> Result<(Entry, Scope), String> {
+    let (lists, words): (Vec<_>, Vec<_>) = line
+        .split_whitespace()
+        .partition(|word| word.starts_with("db="));
+    let entry: Entry = words.join(" ").parse()?;
+    let scope = match *lists {
+        [] => Scope::implied_by(entry.role),
+        [list] => limit(entry.role, &list["db=".len()..])?,
+        _ => return Err("has `db=` twice: separate the names with commas".to_owned()),
+    };
+    Ok((entry, scope))
+}
+
+/// The scope of a token of this role that is limited to a list such as `shop,blog_*`.
+pub fn limit(role: Role, list: &str) -> Result<Scope, String> {
+    match role {
+        Role::Admin => {
+            Err("the role `admin` has every database: use `schema` for a limited token".to_owned())
+        }
+        _ => list.parse(),
+    }
 }
 
 /// Why nobody can be called so.

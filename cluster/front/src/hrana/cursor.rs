@@ -9,6 +9,7 @@ use axum::http::{HeaderValue, Response, header};
 use tidegate_engine::Seq;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::result::ResultSet;
+use tidegate_node::mounted::InUse;
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
@@ -132,6 +133,7 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
     let CursorRequest { baton, batch } = CursorRequest::parse(&body)?;
     let held = body.decoded();
     key_of(&parts.headers, false)?;
+    let in_use = frontend.engine.acquire().await?;
     let stream = frontend
         .stream_for(
             &parts.headers,
@@ -153,6 +155,7 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
         reply: Reply::new(Dialect::Turso, frontend.reply_bytes_max),
         pieces,
         _held: held,
+        _in_use: in_use,
     };
     tokio::spawn(producer.run(stream, CursorRun::new(batch)));
     let first = body.recv().await.unwrap_or_default();
@@ -201,6 +204,7 @@ struct Producer {
     pieces: mpsc::Sender<Bytes>,
     /// Memory of its batch.
     _held: Option<Held>,
+    _in_use: Option<InUse>,
 }
 
 impl Producer {

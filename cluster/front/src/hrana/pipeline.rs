@@ -61,6 +61,7 @@ async fn run(
     let body = frontend.bodies.read(&parts.headers, body).await?;
     let mut pipeline = Pipeline::parse(&body)?;
     let key = key_of(&parts.headers, is_single(&pipeline.requests))?;
+    let _in_use = frontend.engine.acquire().await?;
     let mut stream = frontend
         .stream_for(&parts.headers, pipeline.baton.as_deref(), who, address)
         .await?;

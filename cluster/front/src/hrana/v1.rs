@@ -41,6 +41,7 @@ async fn run_statement(frontend: &Frontend, request: Request) -> Result<Reply, W
     let key = key_of(&parts.headers, true)?;
     let mut reply = start(frontend);
     let address = address_of(&parts.extensions);
+    let _in_use = frontend.engine.acquire().await?;
     let mut stream = frontend
         .stream_for(&parts.headers, None, &who, address)
         .await?;
@@ -61,6 +62,7 @@ async fn run_batch(frontend: &Frontend, request: Request) -> Result<Reply, WireE
     key_of(&parts.headers, false)?;
     let mut reply = start(frontend);
     let address = address_of(&parts.extensions);
+    let _in_use = frontend.engine.acquire().await?;
     let mut stream = frontend
         .stream_for(&parts.headers, None, &who, address)
         .await?;

@@ -17,6 +17,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::{Request as HttpRequest, State};
 use axum::http::{Response, header};
 use axum::response::IntoResponse;
+use futures_util::future::BoxFuture;
 use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 use std::borrow::Cow;
@@ -54,6 +55,21 @@ const NOT_LET_IN: u16 = 1008;
 /// Close code of a server that goes away.
 const GOING_AWAY: u16 = 1001;
 
+/// In a request's extensions: finds the connection's named database, once its client has authenticated.
+#[derive(Clone)]
+pub struct Lookup(Arc<dyn Fn() -> BoxFuture<'static, Found> + Send + Sync>);
+
+type Found = Result<Arc<Frontend>, WireError>;
+
+impl Lookup {
+    /// With this function.
+    pub fn new<F: Future<Output = Found> + Send + 'static>(
+        find: impl Fn() -> F + Send + Sync + 'static,
+    ) -> Self {
+        Self(Arc::new(move || Box::pin(find())))
+    }
+}
+
 /// `GET /`: a WebSocket if the client asks for one, a word of greeting otherwise.
 pub async fn or_greeting(
     State(frontend): State<Arc<Frontend>>,
@@ -74,10 +90,11 @@ pub async fn or_greeting(
         Err(rejection) => return rejection.into_response(),
     };
     let place = parts.extensions.remove::<Place>().map(Place::upgrade);
+    let lookup = parts.extensions.remove::<Lookup>();
     tokio::spawn(async move {
         let _place = place;
         if let Some(socket) = opening.open().await {
-            Connection::new(frontend, caller).run(socket).await;
+            Connection::new(frontend, caller).run(socket, lookup).await;
         }
     });
     response
@@ -139,7 +156,7 @@ impl Connection {
         }
     }
 
-    async fn run(mut self, mut socket: WebSocket) {
+    async fn run(mut self, mut socket: WebSocket, mut lookup: Option<Lookup>) {
         let (replies, mut answered) = mpsc::channel(REPLIES_MAX);
         self.replies = replies;
         let stopping = self.frontend.stopping.clone();
@@ -163,6 +180,15 @@ impl Connection {
                         Message::Close(_) => return say_goodbye(socket).await,
                         Message::Ping(_) | Message::Pong(_) | Message::Frame(_) => continue,
                     };
+                    if let Some(Lookup(find)) = lookup.take_if(|_| self.greeted) {
+                        match find().await {
+                            Ok(frontend) => self.frontend = frontend,
+                            Err(error) => {
+                                send(&mut socket, greeting(Some(error)).into()).await.ok();
+                                break (NOT_LET_IN, "the database is not available".into());
+                            }
+                        }
+                    }
                     match handled {
                         Ok(Some(now)) => {
                             if send(&mut socket, now.into()).await.is_err() { return }
@@ -192,6 +218,11 @@ impl Connection {
         // A client that reads nothing must not keep its connection slot.
         let closing = socket.send(Message::Close(Some(frame)));
         tokio::time::timeout(GOODBYE_MAX, closing).await.ok();
+        // Clients send requests right behind `hello`. Closing with those unread resets the connection, and loses the error.
+        if code == NOT_LET_IN {
+            drop((self, answered));
+            say_goodbye(socket).await;
+        }
     }
 
     /// Handles a message: an immediate reply, or `None` when a stream will answer.

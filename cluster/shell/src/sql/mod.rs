@@ -29,7 +29,8 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use encoding_rs::Encoding;
 
-use super::address::{Address, CLIENT_DEFAULT};
+use super::address::CLIENT_DEFAULT;
+use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, text, write_out};
 use client::{Answer, Call, Client, Refusal};
 use format::Mode;
@@ -51,7 +52,7 @@ const CHANGES: [&str; 4] = ["INSERT", "REPLACE", "UPDATE", "DELETE"];
 #[derive(Args)]
 pub struct SqlArgs {
     #[command(flatten)]
-    address: Address,
+    address: DatabaseAddress,
     /// Runs these statements and exits
     #[arg(short, long, value_name = "SQL")]
     command: Option<String>,

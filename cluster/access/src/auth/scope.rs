@@ -1,0 +1,137 @@
+//! The databases that a token may use. Rights follow names, whether or not a database has the name.
+
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use super::Role;
+
+/// The database that every cluster has.
+pub(super) const DEFAULT: &str = "default";
+const NAME_BYTES_MAX: usize = 64;
+const PATTERNS_MAX: usize = 256;
+
+/// A set of database names. As text it is a list such as `shop,blog_*`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scope(Extent);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Extent {
+    All,
+    Default,
+    Listed(Arc<[Grant]>),
+}
+
+#[derive(Debug, PartialEq, Eq)]
+struct Grant {
+    name: String,
+    is_prefix: bool,
+    role_max: Role,
+}
+
+impl Scope {
+    /// Every database.
+    pub const ALL: Self = Self(Extent::All);
+    /// Only `default`.
+    pub const DEFAULT: Self = Self(Extent::Default);
+
+    /// That of a token which names no database.
+    pub fn implied_by(role: Role) -> Self {
+        match role {
+            Role::Admin => Self::ALL,
+            _ => Self::DEFAULT,
+        }
+    }
+
+    /// Exactly these names, each with its highest role. Neither `*` nor an upper-case letter matches anything: an issuer
+    /// may take `Shop` and `shop` for two tenants.
+    pub(super) fn of_names(names: impl IntoIterator<Item = (String, Role)>) -> Self {
+        let grant = |(name, role_max)| Grant {
+            name,
+            is_prefix: false,
+            role_max,
+        };
+        Self(Extent::Listed(names.into_iter().map(grant).collect()))
+    }
+
+    /// True if the database may at least be read.
+    pub fn allows(&self, name: &str) -> bool {
+        self.role_in(name, Role::Read).is_some()
+    }
+
+    /// What a token of this role may do in a database.
+    pub fn role_in(&self, name: &str, role: Role) -> Option<Role> {
+        match &self.0 {
+            Extent::All => Some(role),
+            Extent::Default => name.eq_ignore_ascii_case(DEFAULT).then_some(role),
+            Extent::Listed(grants) => grants
+                .iter()
+                .filter(|grant| grant.covers(name))
+                .map(|grant| grant.role_max.min(role))
+                .max(),
+        }
+    }
+}
+
+impl Grant {
+    fn covers(&self, name: &str) -> bool {
+        // The tenant `d*` does not get `default` by accident.
+        let is_prefix = self.is_prefix && !name.eq_ignore_ascii_case(DEFAULT);
+        let compared = if is_prefix {
+            self.name.len()
+        } else {
+            name.len()
+        };
+        let folded = name.bytes().map(|byte| byte.to_ascii_lowercase());
+        folded.take(compared).eq(self.name.bytes())
+    }
+
+    fn parse(pattern: &str) -> Result<Self, String> {
+        let name = pattern.strip_suffix('*').unwrap_or(pattern);
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
+        if pattern.is_empty() || name.len() > NAME_BYTES_MAX || !name.bytes().all(is_allowed) {
+            return Err(format!(
+                "`{pattern}` is not a database name or pattern: use 1 to {NAME_BYTES_MAX} of a-z, 0-9, `_` and `-`, \
+                 with `*` only at the end"
+            ));
+        }
+        Ok(Self {
+            name: name.to_ascii_lowercase(),
+            is_prefix: name != pattern,
+            role_max: Role::Schema,
+        })
+    }
+}
+
+impl FromStr for Scope {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text.split(',').count() > PATTERNS_MAX {
+            return Err(format!(
+                "a token names at most {PATTERNS_MAX} databases: use a pattern such as `blog_*`"
+            ));
+        }
+        let grants: Arc<[Grant]> = text
+            .split(',')
+            .map(Grant::parse)
+            .collect::<Result<_, _>>()?;
+        Ok(match grants.iter().any(|grant| grant.name.is_empty()) {
+            true => Self::ALL,
+            false => Self(Extent::Listed(grants)),
+        })
+    }
+}
+
+impl fmt::Display for Scope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            Extent::All => f.write_str("*"),
+            Extent::Default => f.write_str(DEFAULT),
+            Extent::Listed(grants) => {
+                let pattern = |it: &Grant| it.name.clone() + if it.is_prefix { "*" } else { "" };
+                f.write_str(&Vec::from_iter(grants.iter().map(pattern)).join(","))
+            }
+        }
+    }
+}

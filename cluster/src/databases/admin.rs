@@ -1,0 +1,122 @@
+//! `/admin/v1/databases`: enabling, listing, creating and dropping. Any node takes these.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, State};
+use axum::http::Extensions;
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use tidegate_databases::{Databases, Done, Name, Order};
+
+use crate::auth::Role;
+use crate::front::authentication::{authorize_in, scope};
+use crate::front::error::WireError;
+
+pub(super) const BODY_BYTES_MAX: usize = 4 << 10;
+const REFRESH_MAX: Duration = Duration::from_secs(2);
+
+type Shared = State<Arc<Databases>>;
+type Answer<T = Done> = Result<Json<T>, WireError>;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Empty {}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Named {
+    name: Name,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Creation {
+    name: Name,
+    size_limit: Option<u64>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Setting {
+    name: Name,
+    /// Required, so that only `null` removes a limit.
+    #[serde(deserialize_with = "Option::deserialize")]
+    size_limit: Option<u64>,
+}
+
+pub(super) fn router(databases: Arc<Databases>) -> Router {
+    Router::new()
+        .route("/admin/v1/databases", get(list))
+        .route("/admin/v1/databases/enable", post(enable))
+        .route("/admin/v1/databases/create", post(create))
+        .route("/admin/v1/databases/drop", post(drop))
+        .route("/admin/v1/databases/set", post(set))
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .with_state(databases)
+}
+
+/// An empty body is an empty object.
+pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, WireError> {
+    let body = if body.trim_ascii().is_empty() {
+        b"{}"
+    } else {
+        body
+    };
+    serde_json::from_slice(body).map_err(|error| {
+        WireError::new(
+            "TIDEGATE_MALFORMED",
+            format!("invalid request body: {error}"),
+        )
+    })
+}
+
+async fn list(State(databases): Shared, extensions: Extensions) -> Answer<Value> {
+    if databases.parts().config.cluster.is_witness {
+        return Err(WireError::new(
+            "TIDEGATE_REFUSED",
+            "a witness holds no databases: ask another node",
+        ));
+    }
+    let is_enabled = databases.is_enabled();
+    // Without a primary, what this node knows is still of use.
+    let refreshed = async { tokio::time::timeout(REFRESH_MAX, databases.refresh()).await };
+    let is_current = !is_enabled || matches!(refreshed.await, Ok(Ok(())));
+    let (scope, mut all) = (scope(&extensions), databases.list());
+    all.retain(|it| scope.allows(it.row.name.as_str()));
+    Ok(Json(
+        json!({"enabled": is_enabled, "current": is_current, "databases": all}),
+    ))
+}
+
+async fn enable(State(databases): Shared, body: Bytes) -> Answer {
+    let Empty {} = parse(&body)?;
+    databases.order(Order::Enable).await.map(Json)
+}
+
+async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
+    let Creation { name, size_limit } = parse(&body)?;
+    authorize_in(&extensions, name.as_str(), Role::Schema)?;
+    databases
+        .order(Order::Create(name, size_limit))
+        .await
+        .map(Json)
+}
+
+async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
+    let Named { name } = parse(&body)?;
+    authorize_in(&extensions, name.as_str(), Role::Schema)?;
+    databases.order(Order::Drop(name)).await.map(Json)
+}
+
+async fn set(State(databases): Shared, body: Bytes) -> Answer {
+    let Setting { name, size_limit } = parse(&body)?;
+    databases
+        .order(Order::Limit(name, size_limit))
+        .await
+        .map(Json)
+}

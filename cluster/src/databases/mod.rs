@@ -1,0 +1,25 @@
+//! Named databases on the client listener: selecting one, its routes, and the routes that manage them.
+
+mod admin;
+mod copies;
+mod inspecting;
+mod namespaces;
+mod resolver;
+mod routing;
+mod selection;
+
+use std::sync::Arc;
+
+use axum::Router;
+use tidegate_databases::Databases;
+
+pub(crate) use resolver::Resolver;
+pub(crate) use routing::Shared;
+
+/// The routes that manage databases.
+pub(crate) fn router(databases: &Arc<Databases>) -> Router {
+    admin::router(databases.clone())
+        .merge(copies::router(databases.clone()))
+        .merge(namespaces::router(databases.clone()))
+        .merge(inspecting::router(databases.clone()))
+}

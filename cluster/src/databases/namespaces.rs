@@ -1,0 +1,159 @@
+//! `/v1/namespaces/…`: the admin routes of libSQL's server, for programs written against it.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, Path, State};
+use axum::http::Extensions;
+use axum::routing::{delete, get, post};
+use axum::{Json, Router};
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+use tidegate_databases::{DEFAULT, Databases, Done, Name, Order};
+use tidegate_node::blocking::blocking;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use super::admin::{BODY_BYTES_MAX, parse};
+use crate::auth::Role;
+use crate::config::units;
+use crate::front::authentication::authorize_in;
+use crate::front::closed;
+use crate::front::error::WireError;
+
+type Shared = State<Arc<Databases>>;
+type Answer<T = Done> = Result<Json<T>, WireError>;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Fork {
+    timestamp: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Deletion {
+    keep_backup: Option<bool>,
+}
+
+pub(super) fn router(databases: Arc<Databases>) -> Router {
+    Router::new()
+        .route("/v1/namespaces/{name}", delete(remove))
+        .route("/v1/namespaces/{name}/create", post(create))
+        .route("/v1/namespaces/{name}/fork/{to}", post(fork))
+        .route("/v1/namespaces/{name}/stats", get(stats))
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .with_state(databases)
+}
+
+async fn create(
+    State(databases): Shared,
+    Path(name): Path<String>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Answer {
+    let name = permitted(&databases, &extensions, &name, Role::Schema)?;
+    let mut settings: Map<String, Value> = parse(&body)?;
+    let size_limit = match settings.remove("max_db_size").unwrap_or_default() {
+        Value::Null => None,
+        Value::String(size) => Some(size),
+        other => Some(other.to_string()),
+    };
+    let size_limit = size_limit
+        .as_deref()
+        .map(units::bytes)
+        .transpose()
+        .map_err(malformed)?;
+    // Generated clients send every setting, with these values for those that are not used.
+    settings.retain(|_, value| !matches!(value, Value::Null | Value::Bool(false)));
+    if let Some(key) = settings.keys().next() {
+        return Err(malformed(format!(
+            "`{key}` is not supported: the only setting is `max_db_size`"
+        )));
+    }
+    databases
+        .order(Order::Create(name, size_limit))
+        .await
+        .map(Json)
+}
+
+async fn fork(
+    State(databases): Shared,
+    Path((from, to)): Path<(String, String)>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Answer {
+    let from = permitted(&databases, &extensions, &from, Role::Admin)?;
+    let Fork { timestamp } = parse(&body)?;
+    let (name, at) = (
+        Name::parse(&to)?,
+        timestamp.map(|time| format!("{}Z", time.trim_end_matches('Z'))),
+    );
+    if at
+        .as_ref()
+        .is_some_and(|at| OffsetDateTime::parse(at, &Rfc3339).is_err())
+    {
+        return Err(malformed(
+            "`timestamp` must be a time in UTC, such as 2027-03-19T12:00:00",
+        ));
+    }
+    databases
+        .order(Order::Fork { from, name, at })
+        .await
+        .map(Json)
+}
+
+async fn remove(
+    State(databases): Shared,
+    Path(name): Path<String>,
+    extensions: Extensions,
+    body: Bytes,
+) -> Answer {
+    let name = permitted(&databases, &extensions, &name, Role::Schema)?;
+    if parse::<Deletion>(&body)?.keep_backup == Some(false) {
+        return Err(malformed(
+            "the backups of a dropped database are kept until they expire: omit `keep_backup`",
+        ));
+    }
+    databases.order(Order::Drop(name)).await.map(Json)
+}
+
+async fn stats(
+    State(databases): Shared,
+    Path(name): Path<String>,
+    extensions: Extensions,
+) -> Answer<Value> {
+    let name = permitted(&databases, &extensions, &name, Role::Read)?;
+    let frontend = match name.as_str() {
+        DEFAULT => databases.parts().frontend.clone(),
+        _ => databases.find(&name).await?.frontend.clone(),
+    };
+    let _in_use = frontend.engine.acquire().await?;
+    let engine = frontend.engine.get().ok_or_else(closed)?;
+    let position = engine.head().borrow().seq.get();
+    let usage = blocking(move || engine.usage()).await?;
+    let id = frontend.status.borrow().cluster_id.clone();
+    Ok(Json(
+        json!({"id": id, "storage_bytes_used": usage.bytes, "replication_index": position}),
+    ))
+}
+
+/// The name, with `default` for its alias, if the sender has this role there.
+fn permitted(
+    databases: &Databases,
+    extensions: &Extensions,
+    name: &str,
+    role: Role,
+) -> Result<Name, WireError> {
+    let name = Name::parse(if databases.is_default(name) {
+        DEFAULT
+    } else {
+        name
+    })?;
+    authorize_in(extensions, name.as_str(), role)?;
+    Ok(name)
+}
+
+fn malformed(why: impl Into<String>) -> WireError {
+    WireError::new("TIDEGATE_MALFORMED", why)
+}

@@ -1,0 +1,191 @@
+//! Leads each request to its database, ahead of the fast path and of every router.
+//!
+//! A name is looked up only for a client that has shown its right to it. Routes that need no token therefore answer
+//! alike for every name, and a WebSocket finds its database after `hello`.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::extract::Request;
+use axum::response::Response;
+use axum::{Extension, Router};
+use tidegate_access::log_throttle::LogThrottle;
+use tidegate_databases::{Databases, Name};
+use tower::ServiceExt;
+
+use super::routing::{self, Shared};
+use super::selection;
+use crate::admin::Admin;
+use crate::auth::{Need, need};
+use crate::front::authentication::{Authentication, Selected};
+use crate::front::direct::{self, Pipeline};
+use crate::front::error::WireError;
+use crate::front::hrana::websocket::Lookup;
+use crate::front::listener::{Answer, Place, Routes};
+use crate::front::{self, error_reply};
+use crate::status::Role;
+
+/// See the module's head.
+pub(crate) struct Resolver {
+    databases: Arc<Databases>,
+    admin: Arc<Admin>,
+    auth: Option<Authentication>,
+    /// The routes of `default` and of the node.
+    default: Router,
+    named: Router,
+    /// Answers with the error in the request's extensions, so that a browser may read it.
+    refusing: Router,
+}
+
+impl Resolver {
+    pub(crate) fn new(shared: Shared, auth: Option<Authentication>, default: Router) -> Arc<Self> {
+        let databases = shared.databases.clone();
+        let frontend = databases.parts().frontend.clone();
+        let refuse = |Extension(error): Extension<WireError>| async move { error_reply(&error) };
+        let (admin, dashboard) = (shared.admin.clone(), shared.dashboard.clone());
+        let named = front::guarded(frontend.clone(), auth, routing::router(shared));
+        Arc::new(Self {
+            admin,
+            named: match dashboard {
+                Some(ui) => ui.admit_own_pages(named),
+                None => named,
+            },
+            refusing: front::guarded(frontend, None, Router::new().fallback(refuse)),
+            databases,
+            auth,
+            default,
+        })
+    }
+
+    /// For the client listener.
+    pub(crate) fn routes(self: Arc<Self>) -> Routes {
+        let frontend = self.databases.parts().frontend.clone();
+        direct::around(self.default.clone(), frontend, self.auth)
+            .preceded_by(move |request, place| self.divert(request, Some(place)))
+    }
+
+    /// For callers without a fast path, such as the local socket.
+    pub(crate) fn router(self: Arc<Self>) -> Router {
+        Router::new().fallback(move |mut request: Request| async move {
+            match self.divert(&mut request, None) {
+                Some(answer) => answer.await,
+                None => self.default.clone().oneshot(request).await,
+            }
+        })
+    }
+
+    /// `None` leaves the request to the routes of `default`.
+    fn divert(self: &Arc<Self>, request: &mut Request, place: Option<&Place>) -> Option<Answer> {
+        let is_enabled = self.databases.is_enabled();
+        let is_witness = self.databases.parts().config.cluster.is_witness;
+        match selection::select(request, &self.databases, is_enabled) {
+            Ok(Some(name)) if is_enabled => self.to_named(name, request, place),
+            Ok(Some(_)) if is_witness => Some(self.refuse(take(request, place), front::closed())),
+            Ok(Some(name)) => Some(Box::pin(
+                self.clone().refuse_name(name, take(request, place)),
+            )),
+            Ok(None) if is_enabled => {
+                if self.auth.is_some() {
+                    request.extensions_mut().insert(Selected::DEFAULT);
+                }
+                None
+            }
+            Ok(None) if !is_witness && selection::names_another(request, &self.databases) => {
+                Some(Box::pin(self.clone().ignore_name(take(request, place))))
+            }
+            Ok(None) => None,
+            Err(error) => Some(self.refuse(take(request, place), error)),
+        }
+    }
+
+    fn to_named(&self, name: Name, request: &mut Request, place: Option<&Place>) -> Option<Answer> {
+        request
+            .extensions_mut()
+            .insert(Selected(name.to_string().into()));
+        let databases = self.databases.clone();
+        if let Some(pipeline) = place.and_then(|place| Pipeline::take(request, place, self.auth)) {
+            return Some(Box::pin(async move {
+                Ok(pipeline.answer_in(routing::frontend(databases, name)).await)
+            }));
+        }
+        let path = request.uri().path();
+        match need(path) {
+            // The dashboard passes the name on to the node that it calls.
+            _ if path.starts_with("/ui/api/") => None,
+            _ if path.starts_with("/ui") => {
+                let error = routing::not_per_database(request);
+                Some(self.refuse(take(request, place), error))
+            }
+            Need::Nothing => None,
+            Need::Hello => {
+                let lookup =
+                    Lookup::new(move || routing::frontend(databases.clone(), name.clone()));
+                request.extensions_mut().insert(lookup);
+                None
+            }
+            Need::Role(_) => {
+                request.extensions_mut().insert(name);
+                Some(Box::pin(self.named.clone().oneshot(take(request, place))))
+            }
+        }
+    }
+
+    /// Released versions ignore the header, and so does a cluster without named databases.
+    async fn ignore_name(self: Arc<Self>, request: Request) -> Result<Response, Infallible> {
+        static WARNED: LogThrottle = LogThrottle::new();
+        if let Err(error) = self.check_informed().await {
+            return self.refuse(request, error).await;
+        }
+        if WARNED.is(None, selection::NAMESPACE) {
+            tracing::warn!(
+                "a client names a database by x-namespace or by its host, and gets `default`: after `tidegate db enable` \
+                 it will get the database that it names"
+            );
+        }
+        self.default.clone().oneshot(request).await
+    }
+
+    async fn refuse_name(
+        self: Arc<Self>,
+        name: Name,
+        request: Request,
+    ) -> Result<Response, Infallible> {
+        let why = format!(
+            "database `{name}` does not exist: this cluster has only `default` until `tidegate db enable` is run"
+        );
+        let error = self.check_informed().await.err();
+        self.refuse(
+            request,
+            error.unwrap_or(WireError::new("TIDEGATE_UNKNOWN_DATABASE", why)),
+        )
+        .await
+    }
+
+    /// An error if named databases are enabled, and this node had not heard of it.
+    async fn check_informed(&self) -> Result<(), WireError> {
+        let is_attached = self
+            .admin
+            .follower
+            .borrow()
+            .as_ref()
+            .is_some_and(|it| it.state.borrow().is_attached());
+        let would_know = is_attached || self.admin.status.borrow().role == Role::Primary;
+        if would_know && !self.databases.is_enabled() {
+            return Ok(());
+        }
+        self.databases.check_none_at_primary().await
+    }
+
+    fn refuse(&self, mut request: Request, error: WireError) -> Answer {
+        request.extensions_mut().insert(error);
+        Box::pin(self.refusing.clone().oneshot(request))
+    }
+}
+
+/// The request as a router expects it.
+fn take(request: &mut Request, place: Option<&Place>) -> Request {
+    if let Some(place) = place {
+        request.extensions_mut().insert(place.clone());
+    }
+    std::mem::take(request)
+}
