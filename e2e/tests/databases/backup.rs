@@ -1,6 +1,8 @@
 //! Imports, forks, archives and restores of named databases.
 
 use std::cell::{Cell, RefCell};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
@@ -8,6 +10,7 @@ use serde_json::json;
 use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, tidegate};
+use tidegate_e2e::s3::Store;
 use tokio::time::sleep;
 
 use crate::{
@@ -434,5 +437,31 @@ async fn a_replica_archives_if_it_is_the_uploader() -> Result<()> {
         place.wait_rows("a", rows).await?;
         wait_closed(&pair.primary.client(), "a").await?;
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn evicted_databases_reach_a_bucket_and_reading_them_makes_no_request() -> Result<()> {
+    let (mut place, requests) = (Place::new()?, Arc::new(AtomicUsize::new(0)));
+    let counted = requests.clone();
+    let store = Store::start(place.dir.path(), move |request| {
+        counted.fetch_add(request.key.contains("databases/").into(), Ordering::Relaxed);
+        None
+    })?;
+    place.to = store.folder().display().to_string();
+    let flags = store.flags()?.join(" ")
+        + " --backup-to s3://shop --backup-every 60s --databases-open-max 1 --databases-idle 300ms";
+    let (node, _dir) = lone(&Vec::from_iter(flags.split(' '))).await?;
+    for name in ["a", "b", "c"] {
+        insert(&create(&node.client(), name).await?).await?;
+    }
+    for name in ["a", "b", "c"] {
+        place.wait_rows(name, 1).await?;
+        wait_closed(&node.client(), name).await?;
+    }
+    let before = requests.load(Ordering::Relaxed);
+    wait_rows(&node.client().in_database("a"), 1).await?;
+    wait_closed(&node.client(), "a").await?;
+    ensure!(before > 0 && requests.load(Ordering::Relaxed) == before);
     Ok(())
 }
