@@ -21,6 +21,7 @@ pub mod cli;
 mod compaction;
 pub mod daemon;
 mod dashboard;
+mod databases;
 pub mod health;
 pub mod metrics;
 mod monitor;

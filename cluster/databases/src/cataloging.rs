@@ -161,6 +161,8 @@ impl Databases {
                 let is_live = view.state(id) == Some(State::Live);
                 ledger.checks.set_live(id, is_live);
                 ledger.update(id, now, |entry| {
+                    entry.is_dropped = entry.mark.is_some()
+                        && matches!(view.state(id), Some(State::Dropped | State::Gone));
                     if is_live && entry.mark.is_none() {
                         entry.fault.get_or_insert_with(absent);
                     } else {

@@ -200,6 +200,11 @@ impl Files {
         Ok(to)
     }
 
+    /// How many directories are quarantined.
+    pub(crate) fn quarantined(&self) -> usize {
+        std::fs::read_dir(self.root.join("quarantine")).map_or(0, Iterator::count)
+    }
+
     fn move_away(&self, id: Id, to: &Path) -> Result<()> {
         unless_absent(std::fs::remove_file(self.note_path(id)))?;
         unless_absent(std::fs::rename(self.dir(id), to))

@@ -17,11 +17,14 @@ use tidegate_replica::settings::Settings;
 use tidegate_replica::source::followers::Followers;
 use tokio::sync::{Semaphore, watch};
 
+use crate::archive_book::Archives;
 use crate::catalog::{State, View};
 use crate::files::{Files, Found};
 use crate::ledger::{Entry, Fault, Ledger};
 use crate::name::Id;
 use crate::places::Places;
+use crate::tally::Tally;
+use crate::uploads::Uploads;
 use crate::wire::Peers;
 
 /// A client waits so long for a database to open.
@@ -81,6 +84,9 @@ pub(crate) struct Host {
     pub files: Files,
     pub peers: Peers,
     pub places: Places,
+    pub archives: Archives,
+    pub uploads: Uploads,
+    pub tally: Tally,
     pub term: watch::Sender<Term>,
     pub view: watch::Sender<View>,
     ledger: Mutex<Ledger>,
@@ -114,6 +120,9 @@ impl Host {
             term: watch::Sender::new(Term::new(None)),
             view: watch::Sender::default(),
             ledger: Mutex::default(),
+            archives: Archives::default(),
+            uploads: Uploads::default(),
+            tally: Tally::default(),
             news: watch::Sender::default(),
             progress: watch::Sender::default(),
             stir: watch::Sender::default(),

@@ -57,9 +57,11 @@ impl Databases {
             .values()
             .filter(|it| it.is_linked(now))
             .map(|it| &it.node);
+        // A recovery by hand leaves slots of former members.
         let nodes = status
             .replicas
             .iter()
+            .filter(|_| status.control.is_none())
             .map(|it| &it.node)
             .chain(members)
             .chain(linked);

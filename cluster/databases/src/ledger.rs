@@ -3,6 +3,7 @@
 //! A change costs the same however many databases there are, and an idle node looks at none of them.
 
 mod checks;
+mod inspections;
 mod inventory;
 mod lags;
 mod replicas;
@@ -12,6 +13,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 pub use checks::Checks;
+pub use inspections::{Finding, Inspection, Inspections};
 pub use inventory::{Entry, Fault, Inventory, Mark, Mirror, Page};
 pub use lags::Lags;
 pub use replicas::{Replica, Replicas, Report, Verification};
@@ -34,6 +36,8 @@ pub struct Ledger {
     pub upstream: Upstream,
     /// On a replica.
     pub checks: Checks,
+    /// In either role.
+    pub inspections: Inspections,
 }
 
 impl Ledger {

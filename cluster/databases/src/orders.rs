@@ -134,6 +134,16 @@ impl Databases {
                     "was dropped",
                 )
             }
+            Order::Fork { from, name, at } => return self.fork(term, from, name, at).await,
+            Order::Restore(name, at) => return self.restore(term, name, Some(at)).await,
+            Order::Import {
+                name,
+                upload,
+                bytes,
+            } => return self.adopt(term, name, upload, bytes).await,
+            Order::Undrop(name) if self.needs_archive(&name) => {
+                return self.restore(term, name, None).await;
+            }
             Order::Undrop(name) => (self.undrop(term, name).await?, "is back"),
             Order::Limit(name, size_limit) => {
                 self.check_named(&name)?;

@@ -68,6 +68,8 @@ impl Databases {
         if timeout(budget / 2, finish).await.is_err() {
             tracing::warn!("a replica lacks this node's last commits to named databases");
         }
+        self.finish_archives(budget.saturating_sub(began.elapsed()) / 2)
+            .await;
         self.parts().tasks.stop();
         if !self
             .parts()
@@ -123,7 +125,8 @@ impl Databases {
         })
         .await?;
         let mut ledger = self.host.ledger();
-        let is_proven = std::mem::take(&mut ledger.checks.has_passed) && ledger.faults.is_empty();
+        let is_proven = ledger.checks.has_passed && ledger.faults.is_empty();
+        ledger.checks.void(Instant::now());
         ledger.upstream = Upstream::default();
         if self.parts().member == 0 {
             ledger.replicas = Replicas {
@@ -136,7 +139,9 @@ impl Databases {
             .faults
             .iter()
             .filter(|(id, it)| {
-                !matches!(it, Fault::Missing(_)) && ledger.own.get(**id).mark.is_some()
+                !matches!(it, Fault::Missing(_))
+                    && ledger.own.get(**id).mark.is_some()
+                    && !ledger.own.get(**id).is_dropped
             })
             .map(|(id, _)| *id)
             .collect();
@@ -181,6 +186,10 @@ impl Databases {
                 .spawn_until_stop("static in-sync set", self.clone().keep_static_set());
         }
         self.start_chores();
+        if let Some(config) = self.parts().config.backup.clone() {
+            self.host
+                .spawn_until_stop("database archives", self.clone().keep_archiving(config));
+        }
         loop {
             tokio::time::sleep(PERIOD).await;
             for database in self.resident() {
@@ -190,6 +199,10 @@ impl Databases {
                 .extract_if(|_, database| database.is_forgotten())
                 .collect();
             drop(forgotten);
+            self.host.uploads.expire();
+            let host = self.host.clone();
+            let sweep = move || host.tally.sweep(&host.files);
+            tokio::task::spawn_blocking(sweep).await.ok();
         }
     }
 

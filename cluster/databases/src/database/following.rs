@@ -101,6 +101,7 @@ impl Database {
             Ok::<(), Infallible>(())
         });
         let mut state = handle.state.clone();
+        self.host.tally.note_follower(state.clone());
         self.follower.send_replace(Some(handle));
         state
             .wait_for(|state| state.phase != Phase::Starting)
