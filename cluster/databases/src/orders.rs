@@ -105,6 +105,7 @@ impl Databases {
         let (row, what) = match order {
             Order::Enable => return self.enable().await,
             Order::Create(name, size_limit) => {
+                let size_limit = inherited_limit(&self.host.view.borrow(), &name, size_limit)?;
                 let empty = |dir: PathBuf| async {
                     Ok(blocking(move || Store::open(&dir)?.close()).await?)
                 };
@@ -482,6 +483,21 @@ fn check_room(view: &View, name: &Name, replaces: Option<Id>, max: usize) -> Res
         ))),
 
         _ => Ok(()),
+    }
+}
+
+/// A tenant that may drop and create its database must not shed its limit that way.
+fn inherited_limit(view: &View, name: &Name, asked: Option<u64>) -> Result<Option<u64>> {
+    let earlier = view
+        .rows
+        .values()
+        .filter(|row| row.name == *name && row.created_ms.is_some());
+    let last = earlier.max_by_key(|row| row.dropped_ms.unwrap_or(i64::MAX));
+    match last.and_then(|row| row.size_limit) {
+        Some(limit) if asked > Some(limit) && view.named(name).is_none() => Err(refused(format!(
+            "the name `{name}` keeps its size limit of {limit} bytes: create it without one, then run `tidegate db set`"
+        ))),
+        limit => Ok(asked.or(limit)),
     }
 }
 

@@ -192,3 +192,31 @@ async fn a_database_whose_files_are_gone_is_lost_and_not_empty() -> Result<()> {
         .await
         .map(drop)
 }
+
+#[tokio::test]
+async fn a_name_keeps_its_size_limit_across_a_drop() -> Result<()> {
+    let (node, _dir) = lone(&[]).await?;
+    let client = node.client();
+    order(
+        &client,
+        "create",
+        json!({"name": "shop", "size_limit": 500_000}),
+    )
+    .await?;
+    order(&client, "drop", json!({"name": "shop"})).await?;
+    let larger = order(
+        &client,
+        "create",
+        json!({"name": "shop", "size_limit": 900_000}),
+    )
+    .await;
+    assert!(
+        larger
+            .unwrap_err()
+            .to_string()
+            .contains("keeps its size limit")
+    );
+    create(&client, "shop").await?;
+    assert_eq!(listed(&client, "shop").await?["size_limit"], 500_000);
+    Ok(())
+}
