@@ -1,0 +1,147 @@
+"""A managed trio with named databases, for the scripts beside this one."""
+
+import math
+import statistics
+import sys
+import time
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from http.client import HTTPException
+from pathlib import Path
+from typing import Any, TypeVar
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "e2e"))
+
+from harness.hrana import CLOSE, execute, responses, rows_of
+from harness.servers import Node
+from harness.sessions import Rows, SqlError
+from harness.usage import memory_mib, status_number
+from harness.waiting import DEADLINE_SECONDS, wait_for
+
+FAILURES = (SqlError, OSError, HTTPException)
+TABLE = "CREATE TABLE IF NOT EXISTS items (id INTEGER PRIMARY KEY, v)"
+FILL = "REPLACE INTO items SELECT -value, hex(randomblob(40)) FROM generate_series(1, 100)"
+READ = "SELECT v FROM items WHERE id = -1"
+WRITE = "UPDATE items SET v = hex(randomblob(40)) WHERE id = -1"
+# A node that starts verifies every database.
+READY_SECONDS_MAX = 3600
+
+T = TypeVar("T")
+
+
+def names(start: int, end: int) -> list[str]:
+    return [f"d{number}" for number in range(start, end)]
+
+
+def run(node: Node, database: str, sql: str) -> Rows:
+    request = execute(sql)
+    reply = node.call(f"/db/{database}/v3/pipeline", {"requests": [request, CLOSE]})
+    return rows_of(responses(reply, request)[0]["result"])
+
+
+def order(node: Node, route: str, body: object) -> None:
+    reply = node.call(f"/admin/v1/databases/{route}", body)
+    if reply.status != 200 and reply.body["code"] != "TIDEGATE_DATABASE_EXISTS":
+        raise SqlError(reply.body["code"], reply.body["message"], route)
+
+
+def listed(node: Node) -> dict[str, Any]:
+    return {row["name"]: row for row in node.call("/admin/v1/databases").body["databases"]}
+
+
+def insist(attempt: Callable[..., T], *arguments: object) -> T:
+    """For what may run twice."""
+    deadline = time.monotonic() + DEADLINE_SECONDS
+    while True:
+        try:
+            return attempt(*arguments)
+        except FAILURES:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(0.02)
+
+
+def seconds(work: Callable[..., object], *arguments: object) -> float:
+    began = time.monotonic()
+    work(*arguments)
+    return time.monotonic() - began
+
+
+def spread(values: Iterable[float]) -> dict[str, float]:
+    ordered = sorted(values)
+    p99 = ordered[math.ceil(0.99 * len(ordered)) - 1]
+    return {"median": round(statistics.median(ordered), 3), "p99": round(p99, 3), "max": round(ordered[-1], 3)}
+
+
+def footprint(node: Node) -> dict[str, float]:
+    pid = node.process.pid
+    return {
+        "memory_mib": round(memory_mib(pid, "RssAnon"), 1),
+        "threads": status_number(pid, "Threads"),
+        "descriptors": len(list(Path(f"/proc/{pid}/fd").iterdir())),
+    }
+
+
+class Hosting:
+    def __init__(self, nodes: list[Node]) -> None:
+        self.nodes = nodes
+
+    def roles(self) -> list[Node]:
+        """The primary first."""
+        primary = wait_for("a primary", lambda: next(filter(Node.is_primary, self.nodes), None))
+        return sorted(self.nodes, key=lambda node: node is not primary)
+
+    def is_well(self) -> bool:
+        members = self.roles()[0].status().get("control", {}).get("members", [])
+        return [it["in_sync"] and it["votes"] for it in members] == [True] * 3 and all(map(Node.is_ready, self.nodes))
+
+    def wait_until(self, condition: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + READY_SECONDS_MAX
+        while not condition():
+            if time.monotonic() > deadline or any(node.process.poll() is not None for node in self.nodes):
+                raise RuntimeError("a node has exited, or does not become ready")
+            time.sleep(0.1)
+
+    def wait_well(self) -> list[Node]:
+        """Until all are ready and in sync. The primary first."""
+        self.wait_until(self.is_well)
+        return self.roles()
+
+    def wait_closed(self) -> None:
+        def are_closed() -> bool:
+            return not any(row["open"] for node in self.nodes for row in listed(node).values())
+
+        wait_for("all databases to close", are_closed, pause=1)
+
+    def create(self, databases: list[str], parallel: int = 8) -> None:
+        """Each has a table of 100 rows."""
+        primary = self.roles()[0]
+
+        def create_one(name: str) -> None:
+            insist(order, primary, "create", {"name": name})
+            insist(run, primary, name, TABLE)
+            insist(run, primary, name, FILL)
+
+        with ThreadPoolExecutor(parallel) as pool:
+            list(pool.map(create_one, databases))
+
+
+@contextmanager
+def hosting(program: str, *settings: str, route: Callable[[Node], str] = lambda it: it.peer_url) -> Iterator[Hosting]:
+    """`route` gives the address at which the others dial a node."""
+    nodes = [Node(f"node-{letter}", "--mode=managed", "--ack=1", *settings, program=program) for letter in "abc"]
+    peers = [f"--peer={node.name}={route(node)}" for node in nodes]
+    with ExitStack() as stack:
+        for node in nodes:
+            node.command += peers
+            stack.enter_context(node)
+        try:
+            trio = Hosting(nodes)
+            insist(order, trio.wait_well()[0], "enable", {})
+            trio.wait_well()
+            yield trio
+        except BaseException:
+            for node in nodes:
+                print(node.name, node.status(), node.log()[-3000:], sep="\n", file=sys.stderr)
+            raise
