@@ -584,11 +584,7 @@ impl Node {
         });
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
         let probes = probes.layer(Extension(self.members.clone()));
-        let others = probes.merge(
-            admin::router(admin.clone())
-                .layer(Extension(databases.clone()))
-                .layer(Extension(databases.clone())),
-        );
+        let others = probes.merge(admin::router(admin.clone()).layer(Extension(databases.clone())));
         let others = others.merge(crate::databases::router(databases));
         let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));

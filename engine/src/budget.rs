@@ -24,7 +24,7 @@ pub(crate) struct Pool {
 /// What one database holds of it.
 pub(crate) struct Account {
     pool: &'static Pool,
-    is_named: bool,
+    pub(crate) is_named: bool,
     bytes: AtomicUsize,
 }
 

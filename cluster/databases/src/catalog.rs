@@ -60,6 +60,8 @@ pub(crate) struct View {
     pub creating: BTreeSet<Id>,
     /// By the time of the drop.
     pub dropped: BTreeSet<(Option<i64>, Id)>,
+    /// A database has, or once had, the name in `mysql.database`. Its clients must never get `default` instead.
+    pub has_alias: bool,
     pub revision: i64,
     /// The catalog's position.
     pub position: u64,

@@ -148,6 +148,10 @@ impl Databases {
                 )
             });
             for (revision, row) in rows {
+                view.has_alias |= row
+                    .name
+                    .as_str()
+                    .eq_ignore_ascii_case(&self.parts().config.mysql.database);
                 view.put(revision, row);
             }
             view.position = position;

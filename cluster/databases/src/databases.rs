@@ -87,7 +87,7 @@ impl Databases {
 
     /// True for `default`, and for its alias `mysql.database` unless a named database had that name first.
     pub fn is_default(&self, name: &str) -> bool {
-        let is_taken = || Name::parse(name).is_ok_and(|name| self.row(&name).is_some());
+        let is_taken = || self.host.view.borrow().has_alias;
         name.eq_ignore_ascii_case(DEFAULT)
             || name.eq_ignore_ascii_case(&self.parts().config.mysql.database) && !is_taken()
     }

@@ -14,7 +14,12 @@ impl Databases {
     pub async fn check_none_at_primary(&self) -> Result<()> {
         let asking = async { self.host.peers.inventory(&self.primary_url()?).await };
         let answer = tokio::time::timeout(ASKING_MAX, asking).await;
-        let has_catalog = matches!(answer, Ok(Ok(all)) if all.get(Id::CATALOG).mark.is_some());
+        let front = &self.parts().frontend;
+        let has_catalog = match answer {
+            Ok(Ok(all)) => all.get(Id::CATALOG).mark.is_some(),
+            // It could answer nothing now, and the request would wait for the cluster that it joins.
+            _ => front.status.borrow().cluster_id.is_empty(),
+        };
         match has_catalog || self.is_enabled() {
             true => Err(not_ready("this node has not copied the list of databases yet").into()),
             false => Ok(()),

@@ -30,6 +30,13 @@ impl Retained {
         }
     }
 
+    /// Counts it in the named database of this other share from now on, if it fits there.
+    pub fn move_to(&mut self, mut other: Self) {
+        if other.own.is_some() && other.resize(FREE_BYTES + self.units * UNIT as usize) {
+            *self = other;
+        }
+    }
+
     /// Makes the share cover so many bytes. False where it cannot grow, and stays as it was.
     pub fn resize(&mut self, bytes: usize) -> bool {
         let units = bytes.saturating_sub(FREE_BYTES).div_ceil(UNIT as usize);

@@ -52,8 +52,14 @@ async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> 
         from
     };
     // A copy of the pages shows more than a query can: deleted rows, and internal tables.
+    // An earlier database of that name may have been another tenant's.
+    let role = if at.is_some() {
+        Role::Admin
+    } else {
+        Role::Schema
+    };
     for name in [&from, &name] {
-        authorize_in(&extensions, name.as_str(), Role::Schema)?;
+        authorize_in(&extensions, name.as_str(), role)?;
     }
     databases
         .order(Order::Fork { from, name, at })
@@ -63,7 +69,7 @@ async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> 
 
 async fn restore(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
     let Restore { name, at } = parse(&body)?;
-    authorize_in(&extensions, name.as_str(), Role::Schema)?;
+    authorize_in(&extensions, name.as_str(), Role::Admin)?;
     let order = match at {
         Some(at) => Order::Restore(name, at),
         None => Order::Undrop(name),

@@ -83,10 +83,10 @@ async fn fork(
     extensions: Extensions,
     body: Bytes,
 ) -> Answer {
-    let from = permitted(&databases, &extensions, &from, Role::Admin)?;
+    let from = permitted(&databases, &extensions, &from, Role::Schema)?;
     let Fork { timestamp } = parse(&body)?;
     let (name, at) = (
-        Name::parse(&to)?,
+        permitted(&databases, &extensions, &to, Role::Schema)?,
         timestamp.map(|time| format!("{}Z", time.trim_end_matches('Z'))),
     );
     if at

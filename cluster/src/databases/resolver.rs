@@ -131,11 +131,14 @@ impl Resolver {
     }
 
     /// Released versions ignore the header, and so does a cluster without named databases.
-    async fn ignore_name(self: Arc<Self>, request: Request) -> Result<Response, Infallible> {
+    async fn ignore_name(self: Arc<Self>, mut request: Request) -> Result<Response, Infallible> {
         static WARNED: LogThrottle = LogThrottle::new();
         if let Err(error) = self.check_informed().await {
             return self.refuse(request, error).await;
         }
+        request
+            .extensions_mut()
+            .insert(crate::front::hrana::websocket::NameIgnored);
         if WARNED.is(None, selection::NAMESPACE) {
             tracing::warn!(
                 "a client names a database by x-namespace or by its host, and gets `default`: after `tidegate db enable` \

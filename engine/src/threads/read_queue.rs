@@ -114,10 +114,16 @@ impl ReadQueue {
             0 => read.class as usize,
             _ => FOR_MEMORY,
         };
+        // A named database's share is for all its lines together.
+        let others = if self.account.is_named {
+            state.bytes() - state.lines[index].bytes
+        } else {
+            0
+        };
         let line = &mut state.lines[index];
         let is_full = |line: &Line| {
             let too_large = !line.reads.is_empty()
-                && line.bytes + read.bytes > self.account.allowance(self.bytes_max);
+                && others + line.bytes + read.bytes > self.account.allowance(self.bytes_max);
             too_large || line.reads.len() >= self.entries_max
         };
         if is_full(line) {

@@ -32,7 +32,7 @@ pub fn need(path: &str) -> Need {
         path if path == "/ui" || path.starts_with("/ui/") => Need::Nothing,
         // A token sees and kills its own sessions.
         "/admin/v1/activity" | "/admin/v1/kill" => Need::Role(Role::Read),
-        "/admin/v1/databases/fork" | "/admin/v1/databases/restore" => Need::Role(Role::Schema),
+        "/admin/v1/databases/fork" => Need::Role(Role::Schema),
         "/admin/v1/databases" => Need::Role(Role::Read),
         "/admin/v1/databases/create" | "/admin/v1/databases/drop" => Need::Role(Role::Schema),
         path if path.starts_with("/admin/") => Need::Role(Role::Admin),

@@ -59,6 +59,10 @@ const GOING_AWAY: u16 = 1001;
 #[derive(Clone)]
 pub struct Lookup(Arc<dyn Fn() -> BoxFuture<'static, Found> + Send + Sync>);
 
+/// In a request's extensions: it names a database, and gets `default` only for as long as there are no others.
+#[derive(Clone, Copy)]
+pub struct NameIgnored;
+
 type Found = Result<Arc<Frontend>, WireError>;
 
 impl Lookup {
@@ -91,10 +95,13 @@ pub async fn or_greeting(
     };
     let place = parts.extensions.remove::<Place>().map(Place::upgrade);
     let lookup = parts.extensions.remove::<Lookup>();
+    let ignored = parts.extensions.remove::<NameIgnored>();
     tokio::spawn(async move {
         let _place = place;
         if let Some(socket) = opening.open().await {
-            Connection::new(frontend, caller).run(socket, lookup).await;
+            Connection::new(frontend, caller)
+                .run(socket, lookup, ignored)
+                .await;
         }
     });
     response
@@ -156,7 +163,12 @@ impl Connection {
         }
     }
 
-    async fn run(mut self, mut socket: WebSocket, mut lookup: Option<Lookup>) {
+    async fn run(
+        mut self,
+        mut socket: WebSocket,
+        mut lookup: Option<Lookup>,
+        ignored: Option<NameIgnored>,
+    ) {
         let (replies, mut answered) = mpsc::channel(REPLIES_MAX);
         self.replies = replies;
         let stopping = self.frontend.stopping.clone();
@@ -174,6 +186,10 @@ impl Connection {
             tokio::select! {
                 message = socket.next(), if outstanding < OUTSTANDING_MAX && !is_stopping => {
                     let Some(Ok(message)) = message else { return };
+                    let engine = ignored.and_then(|_| self.frontend.engine.get());
+                    if engine.is_some_and(|it| *it.has_databases().borrow()) {
+                        break (GOING_AWAY, "named databases were enabled: connect again".into());
+                    }
                     let handled = match &message {
                         Message::Text(text) => self.take(text.as_bytes()),
                         Message::Binary(_) => Err(Malformed("binary messages are not supported".into())),

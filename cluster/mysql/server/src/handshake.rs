@@ -250,6 +250,12 @@ impl Proof<'_> {
             wire.send(|out| out.extend(SAY_IT)).await?;
             let said = login::said(&wire.login_packet().await?).unwrap_or_default();
             return Ok(match authenticator.identify_scoped(Some(&said)) {
+                Ok((_, scope))
+                    if self.server.enabled().is_none()
+                        && !scope.allows(tidegate_databases::DEFAULT) =>
+                {
+                    Err(Unknown::Wrong)
+                }
                 Ok((who, _)) if is_called(&who, &login.user) => Ok((who, Credential::Said(said))),
                 Ok(_) => Err(Unknown::Wrong),
                 Err(why) => Err(why),

@@ -27,7 +27,7 @@ pub struct Prepared {
     text_bytes: usize,
     /// and of all that they keep.
     bytes: usize,
-    memory: Retained,
+    pub(super) memory: Retained,
 }
 
 struct One {

@@ -17,7 +17,7 @@ use tidegate_mysql_wire::words::each_word;
 
 use super::MysqlServer;
 use super::database_orders::is_order;
-use super::error::{no_database, unknown_database, wrong_database_name};
+use super::error::{ends_transaction, no_database, unknown_database, wrong_database_name};
 use super::mentions::{Mentions, reads_database_variable};
 use super::session::Session;
 use super::transaction::Lost;
@@ -297,7 +297,13 @@ impl Session {
             Ok(()) => self.start(Some(read_only), snapshot).await,
             failed => failed,
         };
-        begun.inspect_err(|_| self.lost = Some(Lost::Untold))
+        begun.inspect_err(|error| {
+            self.lost = Some(if ends_transaction(error) {
+                Lost::Told
+            } else {
+                Lost::Untold
+            })
+        })
     }
 
     /// Its database is gone, or no longer the token's. So are its transaction and its locks.
@@ -336,6 +342,9 @@ impl Session {
         }
         self.restoring = Default::default();
         self.activity.set_database(server.tenant());
+        for memory in [&mut self.prepared.memory, &mut self.user_variables.memory] {
+            memory.move_to(server.front.bodies.retained());
+        }
         self.server = server;
         self.note_new_snapshot();
         self.take_role(self.client.who.role);

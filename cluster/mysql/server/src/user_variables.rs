@@ -68,7 +68,7 @@ pub struct UserVariables {
     /// Values of a SET that has not succeeded yet.
     staged: BTreeMap<String, UserValue>,
     bytes: usize,
-    memory: Retained,
+    pub(super) memory: Retained,
 }
 
 /// True for `@x`, false for `@@x` and other names.
