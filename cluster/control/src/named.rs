@@ -40,6 +40,9 @@ pub trait NamedDatabases: Send + Sync {
     /// The open ones. Do not keep them.
     fn engines(&self) -> Vec<Arc<Engine>>;
 
+    /// On the primary: this replica lacks little, and has no fault.
+    fn is_near(&self, node: &str) -> bool;
+
     /// On the primary: this replica has the head of every database.
     fn is_level(&self, node: &str) -> bool;
 

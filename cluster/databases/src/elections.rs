@@ -93,6 +93,14 @@ impl NamedDatabases for Databases {
             .collect()
     }
 
+    fn is_near(&self, node: &str) -> bool {
+        let replicas = &self.host.ledger().replicas;
+        replicas
+            .seen(Instant::now())
+            .iter()
+            .any(|it| replicas.all[&it.member].node == node && it.is_near && !it.is_unfit)
+    }
+
     fn is_level(&self, node: &str) -> bool {
         let head = |it: &Arc<crate::Database>| {
             Some((it.id, it.frontend.engine.get()?.head().borrow().seq.get()))

@@ -27,6 +27,8 @@ const REST_MAX: Duration = Duration::from_secs(1);
 const LEVEL_MAX: Duration = Duration::from_secs(5);
 /// Open transactions hold a handover up for so long.
 const TRANSACTIONS_MAX: Duration = Duration::from_secs(1);
+/// So do named databases that the next primary has yet to attach to.
+const NAMED_MAX: Duration = Duration::from_secs(1);
 /// And then statements that are under way.
 const ANSWERS_MAX: Duration = Duration::from_millis(500);
 /// Less than clients wait: where a handover is stuck, transactions that read begin again.
@@ -216,6 +218,14 @@ impl RoleKeeper {
                 self.parts.id
             ));
         }
+        if let Some(named) = self.named() {
+            wait_while(NAMED_MAX, || !named.is_near(to)).await;
+            if !named.is_near(to) {
+                return Err(format!(
+                    "{to} is behind in named databases, so it cannot take over yet: see `tidegate status`"
+                ));
+            }
+        }
         let why = format!("{to} takes over; {IN_A_MOMENT}");
         let any = |holds: fn(&Engine) -> bool| {
             holds(&engine)
@@ -227,6 +237,11 @@ impl RoleKeeper {
         if self.parts.status.borrow().control.is_some() {
             engine.wind_down(&why, WINDING_DOWN_MAX);
             wait_while(TRANSACTIONS_MAX, || any(Engine::has_work_under_way)).await;
+        }
+        if let Some(named) = self.named() {
+            // A fenced database takes no new stream.
+            engine.wind_down(&why, WINDING_DOWN_MAX);
+            wait_while(NAMED_MAX, || !named.is_level(to)).await;
         }
         engine.fence(&why);
         // What has passed the fence is answered while the lease lasts; afterwards it would be indeterminate.
