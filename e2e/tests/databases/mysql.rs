@@ -232,6 +232,13 @@ async fn a_session_outlasts_the_closing_and_the_replacement_of_its_database() ->
     busy.check("COMMIT\nSELECT * FROM t => kept\nBEGIN\nDELETE FROM t")
         .await?;
     let (mut other, mut idle) = (cluster.connect("").await?, cluster.connect("b").await?);
+    let mut hiding = cluster.connect("a").await?;
+    hiding.check("CREATE TEMPORARY TABLE t (x INT)").await?;
+    other
+        .check("DROP DATABASE a\nCREATE DATABASE a\nCREATE TABLE a.t SELECT 5 AS x")
+        .await?;
+    assert!(hiding.check("DELETE FROM t").await.is_err());
+    other.check("SELECT x FROM a.t => 5").await?;
     other.check("DROP DATABASE b").await?;
     idle.check("SELECT * FROM t => !1049\nSELECT 1 => 1")
         .await?;

@@ -162,6 +162,7 @@ impl Session {
         self.send(databases, Order::Drop(parsed), "DROP DATABASE", name)
             .await?;
         if is_there {
+            self.temporary.clear();
             self.abandon();
         }
         self.selection.was_dropped |= self

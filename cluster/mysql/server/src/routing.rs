@@ -139,6 +139,9 @@ impl Session {
                 found => found?,
             };
             self.move_to(server).await?;
+            if self.dropped_locks {
+                self.rows()?;
+            }
         }
         if binds {
             (self.selection.is_unbound, self.transaction.unbound) = (false, None);
@@ -312,7 +315,7 @@ impl Session {
             self.lost = Some(Lost::Untold);
         }
         self.is_locked = false;
-        self.temporary.clear();
+
         self.enter(self.root.without_database());
     }
 
@@ -337,6 +340,11 @@ impl Session {
             .temporary_elsewhere
             .extract_if(.., |claim| claim.is_of(&server))
             .collect();
+        // They hid tables of the same names, which its next statement would now change.
+        self.dropped_locks |= self
+            .temporary_elsewhere
+            .iter()
+            .any(|claim| claim.database() == server.name());
         if let Some(page) = &mut self.empty_page {
             page.query = None;
         }

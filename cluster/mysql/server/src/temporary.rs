@@ -64,6 +64,11 @@ impl Claims {
 }
 
 impl Claim {
+    /// The name of its database.
+    pub fn database(&self) -> Option<&str> {
+        self.server.name()
+    }
+
     /// True for a table in this server's database.
     pub fn is_of(&self, server: &Arc<MysqlServer>) -> bool {
         Arc::ptr_eq(&self.server, server)
