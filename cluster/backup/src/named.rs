@@ -22,23 +22,23 @@ pub fn place(to: &str) -> String {
 /// The nonce of the epoch record of this state, if the archive ends there. Reads two objects at most.
 pub fn ends_at(folder: &Folder, mark: Mark) -> Result<Option<[u8; 16]>, Error> {
     let bases = folder.marks(BASES)?;
-    let opening = if bases.contains(&mark) {
+    // A later epoch may go on from any position.
+    let segments = folder.list_segments(Seq::ZERO)?;
+    let is_later = |it: &Mark| (it.epoch, it.at) > (mark.epoch, mark.at);
+    if bases.is_empty() || segments.contains(&mark) || bases.iter().chain(&segments).any(is_later) {
+        return Ok(None);
+    }
+    let last = segments.iter().rfind(|it| it.epoch == mark.epoch);
+    let last = last.map(|it| folder.segment(*it)).transpose()?.flatten();
+    let end = last
+        .as_ref()
+        .and_then(|it| it.link.end())
+        .map(|it| it.position);
+    let opening = if bases.contains(&mark) && end <= Some(mark.at.get()) {
         Some(folder.base_backup(BASES, mark)?.base.opening)
     } else {
-        let segments = folder.list_segments(bases.last().map_or(Seq::ZERO, |base| base.at))?;
-        let last = segments
-            .iter()
-            .rfind(|it| it.epoch == mark.epoch && !bases.is_empty());
-        let last = last
-            .map(|last| folder.segment(*last))
-            .transpose()?
-            .flatten();
-        last.filter(|it| {
-            it.link
-                .end()
-                .is_some_and(|end| end.position == mark.at.get())
-        })
-        .map(|it| it.link.opening)
+        last.filter(|_| end == Some(mark.at.get()))
+            .map(|it| it.link.opening)
     };
     Ok(opening
         .and_then(|text| u128::from_str_radix(&text, 16).ok())

@@ -1,5 +1,7 @@
 //! A cluster's named databases as a backup destination has them, for restores without a running cluster. It blocks.
 
+mod past;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -8,7 +10,6 @@ use tidegate_backup::destination::Destination;
 use tidegate_backup::folder::{BASES, Folder};
 use tidegate_backup::plan::{Plan, Point, Target};
 use tidegate_backup::restore::{self, Becomes};
-use tidegate_backup::scratch::Scratch;
 use tidegate_backup::{Error, catch_up, gaps};
 use tidegate_engine::clock;
 
@@ -19,7 +20,10 @@ use crate::name::{Id, Name};
 /// Lies among the named databases until `default` is restored too, so that a second attempt may remove them.
 const UNFINISHED: &str = "restoring";
 
-/// The latest archived catalog of a cluster.
+/// Databases that one warning names.
+const NAMED_MAX: usize = 5;
+
+/// An archived catalog of a cluster.
 pub struct Archived {
     /// The catalog's own archive.
     pub catalog: Folder,
@@ -85,27 +89,13 @@ pub(crate) fn warnings(
 }
 
 impl Archived {
-    /// `None` if the cluster has archived no catalog. `destination` is at [`tidegate_backup::named::place`].
+    /// The latest, if the cluster has archived one. `destination` is at [`tidegate_backup::named::place`].
     pub fn read(destination: &Destination, cluster: &str) -> Result<Option<Self>, Error> {
         let catalog = Folder::new(destination, &Id::CATALOG.cluster_id(cluster).to_string());
         if catalog.is_unfinished()? {
             return Ok(None);
         }
-        let scratch = Scratch::temporary()?;
-        let staged = Plan::to(&catalog, Target::End)
-            .and_then(|plan| restore::stage(&catalog, &plan, scratch.dir()));
-        let (copy, _) = staged.map_err(|error| error.within("the catalog of named databases"))?;
-        let rows = copy
-            .store()
-            .reader()
-            .and_then(|mut it| catalog::read(&mut it, 0))
-            .map_err(Error::failed)?;
-        let mut rows: Vec<Row> = rows
-            .into_iter()
-            .map(|(_, row)| row)
-            .filter(|row| row.created_ms.is_some())
-            .collect();
-        rows.sort_by_key(|row| row.created_ms);
+        let rows = past::rows(&catalog, u64::MAX)?;
         Ok(Some(Self { catalog, rows }))
     }
 
@@ -135,27 +125,31 @@ impl Archived {
             .map(|row| (&row.name, row))
             .collect();
         let (mut planned, mut missing) = (Vec::new(), Vec::new());
+        let mut idle = Vec::new();
         for (name, row) in live {
             let (folder, label) = (self.folder(row), format!("database `{name}`"));
             match Plan::within(&folder, target, epoch) {
                 Ok(plan) => {
-                    told.extend(
-                        warnings(&folder, &plan, at)?
-                            .iter()
-                            .map(|why| format!("{label}: {why}")),
-                    );
+                    for why in warnings(&folder, &plan, at)? {
+                        if why.starts_with("the archive ends at") {
+                            idle.push(name);
+                        } else if !told.contains(&why) || !why.contains("time zone") {
+                            told.push(format!("{label}: {why}"));
+                        }
+                    }
                     planned.push(Planned {
                         row: row.clone(),
                         plan,
                     });
                 }
-                Err(Error::NotRecoverable(why)) if begins_after(&folder, target)? => {
+                Err(Error::NotRecoverable(why)) if begins_after(&folder, target, epoch)? => {
                     told.push(format!("{label} is NOT restored: {why}"));
                     missing.push(name.clone());
                 }
                 Err(error) => return Err(error.within(&label)),
             }
         }
+        told.extend(ending_early(&idle));
         Ok((planned, missing))
     }
 
@@ -229,12 +223,25 @@ impl Archived {
     }
 }
 
-/// Its first base backup was not finished at the target.
-fn begins_after(folder: &Folder, target: Target) -> Result<bool, Error> {
+/// One warning for all archives that end before the requested time.
+fn ending_early(names: &[&Name]) -> Option<String> {
+    let shown = names.iter().take(NAMED_MAX).map(|name| format!("`{name}`"));
+    let mut list = shown.reduce(|list, name| format!("{list}, {name}"))?;
+    if names.len() > NAMED_MAX {
+        list = format!("{list} and {} more", names.len() - NAMED_MAX);
+    }
+    Some(format!(
+        "nothing is archived after the requested time for {list}, which is normal for an idle database: commits that were not archived, if any, are missing"
+    ))
+}
+
+/// Its first base backup was not finished at the target, or in this epoch.
+fn begins_after(folder: &Folder, target: Target, epoch: u64) -> Result<bool, Error> {
     match folder.list_bases(BASES)?.first() {
         None => folder.is_unfinished(),
         Some(first) => Ok(folder.kept()?.is_empty()
-            && !target.admits(Point::of(&folder.base_backup(BASES, *first)?))),
+            && (first.epoch.get() > epoch
+                || !target.admits(Point::of(&folder.base_backup(BASES, *first)?)))),
     }
 }
 

@@ -79,6 +79,16 @@ impl Databases {
         true
     }
 
+    /// This primary has commits that the archive is not known to have, whichever node writes it.
+    pub(crate) fn awaits_archive(&self, id: Id) -> bool {
+        let mark = self.host.ledger().own.get(id).sound_mark();
+        let book = self.host.archives.book();
+        self.parts().config.backup.is_some()
+            && mark.is_some_and(|mark| {
+                book.reach.get(&id) != Some(&(mark.epoch, mark.seq)) || book.damaged.contains(&id)
+            })
+    }
+
     /// After the last commit of a node that stops.
     pub(crate) async fn finish_archives(&self, budget: Duration) {
         let began = Instant::now();
@@ -163,8 +173,11 @@ impl Databases {
 
     async fn attend_archive(self: Arc<Self>, config: BackupConfig, id: Id, writes: bool) {
         let (state, archives) = (self.host.view.borrow().state(id), &self.host.archives);
+        let is_awaited = archives.book().urgent.contains(&id);
         match state {
-            Some(State::Live | State::Dropped) => {
+            Some(State::Live | State::Dropped | State::Creating)
+                if state != Some(State::Creating) || is_awaited =>
+            {
                 if let Err(why) = self.archive(&config, id, writes).await {
                     archives.book().problems.insert(id, why);
                     tokio::time::sleep(RETRY).await;

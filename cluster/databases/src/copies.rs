@@ -138,6 +138,24 @@ impl Databases {
         Ok(done(self.create(term, new, build).await?, &what))
     }
 
+    /// Waits a while for the archive of `default` to cover the target. Gives the epoch and position before the wait.
+    async fn await_default_archive(&self, target: Target) -> Option<(u64, u64)> {
+        let frontend = &self.parts().frontend;
+        let head = frontend.engine.get()?.head().borrow().seq.get();
+        let mut status = frontend.status.clone();
+        let epoch = status.borrow().epoch;
+        let covered = status.wait_for(|status| {
+            status.backup.as_ref().is_some_and(|it| match target {
+                Target::Second(second) if it.recoverable_ms / 1000 > second => true,
+                Target::Position(asked) => it.position >= asked.min(head),
+                _ => it.position >= head,
+            })
+        });
+        // This archive cannot be hurried, so the wait exceeds the default `backup.every`.
+        tokio::time::timeout(3 * WAIT_MAX, covered).await.ok();
+        Some((epoch, head))
+    }
+
     async fn source(&self, name: &Name, at: Option<String>) -> Result<Source> {
         let at = at
             .as_deref()
@@ -162,16 +180,19 @@ impl Databases {
             {
                 return Err(refused("the position belongs to another database"));
             }
+            let head = self.await_default_archive(target).await;
             let open = move || {
                 Ok(Folder::new(
                     &destination::connect(&config.to, &config.access)?,
                     &cluster,
                 ))
             };
-            (off_thread(open).await, None, None)
+            (off_thread(open).await, None, head)
         } else {
             let row = resolve(self.host.view.borrow().rows.values(), name, at.as_ref()).cloned();
-            let message = format!("no database was named `{name}` at that time or position");
+            let message = format!(
+                "no database was named `{name}` at that time or position. If a failover has lost it, use `tidegate restore DESTINATION --database {name} --at TIME --file FILE`, then `tidegate db import`"
+            );
             let row = row.ok_or_else(|| WireError::new(unknown(name).code, message))?;
             let head = self.host.ledger().own.get(row.id).sound_mark();
             self.flush_archive(row.id, 2 * WAIT_MAX).await;

@@ -224,17 +224,18 @@ impl Databases {
         }
     }
 
-    /// The new rows of databases that nobody is creating any more, or that were dropped long enough ago.
+    /// The new rows of databases that nobody is creating any more, or that were dropped long enough ago and are archived.
     fn expired(&self, view: &View) -> Vec<Row> {
         let keep_ms = i64::try_from(self.parts().extra.databases.keep_dropped.as_millis())
             .unwrap_or(i64::MAX);
-        let (building, now_ms) = (lock(&self.building), clock::now_ms());
+        let (building, now_ms) = (lock(&self.building).clone(), clock::now_ms());
         let abandoned = view.creating.iter().filter(|id| !building.contains(id));
         let old = view
             .dropped
             .iter()
             .take_while(|(at, _)| *at < Some(now_ms.saturating_sub(keep_ms)))
-            .map(|(_, id)| id);
+            .map(|(_, id)| id)
+            .filter(|id| !self.awaits_archive(**id));
         let gone = |row: &Row| Row {
             state: State::Gone,
             dropped_ms: row.dropped_ms.or(Some(now_ms)),

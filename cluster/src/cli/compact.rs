@@ -104,7 +104,7 @@ async fn follow(node: &Node, id: &Value) -> Result<Value, Failure> {
         Ok((_, text)) => match serde_json::from_str::<Value>(&text) {
             Ok(report) if report["id"] == *id => Ok(report),
             _ => Err(lost(
-                "the node has restarted or changed its role, and no longer reports this compaction",
+                "the node no longer reports this compaction: it has restarted or changed its role, or the database was dropped",
             )),
         },
         Err(_) => Err(lost(&format!(

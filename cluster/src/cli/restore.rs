@@ -207,14 +207,22 @@ fn check(
     Ok(())
 }
 
+/// The catalog that `--at` and `--epoch` ask for.
+fn catalog(args: &RestoreArgs, cluster: &str) -> Result<Option<Archived>, Failure> {
+    Archived::read(&args.store.open_named(&args.from)?, cluster)
+        .map_err(Failure::failed)?
+        .map(|it| it.rewind(args.at.as_ref(), args.epoch))
+        .transpose()
+        .map_err(Failure::failed)
+}
+
 /// `None` if the destination has no catalog of this cluster.
 fn plan_all(
     args: &RestoreArgs,
     cluster: &str,
     warnings: &mut Vec<String>,
 ) -> Result<Option<Named>, Failure> {
-    let archived =
-        Archived::read(&args.store.open_named(&args.from)?, cluster).map_err(Failure::failed)?;
+    let archived = catalog(args, cluster)?;
     let how = (args.epoch.unwrap_or(u64::MAX), args.prove);
     archived
         .map(|it| Named::plan(it, args.at.as_ref(), how, warnings))
@@ -232,8 +240,7 @@ fn folder_of(
         args.store.open_named(&args.from)?,
     );
     let all = tidegate_backup::named::clusters(&root, &named).map_err(Failure::usage)?;
-    let archived =
-        Archived::read(&named, cluster(args, all, warnings)?.cluster()).map_err(Failure::failed)?;
+    let archived = catalog(args, cluster(args, all, warnings)?.cluster())?;
     let found =
         archived.and_then(|it| Some(it.folder(resolve(it.rows.iter(), name, args.at.as_ref())?)));
     let when = if args.at.is_some() {

@@ -465,3 +465,113 @@ async fn evicted_databases_reach_a_bucket_and_reading_them_makes_no_request() ->
     ensure!(before > 0 && requests.load(Ordering::Relaxed) == before);
     Ok(())
 }
+
+#[tokio::test]
+async fn an_abandoned_period_is_restored_only_on_request() -> Result<()> {
+    let place = Place::new()?;
+    let mut pair =
+        pair(&place.flags("--ack 0 --lease 5s --backup-every 1s --databases-idle 200ms")).await?;
+    let (old, new, to) = (pair.primary.client(), pair.replica.client(), &place.to);
+    let client = create(&old, "a").await?;
+    insert(&client).await?;
+    wait_rows(&new.in_database("a"), 1).await?;
+    place.wait_rows("a", 1).await?;
+    wait_closed(&new, "a").await?;
+    pair.replica.kill()?;
+    insert(&client).await?;
+    insert(&create(&old, "lost").await?).await?;
+    place.wait_rows("a", 2).await?;
+    place.wait_rows("lost", 1).await?;
+    let at = past_second().await;
+    pair.primary.kill()?;
+    pair.replica.spawn()?;
+    eventually(async || command(&format!("promote --accept-loss any --url {}", new.url())).await)
+        .await?;
+    place.wait_rows("a", 1).await?;
+    create(&new, "later").await?;
+    place.wait_rows("later", 0).await?;
+    for (index, target) in [&format!("--at @{at}"), "--epoch 1"].iter().enumerate() {
+        let out = place.path(&index.to_string());
+        let said = command(&format!("restore {to} {target} --data-dir {out}")).await?;
+        ensure!(
+            said.contains("restored database `lost`") && !said.contains("`later`"),
+            "{said}"
+        );
+        command(&format!(
+            "restore {to} {target} --database lost --file {out}.db"
+        ))
+        .await?;
+    }
+    let said = command(&format!(
+        "restore {to} --at now --data-dir {}",
+        place.path("now")
+    ))
+    .await?;
+    ensure!(
+        said.contains("restored database `later`") && !said.contains("`lost`"),
+        "{said}"
+    );
+    fails(
+        db(&pair.replica, &format!("restore lost --at @{at}")).await,
+        "tidegate restore",
+    )
+}
+
+#[tokio::test]
+async fn a_dropped_database_is_kept_until_it_is_archived() -> Result<()> {
+    for uploader in ["", "--backup-uploader n2"] {
+        let place = Place::new()?;
+        let flags = format!("--backup-every 1s --databases-keep-dropped 1s {uploader}");
+        let pair = pair(&place.flags(&flags)).await?;
+        let node = &pair.primary;
+        let client = create(&node.client(), "a").await?;
+        place.wait_rows("a", 0).await?;
+        let dir = dir_of(node, "a").await?;
+        let (named, away) = (place.path("archive/databases"), place.path("away"));
+        std::fs::rename(&named, &away)?;
+        std::fs::write(&named, "")?;
+        insert(&client).await?;
+        db(node, "drop a").await?;
+        sleep(Duration::from_secs(4)).await;
+        ensure!(dir.exists());
+        std::fs::remove_file(&named)?;
+        std::fs::rename(&away, &named)?;
+        eventually(async || (!dir.exists()).then_some(()).context("its files are there")).await?;
+        db(node, "restore a").await?;
+        wait_rows(&client, 1).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_fork_of_default_waits_for_its_archive() -> Result<()> {
+    let place = Place::new()?;
+    let (node, _dir) = lone(&place.flags("--backup-every 3s")).await?;
+    run(&node.client(), "CREATE TABLE t (id INTEGER PRIMARY KEY, v)").await?;
+    place.wait_rows("default", 0).await?;
+    insert(&node.client()).await?;
+    let said = db(&node, "fork default a --at now").await?;
+    ensure!(!said.contains("warning"), "{said}");
+    wait_rows(&node.client().in_database("a"), 1).await
+}
+
+#[tokio::test]
+async fn idle_databases_share_one_warning() -> Result<()> {
+    let place = Place::new()?;
+    let (node, _dir) = lone(&place.flags("--backup-every 1s")).await?;
+    for name in ["a", "b"] {
+        create(&node.client(), name).await?;
+        place.wait_rows(name, 0).await?;
+    }
+    let line = format!(
+        "restore {} --at now --data-dir {}",
+        place.to,
+        place.path("out")
+    );
+    let said = eventually(async || command(&line).await).await?;
+    ensure!(
+        said.contains("for `a`, `b`,") && !said.contains("warning: database"),
+        "{said}"
+    );
+    Ok(())
+}
