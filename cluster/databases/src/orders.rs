@@ -214,6 +214,18 @@ Ok(vec![row]) }).await?;
         let database = self.get(id);
         let _copying = database.stream().await?;
         self.wait_for_copies(term, id).await?;
+        // Otherwise the archived catalog could name a database that has no base backup. An outage stops only a replacement.
+        let patience = WAIT_MAX * if replaces.is_some() { 6 } else { 1 }
+            + Duration::from_secs(self.host.files.bytes(id) >> 22);
+        if self.parts().config.backup.is_some()
+            && !self.flush_archive(id, patience).await
+            && replaces.is_some()
+        {
+            return Err(not_ready(
+                "the restored database could not be archived, so the present one stays",
+            )
+            .into());
+        }
 
         let row = self
             .change(term, move |view| {

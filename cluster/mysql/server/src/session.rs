@@ -440,7 +440,7 @@ impl Session {
     /// The session that runs statements, opened where there is none.
     pub(super) fn rows(&mut self) -> Result<&mut RowSession, MysqlError> {
         if self.dropped_locks {
-            let message = "Server shutdown in progress (this node closed its database, which ended this session's locks)";
+            let message = "Server shutdown in progress (this node closed its database, which ended this session's locks or temporary tables)";
             return Err(MysqlError::of(errors::SERVER_SHUTDOWN, message));
         }
         if self.rows.is_none() {
