@@ -34,7 +34,7 @@ async fn every_series_of_the_alerts_and_the_dashboard_exists() -> Result<()> {
         }
     }
     ensure!(asked.len() > 20, "only {asked:#?}");
-    // With certificates and an archive, which have series of their own.
+    // With certificates, an archive and named databases, which have series of their own.
     let dir = TempDir::new()?;
     let mut more = certs::flags(&certificates(dir.path(), &["*"]).await?.join("all"));
     let archive = dir.path().join("archive").display().to_string();
@@ -42,6 +42,10 @@ async fn every_series_of_the_alerts_and_the_dashboard_exists() -> Result<()> {
     let more: Vec<&str> = more.iter().map(String::as_str).collect();
     let mut pair = Pair::start(&["CREATE TABLE t (a)".to_owned()], &more).await?;
     let client = pair.primary.client();
+    let (status, said) = client
+        .post("/admin/v1/databases/enable", &serde_json::json!({}))
+        .await?;
+    ensure!(status == 200, "{said}");
     let looks = async || {
         let status = client.health_json("/status").await.unwrap_or_default();
         status["backup"].is_object()

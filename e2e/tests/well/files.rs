@@ -119,7 +119,7 @@ async fn a_replica_whose_files_are_gone_is_neither_equal_nor_handed_over_to() ->
     run(first, "INSERT INTO t VALUES (1)").await?;
     wait_count(second, 1).await?;
     // Nothing is written: it notices by itself.
-    std::fs::remove_dir_all(&second.options().data_dir)?;
+    remove_in_use(&second.options().data_dir)?;
     second.wait_unready(LIMIT).await?;
     wait_state(second, "io_error").await?;
     for node in [&*first, &*second] {
@@ -149,7 +149,7 @@ async fn a_primary_whose_files_are_gone_is_replaced_without_loss() -> Result<()>
         unreachable!("two were started");
     };
     run(first, "INSERT INTO t VALUES (1)").await?;
-    std::fs::remove_dir_all(&first.options().data_dir)?;
+    remove_in_use(&first.options().data_dir)?;
     wait_state(first, "io_error").await?;
     let held = count(first).await?;
     let url = first.client().url();
@@ -177,9 +177,19 @@ async fn members_replace_a_primary_whose_files_are_gone() -> Result<()> {
     let lost = cluster.primary().await?;
     run(&cluster.nodes[lost], "CREATE TABLE t (a)").await?;
     run(&cluster.nodes[lost], "INSERT INTO t VALUES (1)").await?;
-    std::fs::remove_dir_all(&cluster.nodes[lost].options().data_dir)?;
+    remove_in_use(&cluster.nodes[lost].options().data_dir)?;
     let next = cluster.successor(Some(lost)).await?;
     let next = cluster.nodes.get_mut(next).context("a member with rows")?;
     ensure!(count(next).await? == 1);
     Ok(())
+}
+
+/// A running node may write its high-water mark in between.
+fn remove_in_use(dir: impl AsRef<std::path::Path>) -> std::io::Result<()> {
+    loop {
+        match std::fs::remove_dir_all(&dir) {
+            Err(error) if error.kind() == std::io::ErrorKind::DirectoryNotEmpty => {}
+            removed => return removed,
+        }
+    }
 }
