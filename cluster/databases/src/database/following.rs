@@ -201,6 +201,10 @@ impl Database {
                 .as_ref()
                 .map(|report| Fault::Diverged(short(&told(report).detail))),
         };
+        let is_known = self.host.ledger().faults.contains_key(&self.id);
+        if let Some(fault) = found.as_ref().filter(|_| !is_known) {
+            tracing::error!(database = self.label(), "a named database is {fault}");
+        }
         let (mut has_data, bytes) = (false, self.host.files.bytes(self.id));
         self.host.update(self.id, |entry| {
             (entry.mark, entry.bytes) = (tracked.mark, bytes);
