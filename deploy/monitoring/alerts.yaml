@@ -157,7 +157,7 @@ groups:
           runbook: docs/monitoring.md#tidegatearchiveunproven
 
       - alert: TidegateNamedDatabases
-        expr: tidegate_ready{check=~"databases|database_copies"} == 0
+        expr: tidegate_ready{check="databases"} == 0 or tidegate_ready{check="database_copies"} == 0
         for: 15m
         labels:
           severity: warning

@@ -184,9 +184,13 @@ async fn a_primary_whose_disk_was_restored_is_not_elected_again() -> Result<()> 
     }
     std::fs::remove_dir_all(&dir)?;
     std::fs::rename(&copy, &dir)?;
-    for node in &mut cluster.nodes {
-        node.spawn()?;
+    // With two, no election is possible without its answer.
+    for node in [old, (old + 1) % 3] {
+        cluster.nodes[node].spawn()?;
     }
+    // The one that is left out may be needed, if load has changed the in-sync set.
+    cluster.primary().await.ok();
+    cluster.nodes[(old + 2) % 3].spawn()?;
     cluster.wait_ready().await?;
     for node in &cluster.nodes {
         wait_rows(&node.client().in_database("shop"), 1).await?;

@@ -44,7 +44,9 @@ async fn pair(extra: &[&str]) -> Result<Pair> {
 /// A managed cluster of three with named databases, all in sync.
 async fn trio(extra: &[&str]) -> Result<(Managed, TempDir)> {
     let dir = TempDir::new()?;
-    let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], extra).await?;
+    // The tests choose their failovers, also on a busy machine.
+    let extra = [&["--lease=3s"], extra].concat();
+    let mut cluster = Managed::start(dir.path(), &["n1", "n2", "n3"], &extra).await?;
     cluster.wait_ready().await?;
     order(&cluster.nodes[0].client(), "enable", json!({})).await?;
     cluster.wait_ready().await?;
