@@ -11,6 +11,7 @@ use tidegate_engine::{Engine, Error, NextEpoch, Options, Seq};
 use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
 use tidegate_node::mounted::Unavailable;
+use tidegate_node::seen::IN_A_MOMENT;
 use tidegate_node::status::replication_status::{LagBounds, of_replica};
 use tidegate_node::tasks::Tasks;
 use tidegate_replica::ids::NodeId;
@@ -181,7 +182,11 @@ impl Database {
         };
         let engine = Engine::open_for(options, Some(self.tenant.clone()))?;
         engine.obey(leading.fence.clone());
-        engine.wind_down("this database is not in service", FOR_GOOD);
+        // A statement that has waited through a change of role may arrive before the catalog is read.
+        engine.wind_down(
+            &format!("this database is not in service; {IN_A_MOMENT}"),
+            FOR_GOOD,
+        );
         let is_same = mark.is_some_and(|mark| mark.epoch == leading.epoch);
         if is_same && self.host.ledger().replicas.recorded.contains_key(&self.id) {
             engine.resume_primary()?;
@@ -353,13 +358,7 @@ impl Database {
     }
 
     async fn close_as_primary(&self, Open { engine, opened, .. }: Open, tasks: Tasks) {
-        engine.wind_down(
-            &format!(
-                "the database is closing; {}",
-                tidegate_node::seen::IN_A_MOMENT
-            ),
-            FOR_GOOD,
-        );
+        engine.wind_down(&format!("the database is closing; {IN_A_MOMENT}"), FOR_GOOD);
         engine.stop_waiting();
         self.demand.lock().open_in = None;
         *lock(&self.server) = None;
