@@ -45,7 +45,7 @@ impl Databases {
             let is_enabled = host.files.dir(Id::CATALOG).exists();
             for id in host.files.list()? {
                 host.tally.note_found(id);
-                host.enter(id, host.files.survey(id, None));
+                host.survey(id);
             }
             Ok(Arc::new(Self {
                 host,

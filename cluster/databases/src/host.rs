@@ -19,7 +19,7 @@ use tokio::sync::{Semaphore, watch};
 
 use crate::archive_book::Archives;
 use crate::catalog::{State, View};
-use crate::files::{Files, Found};
+use crate::files::Files;
 use crate::ledger::{Entry, Fault, Ledger};
 use crate::name::Id;
 use crate::places::Places;
@@ -159,8 +159,10 @@ impl Host {
         self.progress.send_replace(());
     }
 
-    /// Enters what was found of a closed database. A fault stays until a stream has shown that it is over.
-    pub fn enter(&self, id: Id, found: Found) {
+    /// Looks at a closed database, and enters what it finds. A fault stays until a stream has shown that it is over. Blocks.
+    pub fn survey(&self, id: Id) {
+        let known = self.ledger().own.get(id).mark;
+        let found = self.files.survey(id, known);
         if !found.is_untouched {
             self.ledger().checks.note(id, None);
         }

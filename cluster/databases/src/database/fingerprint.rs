@@ -16,8 +16,7 @@ impl Database {
         let (files, this) = (self.files.clone().try_lock_owned().ok()?, self.clone());
         let read = move || {
             let (_files, host, id) = (files, &this.host, this.id);
-            let known = host.ledger().own.get(id).mark;
-            host.enter(id, host.files.survey(id, known));
+            host.survey(id);
             let Some(mark) = host.ledger().own.get(id).sound_mark() else {
                 return Ok(None);
             };

@@ -88,8 +88,7 @@ impl Database {
     pub(crate) async fn survey(&self) {
         let (host, id) = (self.host.clone(), self.id);
         let survey = move || {
-            let known = host.ledger().own.get(id).mark;
-            host.enter(id, host.files.survey(id, known));
+            host.survey(id);
             Ok(())
         };
         blocking(survey).await.ok();
