@@ -46,6 +46,17 @@ pub(super) fn router(databases: Arc<Databases>) -> Router {
 
 async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
     let Fork { name, from, at } = parse(&body)?;
+    fork_for(&databases, &extensions, from, name, at).await
+}
+
+/// Checks the caller's rights, and forks.
+pub(super) async fn fork_for(
+    databases: &Arc<Databases>,
+    extensions: &Extensions,
+    from: Name,
+    name: Name,
+    at: Option<String>,
+) -> Answer {
     let from = if databases.is_default(from.as_str()) {
         Name::parse(DEFAULT)?
     } else {
@@ -59,7 +70,7 @@ async fn fork(State(databases): Shared, extensions: Extensions, body: Bytes) -> 
         Role::Schema
     };
     for name in [&from, &name] {
-        authorize_in(&extensions, name.as_str(), role)?;
+        authorize_in(extensions, name.as_str(), role)?;
     }
     databases
         .order(Order::Fork { from, name, at })

@@ -97,10 +97,7 @@ async fn fork(
             "`timestamp` must be a time in UTC, such as 2027-03-19T12:00:00",
         ));
     }
-    databases
-        .order(Order::Fork { from, name, at })
-        .await
-        .map(Json)
+    super::copies::fork_for(&databases, &extensions, from, name, at).await
 }
 
 async fn remove(

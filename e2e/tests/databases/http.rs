@@ -299,6 +299,21 @@ async fn a_token_learns_nothing_of_other_databases() -> Result<()> {
             .0
             == 403
     );
+    // The past of a name may be another tenant's.
+    for (path, body) in [
+        (
+            "/v1/namespaces/shop/fork/d2",
+            json!({"timestamp": "2026-01-01T00:00:00"}),
+        ),
+        (
+            "/admin/v1/databases/fork",
+            json!({"from": "shop", "name": "d2", "at": "1m ago"}),
+        ),
+        ("/admin/v1/databases/restore", json!({"name": "shop"})),
+    ] {
+        let answer = tenant.post(path, &body).await?;
+        ensure!(answer.0 == 403, "{path}: {answer:?}");
+    }
     let mut seen =
         tenant.get("/admin/v1/databases").await?.1 + &plain.get("/admin/v1/databases").await?.1;
     for path in reports {
