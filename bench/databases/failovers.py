@@ -23,6 +23,10 @@ from stalling import Relays
 
 DATABASES = names(0, 4)
 PERIOD = 0.02
+# A replica lists a position within this time.
+SETTLING = 0.1
+# After one lease, a stalled replica would leave the in-sync set.
+STALL_MAX = 0.8
 
 
 class Writers:
@@ -74,20 +78,32 @@ class Writers:
 
 
 def fail_over(trio: Hosting, relays: Relays, writers: Writers) -> tuple[float, bool]:
-    """The pause, and whether the replicas' positions showed crossed lags."""
+    """The pause, and whether the primary left two in-sync replicas with crossed lags."""
     primary, *replicas = trio.wait_well()
-    with writers.through(random.choice(replicas)):
-        one, other = random.sample(DATABASES, 2)
-        for replica, name in zip(replicas, (one, other), strict=True):
-            relays.stall(replica.name, listed(primary)[name]["id"])
-        time.sleep(random.uniform(0.4, 0.8))
+    one, other = random.sample(DATABASES, 2)
+    rows = listed(primary)
+
+    def are_crossed() -> bool:
         first, second = ({name: row["position"] for name, row in listed(it).items()} for it in replicas)
+        return bool(first[one] < second[one] and second[other] < first[other])
+
+    with writers.through(random.choice(replicas)):
+        for replica, name in zip(replicas, (one, other), strict=True):
+            relays.stall(replica.name, rows[name]["id"])
+        deadline = time.monotonic() + STALL_MAX
+        time.sleep(SETTLING * random.uniform(1, 2))
+        while not are_crossed() and time.monotonic() < deadline:
+            time.sleep(PERIOD)
+        were_in_sync = all(it["in_sync"] for it in primary.status()["control"]["members"])
         killed = time.monotonic()
         primary.kill()
+        # What counts is what the election finds, once the replicas have applied all that they received.
+        time.sleep(2 * SETTLING)
+        is_crossed = were_in_sync and are_crossed()
         relays.stalled.clear()
         pause = writers.pause(killed)
     primary.start()
-    return pause, first[one] < second[one] and second[other] < first[other]
+    return pause, is_crossed
 
 
 def lose_replica(trio: Hosting, writers: Writers, how: str) -> float:

@@ -21,8 +21,8 @@ from hosting import (
     footprint,
     hosting,
     insist,
-    listed,
     names,
+    open_count,
     run,
     seconds,
     spread,
@@ -53,7 +53,7 @@ def failover(trio: Hosting, opened: list[str], loses_disk: bool) -> dict[str, fl
     with ThreadPoolExecutor(8) as pool:
         # The second round is quick, so that none has closed again.
         list(pool.map(lambda name: insist(run, primary, name, WRITE), opened * 2))
-        count = sum(row["open"] for row in listed(primary).values())
+        count = open_count(primary)
         first = seconds(primary.kill) + seconds(insist, run, replica, "d0", WRITE)
         rest = seconds(lambda: list(pool.map(lambda name: insist(run, replica, name, WRITE), opened)))
     if loses_disk:

@@ -1,29 +1,34 @@
-"""The plot of growth.py: a panel for each measure, with two bars at each number of databases."""
+"""The plot of growth.py: a panel for each measure, with bars at each number of databases."""
 
 from collections.abc import Iterator
 from functools import reduce
 from operator import getitem
 from typing import Any
 
-# The title, and each bar's label and place in a result.
+# The title and the unit, and each bar's label and place in a result.
 PANELS = {
-    "Idle CPU, % of a core": {"primary": "idle.primary.cpu_percent", "replica": "idle.replica.cpu_percent"},
-    "Idle anonymous memory, MiB": {"primary": "idle.primary.memory_mib", "replica": "idle.replica.memory_mib"},
-    "Opening, p99 in ms": {"to read": "open_to_read_ms.p99", "to write": "open_to_write_ms.p99"},
-    "Until a replica is ready, s": {"restarted": "ready_seconds.restarted", "new": "ready_seconds.new"},
-    "Failover, s": {"none open": "failover_closed.first", "up to 128 open": "failover_open.first"},
+    ("Idle CPU", "% of a core"): {"primary": "idle.primary.cpu_percent", "replica": "idle.replica.cpu_percent"},
+    ("Idle memory", "MiB, anonymous"): {"primary": "idle.primary.memory_mib", "replica": "idle.replica.memory_mib"},
+    ("Opening", "ms, 99th percentile"): {"to read": "open_to_read_ms.p99", "to write": "open_to_write_ms.p99"},
+    ("Creating", "per second"): {"each with 100 rows": "created_per_second"},
+    ("Until a replica is ready", "s"): {"restarted": "ready_seconds.restarted", "new": "ready_seconds.new"},
+    ("Failover", "s to the first write"): {"none open": "failover_closed.first", "many open": "failover_open.first"},
 }
-COLORS = ("#0072b2", "#d55e00")
-WIDTH, BASE, HEIGHT, BAR = 320, 150, 100, 36
+COLORS = ("#1f6f9f", "#e8a23d")
+INK, GRAY = "#1f2933", "#66727f"
+WIDTH, BASE, HEIGHT, BAR = 256, 172, 108, 32
 
 
 def plot(results: list[Any]) -> Iterator[str]:
-    yield '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 600" font-family="sans-serif" font-size="12">'
+    font = f'font-family="Helvetica, Arial, sans-serif" font-size="12" fill="{INK}"'
+    yield f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 912 540" {font}>'
     yield '<rect width="100%" height="100%" fill="#fff"/>'
-    yield '<text x="360" y="22" text-anchor="middle" font-size="15">A trio, by its number of databases</text>'
-    for index, (title, bars) in enumerate(PANELS.items()):
-        yield f'<g transform="translate({20 + 360 * (index % 2)} {40 + 185 * (index // 2)})">'
-        yield f'<text y="12" font-weight="bold">{title}</text>'
+    yield '<text x="28" y="36" font-size="18" font-weight="bold">Three nodes, by their number of databases</text>'
+    for index, ((title, unit), bars) in enumerate(PANELS.items()):
+        yield f'<g transform="translate({28 + 300 * (index % 3)} {70 + 238 * (index // 3)})">'
+        yield f'<rect x="-16" y="-14" width="{WIDTH + 32}" height="226" rx="8" fill="#f5f7f9"/>'
+        heading = f'<tspan font-size="14" font-weight="bold">{title}</tspan>'
+        yield f'<text y="12">{heading}<tspan dx="8" fill="{GRAY}">{unit}</tspan></text>'
         yield from panel(bars, results)
         yield "</g>"
     yield "</svg>"
@@ -33,13 +38,15 @@ def panel(bars: dict[str, str], results: list[Any]) -> Iterator[str]:
     series = {label: [reduce(getitem, path.split("."), it) for it in results] for label, path in bars.items()}
     largest = max(max(values) for values in series.values()) or 1
     middles = [WIDTH * (2 * index + 1) // (2 * len(results)) for index in range(len(results))]
-    yield f'<line x2="{WIDTH}" y1="{BASE}" y2="{BASE}" stroke="#999"/>'
+    yield f'<line x2="{WIDTH}" y1="{BASE}" y2="{BASE}" stroke="#b8c0c8"/>'
     for middle, result in zip(middles, results, strict=True):
-        yield f'<text x="{middle}" y="{BASE + 15}" text-anchor="middle">{result["databases"]:,}</text>'
+        yield f'<text x="{middle}" y="{BASE + 17}" text-anchor="middle">{result["databases"]:,}</text>'
+    yield f'<text x="{WIDTH // 2}" y="{BASE + 32}" text-anchor="middle" font-size="11" fill="{GRAY}">databases</text>'
     for side, (label, values) in enumerate(series.items()):
-        yield f'<text x="{80 * side}" y="28" fill="{COLORS[side]}">{label}</text>'
+        yield f'<rect x="{92 * side}" y="24" width="10" height="10" rx="2" fill="{COLORS[side]}"/>'
+        yield f'<text x="{92 * side + 15}" y="33" fill="{GRAY}">{label}</text>'
         for middle, value in zip(middles, values, strict=True):
-            x, height = middle + BAR * (side - 1), round(HEIGHT * value / largest)
+            x, height = middle + BAR * side - BAR * len(series) // 2, max(1, round(HEIGHT * value / largest))
             figure = f"{value:.1f}" if value < 10 else f"{value:,.0f}"
-            yield f'<rect x="{x}" y="{BASE - height}" width="{BAR}" height="{height}" fill="{COLORS[side]}"/>'
-            yield f'<text x="{x + BAR // 2}" y="{BASE - height - 3}" text-anchor="middle">{figure}</text>'
+            yield f'<rect x="{x + 1}" y="{BASE - height}" width="{BAR - 2}" height="{height}" fill="{COLORS[side]}"/>'
+            yield f'<text x="{x + BAR // 2}" y="{BASE - height - 5}" text-anchor="middle">{figure}</text>'

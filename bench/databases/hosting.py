@@ -1,6 +1,7 @@
 """A managed trio with named databases, for the scripts beside this one."""
 
 import math
+import re
 import statistics
 import sys
 import time
@@ -50,6 +51,12 @@ def listed(node: Node) -> dict[str, Any]:
     return {row["name"]: row for row in node.call("/admin/v1/databases").body["databases"]}
 
 
+def open_count(node: Node) -> int:
+    """From the metrics: a list of 10,000 databases has megabytes."""
+    metrics = wait_for("the metrics", lambda: node.health("/metrics"))
+    return int(float(re.findall(r'^tidegate_databases\{.*state="open".*\} (\S+)', metrics, re.MULTILINE)[0]))
+
+
 def insist(attempt: Callable[..., T], *arguments: object) -> T:
     """For what may run twice."""
     deadline = time.monotonic() + DEADLINE_SECONDS
@@ -97,11 +104,13 @@ class Hosting:
         return [it["in_sync"] and it["votes"] for it in members] == [True] * 3 and all(map(Node.is_ready, self.nodes))
 
     def wait_until(self, condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + READY_SECONDS_MAX
+        """Asks less often as time passes, so that it returns about 1 % late."""
+        began = time.monotonic()
         while not condition():
-            if time.monotonic() > deadline or any(node.process.poll() is not None for node in self.nodes):
+            waited = time.monotonic() - began
+            if waited > READY_SECONDS_MAX or any(node.process.poll() is not None for node in self.nodes):
                 raise RuntimeError("a node has exited, or does not become ready")
-            time.sleep(0.1)
+            time.sleep(max(0.05, waited / 100))
 
     def wait_well(self) -> list[Node]:
         """Until all are ready and in sync. The primary first."""
@@ -109,10 +118,7 @@ class Hosting:
         return self.roles()
 
     def wait_closed(self) -> None:
-        def are_closed() -> bool:
-            return not any(row["open"] for node in self.nodes for row in listed(node).values())
-
-        wait_for("all databases to close", are_closed, pause=1)
+        wait_for("all databases to close", lambda: not any(map(open_count, self.nodes)), pause=0.5)
 
     def create(self, databases: list[str], parallel: int = 8) -> None:
         """Each has a table of 100 rows."""

@@ -13,11 +13,12 @@ HEAD_BYTES = 2048
 class Relays:
     def __init__(self, host: str) -> None:
         self.host = host
-        self.stalled: list[tuple[bytes, bytes]] = []
+        self.stalled: list[bytes] = []
 
     def stall(self, replica: str, database_id: str) -> None:
         """Until `stalled` is cleared. What was withheld is lost, so end the primary first."""
-        self.stalled.append((replica.encode(), b"\x20" + database_id.encode()))  # A protobuf string, not JSON.
+        # Fields 2 and 3 of Hello. The name alone would also match the history, which lists every former primary.
+        self.stalled.append(b"\x12\x20%b\x1a%c%b" % (database_id.encode(), len(replica), replica.encode()))
 
     def to(self, port: int) -> str:
         """The URL of a new relay."""
@@ -43,7 +44,7 @@ class Relays:
             target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 16):
                 if is_answer:
-                    is_stalled |= any(name in head and database in head for name, database in self.stalled)
+                    is_stalled |= any(hello in head for hello in self.stalled)
                 else:
                     head += data[: HEAD_BYTES - len(head)]
                 if not is_stalled:
