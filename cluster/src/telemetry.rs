@@ -2,8 +2,13 @@
 
 use std::io::IsTerminal;
 
+use tidegate_engine::tenant::SPAN;
+use tracing::{Event, Subscriber};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::fmt::format::{JsonFields, Writer};
+use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormattedFields};
 use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
 
 use crate::config::{LogConfig, LogFormat};
@@ -59,12 +64,47 @@ pub fn init(config: &LogConfig) -> Result<(), Error> {
     let layer = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
     if json {
         let layer = layer.json().flatten_event(true).with_current_span(false);
-        registry.with(layer.with_span_list(false)).try_init()?;
+        registry
+            .with(layer.with_span_list(false).map_event_format(WithDatabase))
+            .try_init()?;
     } else {
         let layer = layer.with_ansi(terminal).with_target(false).compact();
         registry.with(layer).try_init()?;
     }
     Ok(())
+}
+
+/// Adds the field `database` to the JSON lines of a named database.
+struct WithDatabase<F>(F);
+
+impl<S, F> FormatEvent<S, JsonFields> for WithDatabase<F>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    F: FormatEvent<S, JsonFields>,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, JsonFields>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> std::fmt::Result {
+        let span = context
+            .event_scope()
+            .and_then(|mut all| all.find(|it| it.name() == SPAN));
+        let field = span.and_then(|span| {
+            let extensions = span.extensions();
+            let object = extensions.get::<FormattedFields<JsonFields>>()?;
+            Some(object.strip_prefix('{')?.strip_suffix('}')?.to_owned())
+        });
+        let Some(field) = field.filter(|_| event.fields().all(|it| it.name() != SPAN)) else {
+            return self.0.format_event(context, writer, event);
+        };
+        let mut line = String::new();
+        self.0
+            .format_event(context, Writer::new(&mut line), event)?;
+        let open = line.strip_suffix("}\n").ok_or(std::fmt::Error)?;
+        writeln!(writer, "{open},{field}}}")
+    }
 }
 
 /// The filter, with each directive for a moved module repeated for its new target.

@@ -11,7 +11,13 @@ pub(crate) static WRITES: Pool = Pool::new();
 pub(crate) static READS: Pool = Pool::new();
 /// Page caches of named databases.
 pub(crate) static CACHES: Pool = Pool::new();
+/// Their prepared, inspected and translated statements.
+static PLANS: Pool = Pool::new();
 
+/// Those share this part of the memory.
+const PLANS_DIVISOR: usize = 10;
+/// Each cache of statements may hold so much, whatever the others do.
+const PLAN_BYTES_ASSURED: usize = 128 << 10;
 /// No page cache is made smaller than this.
 const CACHE_BYTES_MIN: usize = 1 << 20;
 
@@ -31,6 +37,14 @@ pub(crate) struct Account {
 /// The page cache of a connection, counted until this is dropped.
 pub(crate) struct CacheShare {
     account: Arc<Account>,
+    bytes: usize,
+}
+
+/// A cache of statements, counted until this is dropped. The default, for `default`, counts and limits nothing.
+#[derive(Default)]
+pub struct PlanShare {
+    /// With the budget.
+    account: Option<(Arc<Account>, usize)>,
     bytes: usize,
 }
 
@@ -132,6 +146,48 @@ impl CacheShare {
 impl Drop for CacheShare {
     fn drop(&mut self) {
         self.account.subtract(self.bytes);
+    }
+}
+
+impl PlanShare {
+    /// The first of a named database.
+    pub fn named() -> Self {
+        let account = |limit| (Arc::new(PLANS.account(true)), limit / PLANS_DIVISOR);
+        Self {
+            account: crate::memory::limit().map(account),
+            bytes: 0,
+        }
+    }
+
+    /// An empty one of the same database.
+    #[must_use]
+    pub fn sibling(&self) -> Self {
+        Self {
+            account: self.account.clone(),
+            bytes: 0,
+        }
+    }
+
+    /// Whether the cache may hold so much in all.
+    pub fn allows(&self, bytes: usize) -> bool {
+        bytes <= PLAN_BYTES_ASSURED
+            || self.account.as_ref().is_none_or(|(account, budget)| {
+                account.bytes().saturating_sub(self.bytes) + bytes <= account.allowance(*budget)
+            })
+    }
+
+    /// The cache holds so much now.
+    pub fn set(&mut self, bytes: usize) {
+        if let Some((account, _)) = &self.account {
+            account.add(bytes);
+            account.subtract(std::mem::replace(&mut self.bytes, bytes));
+        }
+    }
+}
+
+impl Drop for PlanShare {
+    fn drop(&mut self) {
+        self.set(0);
     }
 }
 

@@ -104,12 +104,14 @@ impl Engine {
             );
         }
         let log = (read_head(&mut connection)?, meta::floor(&mut connection)?);
+        let epoch = openings::last_epoch(&mut connection)?;
         let has_databases = tenant.is_none() && meta::has_databases(&mut connection)?;
         connection.close()?;
         let files = OpenFiles::of(&store.database_path())?;
         let files = (HighWater::open(store.dir())?, files);
         let shared = Shared::new(options, store, facts, log, files, tenant);
         shared.has_databases.send_replace(has_databases);
+        shared.epoch.send_replace(epoch);
         let shared = Arc::new(shared);
         let here = Here::open(&shared)?;
         let readers = read_queue::threads(&shared.options);
@@ -150,9 +152,25 @@ impl Engine {
         let mut connection = self.shared.store.capturing(false)?;
         let now_ms = clock::now_ms();
         let opening = openings::open_as_primary(&mut connection, node, why, now_ms, epoch)?;
+        self.set_epoch(opening.epoch);
         self.accept_writes(connection)?;
-        tracing::info!(node, why, epoch = opening.epoch, "accepting writes");
+        crate::routine!(node, why, epoch = opening.epoch, "accepting writes");
         Ok(opening)
+    }
+
+    /// The latest epoch whose history is known to contain all of this copy. Its positions mean nothing in a later one.
+    pub fn epoch(&self) -> u64 {
+        *self.shared.epoch.borrow()
+    }
+
+    /// Follows [`Self::epoch`].
+    pub fn epochs(&self) -> tokio::sync::watch::Receiver<u64> {
+        self.shared.epoch.subscribe()
+    }
+
+    /// The history of this epoch was found to contain all of this copy.
+    pub fn set_epoch(&self, epoch: u64) {
+        self.shared.epoch.send_replace(epoch);
     }
 
     /// Starts the writer, once the newest epoch record is this node's.

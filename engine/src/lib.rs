@@ -76,6 +76,7 @@ pub mod tenant;
 pub mod testing;
 pub mod threads;
 
+pub use budget::PlanShare;
 pub use tidegate_gate as statement_gate;
 pub use tidegate_mysql_functions as functions;
 #[doc(hidden)]

@@ -200,6 +200,11 @@ impl Session {
         ))
     }
 
+    /// The [epoch](Engine::epoch) of the positions in its results.
+    pub fn epoch(&self) -> u64 {
+        self.engine.epoch()
+    }
+
     /// True while no transaction is open. One that this node has rolled back counts as open until its
     /// client ends it.
     pub fn is_autocommit(&self) -> bool {

@@ -31,7 +31,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use crate::adapter::{CaptureSetting, Connection, Database};
-use crate::budget::{Account, CACHES, CacheShare};
+use crate::budget::{Account, CACHES, CacheShare, PlanShare};
 use crate::corrections::recheck::{Recheck, last_opening};
 use crate::disk::{create_dir, node_of, sync_dir};
 use crate::error::{Error, Result};
@@ -54,6 +54,8 @@ pub const FORMAT_VERSION: i64 = 1;
 pub(crate) const CACHE_KIB_DEFAULT: u32 = 2_000;
 /// The page caches of all named databases share this part of the memory.
 const CACHES_DIVISOR: usize = 10;
+/// Caches have a least size, and so can outgrow that part, up to this one.
+const CACHES_FULL_DIVISOR: usize = 4;
 /// Checkpoints and the node's own writes are over within this time.
 const BUSY_WAIT_MAX: Duration = Duration::from_secs(5);
 
@@ -76,6 +78,8 @@ pub struct Store {
     cache_kib: u32,
     /// Of a named database.
     caches: Option<Arc<Account>>,
+    /// The same for their statements.
+    plans: PlanShare,
     gate: Arc<ReadGate>,
     turn: Arc<Mutex<()>>,
     capture: OnceLock<CaptureSetting>,
@@ -128,6 +132,7 @@ impl Store {
             synchronous: Some(synchronous),
             cache_kib,
             caches: node_of(dir).map(|_| Arc::new(CACHES.account(true))),
+            plans: node_of(dir).map(|_| PlanShare::named()).unwrap_or_default(),
             gate: Arc::new(ReadGate::new()),
             turn: Arc::default(),
             capture: OnceLock::new(),
@@ -242,6 +247,14 @@ impl Store {
         Ok(connection)
     }
 
+    /// True when a named database should open no connection that it can do without.
+    pub(crate) fn are_caches_full(&self) -> bool {
+        let counted = self.caches.as_ref().zip(memory::limit());
+        counted.is_some_and(|(caches, limit)| {
+            caches.bytes() >= caches.allowance(limit / CACHES_FULL_DIVISOR)
+        })
+    }
+
     fn bare(&self) -> Result<Connection> {
         let mut connection = self.database.connect()?;
         connection.set_busy_timeout(BUSY_WAIT_MAX);
@@ -251,6 +264,7 @@ impl Store {
                 "the database is in journal mode {mode:?}; Tidegate replicates in WAL mode only"
             )));
         }
+        *connection.plan_share() = self.plans.sibling();
         let mut kib = self.cache_kib as usize;
         if let Some((caches, limit)) = self.caches.as_ref().zip(memory::limit()) {
             let share = CacheShare::take(caches, kib << 10, limit / CACHES_DIVISOR);

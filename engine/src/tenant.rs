@@ -2,10 +2,30 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 use crate::log::meta::ClusterId;
+
+/// The name of the span around the work of a named database, and of its one field.
+pub const SPAN: &str = "database";
+
+/// Logs a step of every opening or closing: at `info` for `default`, and at `debug` for a named database.
+#[macro_export]
+macro_rules! routine {
+    ($($event:tt)*) => {
+        match tracing::Span::current().metadata() {
+            Some(span) if span.name() == $crate::tenant::SPAN => tracing::debug!($($event)*),
+            _ => tracing::info!($($event)*),
+        }
+    };
+}
+
+/// Log lines within it name this database.
+pub fn span(database: &str) -> tracing::Span {
+    tracing::error_span!(parent: None, SPAN, database)
+}
 
 /// A named database. It outlives the engines that are opened for it.
 #[derive(Debug)]
@@ -15,6 +35,8 @@ pub struct Tenant {
     /// The node's data directory.
     pub(crate) node_dir: PathBuf,
     size_limit: AtomicU64,
+    /// Until when its long statements have used up their processors.
+    busy_until: Mutex<Instant>,
     /// Bytes that its results hold.
     pub(crate) results: Arc<AtomicUsize>,
 }
@@ -28,6 +50,7 @@ impl Tenant {
             node_dir,
             size_limit: AtomicU64::new(u64::MAX),
             results: Arc::default(),
+            busy_until: Mutex::new(Instant::now()),
         }
     }
 
@@ -39,6 +62,21 @@ impl Tenant {
     /// A database never changes its name.
     pub fn set_name(&self, name: &str) {
         self.name.get_or_init(|| name.to_owned());
+    }
+
+    /// Log lines within it have its name, or its id while that is not known.
+    pub fn span(&self) -> tracing::Span {
+        self.name().map_or_else(|| span(&self.id.to_string()), span)
+    }
+
+    /// How long a statement that has just `used` a processor must pause, so that all together use only so many.
+    pub(crate) fn pause_after(&self, used: Duration, processors: u32, now: Instant) -> Duration {
+        let mut until = self
+            .busy_until
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        *until = (*until).max(now - used) + used / processors;
+        until.saturating_duration_since(now)
     }
 
     /// Its id.

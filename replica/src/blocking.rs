@@ -13,7 +13,8 @@ where
     T: Send + 'static,
     E: From<EngineError> + Send + 'static,
 {
-    let work: Work = Box::new(move || Box::new(work()));
+    let span = tracing::Span::current();
+    let work: Work = Box::new(move || Box::new(span.in_scope(work)));
     match tokio::task::spawn_blocking(work).await {
         Ok(outcome) => *outcome
             .downcast()

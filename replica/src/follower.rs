@@ -397,7 +397,7 @@ impl Follower {
             // Only the stream if the source moved; the caller looks at the process's own token.
             Ended::Stop => Next::Wait,
             Ended::Lost(error) => {
-                tracing::info!(%error, "the stream ended");
+                tidegate_engine::routine!(%error, "the stream ended");
                 self.draft.failures += 1;
                 self.publish(Phase::Connecting, &error.to_string());
                 Next::Wait
@@ -517,11 +517,13 @@ async fn moved(source: &mut SourceAddress) {
 fn cancel_when_moved(mut source: SourceAddress, stream: CancellationToken) -> DropGuard {
     let over = CancellationToken::new();
     let guard = over.clone().drop_guard();
+    let span = tracing::Span::current();
     tokio::spawn(async move {
         tokio::select! {
             () = over.cancelled() => {}
             () = moved(&mut source) => {
-                tracing::info!(source = ?*source.borrow(), "the replication source changed");
+                let _span = span.enter();
+                tidegate_engine::routine!(source = ?*source.borrow(), "the replication source changed");
                 stream.cancel();
             }
         }

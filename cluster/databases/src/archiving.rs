@@ -132,7 +132,11 @@ impl Databases {
     async fn dispatch(self: &Arc<Self>, config: &BackupConfig, writes: bool) {
         let (mut open, mut closed) = (JoinSet::new(), JoinSet::new());
         let start = |jobs: &mut JoinSet<()>, id| {
-            jobs.spawn(self.clone().attend_archive(config.clone(), id, writes));
+            let (this, config) = (self.clone(), config.clone());
+            jobs.spawn(async move {
+                let span = tidegate_engine::tenant::span(&this.host.view.borrow().label(id));
+                tracing::Instrument::instrument(this.attend_archive(config, id, writes), span).await
+            });
         };
         loop {
             self.note_changes();

@@ -21,6 +21,8 @@ pub struct Databases {
     /// Those that are open, or that a connection refers to.
     pub(crate) resident: Mutex<HashMap<Id, Arc<Database>>>,
     is_enabled: AtomicBool,
+    /// `tidegate db enable` has begun, and may have succeeded.
+    pub(crate) is_announced: AtomicBool,
     /// This node is shutting down.
     pub(crate) is_leaving: AtomicBool,
     /// Held for one change of the catalog, until that is acknowledged.
@@ -48,6 +50,7 @@ impl Databases {
                 host.survey(id);
             }
             Ok(Arc::new(Self {
+                is_announced: host.files.announcement().exists().into(),
                 host,
                 resident: Mutex::default(),
                 is_enabled: is_enabled.into(),

@@ -1,24 +1,93 @@
-//! A replica hears of `tidegate db enable` only when its stream attaches. Until then it has to ask.
+//! A replica hears of `tidegate db enable` only when its stream attaches. Until then it has to ask. The command is
+//! announced first, so that a replica which gets no answer knows whether it may have missed it.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use tidegate_node::blocking::blocking;
+
 use crate::databases::Databases;
-use crate::error::{Result, not_ready};
+use crate::error::{Result, in_doubt, not_ready, refused};
 use crate::name::Id;
+use crate::wire::{ANSWER_MAX, Question};
 
 /// A client's request waits for the answer.
 const ASKING_MAX: Duration = Duration::from_secs(1);
 
 impl Databases {
-    /// An error if the primary is found to have named databases. Call it on a detached replica that knows of none.
+    /// True once `tidegate db enable` has begun, whether or not it has succeeded.
+    pub fn is_announced(&self) -> bool {
+        self.is_announced.load(Ordering::Acquire)
+    }
+
+    /// Records that durably.
+    pub(crate) async fn note_enabling(&self) -> Result<()> {
+        let files = self.host.files.clone();
+        blocking(move || files.announce()).await?;
+        self.is_announced.store(true, Ordering::Release);
+        Ok(())
+    }
+
+    /// Has every peer record it. Other replicas must be attached.
+    pub(crate) async fn announce(&self) -> Result<()> {
+        let followers = self.parts().followers.status().borrow().clone();
+        let is_attached = |node: &str| {
+            followers
+                .iter()
+                .any(|(id, it)| id.as_str() == node && it.connected)
+        };
+        if let Some(node) = self.unlisted().into_iter().find(|it| !is_attached(it)) {
+            return Err(refused(format!(
+                "every node must be running, and {node} is not attached: start it, or run `tidegate forget {node}`"
+            )));
+        }
+        for (node, url) in self.peers() {
+            let told = self
+                .host
+                .peers
+                .ask::<()>(&url, Question::Enabling, ANSWER_MAX)
+                .await;
+            told.map_err(|error| refused(format!("{node} could not be told: {}", error.message)))?;
+        }
+        Ok(())
+    }
+
+    /// An error until each replica that got no announcement has shown that it knows.
+    pub(crate) fn check_all_told(&self) -> Result<()> {
+        let knows = |node: &str| {
+            self.host
+                .ledger()
+                .replicas
+                .all
+                .values()
+                .any(|it| it.node == node)
+        };
+        match self.unlisted().into_iter().find(|it| !knows(it)) {
+            Some(node) => Err(in_doubt(format!(
+                "named databases are enabled, but {node} may not know: keep clients away from it until it has attached"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// The replicas whose address this node does not know.
+    fn unlisted(&self) -> Vec<String> {
+        let (peers, slots) = (self.peers(), self.parts().followers.slots());
+        let nodes = slots.iter().map(|slot| slot.node.to_string());
+        nodes
+            .filter(|node| peers.iter().all(|(peer, _)| peer != node))
+            .collect()
+    }
+
+    /// An error if the primary has named databases, or may have. Call it on a replica that knows of none.
     pub async fn check_none_at_primary(&self) -> Result<()> {
         let asking = async { self.host.peers.inventory(&self.primary_url()?).await };
         let answer = tokio::time::timeout(ASKING_MAX, asking).await;
         let front = &self.parts().frontend;
         let has_catalog = match answer {
             Ok(Ok(all)) => all.get(Id::CATALOG).mark.is_some(),
-            // It could answer nothing now, and the request would wait for the cluster that it joins.
-            _ => front.status.borrow().cluster_id.is_empty(),
+            // Without a cluster it could answer nothing now, and the request would wait for the cluster that it joins.
+            _ => self.is_announced() || front.status.borrow().cluster_id.is_empty(),
         };
         match has_catalog || self.is_enabled() {
             true => Err(not_ready("this node has not copied the list of databases yet").into()),

@@ -1,6 +1,7 @@
 //! The directories of named databases. Everything here blocks.
 //!
 //! ```text
+//! <data_dir>/databases.announced   empty: `tidegate db enable` has begun
 //! <data_dir>/databases/
 //!   <id>/         a data directory; the catalog's id is all zeros
 //!   <id>.mark     JSON: where it stood when it was last closed, with its file's size and time
@@ -87,6 +88,15 @@ impl Files {
             id,
             dir,
         })
+    }
+
+    pub(crate) fn announcement(&self) -> PathBuf {
+        self.root.with_extension("announced")
+    }
+
+    pub(crate) fn announce(&self) -> Result<()> {
+        std::fs::File::create(self.announcement())?.sync_all()?;
+        sync_dir(&self.root.with_file_name(""))
     }
 
     pub(crate) fn create(&self) -> Result<()> {

@@ -335,6 +335,7 @@ Ok(vec![row]) }).await?;
         let has_catalog = self.host.ledger().own.get(Id::CATALOG).mark.is_some();
         if !has_catalog {
             self.check_peers().await?;
+            self.announce().await?;
             let catalog = self.get(Id::CATALOG);
             let _files = catalog.files.lock().await;
             if self.host.files.dir(Id::CATALOG).exists() {
@@ -371,6 +372,7 @@ Ok(vec![row]) }).await?;
         self.refresh()
             .await
             .map_err(|error| in_doubt(error.message))?;
+        self.check_all_told()?;
         let message = if has_catalog {
             "named databases are enabled already"
         } else {

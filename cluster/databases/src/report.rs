@@ -61,7 +61,7 @@ impl Summary {
             (self.lagging, "copying or lagging"),
             (
                 self.quarantined,
-                "with files in databases/quarantine/ or databases/*/quarantine/",
+                "with files in databases/quarantine/ or databases/ID/quarantine/ (`tidegate db list --output json` has the name of each ID)",
             ),
         ];
         let wrong: Vec<String> = counts

@@ -128,6 +128,7 @@ impl Databases {
                 let page = self.host.ledger().own.page(after);
                 encode(page)
             }
+            Question::Enabling => self.note_enabling().await.map(encode)?,
             Question::Watch { term, after } => encode(self.bulletin(node, term, after).await?),
             Question::Report {
                 term,

@@ -79,6 +79,8 @@ pub(crate) struct Envelope {
 pub(crate) enum Question {
     /// For any node: the [`Page`] of its inventory after this version.
     Inventory(u64),
+    /// For any node: named databases may be enabled from now on.
+    Enabling,
     /// The same from the primary, as a [`Bulletin`], when there is news or a second has passed.
     Watch { term: u64, after: u64 },
     /// Answered with a [`Receipt`].

@@ -26,10 +26,12 @@ pub mod hrana;
 pub mod kill;
 pub mod listener;
 pub mod local;
+mod position;
 mod rebinding;
 mod reply;
 pub mod results;
 pub mod retained;
+pub mod seats;
 pub mod session;
 pub mod shares;
 mod unread;
@@ -64,6 +66,7 @@ use body::BodyBudget;
 use error::WireError;
 use hrana::stream::{Reply, Stream};
 use hrana::streams::{Found, Streams};
+use position::Position;
 pub use reply::{error_reply, json_reply};
 
 /// Name of the header with a position.
@@ -213,14 +216,28 @@ impl Frontend {
         self.status.borrow().epoch
     }
 
-    /// `<cluster>:<epoch>:<seq>`, for an answer at this position or at the head.
+    /// `<cluster>:<epoch>:<seq>`, for an answer from this node's copy, at this position or at the head.
     pub fn position_header(&self, position: Option<Seq>) -> HeaderValue {
-        let head = || self.engine.get().map(|engine| engine.head().borrow().seq);
-        let seq = position.or_else(head).unwrap_or_default();
+        let head = self.head();
+        self.header_of(position.map_or(head, |seq| Position { seq, ..head }))
+    }
+
+    /// Where this node's copy ends. Without one, a position that every history has.
+    fn head(&self) -> Position {
+        match self.engine.get() {
+            Some(engine) => Position::head_of(&engine),
+            None => Position {
+                epoch: self.epoch(),
+                seq: Seq::default(),
+            },
+        }
+    }
+
+    fn header_of(&self, Position { epoch, seq }: Position) -> HeaderValue {
         let status = self.status.borrow();
         // Every response has it, and `format!` took a hundredth of a point read.
         let (mut of_epoch, mut of_seq) = (itoa::Buffer::new(), itoa::Buffer::new());
-        let (epoch, seq) = (of_epoch.format(status.epoch), of_seq.format(seq.get()));
+        let (epoch, seq) = (of_epoch.format(epoch), of_seq.format(seq.get()));
         let text = [status.cluster_id.as_str(), epoch, seq].join(":");
         HeaderValue::from_str(&text).expect("hexadecimal digits and numbers are visible ASCII")
     }
@@ -228,7 +245,8 @@ impl Frontend {
     /// Tells a client where the answer stands.
     fn put_position(&self, response: &mut Response<Body>, reply: &Reply) {
         let headers = response.headers_mut();
-        headers.insert(POSITION_HEADER, self.position_header(reply.position));
+        let position = reply.made_at.unwrap_or_else(|| self.head());
+        headers.insert(POSITION_HEADER, self.header_of(position));
         if !reply.applied {
             headers.insert(APPLIED_HEADER, HeaderValue::from_static("false"));
         }
@@ -243,11 +261,11 @@ impl Frontend {
             return Ok(());
         };
         let (epoch, asked) = self.parse_position(value)?;
-        let mut head = self.engine_soon().await?.head();
-        let reached = head.wait_for(|head| head.seq >= asked);
+        let position = Position { epoch, seq: asked };
+        let reached = position.reached_by(&*self.engine_soon().await?);
         let waited = tokio::time::timeout(self.config.wait_position, reached).await;
-        match waited.map(|reached| reached.is_ok()) {
-            Ok(true) if epoch < self.epoch() => self.check_outlived(epoch, asked).await,
+        match waited {
+            Ok(true) if epoch < self.head().epoch => self.check_outlived(epoch, asked).await,
             Ok(true) => Ok(()),
             Ok(false) => Err(closed()),
             Err(_) => Err(WireError::new(
@@ -282,6 +300,7 @@ impl Frontend {
 
     /// Epoch and place in the log.
     fn parse_position(&self, value: &HeaderValue) -> Result<(u64, Seq), WireError> {
+        let own = self.head().epoch;
         let status = self.status.borrow();
         let malformed = || {
             WireError::new(
@@ -300,7 +319,7 @@ impl Frontend {
         };
         let epoch: u64 = epoch.parse().map_err(|_| malformed())?;
         let seq: u64 = seq.parse().map_err(|_| malformed())?;
-        if cluster != status.cluster_id || epoch > status.epoch {
+        if cluster != status.cluster_id || epoch > status.epoch.max(own) {
             return Err(WireError::new(
                 "TIDEGATE_STALE",
                 format!(

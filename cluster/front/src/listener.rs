@@ -32,6 +32,7 @@ use super::eager::eagerly;
 use super::error::WireError;
 use super::reply::error_reply;
 use super::results::Watched;
+use super::seats::Seat;
 use super::shares::Share;
 use super::unread::Unread;
 use crate::Frontend;
@@ -152,12 +153,14 @@ pub struct Place {
     tasks: Tasks,
     address: Option<IpAddr>,
     share: Option<Arc<Share>>,
+    seat: Arc<Seat>,
 }
 
 /// An upgraded connection: it has its place, and an ordered stop waits for its end.
 pub struct Upgraded {
     _permit: Arc<OwnedSemaphorePermit>,
     _share: Option<Arc<Share>>,
+    _seat: Arc<Seat>,
     _task: TaskTrackerToken,
 }
 
@@ -188,6 +191,7 @@ impl Places {
             tasks: self.tasks.clone(),
             address: None,
             share: None,
+            seat: Arc::default(),
         }
     }
 }
@@ -199,7 +203,13 @@ impl Place {
             _task: self.tasks.token(),
             _permit: self.permit,
             _share: self.share,
+            _seat: self.seat,
         }
+    }
+
+    /// Its part in the connections of a named database.
+    pub fn seat(&self) -> Arc<Seat> {
+        self.seat.clone()
     }
 
     /// Where the client is, unless it is on this machine.

@@ -52,6 +52,7 @@ use tidegate_replica::sessions::remote_session::{CallError, RemoteSession};
 use tidegate_replica::wire::{Answer, Call, Failure, Step};
 
 use crate::error::WireError;
+use crate::position::Position;
 use crate::results;
 use forwarder::while_it_leads;
 use local::Local;
@@ -68,6 +69,8 @@ pub struct Session {
     ending: Ending,
     /// What the primary committed for this session and this node has not applied.
     pub awaited: Option<Seq>,
+    /// Of the primary's last answer.
+    answered_at: Option<Position>,
     /// Of the next statement.
     key: Option<String>,
     /// Of the statement that runs, see [`Self::execute_for_schema`].
@@ -116,6 +119,7 @@ impl Session {
             forwarded: Forwarded::None,
             ending: Ending::default(),
             awaited: None,
+            answered_at: None,
             key: None,
             schema_read_at: None,
             rights: Rights::default(),
@@ -339,6 +343,15 @@ impl Session {
         }
     }
 
+    /// Where the answer just given was made, if it has a sequence number or this node has yet to apply it.
+    pub(crate) fn made_at(&self, seq: Option<Seq>) -> Option<Position> {
+        let seq = seq.or(self.awaited)?;
+        self.answered_at.filter(|at| at.seq == seq).or_else(|| {
+            let epoch = self.local.peek().ok()?.epoch();
+            Some(Position { epoch, seq })
+        })
+    }
+
     fn place(&mut self, sql: &str) -> Place {
         let Some(forwarder) = &self.forwarder else {
             return Place::Here;
@@ -508,6 +521,9 @@ impl Session {
         {
             forwarder.leave_alone(&of);
         }
+        let epoch = forwarder.epoch_of(&remote);
+        let position = answer.position.map(|seq| Position { epoch, seq });
+        self.answered_at = position.or(self.answered_at);
         self.local.restore(answer.state);
         self.result_memory.merge(remote.take_result_memory());
         match answer.is_autocommit {
@@ -521,12 +537,10 @@ impl Session {
             false => self.forwarded = Forwarded::Open(Box::new((of, remote))),
         }
         let has_run = !matches!(&answer.answer, Answer::Failed(f) if f.code == SCHEMA_CHANGED);
-        if let Some(position) = answer
-            .position
-            .filter(|_| has_run && (stake != Stake::Nothing || freezes))
+        if let Some(position) = position.filter(|_| has_run && (stake != Stake::Nothing || freezes))
         {
             let applied = forwarder.wait_applied(position).await;
-            self.awaited = (!applied).then_some(position);
+            self.awaited = (!applied).then_some(position.seq);
         }
         match answer.answer {
             Answer::Failed(failure) => Err(wire(failure)),

@@ -63,6 +63,7 @@ impl Tasks {
         task: impl Future<Output = Result<(), E>> + Send + 'static,
     ) -> JoinHandle<()> {
         let task = async move { task.await.map_err(|error| error.to_string()) };
+        let task = tracing::Instrument::in_current_span(task);
         self.spawn_watched(name, until, Box::pin(task))
     }
 

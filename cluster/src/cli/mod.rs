@@ -3,6 +3,9 @@
 //! Results go to standard output, messages for people to standard error. Exit codes are the
 //! same for every command: see [`Exit`].
 
+#[macro_use]
+mod printing;
+
 mod allocator;
 mod backup;
 mod certs;

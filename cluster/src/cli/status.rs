@@ -29,6 +29,13 @@ const WIDTH: u16 = 80;
 /// Shows the status; exit code 1 when the node is not ready, or another one takes writes beside it.
 pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(HEALTH_DEFAULT)?;
+    let say = |text: String| {
+        if args.watch {
+            return super::write_out((text + "\n").as_bytes());
+        }
+        println!("{text}");
+        Ok(())
+    };
     loop {
         let answer = node.get_json("/status").await;
         if args.watch && std::io::stdout().is_terminal() {
@@ -37,11 +44,11 @@ pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
         }
         let well = match (&answer, output) {
             (Ok(status), Output::Json) => {
-                println!("{status}");
+                say(status.to_string())?;
                 is_well(status)
             }
             (Ok(status), Output::Text) => {
-                println!("{}", show(status));
+                say(show(status))?;
                 is_well(status)
             }
             (Err(failure), _) if args.watch => {

@@ -7,6 +7,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::extract::Request;
+use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use axum::{Extension, Router};
 use tidegate_access::log_throttle::LogThrottle;
@@ -20,10 +21,14 @@ use crate::auth::{Need, need};
 use crate::front::authentication::{Authentication, Selected};
 use crate::front::direct::{self, Pipeline};
 use crate::front::error::WireError;
-use crate::front::hrana::websocket::Lookup;
+use crate::front::hrana::websocket::{Lookup, NameIgnored};
 use crate::front::listener::{Answer, Place, Routes};
 use crate::front::{self, error_reply};
 use crate::status::Role;
+use tidegate_front::seats::Seat;
+
+/// What a request to a named database counts, of the 128 steps after which the runtime turns to another task.
+const REQUEST_WEIGHT: usize = 48;
 
 /// See the module's head.
 pub(crate) struct Resolver {
@@ -79,7 +84,10 @@ impl Resolver {
         let is_enabled = self.databases.is_enabled();
         let is_witness = self.databases.parts().config.cluster.is_witness;
         match selection::select(request, &self.databases, is_enabled) {
-            Ok(Some(name)) if is_enabled => self.to_named(name, request, place),
+            Ok(Some(name)) if is_enabled => {
+                let answer = self.to_named(name, request, place)?;
+                Some(Box::pin(fairly(answer, place.map(Place::seat))))
+            }
             Ok(Some(_)) if is_witness => Some(self.refuse(take(request, place), front::closed())),
             Ok(Some(name)) => Some(Box::pin(
                 self.clone().refuse_name(name, take(request, place)),
@@ -103,9 +111,12 @@ impl Resolver {
             .extensions_mut()
             .insert(Selected(name.to_string().into()));
         let databases = self.databases.clone();
+        let seat = place.map(Place::seat);
         if let Some(pipeline) = place.and_then(|place| Pipeline::take(request, place, self.auth)) {
             return Some(Box::pin(async move {
-                Ok(pipeline.answer_in(routing::frontend(databases, name)).await)
+                Ok(pipeline
+                    .answer_in(routing::frontend(databases, name, seat))
+                    .await)
             }));
         }
         let path = request.uri().path();
@@ -118,8 +129,9 @@ impl Resolver {
             }
             Need::Nothing => None,
             Need::Hello => {
-                let lookup =
-                    Lookup::new(move || routing::frontend(databases.clone(), name.clone()));
+                let lookup = Lookup::new(move || {
+                    routing::frontend(databases.clone(), name.clone(), seat.clone())
+                });
                 request.extensions_mut().insert(lookup);
                 None
             }
@@ -136,9 +148,9 @@ impl Resolver {
         if let Err(error) = self.check_informed().await {
             return self.refuse(request, error).await;
         }
-        request
-            .extensions_mut()
-            .insert(crate::front::hrana::websocket::NameIgnored);
+        let this = self.clone();
+        let lookup = Lookup::new(move || this.clone().still_default());
+        request.extensions_mut().insert(NameIgnored(lookup));
         if WARNED.is(None, selection::NAMESPACE) {
             tracing::warn!(
                 "a client names a database by x-namespace or by its host, and gets `default`: after `tidegate db enable` \
@@ -146,6 +158,14 @@ impl Resolver {
             );
         }
         self.default.clone().oneshot(request).await
+    }
+
+    /// For each message of a WebSocket whose name was ignored.
+    async fn still_default(self: Arc<Self>) -> Result<Arc<front::Frontend>, WireError> {
+        if self.databases.is_announced() || self.databases.is_enabled() {
+            self.check_informed().await?;
+        }
+        Ok(self.databases.parts().frontend.clone())
     }
 
     async fn refuse_name(
@@ -172,7 +192,9 @@ impl Resolver {
             .borrow()
             .as_ref()
             .is_some_and(|it| it.state.borrow().is_attached());
-        let would_know = is_attached || self.admin.status.borrow().role == Role::Primary;
+        // A stream that was cut looks attached for a while.
+        let would_know = is_attached && !self.databases.is_announced()
+            || self.admin.status.borrow().role == Role::Primary;
         if would_know && !self.databases.is_enabled() {
             return Ok(());
         }
@@ -183,6 +205,20 @@ impl Resolver {
         request.extensions_mut().insert(error);
         Box::pin(self.refusing.clone().oneshot(request))
     }
+}
+
+/// Answers for a named database, and closes a connection for which that had no seat.
+async fn fairly(answer: Answer, seat: Option<Arc<Seat>>) -> Result<Response, Infallible> {
+    // A client can send many requests ahead of their answers. Its task gives way after a few, not after dozens.
+    for _ in 0..REQUEST_WEIGHT {
+        tokio::task::consume_budget().await;
+    }
+    let Ok(mut response) = answer.await;
+    if seat.is_some_and(|seat| seat.was_refused()) {
+        let close = HeaderValue::from_static("close");
+        response.headers_mut().insert(header::CONNECTION, close);
+    }
+    Ok(response)
 }
 
 /// The request as a router expects it.

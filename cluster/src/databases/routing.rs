@@ -8,6 +8,8 @@ use axum::response::Response;
 use axum::{Extension, Router};
 use futures_util::StreamExt;
 use tidegate_databases::{Database, Databases, Hold, Name};
+use tidegate_front::listener::Place;
+use tidegate_front::seats::{Seat, Seats};
 use tower::ServiceExt;
 
 use crate::admin::{self, Admin};
@@ -46,8 +48,23 @@ pub(super) fn router(mut shared: Shared) -> Router {
 pub(super) async fn frontend(
     databases: Arc<Databases>,
     name: Name,
+    seat: Option<Arc<Seat>>,
 ) -> Result<Arc<Frontend>, WireError> {
+    take_seat(&databases, &name, seat)?;
     Ok(databases.find(&name).await?.frontend.clone())
+}
+
+/// Counts a connection for the database of its request.
+fn take_seat(databases: &Databases, name: &Name, seat: Option<Arc<Seat>>) -> Result<(), WireError> {
+    static SEATS: Seats = Seats::new();
+    let max = databases.parts().frontend.config.connections_max;
+    if seat.is_none_or(|seat| seat.take(&SEATS, name.as_str(), max)) {
+        return Ok(());
+    }
+    let why = format!(
+        "database `{name}` has half of http.connections_max: reuse connections, or close some. Nothing was run"
+    );
+    Err(WireError::new("TIDEGATE_OVERLOADED", why))
 }
 
 pub(super) fn not_per_database(request: &Request) -> WireError {
@@ -70,6 +87,11 @@ fn holding(body: Body, hold: Hold) -> Body {
 impl Shared {
     /// Nothing is kept between requests: that would keep the database resident.
     async fn answer(&self, name: Name, mut request: Request) -> Result<Response, WireError> {
+        take_seat(
+            &self.databases,
+            &name,
+            request.extensions().get().map(Place::seat),
+        )?;
         let database = self.databases.find(&name).await?;
         request.extensions_mut().insert(database.clone());
         let frontend = State(database.frontend.clone());

@@ -8,6 +8,7 @@ use tempfile::TempDir;
 use tidegate_e2e::client::Client;
 use tidegate_e2e::node::{Node, NodeOptions, tidegate};
 use tidegate_e2e::pair::Pair;
+use tidegate_e2e::proxy::{Conditions, Proxy};
 
 use super::{
     LIMIT, create, eventually, listed, lone, number, order, pair, run, wait_closed, wait_rows,
@@ -169,9 +170,12 @@ async fn the_header_is_ignored_only_until_the_primary_is_enabled() -> Result<()>
     ensure!(replica.get("/db/shop/v2").await?.0 == 404);
 
     pair.replica.stop_in_order()?;
+    let absent = order(&primary, "enable", json!({})).await;
+    ensure!(absent.is_err_and(|it| it.to_string().contains("every node must be running")));
+    pair.replica.spawn()?;
+    pair.replica.wait_ready(LIMIT).await?;
     order(&primary, "enable", json!({})).await?;
     let shop = create(&primary, "shop").await?;
-    pair.replica.spawn()?;
     eventually(write).await?;
     wait_rows(&shop, 1).await?;
     ensure!(number(&primary, "SELECT count(*) FROM t").await? == 2);
@@ -445,5 +449,37 @@ async fn commands_manage_and_select_databases_through_a_replica() -> Result<()> 
         )
         .await?;
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_replica_that_missed_the_enabling_does_not_ignore_the_header() -> Result<()> {
+    let dir = TempDir::new()?;
+    let mut first = NodeOptions::primary("n1", &dir.path().join("n1"))?;
+    let mut second = NodeOptions::replica_of(&first, "n2", &dir.path().join("n2"))?;
+    first.know(&[&second]);
+    let link = Proxy::start(first.ports[1]).await?;
+    second.primary = Some(link.url());
+    let (mut primary, mut replica) = (Node::start(first)?, Node::start(second)?);
+    primary.wait_ready(LIMIT).await?;
+    populate(&primary.client(), &[]).await?;
+    wait_rows(&replica.client(), 1).await?;
+    let (url, body) = (
+        format!("{}/v2/pipeline", replica.client().url()),
+        hrana("SELECT v FROM t"),
+    );
+    let read = async || send(Method::POST, url.clone(), &[("x-namespace", "shop")], &body).await;
+    link.set(Conditions::loud());
+    ensure!(read().await?.1.contains("in default"));
+
+    order(&primary.client(), "enable", json!({})).await?;
+    let answer = read().await?;
+    ensure!(!answer.1.contains("in default"), "{answer:?}");
+    primary.kill()?;
+    replica.kill()?;
+    replica.spawn()?;
+    wait_rows(&replica.client(), 1).await?;
+    let answer = read().await?;
+    ensure!(answer.0 == 503, "{answer:?}");
     Ok(())
 }

@@ -3,9 +3,11 @@
 mod backup;
 mod catalog;
 mod failover;
+mod fairness;
 mod http;
 mod limits;
 mod mysql;
+mod operating;
 mod upgrade;
 mod watch;
 

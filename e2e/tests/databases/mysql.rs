@@ -423,3 +423,20 @@ async fn a_forwarded_statement_is_listed_counted_and_killed_in_its_database() ->
     );
     Ok(())
 }
+
+#[tokio::test]
+async fn a_database_gets_half_of_the_mysql_connections() -> Result<()> {
+    let cluster = Cluster::start(false, &["--mysql-connections-max=8"], "").await?;
+    let mut idle = Vec::new();
+    for _ in 0..4 {
+        idle.push(eventually(async || cluster.connect("a").await).await?);
+    }
+    check_refused(cluster.connect("a").await, "!1040")?;
+    cluster
+        .connect("b")
+        .await?
+        .check("SELECT v FROM t => b")
+        .await?;
+    idle[0].check("USE b").await?;
+    cluster.connect("a").await.map(drop)
+}

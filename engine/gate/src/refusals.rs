@@ -95,7 +95,7 @@ pub(crate) const INTERNAL_TABLE: Refusal = Refusal {
 pub(crate) const OTHER_SCHEMA: Refusal = Refusal {
     reason: "other_schema",
     what: "a schema name other than main, as in temp.t or aux.t",
-    why: "there is one database and its schema is called main",
+    why: "a statement uses only its own database, whose schema is called main",
     instead: "leave the schema name out",
 };
 
@@ -110,9 +110,9 @@ pub const TEMP: Refusal = Refusal {
 pub(crate) const ATTACH: Refusal = Refusal {
     reason: "attach",
     what: "ATTACH and DETACH",
-    why: "ATTACH is not supported, because a cluster replicates one database",
-    instead: "load the other file's dump into this database, or give the file a cluster of its own with \
-                 `tidegate import`",
+    why: "ATTACH is not supported, because a statement uses only its own database",
+    instead: "load the other file's dump into this database, or make the file a named database with \
+                 `tidegate db import`",
 };
 
 pub(crate) const VACUUM: Refusal = Refusal {

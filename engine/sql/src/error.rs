@@ -92,7 +92,7 @@ pub enum Error {
     #[error("fatal: {0}")]
     Fatal(String),
     /// The engine of this node is closing.
-    #[error("the node is shutting down")]
+    #[error("the database is closing on this node")]
     Closed,
 }
 

@@ -10,12 +10,18 @@ use turso_core as tc;
 
 use super::translate::contain;
 use super::{Connection, Watermark, cache_loan};
+use crate::budget::PlanShare;
 use crate::error::{Error, Result};
 
 impl Connection {
     /// Size of a page.
     pub(crate) fn page_bytes(&self) -> u64 {
         u64::from(self.inner.get_page_size().get())
+    }
+
+    /// What counts its prepared statements.
+    pub(crate) fn plan_share(&mut self) -> &mut PlanShare {
+        &mut self.cache.share
     }
 
     /// The size that `PRAGMA cache_size` gave the cache.

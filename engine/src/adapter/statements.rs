@@ -9,6 +9,7 @@ use turso_core as tc;
 use super::kept_queries::Queries;
 use super::translate::{from_core_error, sql, to_core};
 use super::{Bindings, Row};
+use crate::budget::PlanShare;
 use crate::error::Result;
 use crate::statement_gate::Parameters;
 use crate::value::Value;
@@ -18,6 +19,9 @@ const STATEMENT_CACHE_MAX: usize = 256;
 /// Most bytes of their texts, unless one alone has more. The program of a long INSERT takes some fifty times its text,
 /// and each INSERT of a dump is another one.
 const STATEMENT_CACHE_BYTES_MAX: usize = 1 << 20;
+/// The estimated memory of a program: for each byte of its text, and beside that.
+const PROGRAM_BYTES_PER_BYTE: usize = 50;
+const PROGRAM_BYTES: usize = 4 << 10;
 
 /// Least recently used statements leave first. Linear eviction: it happens only when a
 /// connection sees more than [`STATEMENT_CACHE_MAX`] different texts, or very long ones.
@@ -26,6 +30,8 @@ pub(super) struct StatementCache {
     /// A text keeps its place while its statement runs. So few of them need no hash that withstands an attacker.
     entries: FxHashMap<String, (u64, Option<Box<tc::Statement>>)>,
     clock: u64,
+    text_bytes: usize,
+    pub(super) share: PlanShare,
     /// Those that its statements run inside themselves.
     pub(super) nested: Queries,
 }
@@ -45,17 +51,28 @@ impl StatementCache {
         while !self.entries.is_empty() && self.is_full_for(sql) {
             let oldest = self.entries.values().map(|(used, _)| *used).min();
             self.entries.retain(|_, (used, _)| Some(*used) != oldest);
+            self.text_bytes = self.entries.keys().map(String::len).sum();
         }
+        self.share.set(self.memory_with(sql));
+        self.text_bytes += sql.len();
         self.entries.insert(sql.to_owned(), entry);
     }
 
     fn is_full_for(&self, sql: &str) -> bool {
-        let bytes: usize = self.entries.keys().map(String::len).sum();
-        self.entries.len() >= STATEMENT_CACHE_MAX || bytes + sql.len() > STATEMENT_CACHE_BYTES_MAX
+        self.entries.len() >= STATEMENT_CACHE_MAX
+            || self.text_bytes + sql.len() > STATEMENT_CACHE_BYTES_MAX
+            || !self.share.allows(self.memory_with(sql))
+    }
+
+    fn memory_with(&self, sql: &str) -> usize {
+        (self.text_bytes + sql.len()) * PROGRAM_BYTES_PER_BYTE
+            + (self.entries.len() + 1) * PROGRAM_BYTES
     }
 
     pub(super) fn clear(&mut self) {
         self.entries.clear();
+        self.text_bytes = 0;
+        self.share.set(0);
         self.nested = Queries::default();
     }
 }

@@ -21,6 +21,12 @@ impl Engine {
         self.shared.tenant.as_ref()
     }
 
+    /// Log lines within it name the database, unless that is `default`.
+    pub fn span(&self) -> tracing::Span {
+        self.tenant()
+            .map_or_else(tracing::Span::none, |it| it.span())
+    }
+
     /// Of `default`: true once its cluster has named databases.
     pub fn has_databases(&self) -> watch::Receiver<bool> {
         self.shared.has_databases.subscribe()

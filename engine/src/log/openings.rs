@@ -44,6 +44,20 @@ pub enum NextEpoch {
     Exactly(u64),
 }
 
+/// The epoch of the newest opening; zero without one.
+pub(crate) fn last_epoch(source: &mut impl Reads) -> Result<u64> {
+    let sql = format!(
+        "SELECT epoch FROM {} ORDER BY id DESC LIMIT 1",
+        names::HISTORY_TABLE
+    );
+    let mut epoch = 0;
+    source.read(&sql, &[], |row| {
+        epoch = u64::try_from(row.integer(0)?).map_err(|_| not_an_opening())?;
+        Ok(())
+    })?;
+    Ok(epoch)
+}
+
 /// All openings, oldest first. Read them in the transaction of whatever they are compared with.
 pub fn openings(source: &mut impl Reads) -> Result<Vec<Opening>> {
     let sql = format!(

@@ -129,7 +129,7 @@ impl Acks {
         };
         let why = match tokio::time::timeout(self.wait_max, &mut waiter.reached).await {
             Ok(Ok(())) => return Ok(()),
-            Ok(Err(_)) => "this node is shutting down".to_owned(),
+            Ok(Err(_)) => "the database is closing".to_owned(),
             Err(_) => format!("{:?} have passed", self.wait_max),
         };
         Err(Error::Indeterminate(format!(

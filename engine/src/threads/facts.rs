@@ -11,6 +11,7 @@ use rustc_hash::FxHashMap;
 use tidegate_sql::shared_map::SharedMap;
 
 use crate::adapter::Connection;
+use crate::budget::PlanShare;
 use crate::error::{Error, Result};
 use crate::opaque::Opaque;
 use crate::statement_gate::{self, Limits, Objection, SchemaFacts};
@@ -21,6 +22,9 @@ use crate::threads::known::Known;
 const REMEMBERED_MAX: usize = 2_048;
 /// The same for the bytes of their texts.
 const REMEMBERED_BYTES_MAX: usize = 8 << 20;
+/// The estimated memory of an inspected statement: for each byte of its text, and beside that.
+const KNOWN_BYTES_PER_BYTE: usize = 4;
+const KNOWN_BYTES: usize = 1 << 10;
 /// Longer texts are parsed each time. An INSERT with places for a thousand rows is shorter.
 const REMEMBERED_SQL_BYTES_MAX: usize = 64 << 10;
 
@@ -38,6 +42,13 @@ pub(crate) struct Facts {
 struct Remembered {
     texts: FxHashMap<String, Arc<Known>>,
     bytes: usize,
+    share: PlanShare,
+}
+
+impl Remembered {
+    fn memory_with(&self, sql: &str) -> usize {
+        (self.bytes + sql.len()) * KNOWN_BYTES_PER_BYTE + (self.texts.len() + 1) * KNOWN_BYTES
+    }
 }
 
 /// The facts of the newest committed schema.
@@ -48,7 +59,8 @@ pub(crate) struct CurrentFacts {
 impl Facts {
     /// Reads the schema as the connection sees it, inside a transaction or not.
     pub(crate) fn read(connection: &mut Connection) -> Result<Self> {
-        Self::new(SchemaFacts::default(), SharedMap::default()).read_again(connection)
+        let share = connection.plan_share().sibling();
+        Self::new(SchemaFacts::default(), SharedMap::default(), share).read_again(connection)
     }
 
     /// The same, parsing only what differs from these facts.
@@ -72,14 +84,17 @@ impl Facts {
                 }
             }
         }
-        Self::new(facts, names)
+        Self::new(facts, names, self.lock().share.sibling())
     }
 
-    fn new(facts: SchemaFacts, names: SharedMap<String, i64>) -> Self {
+    fn new(facts: SchemaFacts, names: SharedMap<String, i64>, share: PlanShare) -> Self {
         Self {
             version: facts.version(),
             facts: Opaque::new(facts),
-            remembered: Mutex::default(),
+            remembered: Mutex::new(Remembered {
+                share,
+                ..Remembered::default()
+            }),
             catalog: Catalog::default(),
             names,
         }
@@ -131,9 +146,14 @@ impl Facts {
         let inspected = statement_gate::inspect_with_outline(sql, &self.facts, limits)?;
         let known = Arc::new(Known::of_text(inspected, sql));
         let mut remembered = self.lock();
-        if remembered.texts.len() >= REMEMBERED_MAX || remembered.bytes >= REMEMBERED_BYTES_MAX {
-            *remembered = Remembered::default();
+        if remembered.texts.len() >= REMEMBERED_MAX
+            || remembered.bytes >= REMEMBERED_BYTES_MAX
+            || !remembered.share.allows(remembered.memory_with(sql))
+        {
+            (remembered.texts, remembered.bytes) = Default::default();
         }
+        let memory = remembered.memory_with(sql);
+        remembered.share.set(memory);
         remembered.bytes += sql.len();
         remembered.texts.insert(sql.to_owned(), known.clone());
         Ok(known)
@@ -178,7 +198,11 @@ impl CurrentFacts {
             return Ok(());
         }
         let fresh = Arc::new(match nearest.are_of(connection)? {
-            true => Facts::new(nearest.of_gate().clone(), nearest.names.clone()),
+            true => Facts::new(
+                nearest.of_gate().clone(),
+                nearest.names.clone(),
+                connection.plan_share().sibling(),
+            ),
             false => nearest.read_again(connection)?,
         });
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = fresh;

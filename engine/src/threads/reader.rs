@@ -105,7 +105,7 @@ impl Reader {
     }
 
     fn work(&mut self) {
-        self.shared.adopt_thread();
+        let _span = self.shared.adopt_thread();
         let (slot, class) = (Class::Short, Class::Short);
         let progress = Rc::new(Cell::new(Progress { slot, class }));
         slice_time(self.shared.clone(), progress.clone());

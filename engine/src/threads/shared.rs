@@ -83,6 +83,8 @@ pub(crate) struct Shared {
     pub(crate) tenant: Option<Arc<Tenant>>,
     /// Of `default`: its cluster has named databases.
     pub(crate) has_databases: watch::Sender<bool>,
+    /// See `Engine::epoch`.
+    pub(crate) epoch: watch::Sender<u64>,
     /// When the engine panicked lately.
     panics: Mutex<Vec<Instant>>,
     /// Since when a COMMIT or a checkpoint is running; there is one at a time.
@@ -134,6 +136,7 @@ impl Shared {
             node_fence: OnceLock::new(),
             tenant,
             has_databases: watch::Sender::new(false),
+            epoch: watch::Sender::new(0),
             panics: Mutex::new(Vec::new()),
             committing: Mutex::new(None),
             unanswered: Arc::default(),
@@ -145,11 +148,12 @@ impl Shared {
         }
     }
 
-    /// Call it first on each thread that runs statements: their results count for this database.
-    pub(crate) fn adopt_thread(&self) {
-        if let Some(tenant) = &self.tenant {
-            crate::memory::count_thread_in(tenant.results.clone());
-        }
+    /// Call it first on each thread that runs statements: their results count for this database, and its log lines
+    /// name it.
+    pub(crate) fn adopt_thread(&self) -> Option<tracing::span::EnteredSpan> {
+        let tenant = self.tenant.as_ref()?;
+        crate::memory::count_thread_in(tenant.results.clone());
+        Some(tenant.span().entered())
     }
 
     pub(crate) fn role(&self) -> Role {

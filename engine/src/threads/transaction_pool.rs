@@ -7,14 +7,16 @@
 
 use std::sync::Arc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::locking::Isolation;
 use crate::locking::manager::Holder;
 use crate::locking::table::Owner;
+use crate::supervision;
 use crate::threads::journal::Journal;
+use crate::threads::known::Class;
 use crate::threads::queue::Popped;
 use crate::threads::shared::{Role, STACK_BYTES, Shared};
 use crate::threads::transaction_link::{self, OpenTransaction, Start};
@@ -22,6 +24,8 @@ use crate::threads::transaction_thread;
 
 /// A thread of the pool without work ends after this time, and its memory with it.
 const THREAD_IDLE_MAX: Duration = Duration::from_secs(60);
+/// A named database gets so many threads, however much the page caches of the others hold.
+const THREADS_ASSURED: usize = 2;
 /// What an open transaction takes before its first statement.
 const OPEN_BYTES: usize = 2 << 10;
 
@@ -58,6 +62,9 @@ pub(crate) fn open(
     }
     // First the thread: without one a transaction would wait in the queue for ever.
     if !transactions.take_idle_thread() {
+        if transactions.threads() >= THREADS_ASSURED && shared.store.are_caches_full() {
+            return Err(shared.overloaded("transactions", "there is no memory for the page cache of another transaction; try again in a moment"));
+        }
         spawn_thread(shared.clone())?;
     }
     transactions.send_to_thread(start)?;
@@ -70,7 +77,8 @@ fn spawn_thread(shared: Arc<Shared>) -> Result<()> {
         .name("transaction".into())
         .stack_size(STACK_BYTES)
         .spawn(move || {
-            shared.adopt_thread();
+            let _span = shared.adopt_thread();
+            pace_long_statements(&shared);
             Worker::new(shared).work();
             drop(alive);
         })
@@ -78,6 +86,24 @@ fn spawn_thread(shared: Arc<Shared>) -> Result<()> {
             Error::Overloaded(format!("cannot start a thread for a transaction: {error}"))
         })?;
     Ok(())
+}
+
+/// Each transaction has a thread. The long statements of a named database's get as many processors as its long reads.
+fn pace_long_statements(shared: &Shared) {
+    /// Keeps pauses short, so that a kill is noticed.
+    const COUNTED_MAX: Duration = Duration::from_millis(10);
+    let Some(tenant) = shared.tenant.clone() else {
+        return;
+    };
+    let processors = u32::try_from(shared.options.readers.max(1)).unwrap_or(u32::MAX);
+    let mut before = Duration::ZERO;
+    supervision::set_time_slice(Some(Box::new(move |cpu, _| {
+        let used = cpu.saturating_sub(std::mem::replace(&mut before, cpu));
+        if Class::of(cpu, Duration::ZERO) > Class::Short {
+            thread::sleep(tenant.pause_after(used.min(COUNTED_MAX), processors, Instant::now()));
+        }
+        true
+    })));
 }
 
 /// Counts a thread of the pool for as long as it lives, even if it panics.

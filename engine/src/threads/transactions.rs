@@ -104,6 +104,11 @@ impl Transactions {
         *self.lock_threads() += 1;
     }
 
+    /// How many threads the pool has.
+    pub(crate) fn threads(&self) -> usize {
+        *self.lock_threads()
+    }
+
     /// A thread of the pool ended.
     pub(crate) fn thread_ended(&self) {
         *self.lock_threads() -= 1;

@@ -71,7 +71,7 @@ pub(crate) fn spawn(shared: &Arc<Shared>) -> Result<(Arc<Writer>, JoinHandle<()>
         .name("writer".into())
         .stack_size(STACK_BYTES)
         .spawn(move || {
-            of_thread.shared.adopt_thread();
+            let _span = of_thread.shared.adopt_thread();
             while of_thread.contained(Writer::work).is_none() {}
         })?;
     Ok((writer, thread))

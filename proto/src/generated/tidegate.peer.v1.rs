@@ -946,6 +946,9 @@ pub struct SessionRequestExtension {
     /// The same for locks on whole tables. Without it `lock_timeout_ms` applies.
     #[prost(uint64, optional, tag = "51")]
     pub table_lock_timeout_ms: ::core::option::Option<u64>,
+    /// With SessionOpen: asks for `epoch` in the reply.
+    #[prost(bool, tag = "60")]
+    pub wants_epoch: bool,
 }
 /// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
 /// to a replica whose request asked for it: other callers expect a small reply in one piece.
@@ -955,6 +958,9 @@ pub struct SessionReplyExtension {
     /// The request's `kill` was understood.
     #[prost(bool, tag = "40")]
     pub took_kill: bool,
+    /// With SessionOpened: the epoch of every position in this session.
+    #[prost(uint64, optional, tag = "60")]
+    pub epoch: ::core::option::Option<u64>,
 }
 /// The client behind a forwarded call, for the primary's list of running statements.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -91,7 +91,7 @@ impl Applying {
         let thread = std::thread::Builder::new()
             .name("apply".into())
             .stack_size(STACK_BYTES)
-            .spawn(move || worker.run(queue))
+            .spawn(move || worker.engine.span().in_scope(|| worker.run(queue)))
             .map_err(Error::network)?;
         Ok(Self {
             work,

@@ -330,7 +330,7 @@ impl Sink<'_> {
         };
         let summary = report.summary();
         match verdict {
-            Verdict::Equal => tracing::info!(summary, "a consistency check finished"),
+            Verdict::Equal => tidegate_engine::routine!(summary, "a consistency check finished"),
             Verdict::Inconclusive => tracing::warn!(summary, "a consistency check finished"),
             Verdict::Diverged => tracing::error!(summary, "this node has diverged"),
         }

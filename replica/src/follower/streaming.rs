@@ -67,10 +67,11 @@ impl Follower {
         self.draft.connects += 1;
         self.draft.source = Some(accepted.node.clone());
         self.draft.epoch = accepted.history.epoch();
+        engine.set_epoch(self.draft.epoch.get());
         self.draft.head = accepted.head.max(self.draft.applied);
         self.level.began(accepted.head);
         self.heard(asked);
-        tracing::info!(
+        tidegate_engine::routine!(
             source = %accepted.node, applied = %ours.seq, head = %accepted.head,
             "replication stream started"
         );

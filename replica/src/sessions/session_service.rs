@@ -49,7 +49,7 @@ pub(crate) struct IncomingSession {
 impl IncomingSession {
     pub(crate) async fn run(mut self) {
         let mut joiner = Joiner::new(self.settings.session_request_bytes_max);
-        let Some((SessionCall { call, .. }, _)) = self.receive(&mut joiner, None).await else {
+        let Some((SessionCall { call, .. }, asked)) = self.receive(&mut joiner, None).await else {
             return;
         };
         let (mut session, mut served, _permit) = match self.open(call).await {
@@ -65,7 +65,9 @@ impl IncomingSession {
             rights: true,
         };
         let hello = self.answer(&session, None, hello);
-        if !self.send(hello, &Default::default()).await {
+        let mut told = pb::SessionReplyExtension::default();
+        told.epoch = asked.wants_epoch.then(|| session.epoch());
+        if !self.send(hello, &told).await {
             return;
         }
         loop {

@@ -193,10 +193,11 @@ struct Serving {
 
 impl Serving {
     fn run(self, hello: &Hello, inbound: Inbound) {
+        let _span = self.engine.span().entered();
         let _ended = self.stop.clone().drop_guard();
         let node = &hello.node;
         match self.serve(hello, inbound) {
-            Ok(()) => tracing::info!(%node, "a replica's stream ended"),
+            Ok(()) => tidegate_engine::routine!(%node, "a replica's stream ended"),
             Err(error) => tracing::warn!(%node, %error, "a replica's stream ended"),
         }
     }
@@ -217,7 +218,7 @@ impl Serving {
         let interval = self.peer.settings.heartbeat_interval;
         self.runtime
             .spawn(beating.run(interval, attached.cancel.clone()));
-        tracing::info!(node = %hello.node, %applied, "a replica's stream started");
+        tidegate_engine::routine!(node = %hello.node, %applied, "a replica's stream started");
         let source = Source::new(
             self.engine.clone(),
             self.peer.settings,
@@ -273,6 +274,7 @@ impl Serving {
         }
         if attached.is_none() {
             let why = format!("{verdict:?}");
+            let _span = self.engine.span().entered();
             tracing::info!(node = %hello.node, why, "a replica was refused");
             self.peer
                 .followers

@@ -98,7 +98,7 @@ impl RoleKeeper {
 
     async fn promote(&mut self, accept: Option<Accept>, dry_run: bool) -> Result<Told, Error> {
         let known = self.known();
-        let loss = match self.assess(&known).await {
+        let mut loss = match self.assess(&known).await {
             Ok(loss) => loss,
             Err(why) => return Ok(Told::new(Outcome::Refused, why)),
         };
@@ -106,56 +106,35 @@ impl RoleKeeper {
             Some(named) => named.promotion_loss().await,
             None => Vec::new(),
         };
+        let (mut lost, mut text) = (String::new(), loss.text());
         if !named.is_empty() {
-            return self
-                .promote_with_named_loss(&known, loss, named, accept, dry_run)
-                .await;
+            lost = format!(
+                "named databases would lose: {}. In default: ",
+                summary(&named)
+            );
+            text.insert_str(0, &lost);
+            // The transactions that they lack are not counted, so no number covers them.
+            loss.is_known = false;
         }
-        if dry_run {
-            let told = Told::new(Outcome::Done, loss.text());
-            return Ok(told.with_loss(&loss));
-        }
-        if !loss.is_accepted(accept) {
-            let message = format!("not promoted. {}. {}", loss.text(), loss.advice());
-            return Ok(Told::new(Outcome::Refused, message).with_loss(&loss));
-        }
-        let is_proven = self.is_proven();
-        self.leave().await?;
-        self.take_over(&known, accept, is_proven, "").await
-    }
-
-    /// The transactions that named databases lack are not counted, so no number covers them.
-    async fn promote_with_named_loss(
-        &mut self,
-        known: &Known,
-        loss: Loss,
-        named: Vec<String>,
-        accept: Option<Accept>,
-        dry_run: bool,
-    ) -> Result<Told, Error> {
-        let lost = format!(
-            "named databases would lose: {}. In default: ",
-            summary(&named)
-        );
-        let text = format!("{lost}{}", loss.text());
-        let loss = Loss {
-            is_known: false,
-            ..loss
-        };
         let mut told = if dry_run {
-            Told::new(Outcome::Done, text)
+            Told::new(Outcome::Done, text).with_loss(&loss)
         } else if !loss.is_accepted(accept) {
-            Told::new(
-                Outcome::Refused,
-                format!("not promoted. {}. {}", capital(&text), loss.advice()),
-            )
+            let text = if named.is_empty() {
+                text
+            } else {
+                capital(&text)
+            };
+            let message = format!("not promoted. {text}. {}", loss.advice());
+            Told::new(Outcome::Refused, message).with_loss(&loss)
         } else {
             let is_proven = self.is_proven();
             self.leave().await?;
-            self.take_over(known, accept, is_proven, &lost).await?
+            self.take_over(&known, accept, is_proven, &lost).await?
         };
-        told.more["loss"] = json!(loss);
-        told.more["databases"] = json!(named);
+        if !named.is_empty() {
+            told.more["loss"] = json!(loss);
+            told.more["databases"] = json!(named);
+        }
         Ok(told)
     }
 

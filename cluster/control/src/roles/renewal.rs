@@ -64,12 +64,15 @@ pub struct Renewal {
 impl Renewal {
     /// Returns after `stop`, when it has let go of the database.
     pub async fn run(self, stop: CancellationToken) -> Result<(), Infallible> {
-        if let Err(error) = self.blocking(Engine::drop_foreign_words).await {
+        if let Err(error) = self.blocking(Engine::drop_foreign_words).await
+            && self.leads()
+        {
             tracing::warn!(%error, "the FULLTEXT indexes of another build could not be dropped");
         }
         stop.run_until_cancelled(self.renew_triggers()).await;
         if !stop.is_cancelled()
             && let Err(error) = self.blocking(Engine::renew_tables).await
+            && self.leads()
         {
             tracing::warn!(%error, "tables stored by an earlier version could not be checked; the next start tries again");
         }
@@ -83,7 +86,7 @@ impl Renewal {
                 }
                 match self.take(step, &mut pause).await {
                     Ok(()) => *settled = Some(version),
-                    Err(why) if why == *said => {}
+                    Err(why) if why == *said || !self.leads() => {}
                     Err(why) => {
                         tracing::warn!("{why}");
                         *said = why;
@@ -96,12 +99,20 @@ impl Renewal {
         Ok(())
     }
 
+    /// Work that a change of role interrupts has not failed: the next primary does it.
+    fn leads(&self) -> bool {
+        self.engine.role() == tidegate_engine::Role::Primary
+            && self.engine.own_fence().check().is_ok()
+    }
+
     async fn renew_triggers(&self) {
         match self.engine.renew_triggers().await {
             Ok(names) if names.is_empty() => {}
             Ok(names) => {
                 tracing::info!(triggers = %names.join(", "), "triggers stored by an earlier version were recreated");
             }
+            Err(tidegate_engine::Error::Closed | tidegate_engine::Error::Fenced(_)) => {}
+            Err(_) if !self.leads() => {}
             Err(error) => {
                 tracing::warn!(%error, "triggers stored by an earlier version could not be recreated; the next start tries again");
             }

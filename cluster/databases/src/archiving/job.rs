@@ -207,7 +207,9 @@ async fn visit(
     is_urgent: bool,
 ) -> Result<(Box<Archive>, Result<(), String>), String> {
     let (beside, own) = (archive.beside().filter(|_| writes), slot.clone());
+    let span = tracing::Span::current();
     let mut work = spawn_blocking(move || {
+        let _span = span.entered();
         let outcome = archive.visit(&own, writes, is_urgent);
         (archive, outcome)
     });

@@ -38,7 +38,7 @@ impl Database {
         } else if wants.is_wanted() {
             wants.is_running = true;
             drop(wants);
-            let span = tracing::error_span!(parent: None, "database", name = self.label());
+            let span = tidegate_engine::tenant::span(&self.label());
             self.host
                 .spawn("named database", self.clone().live().instrument(span));
         }

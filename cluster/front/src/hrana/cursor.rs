@@ -10,7 +10,7 @@ use tidegate_engine::Seq;
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::result::ResultSet;
 use tidegate_node::mounted::InUse;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
@@ -25,6 +25,7 @@ use super::value::write_integer;
 use crate::authentication::{address_of, sender};
 use crate::body::Held;
 use crate::error::WireError;
+use crate::position::Position;
 use crate::results::counted;
 use crate::{Frontend, POSITION_HEADER, error_reply, key_of};
 
@@ -148,7 +149,9 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
         ticket: reserved.ticket(),
     };
     let (pieces, mut body) = mpsc::channel::<Bytes>(PIECES_MAX);
+    let (made_at, reached) = watch::channel(None);
     let producer = Producer {
+        made_at,
         frontend: frontend.clone(),
         leaves: Some(batch.leaves(stream.holds())),
         reserved: Some(reserved),
@@ -177,7 +180,9 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
         header::CONTENT_TYPE,
         HeaderValue::from_static("application/json"),
     );
-    headers.insert(POSITION_HEADER, frontend.position_header(None));
+    let head = frontend.head();
+    let position = reached.borrow().map_or(head, |at| head.max(at));
+    headers.insert(POSITION_HEADER, frontend.header_of(position));
     Ok(response)
 }
 
@@ -202,6 +207,8 @@ struct Producer {
     reserved: Option<Reserved>,
     reply: Reply,
     pieces: mpsc::Sender<Bytes>,
+    /// Of the pieces so far.
+    made_at: watch::Sender<Option<Position>>,
     /// Memory of its batch.
     _held: Option<Held>,
     _in_use: Option<InUse>,
@@ -211,6 +218,7 @@ impl Producer {
     /// Takes what is written. The first line has the baton, for a stream that holds this; where the client has it
     /// already, there is none.
     fn take_piece(&mut self, holds: Option<Holds>) -> Bytes {
+        self.made_at.send_replace(self.reply.made_at);
         let written = std::mem::take(&mut self.reply.out);
         let (Some(holds), Some(reserved)) = (holds, &mut self.reserved) else {
             return counted(written, Reservation::default());

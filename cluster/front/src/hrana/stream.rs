@@ -22,6 +22,7 @@ use super::request::{Batch, Request, Sql, Statement, Step};
 use super::response;
 use crate::authentication::note_refused;
 use crate::error::WireError;
+use crate::position::Position;
 use crate::results;
 use crate::session::Session;
 
@@ -61,6 +62,8 @@ pub struct Reply {
     pub dialect: Dialect,
     /// The newest position that an answer stands for.
     pub position: Option<Seq>,
+    /// The same with its epoch.
+    pub(crate) made_at: Option<Position>,
     /// This node has applied what the answers stand for.
     pub applied: bool,
     /// The answer was given before, under the same key.
@@ -77,6 +80,7 @@ impl Reply {
             out: Vec::with_capacity(512),
             dialect,
             position: None,
+            made_at: None,
             applied: true,
             replayed: false,
             bytes_max,
@@ -305,6 +309,7 @@ impl Stream {
         let result = outcome.inspect_err(|error| self.note_told(error))?;
         self.forgot_values &= result.last_insert_rowid.is_none();
         reply.position = reply.position.max(result.position);
+        reply.made_at = reply.made_at.max(self.session.made_at(result.position));
         reply.replayed |= result.replayed;
         Ok(result)
     }
@@ -417,6 +422,7 @@ impl Stream {
     pub async fn sequence(&mut self, sql: &Sql, reply: &mut Reply) -> Result<(), WireError> {
         let sql = self.stored.resolve(sql)?;
         let outcome = self.session.execute_script(sql).await;
+        reply.made_at = reply.made_at.max(self.session.made_at(None));
         reply.applied &= self.session.is_applied();
         outcome.inspect_err(|error| self.note_told(error))
     }

@@ -5,7 +5,8 @@
 //! stream, which rolls its transaction back. A stream that held nothing is not missed: a client that comes with its
 //! baton after a long pause, or after a restart, goes on with a fresh one.
 
-use std::collections::{HashMap, VecDeque};
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, HashMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -56,6 +57,8 @@ struct Shelf {
     /// With the state of those that held nothing else.
     expired: HashMap<Ticket, Option<SessionState>>,
     expired_order: VecDeque<Ticket>,
+    /// What the last search found to evict, the longest idle first. A search for each new stream would hold up the node.
+    evictable: BinaryHeap<Reverse<(Instant, Ticket)>>,
 }
 
 enum Slot {
@@ -280,11 +283,19 @@ impl Streams {
 impl Shelf {
     /// Takes out the longest idle stream that nobody would miss.
     fn evict(&mut self) -> Option<Slot> {
-        let candidates = self.slots.iter().filter_map(|(ticket, slot)| match slot {
-            Slot::Idle { stream, since } if stream.is_stateless() => Some(((*since)?, *ticket)),
+        let idle_since = |slot: &Slot| match slot {
+            Slot::Idle { stream, since } if stream.is_stateless() => *since,
             _ => None,
-        });
-        let (_, ticket) = candidates.min()?;
+        };
+        while let Some(Reverse((since, ticket))) = self.evictable.pop() {
+            if self.slots.get(&ticket).and_then(idle_since) == Some(since) {
+                return self.expire(ticket);
+            }
+        }
+        let candidate =
+            |(ticket, slot): (&Ticket, &Slot)| Some(Reverse((idle_since(slot)?, *ticket)));
+        self.evictable = self.slots.iter().filter_map(candidate).collect();
+        let Reverse((_, ticket)) = self.evictable.pop()?;
         self.expire(ticket)
     }
 

@@ -60,8 +60,9 @@ const GOING_AWAY: u16 = 1001;
 pub struct Lookup(Arc<dyn Fn() -> BoxFuture<'static, Found> + Send + Sync>);
 
 /// In a request's extensions: it names a database, and gets `default` only for as long as there are no others.
-#[derive(Clone, Copy)]
-pub struct NameIgnored;
+/// The lookup fails once there may be.
+#[derive(Clone)]
+pub struct NameIgnored(pub Lookup);
 
 type Found = Result<Arc<Frontend>, WireError>;
 
@@ -186,8 +187,7 @@ impl Connection {
             tokio::select! {
                 message = socket.next(), if outstanding < OUTSTANDING_MAX && !is_stopping => {
                     let Some(Ok(message)) = message else { return };
-                    let engine = ignored.and_then(|_| self.frontend.engine.get());
-                    if engine.is_some_and(|it| *it.has_databases().borrow()) {
+                    if let Some(NameIgnored(Lookup(find))) = &ignored && find().await.is_err() {
                         break (GOING_AWAY, "named databases were enabled: connect again".into());
                     }
                     let handled = match &message {

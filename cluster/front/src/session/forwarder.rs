@@ -1,5 +1,6 @@
 //! A replica's connection to the primary, and its pool of idle forwarded sessions.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -7,8 +8,8 @@ use tidegate_engine::{Params, Role, Seq};
 use tidegate_node::config::Transactions;
 use tidegate_node::mounted::EngineSlot;
 use tidegate_node::status::StatusReceiver;
-use tidegate_proto::peer::v1::SessionKill;
 use tidegate_proto::peer::v1::replication_client::ReplicationClient;
+use tidegate_proto::peer::v1::{SessionKill, SessionRequestExtension};
 use tidegate_replica::dial;
 use tidegate_replica::follower::SourceAddress;
 use tidegate_replica::sessions::remote_session::{CallError, OpenError, RemoteSession};
@@ -20,6 +21,7 @@ use tonic::transport::Channel;
 use super::handover::Gap;
 use super::{not_ready, wire};
 use crate::error::WireError;
+use crate::position::Position;
 
 /// A primary that hands over has closed its database within this time, or goes on.
 const CLOSING_MAX: Duration = Duration::from_secs(1);
@@ -69,6 +71,8 @@ pub struct Forwarder {
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
+    /// That of the position which was last waited for.
+    awaited_epoch: AtomicU64,
     /// See [`Self::removal`].
     pub(super) removal: Mutex<CancellationToken>,
     client: tokio::sync::Mutex<Option<(Destination, ReplicationClient<Channel>)>>,
@@ -101,6 +105,7 @@ impl Forwarder {
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
             gap: Mutex::default(),
+            awaited_epoch: AtomicU64::default(),
             removal: Mutex::default(),
             closing: Mutex::default(),
         }
@@ -123,20 +128,28 @@ impl Forwarder {
 
     pub(super) fn holds(&self, position: Seq) -> bool {
         let engine = self.engine.get();
-        engine.is_some_and(|engine| engine.head().borrow().seq >= position)
+        let head = engine.map(|engine| Position::head_of(&engine));
+        let epoch = self.awaited_epoch.load(Ordering::Relaxed);
+        head.is_some_and(|head| head.epoch >= epoch && head.seq >= position)
+    }
+
+    /// The epoch of a session's answers. A primary of an earlier version does not tell it.
+    pub(super) fn epoch_of(&self, session: &RemoteSession) -> u64 {
+        let told = session.opened_extension().epoch;
+        told.unwrap_or_else(|| self.status.borrow().epoch)
     }
 
     /// Waits until this node has applied a position.
-    pub(super) async fn wait_applied(&self, position: Seq) -> bool {
-        let Some(mut head) = self.engine.get().map(|engine| engine.head()) else {
+    pub(super) async fn wait_applied(&self, position: Position) -> bool {
+        self.awaited_epoch.store(position.epoch, Ordering::Relaxed);
+        let Some(reached) = self.engine.get().map(|engine| position.reached_by(&engine)) else {
             return false;
         };
-        let reached = head.wait_for(|head| head.seq >= position);
         let mut engine = self.engine.clone();
         tokio::select! {
             biased;
             reached = tokio::time::timeout(self.limits.applied_wait, reached) => {
-                matches!(reached, Ok(Ok(_)))
+                matches!(reached, Ok(true))
             }
             () = self.stopping.cancelled() => false,
             // Another primary is being chosen, and may never have had it.
@@ -185,7 +198,11 @@ impl Forwarder {
             return Err(not_ready("this node has not copied the primary's data yet"));
         }
         let mut client = self.client(url).await?;
-        let opened = RemoteSession::open(&mut client, &cluster, &self.node, &self.settings).await;
+        let mut asked = SessionRequestExtension::default();
+        asked.wants_epoch = true;
+        let opened =
+            RemoteSession::open_with(&mut client, &cluster, &self.node, &self.settings, asked)
+                .await;
         match opened {
             Ok(session) => Ok(session),
             Err(OpenError::Refused(failure)) => Err(wire(failure)),

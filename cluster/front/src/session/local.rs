@@ -69,7 +69,7 @@ impl Local {
         self.peek()?.split(sql)
     }
 
-    fn peek(&self) -> Result<&Session> {
+    pub(super) fn peek(&self) -> Result<&Session> {
         match self {
             Self::Open(session) => Ok(session),
             Self::Closed(_) => Err(Error::Closed),

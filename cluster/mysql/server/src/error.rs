@@ -18,7 +18,7 @@ const READ_ONLY: &str = "Cannot execute statement in a READ ONLY transaction.";
 
 /// What an error means for the connection.
 pub fn ends_connection(refusal: &MysqlError) -> bool {
-    refusal.is(errors::SERVER_SHUTDOWN)
+    refusal.is(errors::SERVER_SHUTDOWN) || refusal.is(errors::CON_COUNT)
 }
 
 /// True for an error after which the transaction is gone.
@@ -66,7 +66,7 @@ pub fn conflicting_read_lock() -> MysqlError {
 
 /// A table was named without a database, and none is selected.
 pub fn no_database() -> MysqlError {
-    MysqlError::new(1046, "3D000", "No database selected")
+    MysqlError::of(errors::NO_DB, "No database selected")
 }
 
 /// No live database has this name.
@@ -77,13 +77,13 @@ pub fn unknown_database(name: &str) -> MysqlError {
 /// The same for DROP DATABASE.
 pub fn nothing_to_drop(name: &str) -> MysqlError {
     let message = format!("Can't drop database '{name}'; database doesn't exist");
-    MysqlError::new(1008, "HY000", message)
+    MysqlError::of(errors::DB_DROP_EXISTS, message)
 }
 
 /// No database can have this name.
 pub fn wrong_database_name(name: &str, why: &WireError) -> MysqlError {
     let message = format!("Incorrect database name '{name:.100}' ({})", why.message);
-    MysqlError::new(1102, "42000", message)
+    MysqlError::of(errors::WRONG_DB_NAME, message)
 }
 
 /// All connections together hold as much as they may.

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use tidegate_engine::PlanShare;
 use tidegate_engine::functions::fit::{ColumnLimit, Fit};
 use tidegate_engine::schema::SchemaState;
 use tidegate_engine::{Engine, Params, Value};
@@ -78,6 +79,8 @@ pub struct Plans {
     /// The last that a transaction saw and this node did not have: a replica that is behind meets them often.
     ahead: Mutex<Reading>,
     planners: Arc<Semaphore>,
+    /// The plans of each version are counted by a sibling of this.
+    share: PlanShare,
 }
 
 impl Default for Plans {
@@ -86,6 +89,7 @@ impl Default for Plans {
             current: Mutex::default(),
             ahead: Mutex::default(),
             planners: Arc::new(Semaphore::new(PLANNERS)),
+            share: PlanShare::default(),
         }
     }
 }
@@ -115,6 +119,7 @@ struct Current {
     definitions: Arc<Definitions>,
     plans: HashMap<Key, Arc<Translation>>,
     bytes: usize,
+    share: PlanShare,
 }
 
 impl Plans {
@@ -122,6 +127,7 @@ impl Plans {
     pub fn sibling(&self) -> Self {
         Self {
             planners: self.planners.clone(),
+            share: PlanShare::named(),
             ..Self::default()
         }
     }
@@ -171,6 +177,7 @@ impl Plans {
             definitions: definitions.clone(),
             plans: HashMap::new(),
             bytes: 0,
+            share: self.share.sibling(),
         };
         Ok(definitions)
     }
@@ -256,11 +263,16 @@ impl Plans {
         }
         let mut current = self.lock();
         if Arc::ptr_eq(&current.definitions, definitions) {
-            if current.plans.len() >= PLANS_MAX || current.bytes + bytes > BYTES_MAX {
+            if current.plans.len() >= PLANS_MAX
+                || current.bytes + bytes > BYTES_MAX
+                || !current.share.allows(current.bytes + bytes)
+            {
                 current.plans.clear();
                 current.bytes = 0;
             }
             current.bytes += bytes;
+            let held = current.bytes;
+            current.share.set(held);
             current.plans.insert(key, plan.clone());
         }
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use tidegate_access::auth::Role;
 use tidegate_databases::{DEFAULT, Name};
 use tidegate_engine::Value;
+use tidegate_front::seats::Seats;
 use tidegate_mysql_dialect::{MysqlError, Surroundings};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::Statement;
@@ -21,6 +22,8 @@ use super::error::{ends_transaction, no_database, unknown_database, wrong_databa
 use super::mentions::{Mentions, reads_database_variable};
 use super::session::Session;
 use super::transaction::Lost;
+
+static SEATS: Seats = Seats::new();
 
 impl Session {
     /// Asks again who the client is, before each command.
@@ -236,6 +239,13 @@ impl Session {
         })?;
         let found = self.meanwhile(databases.find(&parsed)).await;
         let database = found.map_err(|error| super::error::refusal(&error, name))?;
+        let max = root.config.connections_max;
+        if !self.selection.seat.take(&SEATS, parsed.as_str(), max) {
+            let message = format!(
+                "Too many connections (database '{parsed}' has half of mysql.connections_max)"
+            );
+            return Err(MysqlError::of(errors::CON_COUNT, message));
+        }
         Ok(match self.server.id() == Some(database.id) {
             true => self.server.clone(),
             false => root.of(parsed.as_str(), database),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tidegate_access::auth::{Role, Scope};
 use tidegate_databases::Id;
 use tidegate_engine::Seq;
+use tidegate_front::seats::Seat;
 use tidegate_mysql_dialect::Surroundings;
 use tidegate_node::mounted::InUse;
 
@@ -24,6 +25,8 @@ pub(super) struct Selection {
     pub surroundings: Option<Arc<Surroundings>>,
     /// What it has committed in other databases, and this node had not applied.
     pub awaited: Vec<(Option<Id>, Seq)>,
+    /// Its part in the connections of a named database.
+    pub seat: Seat,
 }
 
 impl Selection {
@@ -36,6 +39,7 @@ impl Selection {
             is_unbound: false,
             surroundings: None,
             awaited: Vec::new(),
+            seat: Seat::default(),
         }
     }
 

@@ -67,7 +67,7 @@ async fn a_prepared_statement_tells_its_columns_and_is_used_again() -> Result<()
         (),
     )
     .await?;
-    let mut insert = db
+    let insert = db
         .prepare(&format!("INSERT INTO {t} (v) VALUES (?)"))
         .await?;
     for v in ["a", "b", "c"] {
@@ -250,9 +250,11 @@ async fn sixteen_writers_at_once_read_what_they_wrote() -> Result<()> {
 async fn a_connection_that_was_quiet_goes_on() -> Result<()> {
     let (db, t) = (connect().await, table());
     db.execute(&format!("CREATE TABLE {t} (v)"), ()).await?;
-    db.execute(&format!("INSERT INTO {t} VALUES (1)"), ()).await?;
+    db.execute(&format!("INSERT INTO {t} VALUES (1)"), ())
+        .await?;
     tokio::time::sleep(std::time::Duration::from_secs(36)).await;
-    db.execute(&format!("INSERT INTO {t} VALUES (2)"), ()).await?;
+    db.execute(&format!("INSERT INTO {t} VALUES (2)"), ())
+        .await?;
     assert_eq!(count(&db, &t).await, Value::Integer(2));
     Ok(())
 }

@@ -1,0 +1,71 @@
+//! How many connections each named database has. A connection counts for the one that it used last.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// The counts of one listener. There are no more entries than connections.
+#[derive(Default)]
+pub struct Seats(Mutex<BTreeMap<String, usize>>);
+
+/// Where one connection is counted, until this is dropped.
+#[derive(Default)]
+pub struct Seat(Mutex<State>);
+
+#[derive(Default)]
+enum State {
+    #[default]
+    Unused,
+    Taken(Taken),
+    Refused,
+}
+
+struct Taken {
+    of: &'static Seats,
+    name: String,
+}
+
+impl Seats {
+    /// Without connections.
+    pub const fn new() -> Self {
+        Self(Mutex::new(BTreeMap::new()))
+    }
+}
+
+impl Seat {
+    /// Moves to a database. False if that has half of the listener's connections.
+    pub fn take(&self, of: &'static Seats, name: &str, connections_max: usize) -> bool {
+        let mut state = lock(&self.0);
+        if matches!(&*state, State::Taken(taken) if taken.name == name) {
+            return true;
+        }
+        *state = State::Refused;
+        let mut counts = lock(&of.0);
+        let count = counts.entry(name.to_owned()).or_default();
+        if *count >= (connections_max / 2).max(1) {
+            return false;
+        }
+        *count += 1;
+        let name = name.to_owned();
+        *state = State::Taken(Taken { of, name });
+        true
+    }
+
+    /// True if the last move failed. Close the connection then: it is counted nowhere.
+    pub fn was_refused(&self) -> bool {
+        matches!(*lock(&self.0), State::Refused)
+    }
+}
+
+impl Drop for Taken {
+    fn drop(&mut self) {
+        let mut counts = lock(&self.of.0);
+        match counts.get_mut(&self.name) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => _ = counts.remove(&self.name),
+        }
+    }
+}
+
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
