@@ -480,6 +480,20 @@ impl Connection {
         self.inner.set_busy_timeout(limit);
     }
 
+    /// `PRAGMA query_only = 1`, without compiling it.
+    pub(crate) fn forbid_writes(&mut self) {
+        self.inner.set_query_only(true);
+    }
+
+    /// `PRAGMA synchronous`, without compiling it. With `None`, not even checkpoints sync.
+    pub(crate) fn set_syncs(&mut self, each_commit: Option<bool>) {
+        self.inner.set_sync_mode(match each_commit {
+            Some(true) => tc::SyncMode::Full,
+            Some(false) => tc::SyncMode::Normal,
+            None => tc::SyncMode::Off,
+        });
+    }
+
     /// A handle that can interrupt this connection.
     pub fn interrupt_handle(&self) -> InterruptHandle {
         InterruptHandle {

@@ -47,7 +47,7 @@ use turn::Turn;
 impl Engine {
     /// The size of the database, and how much of it is free. Blocks.
     pub fn usage(&self) -> Result<Usage> {
-        let mut reader = self.store().reader()?;
+        let mut reader = self.store().kept_reader()?;
         let mut usage = Usage::read(&mut ReadView::begin(&mut reader, self.store().gate())?)?;
         let file = std::fs::metadata(self.store().database_path())?;
         let holes = file.len().saturating_sub(file.blocks() * 512);

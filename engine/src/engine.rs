@@ -92,21 +92,24 @@ impl Engine {
         let store = Store::open_with(&options.data_dir, options.synchronous, options.cache_kib)?;
         if let Some(tenant) = &tenant {
             options.readers = (options.readers / 2).max(1);
-            meta::set_cluster_id(&mut store.internal()?, tenant.id())?;
+            if meta::cluster_id(&mut *store.kept_reader()?)? != Some(tenant.id()) {
+                meta::set_cluster_id(&mut store.internal()?, tenant.id())?;
+            }
         }
         store.database().reserve().keep();
-        let mut connection = store.reader()?;
-        let facts = CurrentFacts::read(&mut connection)?;
-        if table_exists(&mut connection, names::STATISTICS_TABLE)? {
+        let mut kept = store.kept_reader()?;
+        let connection = &mut *kept;
+        let facts = CurrentFacts::read(connection)?;
+        if table_exists(connection, names::STATISTICS_TABLE)? {
             tracing::info!(
                 "queries are planned by the statistics of an imported file, which are never updated and can make \
                  joins slower; `DROP TABLE sqlite_stat1` removes them"
             );
         }
-        let log = (read_head(&mut connection)?, meta::floor(&mut connection)?);
-        let epoch = openings::last_epoch(&mut connection)?;
-        let has_databases = tenant.is_none() && meta::has_databases(&mut connection)?;
-        connection.close()?;
+        let log = (read_head(connection)?, meta::floor(connection)?);
+        let epoch = openings::last_epoch(connection)?;
+        let has_databases = tenant.is_none() && meta::has_databases(connection)?;
+        drop(kept);
         let files = OpenFiles::of(&store.database_path())?;
         let files = (HighWater::open(store.dir())?, files);
         let shared = Shared::new(options, store, facts, log, files, tenant);
@@ -530,6 +533,7 @@ impl Engine {
     pub fn shutdown(&self) {
         self.shared.set_role(Role::Closed);
         self.shared.fence.close();
+        self.shared.store.kept.close();
         self.shared.acks.close();
         self.shared.transactions.close();
         self.shared.writes.finish();

@@ -26,6 +26,7 @@
 //! | [`Store::applying`] | batches | off | off, checks off | the applier |
 
 use std::fs::File;
+use std::ops::DerefMut;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -43,6 +44,7 @@ pub use crate::adapter::table_exists;
 pub use crate::disk::{DATABASE_FILE, lock_dir};
 
 pub mod high_water;
+mod kept_reader;
 pub(crate) mod lost_files;
 pub mod staging;
 
@@ -72,6 +74,8 @@ pub enum Synchronous {
 /// An open data directory.
 pub struct Store {
     dir: PathBuf,
+    /// Dropped before the database.
+    pub(crate) kept: kept_reader::KeptReader,
     database: Database,
     /// None in a [scratch copy](Self::into_scratch).
     synchronous: Option<Synchronous>,
@@ -103,7 +107,7 @@ impl Store {
         if synchronous == Synchronous::Full {
             store.settle_log()?;
         }
-        store.prepare_internal_tables()?;
+        let connection = store.prepare_internal_tables()?;
         if is_new {
             // The names of the files, and that of the directory, before anything in them is answered for.
             sync_dir(dir)?;
@@ -113,7 +117,7 @@ impl Store {
                 .and_then(|dir| Some(dir.parent()?.to_owned()));
             parent.map_or(Ok(()), |parent| sync_dir(&parent))?;
         }
-        store.with_right_indexes(&previous)
+        store.with_right_indexes(connection, &previous)
     }
 
     /// Opens a database that was closed in order, to check it. Internal tables that it lacks are not made.
@@ -128,6 +132,7 @@ impl Store {
         let database = spelling::open(&dir.join(DATABASE_FILE))?;
         Ok(Self {
             dir: dir.to_owned(),
+            kept: kept_reader::KeptReader::default(),
             database,
             synchronous: Some(synchronous),
             cache_kib,
@@ -199,6 +204,7 @@ impl Store {
     /// Moves the write-ahead log into the database and closes it, so that the file alone is
     /// the database. Nobody may still hold a connection.
     pub fn close(self) -> Result<()> {
+        self.kept.close();
         let mut connection = self.internal()?;
         let is_empty = connection.checkpoint_truncate()?;
         connection.close()?;
@@ -212,16 +218,18 @@ impl Store {
     /// A connection that can only read.
     pub fn reader(&self) -> Result<Connection> {
         let mut connection = self.bare()?;
-        // Clients read this setting.
-        self.set_synchronous(&mut connection)?;
-        connection.execute("PRAGMA query_only = 1", &[])?;
+        connection.forbid_writes();
         Ok(connection)
+    }
+
+    /// The same for a short read of the node's own tables. It is used again, so change none of its settings.
+    pub fn kept_reader(&self) -> Result<impl DerefMut<Target = Connection>> {
+        self.kept.lend(|| self.reader())
     }
 
     /// A connection whose writes are captured. The setting is read back.
     pub fn capturing(&self, foreign_keys: bool) -> Result<Connection> {
         let mut connection = self.bare()?;
-        self.set_synchronous(&mut connection)?;
         set_foreign_keys(&mut connection, foreign_keys)?;
         match self.capture.get() {
             Some(setting) => connection.set_capture_setting(setting),
@@ -234,7 +242,6 @@ impl Store {
     /// A connection for node-local tables: nothing it writes is captured.
     pub fn internal(&self) -> Result<Connection> {
         let mut connection = self.bare()?;
-        self.set_synchronous(&mut connection)?;
         set_foreign_keys(&mut connection, false)?;
         Ok(connection)
     }
@@ -265,6 +272,8 @@ impl Store {
             )));
         }
         *connection.plan_share() = self.plans.sibling();
+        // Also on readers: clients read this setting.
+        connection.set_syncs(self.synchronous.map(|it| it == Synchronous::Full));
         let mut kib = self.cache_kib as usize;
         if let Some((caches, limit)) = self.caches.as_ref().zip(memory::limit()) {
             let share = CacheShare::take(caches, kib << 10, limit / CACHES_DIVISOR);
@@ -283,16 +292,6 @@ impl Store {
         if let Some(setting) = connection.capture_setting() {
             self.capture.set(setting).ok();
         }
-        Ok(())
-    }
-
-    fn set_synchronous(&self, connection: &mut Connection) -> Result<()> {
-        let level = match self.synchronous {
-            Some(Synchronous::Full) => "FULL",
-            Some(Synchronous::Normal) => "NORMAL",
-            None => "OFF",
-        };
-        connection.execute(&format!("PRAGMA synchronous = {level}"), &[])?;
         Ok(())
     }
 
@@ -318,8 +317,7 @@ impl Store {
 
     /// Rebuilds what an earlier release has written into indexes. If that fails for an index on an expression, the rows
     /// can still be read, and the next start tries again.
-    fn with_right_indexes(mut self, previous: &str) -> Result<Self> {
-        let mut connection = self.internal()?;
+    fn with_right_indexes(mut self, mut connection: Connection, previous: &str) -> Result<Self> {
         corrections::weights::adopt_weights(&mut connection)?;
         let recheck = Recheck::of(&mut connection, previous);
         drop(connection);
@@ -346,7 +344,7 @@ impl Store {
     }
 
     /// Creates the internal tables of a new file, or checks the version of an old one.
-    fn prepare_internal_tables(&self) -> Result<()> {
+    fn prepare_internal_tables(&self) -> Result<Connection> {
         let mut connection = self.internal()?;
         if table_exists(&mut connection, names::META_TABLE)? {
             check_format(&mut connection)?;
@@ -354,7 +352,7 @@ impl Store {
             if !table_exists(&mut connection, names::ANSWERS_TABLE)? {
                 connection.execute(&answers_table(), &[])?;
             }
-            return complete_names(&mut connection);
+            return complete_names(&mut connection).map(|()| connection);
         }
         connection.in_transaction(|connection| {
             for statement in internal_tables() {
@@ -363,7 +361,7 @@ impl Store {
             texts::adopt(connection)?;
             corrections::adopt(connection)
         })?;
-        complete_names(&mut connection)
+        complete_names(&mut connection).map(|()| connection)
     }
 }
 

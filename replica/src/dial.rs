@@ -7,7 +7,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::Name;
@@ -156,6 +156,38 @@ pub async fn ask(url: &str, asking: &Asking, settings: &Settings) -> Result<Desc
     Description::decode(reply(url, asking, settings).await?.into_inner())
 }
 
+/// A connection for asking one node again and again.
+#[derive(Default)]
+pub struct Line(tokio::sync::Mutex<Option<(ReplicationClient<Channel>, Instant, u64)>>);
+
+impl Line {
+    /// The address may have come to mean another node.
+    const AGE_MAX: Duration = Duration::from_secs(5);
+
+    /// As [`ask`]. Dials anew after a question without an answer, and when certificates were renewed.
+    pub async fn ask(
+        &self,
+        url: &str,
+        asking: &Asking,
+        settings: &Settings,
+    ) -> Result<Description> {
+        let (mut kept, generation) = (self.0.lock().await, settings.generation());
+        let usable = kept
+            .take()
+            .filter(|(_, dialled, of)| dialled.elapsed() < Self::AGE_MAX && *of == generation);
+        if let Some(mut line) = usable
+            && let Ok(reply) = send_on(&mut line.0, url, request(asking.encode()), settings).await
+        {
+            *kept = Some(line);
+            return Description::decode(reply.into_inner());
+        }
+        let mut client = dial(url, settings).await?;
+        let reply = send_on(&mut client, url, request(asking.encode()), settings).await?;
+        *kept = Some((client, Instant::now(), generation));
+        Description::decode(reply.into_inner())
+    }
+}
+
 /// The name of the base backup that a node's archive builds on. `None` when it has none, or is of an earlier release.
 pub async fn base_backup(url: &str, asking: &str, settings: &Settings) -> Result<Option<String>> {
     let reply = reply(url, &Asking::named(asking), settings).await?;
@@ -180,7 +212,15 @@ async fn send(
     request: Request<DescribeRequest>,
     settings: &Settings,
 ) -> Result<Response<DescribeReply>> {
-    let mut client = dial(url, settings).await?;
+    send_on(&mut dial(url, settings).await?, url, request, settings).await
+}
+
+async fn send_on(
+    client: &mut ReplicationClient<Channel>,
+    url: &str,
+    request: Request<DescribeRequest>,
+    settings: &Settings,
+) -> Result<Response<DescribeReply>> {
     let reply = tokio::time::timeout(settings.dial_deadline, client.describe(request)).await;
     Ok(reply.map_err(|_| Error::network(format!("{url} did not answer in time")))??)
 }

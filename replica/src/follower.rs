@@ -367,8 +367,8 @@ impl Follower {
     async fn hello(&mut self, engine: &Arc<Engine>, applied: Seq) -> Result<Hello> {
         let engine = engine.clone();
         let standing = blocking(move || {
-            let mut connection = engine.store().reader()?;
-            standing::read(&engine, &mut connection).map(|(standing, _)| standing)
+            let connection = &mut *engine.store().kept_reader()?;
+            standing::read(&engine, connection).map(|(standing, _)| standing)
         })
         .await?;
         if standing.seq != applied {

@@ -278,7 +278,7 @@ impl Databases {
 }
 
 fn read(store: &Store, after: i64) -> tidegate_engine::Result<Rows> {
-    let mut connection = store.reader()?;
+    let mut connection = store.kept_reader()?;
     let mut view = ReadView::begin(&mut connection, store.gate())?;
     Ok((catalog::read(&mut view, after)?, view.head().get()))
 }

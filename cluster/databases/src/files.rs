@@ -13,9 +13,10 @@
 //! was deleted, or replaced by an older copy.
 
 use std::collections::BTreeSet;
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
@@ -28,6 +29,9 @@ use crate::name::Id;
 
 /// Name of the directory inside a data directory.
 pub const DATABASES_DIR: &str = "databases";
+
+/// The file of a database with nothing but empty internal tables, once this process has made one.
+static BLANK: OnceLock<Vec<u8>> = OnceLock::new();
 
 /// See the module's head.
 #[derive(Debug, Clone)]
@@ -159,9 +163,13 @@ impl Files {
     }
 
     fn inspect(&self, id: Id, known: Option<Mark>) -> Result<(Option<Mark>, Option<Fault>)> {
-        let store = Store::open(&self.dir(id))?;
-        let (mark, owner) = (read_mark(&store)?, meta::cluster_id(&mut store.reader()?)?);
-        store.close().ok();
+        let (mut mark, mut owner) = (None, None);
+        if !self.is_blank(id) {
+            let store = Store::open(&self.dir(id))?;
+            mark = read_mark(&store)?;
+            owner = meta::cluster_id(&mut *store.kept_reader()?)?;
+            store.close().ok();
+        }
         if let Some(owner) = owner.filter(|owner| id != Id::CATALOG && Id::from(*owner) != id) {
             return Ok((
                 None,
@@ -178,6 +186,26 @@ impl Files {
             is_rolled_back
                 .then(|| Fault::Missing(format!("its files were rolled back, to position {seq}"))),
         ))
+    }
+
+    fn is_blank(&self, id: Id) -> bool {
+        BLANK
+            .get()
+            .zip(self.stamp(id))
+            .is_some_and(|(blank, file)| {
+                file.bytes == blank.len() as u64
+                    && std::fs::read(self.dir(id).join(DATABASE_FILE)).is_ok_and(|it| it == *blank)
+            })
+    }
+
+    /// Gives a database that has no directory a blank one.
+    pub(crate) fn provide(&self, id: Id) -> Result<()> {
+        if self.dir(id).try_exists()? {
+            return Ok(());
+        }
+        let staged = self.stage(id)?;
+        write_blank(staged.dir())?;
+        staged.install()
     }
 
     /// Of a database that was just closed. Not synced: without a matching mark it is only opened at the next start.
@@ -256,9 +284,31 @@ impl Drop for Staged {
     }
 }
 
+/// Leaves a closed database without a history in an empty directory. Copying one is much cheaper than making its tables.
+pub(crate) fn write_blank(dir: &Path) -> Result<()> {
+    let path = dir.join(DATABASE_FILE);
+    if let Some(blank) = BLANK.get() {
+        let mut file = std::fs::File::create_new(path)?;
+        file.write_all(blank)?;
+        file.sync_all()?;
+        // Opening syncs the directory only if the database is new, and commits depend on this name.
+        std::fs::File::create_new(dir.join(format!("{DATABASE_FILE}-wal")))?;
+        return sync_dir(dir);
+    }
+    let store = Store::open(dir)?;
+    // Makes the table of the change log.
+    drop(store.applying()?);
+    store.close()?;
+    BLANK.set(std::fs::read(path)?).ok();
+    Ok(())
+}
+
 /// `None` for a copy that has received nothing yet.
 pub(crate) fn read_mark(store: &Store) -> Result<Option<Mark>> {
-    mark_of(&mut ReadView::begin(&mut store.reader()?, store.gate())?)
+    mark_of(&mut ReadView::begin(
+        &mut *store.kept_reader()?,
+        store.gate(),
+    )?)
 }
 
 pub(crate) fn mark_of(view: &mut ReadView<'_>) -> Result<Option<Mark>> {

@@ -24,6 +24,7 @@ use crate::ledger::{Entry, Fault, Ledger};
 use crate::name::Id;
 use crate::places::Places;
 use crate::tally::Tally;
+use crate::threads::Threads;
 use crate::uploads::Uploads;
 use crate::wire::Peers;
 
@@ -87,6 +88,7 @@ pub(crate) struct Host {
     pub archives: Archives,
     pub uploads: Uploads,
     pub tally: Tally,
+    pub threads: Threads,
     pub term: watch::Sender<Term>,
     pub view: watch::Sender<View>,
     ledger: Mutex<Ledger>,
@@ -99,6 +101,8 @@ pub(crate) struct Host {
     /// A change of role reopens all that are in use. All at once, they would starve the renewal of the lease.
     pub openings: Semaphore,
     pub closings: Semaphore,
+    /// Of empty databases. The catalog takes one change at a time, so more would only time out when they are half done.
+    pub creations: Semaphore,
 }
 
 impl Term {
@@ -123,11 +127,13 @@ impl Host {
             archives: Archives::default(),
             uploads: Uploads::default(),
             tally: Tally::default(),
+            threads: Threads::new(),
             news: watch::Sender::default(),
             progress: watch::Sender::default(),
             stir: watch::Sender::default(),
             openings: Semaphore::new(cores + 1),
             closings: Semaphore::new(cores),
+            creations: Semaphore::new(8),
             parts,
         }
     }

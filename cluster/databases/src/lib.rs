@@ -5,7 +5,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `databases`, `host` | the databases of one node, and what they share |
+//! | `databases`, `host`, `threads` | the databases of one node, and what they share |
 //! | `name`, [`catalog`], `cataloging`, `orders` | which databases exist; reading and changing that |
 //! | [`ledger`] | where each stands on each node, and what follows from that. No I/O |
 //! | `database`, `demand`, `places` | one database; who wants it open; the limit on open ones |
@@ -49,6 +49,7 @@ pub mod report;
 mod service;
 pub mod standing;
 pub mod tally;
+mod threads;
 mod upkeep;
 mod uploads;
 mod wire;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{Store, clock};
+use tidegate_engine::clock;
 use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
 
@@ -105,9 +105,11 @@ impl Databases {
         let (row, what) = match order {
             Order::Enable => return self.enable().await,
             Order::Create(name, size_limit) => {
+                let turn = tokio::time::timeout(3 * WAIT_MAX, self.host.creations.acquire());
+                let _turn = turn.await.map_err(|_| too_many())?;
                 let size_limit = inherited_limit(&self.host.view.borrow(), &name, size_limit)?;
                 let empty = |dir: PathBuf| async {
-                    Ok(blocking(move || Store::open(&dir)?.close()).await?)
+                    Ok(blocking(move || crate::files::write_blank(&dir)).await?)
                 };
                 (
                     self.create(
@@ -456,12 +458,7 @@ impl<'a> Building<'a> {
     fn begin(databases: &'a Databases, id: Id) -> Result<Self> {
         let mut building = lock(&databases.building);
         if building.len() >= BUILDING_MAX {
-            return Err(WireError::new(
-                "TIDEGATE_OVERLOADED",
-                format!(
-                    "{BUILDING_MAX} databases are being created. Nothing was changed; try again"
-                ),
-            ));
+            return Err(too_many());
         }
         building.push(id);
         Ok(Self(databases, id))
@@ -480,6 +477,13 @@ fn dropped(row: &Row) -> Row {
         dropped_ms: Some(clock::now_ms()),
         ..row.clone()
     }
+}
+
+fn too_many() -> WireError {
+    WireError::new(
+        "TIDEGATE_OVERLOADED",
+        "too many databases are being created. Nothing was changed; try again",
+    )
 }
 
 fn exists(name: &Name) -> WireError {

@@ -70,7 +70,11 @@ impl Databases {
         *request.uri_mut() = format!("/{call}")
             .parse()
             .map_err(|_| refused("no such call"))?;
-        let Ok(response) = server.oneshot(request).await;
+        let mut call = tokio::task::JoinSet::new();
+        call.spawn_on(server.oneshot(request), self.host.threads.of(id));
+        let Some(Ok(Ok(response))) = call.join_next().await else {
+            return Err(not_ready("the database was closed").into());
+        };
         Ok(response.map(|body| {
             Body::new(body.map_frame(move |frame| {
                 let _until_it_ends = &stream;

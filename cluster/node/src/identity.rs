@@ -23,10 +23,9 @@ pub struct Identity {
 impl Identity {
     /// A few rows: short enough to be read here.
     pub fn read(engine: &Engine) -> Result<Self, Error> {
-        let mut connection = engine.store().reader()?;
-        let cluster_id = meta::cluster_id(&mut connection)?;
-        let openings = openings::openings(&mut connection)?;
-        connection.close()?;
+        let connection = &mut *engine.store().kept_reader()?;
+        let cluster_id = meta::cluster_id(connection)?;
+        let openings = openings::openings(connection)?;
         Ok(Self {
             cluster_id: cluster_id.map_or_else(String::new, |id| id.to_string()),
             epoch: openings.last().map_or(0, |opening| opening.epoch),
@@ -38,10 +37,8 @@ impl Identity {
 pub async fn read_own(own: Own, engine: Arc<Engine>) -> Result<Own, Error> {
     let origin = engine.clone();
     let origin = move || {
-        let mut connection = origin.store().reader()?;
-        let origin = meta::restored_from(&mut connection)?;
-        connection.close()?;
-        Ok(origin)
+        let connection = &mut *origin.store().kept_reader()?;
+        meta::restored_from(connection)
     };
     Ok(Own {
         restored_from: blocking(origin).await?,
@@ -53,10 +50,9 @@ pub async fn read_own(own: Own, engine: Arc<Engine>) -> Result<Own, Error> {
 /// Cluster, openings and head.
 pub async fn standing(engine: Arc<Engine>) -> Result<Standing, Error> {
     let read = move || {
-        let mut connection = engine.store().reader()?;
-        let (standing, _) = standing::read(&engine, &mut connection)
+        let connection = &mut *engine.store().kept_reader()?;
+        let (standing, _) = standing::read(&engine, connection)
             .map_err(|error| Error::Corrupt(error.to_string()))?;
-        connection.close()?;
         Ok(standing)
     };
     blocking(read).await

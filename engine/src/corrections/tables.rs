@@ -24,7 +24,7 @@ impl Engine {
     pub fn renew_tables(&self) -> Result<Vec<String>> {
         let objects = {
             let _pass = self.store().gate().enter();
-            texts::objects(&mut self.store().reader()?, None)?
+            texts::objects(&mut *self.store().kept_reader()?, None)?
         };
         let mut renewed = Vec::new();
         for table in objects.into_iter().filter(is_misread).map(|it| it.name) {

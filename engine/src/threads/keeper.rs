@@ -32,6 +32,10 @@ impl Keeper {
                 // Nothing is ever sent: the channel closes when the engine does.
                 while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
                     keep(&shared, false);
+                    // That of `default` serves the node's probes, every second.
+                    if shared.tenant.is_some() {
+                        shared.store.kept.expire();
+                    }
                 }
                 keep(&shared, true);
             })?;

@@ -393,14 +393,14 @@ pub fn describe(peer: &Peer) -> Result<Description> {
         asks_clients: facts.asks_clients,
     };
     if let Some(engine) = engine {
-        let mut connection = engine.store().reader()?;
-        let (standing, source) = standing::read(&engine, &mut connection)?;
+        let connection = &mut *engine.store().kept_reader()?;
+        let (standing, source) = standing::read(&engine, connection)?;
         description.is_open = true;
         description.cluster = standing.cluster;
         description.history = standing.history;
         description.head = standing.seq;
         description.floor = source.floor;
-        description.restored_from = meta::restored_from(&mut connection)?;
+        description.restored_from = meta::restored_from(connection)?;
         if let Some(why) = engine.lost_files() {
             // Whatever it was a moment ago: it takes no writes.
             (description.state, description.reason) = ("io_error".into(), "disk".into());

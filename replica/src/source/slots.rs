@@ -302,9 +302,9 @@ impl Followers {
 /// Reads what the database knows. Nothing may be trimmed before.
 pub fn load(engine: &Engine, followers: &Followers) -> Result<()> {
     let _pass = engine.store().gate().enter();
-    let mut connection = engine.store().reader()?;
-    let stored = slots(&mut connection)?;
-    followers.opened(&stored, meta::floor(&mut connection)?);
+    let connection = &mut *engine.store().kept_reader()?;
+    let stored = slots(connection)?;
+    followers.opened(&stored, meta::floor(connection)?);
     Ok(())
 }
 
@@ -312,8 +312,8 @@ pub fn load(engine: &Engine, followers: &Followers) -> Result<()> {
 /// own, and gives them up by what was logged since.
 pub fn expect_former(engine: &Engine, followers: &Followers) -> Result<()> {
     let _pass = engine.store().gate().enter();
-    let mut connection = engine.store().reader()?;
-    if let Some((node, shared)) = former(&openings::openings(&mut connection)?) {
+    let connection = &mut *engine.store().kept_reader()?;
+    if let Some((node, shared)) = former(&openings::openings(connection)?) {
         followers.expect_back(&NodeId::new(node)?, shared);
     }
     Ok(())
@@ -352,7 +352,7 @@ pub(crate) struct Build {
 pub(crate) fn note_version(engine: &Engine, node: &NodeId, build: &Build) -> Result<()> {
     let before = {
         let _pass = engine.store().gate().enter();
-        let reader = &mut engine.store().reader()?;
+        let reader = &mut *engine.store().kept_reader()?;
         Build {
             level: meta::level(reader, node.as_str())?,
             fingerprint: meta::fingerprint(reader, node.as_str())?,

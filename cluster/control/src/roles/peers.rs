@@ -57,7 +57,8 @@ impl Asker {
         url: String,
         stopping: CancellationToken,
     ) -> Result<(), std::convert::Infallible> {
-        keep_asking(&url, &self.settings, stopping, || self.ask(&url)).await
+        let line = dial::Line::default();
+        keep_asking(&url, &self.settings, stopping, || self.ask(&url, &line)).await
     }
 
     /// Asks one more node from now on.
@@ -123,14 +124,17 @@ impl Asker {
         let mut questions = JoinSet::new();
         for url in urls {
             let asker = self.clone();
-            questions.spawn(async move { asker.ask(&url).await.map(drop) });
+            questions.spawn(async move { asker.ask(&url, &dial::Line::default()).await.map(drop) });
         }
         questions.join_all().await;
     }
 
     /// Asks one peer, and notes what it says.
-    async fn ask(&self, url: &str) -> Result<Arc<Description>, Error> {
-        let question = async { dial::ask(url, &self.introduction().await, &self.settings).await };
+    async fn ask(&self, url: &str, line: &dial::Line) -> Result<Arc<Description>, Error> {
+        let question = async {
+            line.ask(url, &self.introduction().await, &self.settings)
+                .await
+        };
         noted(&self.sightings, url, question).await
     }
 

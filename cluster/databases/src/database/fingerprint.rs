@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use tidegate_engine::checks::fingerprint::Fingerprint;
 use tidegate_engine::{ReadView, Result, Store};
-use tidegate_node::blocking::blocking;
 
 use super::Database;
 use crate::files::mark_of;
@@ -25,11 +24,16 @@ impl Database {
             let print = read(&store, &|| {
                 this.demand.lock().is_running || stopping.is_cancelled()
             });
-            store.close()?;
+            // Closing syncs three times, even if nothing was written.
+            match store.log_bytes() {
+                0 => drop(store),
+                _ => store.close()?,
+            }
             host.files.note(id, mark);
             print.map(Some)
         };
-        blocking(read).await.ok()?
+        let reading = self.host.threads.of(self.id).spawn_blocking(read);
+        reading.await.ok()?.ok()?
     }
 }
 

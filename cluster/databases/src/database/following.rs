@@ -81,6 +81,9 @@ impl Database {
         tasks: &Tasks,
     ) -> watch::Receiver<FollowerState> {
         self.survey().await;
+        let (files, id) = (self.host.files.clone(), self.id);
+        // After a failure the follower makes the files, or reports why it cannot.
+        blocking(move || files.provide(id)).await.ok();
         self.aim(source);
         let parts = &self.host.parts;
         let config = FollowerConfig {

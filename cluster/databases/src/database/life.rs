@@ -38,6 +38,7 @@ impl Database {
         } else if wants.is_wanted() {
             wants.is_running = true;
             drop(wants);
+            let _runtime = self.host.threads.of(self.id).enter();
             let span = tidegate_engine::tenant::span(&self.label());
             self.host
                 .spawn("named database", self.clone().live().instrument(span));

@@ -1,5 +1,6 @@
 //! The primary's databases, as a replica sees them.
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use super::inventory::{Entry, Fault, Inventory, Mirror, Page};
@@ -15,6 +16,8 @@ pub struct Upstream {
     pub epoch: u64,
     /// Its inventory.
     pub mirror: Mirror,
+    /// The entries of that which have a fault.
+    pub faulty: BTreeSet<Id>,
     /// The databases that differ here.
     pub behind: Lags,
     /// Its peer address, while it answers.
@@ -33,6 +36,10 @@ impl Upstream {
         self.heard = Some(now);
         let ids = self.mirror.apply(page);
         for id in &ids {
+            match self.mirror.get(*id).fault {
+                Some(_) => self.faulty.insert(*id),
+                None => self.faulty.remove(id),
+            };
             self.compare(*id, own.get(*id), now);
         }
         ids
@@ -40,8 +47,9 @@ impl Upstream {
 
     /// The databases that have a fault on the primary.
     pub fn lost(&self) -> impl Iterator<Item = (Id, &Fault)> {
-        let entries = self.mirror.entries.iter();
-        entries.filter_map(|(id, it)| Some((*id, it.fault.as_ref()?)))
+        self.faulty
+            .iter()
+            .filter_map(|id| Some((*id, self.mirror.get(*id).fault.as_ref()?)))
     }
 
     /// The primary answers, and has a copy that counts.
