@@ -35,6 +35,8 @@ pub(crate) const FEED_METADATA: &str = "tidegate-feed";
 
 /// Metadata of Follow. In the request: this release can hold named databases. In the response: the cluster has them.
 pub(crate) const DATABASES_METADATA: &str = "tidegate-databases";
+/// Metadata of the response to Follow, for a named database: the epoch of the primary.
+pub(crate) const EPOCH_METADATA: &str = "tidegate-epoch";
 
 /// A peer address with this path, and an id behind it, is that of a named database. Earlier releases serve nothing there.
 pub const DATABASES_PATH: &str = "/databases/";

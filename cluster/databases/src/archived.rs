@@ -13,9 +13,11 @@ use tidegate_backup::restore::{self, Becomes};
 use tidegate_backup::{Error, catch_up, gaps};
 use tidegate_engine::clock;
 
-use crate::catalog::{self, Row, State};
+use crate::catalog::{self, Record, Row, State};
 use crate::files::{DATABASES_DIR, Files};
 use crate::name::{Id, Name};
+use crate::shards::map::{Home, Map};
+use crate::shards::travel::Travel;
 
 /// Lies among the named databases until `default` is restored too, so that a second attempt may remove them.
 const UNFINISHED: &str = "restoring";
@@ -29,6 +31,8 @@ pub struct Archived {
     pub catalog: Folder,
     /// Every database that was ever live, the oldest first.
     pub rows: Vec<Row>,
+    /// The latest homes of names decide which shard restores a database, whatever the time.
+    pub map: Map,
 }
 
 /// The way to one database's state.
@@ -95,8 +99,28 @@ impl Archived {
         if catalog.is_unfinished()? {
             return Ok(None);
         }
-        let rows = past::rows(&catalog, u64::MAX)?;
-        Ok(Some(Self { catalog, rows }))
+        let (mut rows, mut map) = past::rows(&catalog, u64::MAX)?;
+        for row in &mut rows {
+            let home = map.home(&row.name);
+            // Its target may never have heard of it. If it has, its higher number wins.
+            let is_undelivered =
+                row.state == State::Moved && home.is_pending && home.id == Some(row.id);
+            if is_undelivered {
+                map.put_home(
+                    row.name.clone(),
+                    Home {
+                        shard: map.name().clone(),
+                        number: home.number - 1,
+                        is_pending: false,
+                        ..home
+                    },
+                );
+            }
+            if is_undelivered || row.state == State::Incoming {
+                row.state = State::Live;
+            }
+        }
+        Ok(Some(Self { catalog, rows, map }))
     }
 
     /// The archive of one of them.
@@ -122,12 +146,18 @@ impl Archived {
             .rows
             .iter()
             .filter(was_live)
+            .filter(|row| self.map.holds(&row.name))
             .map(|row| (&row.name, row))
             .collect();
         let (mut planned, mut missing) = (Vec::new(), Vec::new());
         let mut idle = Vec::new();
         for (name, row) in live {
             let (folder, label) = (self.folder(row), format!("database `{name}`"));
+            let epoch = if epoch == u64::MAX {
+                epoch
+            } else {
+                row.travel.epoch(epoch)
+            };
             match Plan::within(&folder, target, epoch) {
                 Ok(plan) => {
                     for why in warnings(&folder, &plan, at)? {
@@ -183,13 +213,29 @@ impl Archived {
                 ));
             }
             staged.install().map_err(Error::failed)?;
-            rows.push(Row {
+            rows.push(Record::Database(Row {
                 id,
                 state: State::Live,
                 created_ms: Some(clock::now_ms()),
                 dropped_ms: None,
+                travel: Travel::default(),
                 ..row.clone()
-            });
+            }));
+        }
+        if !self.map.others().is_empty() {
+            let (map, name) = (self.map.clone(), self.map.name());
+            rows.extend(
+                map.own
+                    .map(Record::Own)
+                    .into_iter()
+                    .chain(map.shards.into_values().map(Record::Shard)),
+            );
+            rows.extend(
+                map.homes
+                    .into_iter()
+                    .map(|(name, home)| Record::Home(name, home)),
+            );
+            told.push(format!("this is shard {name}: it serves no named database until `tidegate shard add {name} PEER_URL --replace`"));
         }
         catalog::found(data_dir, &rows)
             .await
@@ -201,7 +247,10 @@ impl Archived {
     pub fn catch_up(&self, data_dir: &Path) -> Result<u64, Error> {
         let (files, mut epoch) = (Files::of(data_dir), 0);
         files.create().map_err(Error::failed)?;
-        let kept = self.rows.iter().filter(|row| row.state != State::Gone);
+        // Not those in the middle of a move, whose archives another shard may have continued.
+        let kept = self.rows.iter().filter(|row| {
+            matches!(row.state, State::Live | State::Dropped) && row.travel.end.is_none()
+        });
         let kept = kept.map(|row| (row.id, row.name.as_str(), self.folder(row)));
         for (id, name, folder) in kept.chain([(Id::CATALOG, "(catalog)", self.catalog.clone())]) {
             if folder.is_unfinished()? {

@@ -178,7 +178,8 @@ impl Databases {
     async fn attend_archive(self: Arc<Self>, config: BackupConfig, id: Id, writes: bool) {
         let (state, archives) = (self.host.view.borrow().state(id), &self.host.archives);
         let is_awaited = archives.book().urgent.contains(&id);
-        match state {
+        let is_own = self.host.view.borrow().has_archive(id);
+        match state.filter(|_| is_own) {
             Some(State::Live | State::Dropped | State::Creating)
                 if state != Some(State::Creating) || is_awaited =>
             {
@@ -190,12 +191,11 @@ impl Databases {
             _ => tokio::time::sleep(PERIOD / 4).await,
         }
         // Held, so that no change slips in between.
-        let ledger = self.host.ledger();
-        let mark = ledger
-            .own
-            .get(id)
-            .sound_mark()
-            .filter(|_| state != Some(State::Gone));
+        let (view, ledger) = (self.host.view.borrow(), self.host.ledger());
+        let mark = ledger.own.get(id).sound_mark().filter(|_| {
+            view.state(id)
+                .is_none_or(|it| it.has_files() && !it.is_elsewhere())
+        });
         let mut book = archives.book();
         book.behind.remove(&id);
         if mark.is_some_and(|mark| {

@@ -12,7 +12,7 @@ use tidegate_front::error::WireError;
 use tidegate_node::blocking::blocking;
 use tokio::time::timeout;
 
-use crate::catalog::{self, Row, State, View};
+use crate::catalog::{self, Record, Row, State, View};
 use crate::databases::Databases;
 use crate::demand::Purpose;
 use crate::error::{Result, in_doubt, not_ready};
@@ -21,7 +21,7 @@ use crate::ledger::{Fault, Ledger};
 use crate::name::Id;
 
 /// Rows with their revisions, and the position at which they were read.
-type Rows = (Vec<(i64, Row)>, u64);
+type Rows = (Vec<(i64, Record)>, u64);
 
 impl Databases {
     /// At startup, so that the first election knows what this node lacks.
@@ -133,8 +133,16 @@ impl Databases {
 
     /// Adds rows to the view, or to a new one that replaces it.
     fn publish(&self, (rows, position): Rows, anew: Option<View>) {
-        let mut ids: Vec<Id> = rows.iter().map(|(_, row)| row.id).collect();
-        if anew.is_some() || rows.iter().any(|(_, row)| row.state == State::Gone) {
+        let databases = || rows.iter().filter_map(|(_, it)| it.row());
+        let mut ids: Vec<Id> = databases().map(|row| row.id).collect();
+        let concerns_all = rows
+            .iter()
+            .any(|(_, it)| matches!(it, Record::Own(_) | Record::Shard(_)));
+        let (term, cluster) = (
+            self.host.term(),
+            self.parts().frontend.status.borrow().cluster_id.clone(),
+        );
+        if anew.is_some() || databases().any(|row| !row.state.has_files()) {
             self.has_leftovers.store(true, Ordering::Release);
         }
         self.host.view.send_modify(|view| {
@@ -143,16 +151,26 @@ impl Databases {
                     view,
                     View {
                         barred: view.barred,
+                        cluster,
                         ..anew
                     },
                 )
             });
             for (revision, row) in rows {
-                view.has_alias |= row
-                    .name
-                    .as_str()
-                    .eq_ignore_ascii_case(&self.parts().config.mysql.database);
+                let name = match &row {
+                    Record::Database(Row { name, .. }) | Record::Home(name, _) => Some(name),
+                    _ => None,
+                };
+                view.has_alias |= name.is_some_and(|it| {
+                    it.as_str()
+                        .eq_ignore_ascii_case(&self.parts().config.mysql.database)
+                });
                 view.put(revision, row);
+            }
+            if let Some(old) = &old {
+                view.is_new = view.map.own.is_some()
+                    && term.leading.is_some()
+                    && (old.is_new || old.term != view.term);
             }
             view.position = position;
             ids.extend(
@@ -166,7 +184,7 @@ impl Databases {
                 ledger.checks.set_live(id, is_live);
                 ledger.update(id, now, |entry| {
                     entry.is_dropped = entry.mark.is_some()
-                        && matches!(view.state(id), Some(State::Dropped | State::Gone));
+                        && !matches!(view.state(id), None | Some(State::Live | State::Creating));
                     if is_live && entry.mark.is_none() {
                         entry.fault.get_or_insert_with(absent);
                     } else {
@@ -176,6 +194,9 @@ impl Databases {
             }
         });
         self.wake(&ids);
+        if concerns_all {
+            self.host.stir.send_replace(());
+        }
         self.chores.notify_waiters();
     }
 
@@ -186,6 +207,24 @@ impl Databases {
         term: &Term,
         decide: impl FnOnce(&View) -> Result<Vec<Row>> + Send + 'static,
     ) -> Result<Row> {
+        let records = self
+            .record(term, |view| {
+                Ok(decide(view)?.into_iter().map(Record::from).collect())
+            })
+            .await?;
+        Ok(records
+            .first()
+            .and_then(Record::row)
+            .cloned()
+            .ok_or_else(|| not_ready("the catalog has changed meanwhile"))?)
+    }
+
+    /// The same for any records, or none.
+    pub(crate) async fn record(
+        self: &Arc<Self>,
+        term: &Term,
+        decide: impl FnOnce(&View) -> Result<Vec<Record>> + Send + 'static,
+    ) -> Result<Vec<Record>> {
         let (answer, answered) = tokio::sync::oneshot::channel();
         let (this, term) = (self.clone(), term.clone());
         // A task of its own: a database stays barred until its drop is decided, whenever the caller gives up.
@@ -213,8 +252,8 @@ impl Databases {
     async fn commit(
         &self,
         term: &Term,
-        decide: impl FnOnce(&View) -> Result<Vec<Row>>,
-    ) -> Result<Row> {
+        decide: impl FnOnce(&View) -> Result<Vec<Record>>,
+    ) -> Result<Vec<Record>> {
         let few = |_| {
             WireError::new(
                 "TIDEGATE_NOT_ENOUGH_REPLICAS",
@@ -237,23 +276,27 @@ impl Databases {
             let rows = decide(&view)?;
             let ending = rows
                 .iter()
-                .find(|row| row.state != State::Live && view.admits(row.id))
-                .map(|row| row.id);
+                .filter_map(Record::row)
+                .find(|row| row.state != State::Live && view.admits(row.id));
+            let ending =
+                ending.map(|row| (row.id, row.travel.end.filter(|_| row.state == State::Moved)));
             (rows, view.revision, ending)
         };
-        let first = rows
-            .first()
-            .cloned()
-            .ok_or_else(|| not_ready("the catalog has changed meanwhile"))?;
-        if let Some(id) = ending {
+        if rows.is_empty() {
+            return Ok(rows);
+        }
+        if let Some((id, end)) = ending {
             self.bar(id).await;
+            if end.is_some() && self.host.ledger().own.get(id).sound_mark() != end {
+                return Err(not_ready("the database was written after its fence").into());
+            }
         }
         let written = catalog::write(&self.catalog_engine()?, revision, &rows).await;
         settled().await;
         if self.host.view.borrow().revision == revision {
             written?;
         }
-        Ok(first)
+        Ok(rows)
     }
 
     /// Ends the sessions of a database, and lets no new one begin.

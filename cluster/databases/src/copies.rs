@@ -104,7 +104,9 @@ impl Databases {
     pub(crate) fn needs_archive(&self, name: &Name) -> bool {
         let last = resolve(self.host.view.borrow().rows.values(), name, None).cloned();
         self.parts().config.backup.is_some()
-            && last.is_some_and(|row| row.state == State::Gone || self.is_lost(row.id))
+            && last.is_some_and(|row| {
+                row.state == State::Gone || row.state.is_elsewhere() || self.is_lost(row.id)
+            })
     }
 
     fn is_lost(&self, id: Id) -> bool {
@@ -194,8 +196,16 @@ impl Databases {
                 "no database was named `{name}` at that time or position. If a failover has lost it, use `tidegate restore DESTINATION --database {name} --at TIME --file FILE`, then `tidegate db import`"
             );
             let row = row.ok_or_else(|| WireError::new(unknown(name).code, message))?;
-            let head = self.host.ledger().own.get(row.id).sound_mark();
-            self.flush_archive(row.id, 2 * WAIT_MAX).await;
+            let head = self
+                .host
+                .ledger()
+                .own
+                .get(row.id)
+                .sound_mark()
+                .filter(|_| !row.state.is_elsewhere());
+            if head.is_some() {
+                self.flush_archive(row.id, 2 * WAIT_MAX).await;
+            }
             (
                 self.folder(&config, row.id).await,
                 row.size_limit,

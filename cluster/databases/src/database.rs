@@ -32,7 +32,7 @@ use tokio::sync::watch;
 use tokio::time::timeout_at;
 
 use crate::demand::{Demand, Hold, Purpose};
-use crate::error::{Result, not_ready, unknown};
+use crate::error::{Result, not_ready};
 use crate::host::{Host, WAIT_MAX, lock};
 use crate::ledger::Mark;
 use crate::name::Id;
@@ -158,12 +158,8 @@ impl Database {
         let deadline = (began + WAIT_MAX).into();
         let mut changed = self.demand.changed.subscribe();
         loop {
-            if !self.host.view.borrow().admits(self.id) {
-                let message = "this database was dropped, or replaced by a restore. Nothing was run; connect again".to_owned();
-                return Err(Unavailable {
-                    message,
-                    ..unknown(self.id)
-                });
+            if let Some(refusal) = self.host.view.borrow().refusal(self.id) {
+                return Err(refusal);
             }
             if self.is_open_since(began, true)? {
                 return Ok(hold);

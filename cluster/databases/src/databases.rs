@@ -108,16 +108,25 @@ impl Databases {
         if id().is_none() {
             self.refresh().await?;
         }
-        // A restore may be moving the name.
+        // A restore may be moving the name, or a move the database.
         let mut view = self.host.view.subscribe();
-        let steady = view
-            .wait_for(|view| view.barred.is_none() || view.barred != view.live.get(name).copied());
+        let steady = view.wait_for(|view| {
+            (view.barred.is_none() || view.barred != view.live.get(name).copied())
+                && view.incoming(name).is_none()
+                && !view.is_new
+        });
         if tokio::time::timeout(WAIT_MAX, steady).await.is_err() {
-            return Err(
-                not_ready(format!("database `{name}` is being dropped or replaced")).into(),
-            );
+            return Err(not_ready(format!(
+                "database `{name}` is being dropped, replaced or moved"
+            ))
+            .into());
         }
-        let database = self.get(id().ok_or_else(|| unknown(name))?);
+        let id = {
+            let view = view.borrow();
+            crate::shards::rules::check_home(&view, name)?;
+            *view.live.get(name).ok_or_else(|| unknown(name))?
+        };
+        let database = self.get(id);
         database.tenant.set_name(name.as_str());
         Ok(database)
     }
@@ -164,6 +173,13 @@ impl Databases {
                 Err(not_ready("this node does not have the current list of databases yet").into())
             }
         }
+    }
+
+    /// Waits while a shard's new primary greets the others. An error if this shard's names are in doubt.
+    pub(crate) async fn await_trust(&self) -> Result<()> {
+        let mut view = self.host.view.subscribe();
+        drop(tokio::time::timeout(WAIT_MAX, view.wait_for(|view| !view.is_new)).await);
+        Ok(view.borrow().check_trusted()?)
     }
 
     pub(crate) fn primary_url(&self) -> Result<String> {

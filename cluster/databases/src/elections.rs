@@ -221,7 +221,7 @@ impl Databases {
             }
         }
         let view = self.host.view.borrow();
-        farthest.retain(|id, _| view.state(*id) != Some(State::Gone));
+        farthest.retain(|id, _| view.state(*id).is_none_or(State::has_files));
         let line =
             |(id, (mark, node)): (Id, (Mark, &str))| match own.get(&id).and_then(Entry::sound_mark)
             {

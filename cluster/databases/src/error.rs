@@ -7,10 +7,15 @@ use tidegate_node::mounted::Unavailable;
 
 pub(crate) type Result<T, E = WireError> = std::result::Result<T, E>;
 
+/// Between nodes only: the caller should look for the primary again.
+pub(crate) const NOT_LEADING: &str = "NOT_LEADING";
+/// The end of a message of [`not_ready`].
+pub(crate) const TRY_AGAIN: &str = ". Nothing was run; try again";
+
 pub(crate) fn not_ready(why: impl Display) -> Unavailable {
     Unavailable {
         code: "TIDEGATE_NOT_READY",
-        message: format!("{why}. Nothing was run; try again"),
+        message: format!("{why}{TRY_AGAIN}"),
     }
 }
 
@@ -33,5 +38,16 @@ pub(crate) fn in_doubt(why: impl Display) -> WireError {
     WireError::new(
         "TIDEGATE_INDETERMINATE",
         format!("{why}: the change may or may not take effect. Check `tidegate db list`"),
+    )
+}
+
+pub(crate) fn elsewhere(name: impl Display) -> Unavailable {
+    not_ready(format!("database `{name}` has moved to another shard"))
+}
+
+pub(crate) fn exists(name: impl Display) -> WireError {
+    WireError::new(
+        "TIDEGATE_DATABASE_EXISTS",
+        format!("database `{name}` already exists: drop it first, or choose another name"),
     )
 }

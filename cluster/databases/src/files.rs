@@ -6,6 +6,7 @@
 //!   <id>/         a data directory; the catalog's id is all zeros
 //!   <id>.mark     JSON: where it stood when it was last closed, with its file's size and time
 //!   <id>.staged/  a directory that is being built or deleted; removed at startup
+//!   incoming/     a data directory for each database that is being copied from another shard
 //!   quarantine/   directories that the catalog does not know
 //! ```
 //!
@@ -29,6 +30,7 @@ use crate::name::Id;
 
 /// Name of the directory inside a data directory.
 pub const DATABASES_DIR: &str = "databases";
+const INCOMING_DIR: &str = "incoming";
 
 /// The file of a database with nothing but empty internal tables, once this process has made one.
 static BLANK: OnceLock<Vec<u8>> = OnceLock::new();
@@ -229,6 +231,43 @@ impl Files {
         unless_absent(std::fs::remove_dir_all(staged))
     }
 
+    /// Where a database is copied from another shard.
+    pub(crate) fn incoming(&self, id: Id) -> PathBuf {
+        self.root.join(INCOMING_DIR).join(id.to_string())
+    }
+
+    /// With the time since each last changed.
+    pub(crate) fn list_incoming(&self) -> Result<Vec<(Id, std::time::Duration)>> {
+        let found = |entry: std::fs::DirEntry| {
+            let file = entry
+                .path()
+                .join(DATABASE_FILE)
+                .metadata()
+                .or_else(|_| entry.metadata())
+                .ok()?;
+            Some((
+                Id::parse(entry.file_name().to_str()?)?,
+                file.modified().ok()?.elapsed().unwrap_or_default(),
+            ))
+        };
+        Ok(std::fs::read_dir(self.root.join(INCOMING_DIR))?
+            .flatten()
+            .filter_map(found)
+            .collect())
+    }
+
+    pub(crate) fn install_incoming(&self, id: Id) -> Result<()> {
+        std::fs::rename(self.incoming(id), self.dir(id))?;
+        sync_dir(&self.root)
+    }
+
+    pub(crate) fn delete_incoming(&self, id: Id) -> Result<()> {
+        // In one step, so that a crash leaves no part of a proven copy.
+        let staged = self.dir(Id::random()?).with_extension("staged");
+        unless_absent(std::fs::rename(self.incoming(id), &staged))?;
+        unless_absent(std::fs::remove_dir_all(staged))
+    }
+
     /// Gives the new place of the directory.
     pub(crate) fn quarantine(&self, id: Id) -> Result<PathBuf> {
         let dir = self.root.join("quarantine");
@@ -309,6 +348,21 @@ pub(crate) fn read_mark(store: &Store) -> Result<Option<Mark>> {
         &mut *store.kept_reader()?,
         store.gate(),
     )?)
+}
+
+/// True if its history has everything up to this mark.
+pub(crate) fn contains(store: &Store, mark: Mark) -> Result<bool> {
+    let mut connection = store.kept_reader()?;
+    let mut view = ReadView::begin(&mut connection, store.gate())?;
+    let mut from = openings::openings(&mut view)?
+        .into_iter()
+        .skip_while(|it| u128::from_le_bytes(it.nonce) as u64 != mark.nonce);
+    Ok(from.next().is_some()
+        && from
+            .next()
+            .map_or(view.head().next(), |next| next.first_seq)
+            .get()
+            > mark.seq)
 }
 
 pub(crate) fn mark_of(view: &mut ReadView<'_>) -> Result<Option<Mark>> {

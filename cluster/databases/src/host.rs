@@ -23,6 +23,8 @@ use crate::files::Files;
 use crate::ledger::{Entry, Fault, Ledger};
 use crate::name::Id;
 use crate::places::Places;
+use crate::shards::book::Book;
+use crate::shards::rules::Now;
 use crate::tally::Tally;
 use crate::threads::Threads;
 use crate::uploads::Uploads;
@@ -77,6 +79,8 @@ pub(crate) struct Leading {
     pub fence: Fence,
     /// This node had verified its databases as a replica, so the others keep their results.
     pub is_proven: bool,
+    /// The latest epoch that may have begun without some acknowledged commits.
+    pub loss_epoch: u64,
 }
 
 /// Locks are taken in this order: a database's demand, `view`, `ledger`.
@@ -87,6 +91,7 @@ pub(crate) struct Host {
     pub places: Places,
     pub archives: Archives,
     pub uploads: Uploads,
+    pub shards: Book,
     pub tally: Tally,
     pub threads: Threads,
     pub term: watch::Sender<Term>,
@@ -106,6 +111,14 @@ pub(crate) struct Host {
 }
 
 impl Term {
+    /// On the primary.
+    pub fn now(&self) -> Now {
+        Now {
+            epoch: self.leading.as_ref().map_or(0, |it| it.epoch),
+            ms: tidegate_engine::clock::now_ms(),
+        }
+    }
+
     pub fn new(leading: Option<Leading>) -> Self {
         Self {
             number: random(),
@@ -126,6 +139,7 @@ impl Host {
             ledger: Mutex::default(),
             archives: Archives::default(),
             uploads: Uploads::default(),
+            shards: Book::default(),
             tally: Tally::default(),
             threads: Threads::new(),
             news: watch::Sender::default(),

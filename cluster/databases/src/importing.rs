@@ -29,6 +29,12 @@ impl Databases {
     pub async fn import(self: &Arc<Self>, name: Name, body: Body) -> Result<Done> {
         let malformed =
             |why: &str| WireError::new("TIDEGATE_MALFORMED", format!("{why}. Nothing was changed"));
+        if self.shard().is_some() || self.parts().config.cluster.is_witness {
+            self.order(Order::Shards(crate::shards::calls::ShardOrder::Place(
+                name.clone(),
+            )))
+            .await?;
+        }
         let (upload, mut body) = (Id::random()?, body.into_data_stream());
         let (mut bytes, mut piece, mut is_over) = (0, Vec::new(), false);
         while !is_over {
@@ -41,7 +47,8 @@ impl Databases {
                 }
             }
             for part in std::mem::take(&mut piece).chunks(PIECE_BYTES) {
-                self.upload(upload, bytes, STANDARD.encode(part)).await?;
+                self.upload(name.clone(), upload, bytes, STANDARD.encode(part))
+                    .await?;
                 bytes += part.len() as u64;
             }
         }
@@ -56,23 +63,39 @@ impl Databases {
         .await
     }
 
-    async fn upload(&self, id: Id, offset: u64, piece: String) -> Result<()> {
+    async fn upload(&self, name: Name, id: Id, offset: u64, piece: String) -> Result<()> {
         if self.host.term().leading.is_some() {
-            return self.receive(id, offset, piece).await;
+            return self.receive(name, id, offset, piece).await;
         }
         self.host
             .peers
             .ask(
                 &self.primary_url()?,
-                Question::Upload(id, offset, piece),
+                Question::Upload(name, id, offset, piece),
                 6 * WAIT_MAX,
             )
             .await
     }
 
-    pub(crate) async fn receive(&self, id: Id, offset: u64, piece: String) -> Result<()> {
+    pub(crate) async fn receive(
+        &self,
+        name: Name,
+        id: Id,
+        offset: u64,
+        piece: String,
+    ) -> Result<()> {
         if !self.is_enabled() {
             return Err(not_enabled());
+        }
+        if let Some(route) = self.route_to_home(&name).await? {
+            return self
+                .send(
+                    &route,
+                    Question::Upload(name, id, offset, piece),
+                    6 * WAIT_MAX,
+                )
+                .await
+                .map_err(crate::error::not_ready)?;
         }
         let (host, bytes) = (
             self.host.clone(),

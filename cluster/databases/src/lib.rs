@@ -16,6 +16,7 @@
 //! | `archiving`, `archive_book`, [`archived`] | writing the archives; how far they are; restoring them offline |
 //! | `copies`, `importing`, `uploads`, `on_demand` | forks, restores, imports and backups in a running cluster |
 //! | `elections`, [`report`] | answers for the control plane, and for operators |
+//! | [`shards`] | several clusters behind one set of names, and moves between them |
 //! | `inspecting` | the checks and repairs that operators ask for |
 //! | [`standing`], [`tally`] | the replicas' states and lags; counters that outlast an opening |
 //!
@@ -47,6 +48,7 @@ mod orders;
 mod places;
 pub mod report;
 mod service;
+pub mod shards;
 pub mod standing;
 pub mod tally;
 mod threads;

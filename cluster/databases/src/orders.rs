@@ -10,14 +10,14 @@ use tidegate_node::blocking::blocking;
 
 use crate::catalog::{self, Row, State, View};
 use crate::databases::Databases;
-use crate::error::{Result, in_doubt, not_enabled, not_ready, refused, unknown};
+use crate::error::{Result, exists, in_doubt, not_enabled, not_ready, refused, unknown};
 use crate::host::{Term, WAIT_MAX, lock};
 use crate::ledger::{Ledger, Page};
 use crate::name::{Id, Name};
-use crate::wire::{ANSWER_MAX, Done, Order, Question};
+use crate::shards::rules::check_home;
+use crate::shards::travel::Travel;
+use crate::wire::{ANSWER_MAX, Done, ORDER_MAX, Order, Question};
 
-/// An order may copy a large database. Pings find a primary that is gone.
-const ORDER_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Databases that are being created at once.
 const BUILDING_MAX: usize = 64;
 /// With so many dropped databases on the disks, no new one is created.
@@ -34,13 +34,13 @@ pub(crate) struct New {
 }
 
 /// While this is kept, a database that is `creating` is not taken for abandoned.
-struct Building<'a>(&'a Databases, Id);
+pub(crate) struct Building<'a>(&'a Databases, Id);
 
 impl Databases {
     /// Has the primary carry out an order, and waits until this node's catalog shows it. Check the caller's rights first.
     pub async fn order(self: &Arc<Self>, order: Order) -> Result<Done> {
         if self.leading_term().await.is_some() {
-            return self.carry_out(order).await;
+            return self.carry_out(order, false).await;
         }
         let (url, peers) = (self.primary_url()?, &self.host.peers);
         // Tells a primary that was not reached from one that may have acted.
@@ -80,7 +80,12 @@ impl Databases {
     }
 
     /// On the primary. It goes on if the caller goes away.
-    pub(crate) async fn carry_out(self: &Arc<Self>, order: Order) -> Result<Done> {
+    /// Unless it `is_dispatched`, it may be for another shard.
+    pub(crate) async fn carry_out(
+        self: &Arc<Self>,
+        order: Order,
+        is_dispatched: bool,
+    ) -> Result<Done> {
         let term = self
             .leading_term()
             .await
@@ -90,7 +95,11 @@ impl Databases {
         }
         let ((answer, answered), this) = (tokio::sync::oneshot::channel(), self.clone());
         self.host.spawn_until_stop("database order", async move {
-            let done = this.obey(&term, order).await;
+            let done = if is_dispatched {
+                this.obey(&term, order).await
+            } else {
+                this.dispatch_order(&term, order).await
+            };
             if let Ok(done) = &done {
                 tracing::info!("{}", done.message);
             }
@@ -101,34 +110,53 @@ impl Databases {
             .map_err(|_| in_doubt("the primary is stopping"))?
     }
 
-    async fn obey(self: &Arc<Self>, term: &Term, order: Order) -> Result<Done> {
+    pub(crate) async fn create_empty(
+        self: &Arc<Self>,
+        term: &Term,
+        name: Name,
+        size_limit: Option<u64>,
+    ) -> Result<Done> {
+        let size_limit = inherited_limit(&self.host.view.borrow(), &name, size_limit)?;
+        let empty =
+            |dir: PathBuf| async { Ok(blocking(move || crate::files::write_blank(&dir)).await?) };
+        let row = self
+            .create(
+                term,
+                New {
+                    name,
+                    size_limit,
+                    replaces: None,
+                },
+                empty,
+            )
+            .await?;
+        Ok(Done {
+            message: format!("database `{}` was created", row.name),
+            database: Some(row),
+        })
+    }
+
+    pub(crate) async fn obey(self: &Arc<Self>, term: &Term, order: Order) -> Result<Done> {
+        // Each order that needs this checks it when it commits.
+        self.await_trust().await.ok();
         let (row, what) = match order {
             Order::Enable => return self.enable().await,
             Order::Create(name, size_limit) => {
-                let turn = tokio::time::timeout(3 * WAIT_MAX, self.host.creations.acquire());
-                let _turn = turn.await.map_err(|_| too_many())?;
-                let size_limit = inherited_limit(&self.host.view.borrow(), &name, size_limit)?;
-                let empty = |dir: PathBuf| async {
-                    Ok(blocking(move || crate::files::write_blank(&dir)).await?)
-                };
-                (
-                    self.create(
-                        term,
-                        New {
-                            name,
-                            size_limit,
-                            replaces: None,
-                        },
-                        empty,
-                    )
-                    .await?,
-                    "was created",
-                )
+                return self.create_empty(term, name, size_limit).await;
             }
+            Order::Shards(order) => return Box::pin(self.obey_shard_order(term, order)).await,
             Order::Drop(name) => {
                 self.check_named(&name)?;
                 (
                     self.change(term, move |view| {
+                        // One that cannot arrive has no files here. Its archive can bring it back.
+                        if let Some(row) = view.incoming(&name) {
+                            return Ok(vec![Row {
+                                state: State::Gone,
+                                ..dropped(row)
+                            }]);
+                        }
+                        check_home(view, &name)?;
                         Ok(vec![dropped(
                             view.named(&name).ok_or_else(|| unknown(&name))?,
                         )])
@@ -152,6 +180,7 @@ impl Databases {
                 self.check_named(&name)?;
                 check_limit(size_limit)?;
                 let limit = move |view: &View| {
+                    check_home(view, &name)?;
                     Ok(vec![Row {
                         size_limit,
                         ..view.named(&name).ok_or_else(|| unknown(&name))?.clone()
@@ -201,6 +230,7 @@ impl Databases {
             size_limit,
             created_ms: None,
             dropped_ms: None,
+            travel: Travel::default(),
         };
         let row = self.change(term, move |view| {
 check_room(view, &row.name, replaces, max)?;
@@ -250,7 +280,7 @@ Ok(vec![row]) }).await?;
     }
 
     /// Waits until every replica that writes wait for has reported a whole copy, for as long as those are getting one.
-    async fn wait_for_copies(&self, term: &Term, id: Id) -> Result<()> {
+    pub(crate) async fn wait_for_copies(&self, term: &Term, id: Id) -> Result<()> {
         let lacking = |ledger: &Ledger| {
             let head = ledger.own.get(id).sound_mark().unwrap_or_default();
             let mut awaited = ledger
@@ -455,7 +485,7 @@ Ok(vec![row]) }).await?;
 }
 
 impl<'a> Building<'a> {
-    fn begin(databases: &'a Databases, id: Id) -> Result<Self> {
+    pub(crate) fn begin(databases: &'a Databases, id: Id) -> Result<Self> {
         let mut building = lock(&databases.building);
         if building.len() >= BUILDING_MAX {
             return Err(too_many());
@@ -475,7 +505,7 @@ fn dropped(row: &Row) -> Row {
     Row {
         state: State::Dropped,
         dropped_ms: Some(clock::now_ms()),
-        ..row.clone()
+        ..row.bound_for(None)
     }
 }
 
@@ -486,14 +516,8 @@ fn too_many() -> WireError {
     )
 }
 
-fn exists(name: &Name) -> WireError {
-    WireError::new(
-        "TIDEGATE_DATABASE_EXISTS",
-        format!("database `{name}` already exists: drop it first, or choose another name"),
-    )
-}
-
 fn check_room(view: &View, name: &Name, replaces: Option<Id>, max: usize) -> Result<()> {
+    check_home(view, name)?;
     match view.live.get(name) {
         Some(id) if Some(*id) != replaces => Err(exists(name)),
         None if view.live.len() >= max => Err(refused(format!(
@@ -506,10 +530,7 @@ fn check_room(view: &View, name: &Name, replaces: Option<Id>, max: usize) -> Res
 
 /// A tenant that may drop and create its database must not shed its limit that way.
 fn inherited_limit(view: &View, name: &Name, asked: Option<u64>) -> Result<Option<u64>> {
-    let earlier = view
-        .rows
-        .values()
-        .filter(|row| row.name == *name && row.created_ms.is_some());
+    let earlier = view.rows_named(name).filter(|row| row.created_ms.is_some());
     let last = earlier.max_by_key(|row| row.dropped_ms.unwrap_or(i64::MAX));
     match last.and_then(|row| row.size_limit) {
         Some(limit) if asked > Some(limit) && view.named(name).is_none() => Err(refused(format!(

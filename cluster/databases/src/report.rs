@@ -5,17 +5,18 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 use tidegate_node::status::replication_status::LagBounds;
 
-use crate::catalog::{Row, State};
+use crate::catalog::{Row, State, View};
 use crate::databases::Databases;
 use crate::ledger::{Fault, Lags, Verification};
-use crate::name::Id;
+use crate::name::{Id, Name};
+use crate::shards::calls::Progress;
 use crate::tally::Tally;
 
 /// A replica that has not heard its primary's inventory for so long is not ready.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 
 /// A line of `tidegate db list`.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Serialize, serde::Deserialize)]
 pub struct Listed {
     /// What the catalog says.
     #[serde(flatten)]
@@ -28,6 +29,18 @@ pub struct Listed {
     pub position: Option<u64>,
     /// What is wrong with this node's copy.
     pub fault: Option<Fault>,
+    /// The shard of this node, if there are shards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<Name>,
+    /// Of its move, on the primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<Progress>,
+}
+
+impl Listed {
+    pub(crate) fn order(&self, other: &Self) -> std::cmp::Ordering {
+        (&self.row.name, self.row.dropped_ms).cmp(&(&other.row.name, other.row.dropped_ms))
+    }
 }
 
 /// The named databases of one node, in numbers.
@@ -124,6 +137,21 @@ impl Databases {
 
     /// Those that have files, by name.
     pub fn list(&self) -> Vec<Listed> {
+        let mut all = self.listed(|view| {
+            view.rows
+                .values()
+                .filter(|row| row.state.has_files())
+                .collect()
+        });
+        all.sort_by(Listed::order);
+        all
+    }
+
+    pub(crate) fn listed(&self, choose: impl FnOnce(&View) -> Vec<&Row>) -> Vec<Listed> {
+        let (shard, progress) = (
+            self.shard(),
+            crate::host::lock(&self.host.shards.progress).clone(),
+        );
         let open: std::collections::HashSet<Id> = self
             .resident()
             .iter()
@@ -139,17 +167,11 @@ impl Databases {
                 bytes: entry.bytes,
                 position: entry.mark.map(|it| it.seq),
                 fault: entry.fault.clone(),
+                shard: shard.clone(),
+                progress: progress.get(&row.id).cloned(),
             }
         };
-        let mut all: Vec<Listed> = view
-            .rows
-            .values()
-            .filter(|row| row.state != State::Gone)
-            .map(list)
-            .collect();
-        drop((view, ledger));
-        all.sort_by(|a, b| (&a.row.name, a.row.dropped_ms).cmp(&(&b.row.name, b.row.dropped_ms)));
-        all
+        choose(&view).into_iter().map(list).collect()
     }
 
     /// Whether the named databases let this node be ready; `None` until they are enabled. It names none of them, because

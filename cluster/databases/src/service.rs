@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::{Path, Request};
 use axum::response::Response;
 use http_body_util::BodyExt;
-use serde::Serialize;
+
 use tidegate_proto::MESSAGE_BYTES_MAX;
 use tidegate_proto::peer::v1::ControlMessage;
 use tidegate_proto::peer::v1::databases_server::{self, DatabasesServer};
@@ -23,7 +23,7 @@ use crate::error::{Result, not_enabled, not_ready, refused, unknown};
 use crate::host::{Leading, member_of};
 use crate::ledger::Report;
 use crate::name::Id;
-use crate::wire::{Bulletin, Envelope, Question, Receipt, Reply};
+use crate::wire::{Bulletin, Envelope, Question, Receipt, Reply, encode, to_json};
 
 /// A replica hears of the heads of active databases this often, and of nothing at least this often.
 const HEADS_EVERY: Duration = Duration::from_millis(250);
@@ -86,6 +86,11 @@ impl Databases {
     /// A database of which this node is the primary.
     fn offered(&self, id: Id) -> Result<Arc<Database>> {
         self.leading()?;
+        let is_incoming =
+            self.host.view.borrow().state(id) == Some(crate::catalog::State::Incoming);
+        if is_incoming && !crate::host::lock(&self.building).contains(&id) {
+            return Err(not_ready("this database is arriving from another shard").into());
+        }
         self.host
             .ledger()
             .own
@@ -122,10 +127,11 @@ impl Databases {
     ) -> Result<Vec<u8>> {
         let own = self.parts().frontend.status.borrow().cluster_id.clone();
         if cluster != own && !cluster.is_empty() && !own.is_empty() {
-            return Err(refused(format!(
-                "{} belongs to another cluster",
-                self.parts().node
-            )));
+            let mut error = refused(format!("{} belongs to another cluster", self.parts().node));
+            if matches!(question, Question::Shards(_) | Question::Obey(_)) {
+                error.code = crate::error::NOT_LEADING.into();
+            }
+            return Err(error);
         }
         Ok(match question {
             Question::Inventory(after) => {
@@ -158,10 +164,12 @@ impl Databases {
                 self.refresh().await?;
                 encode(self.host.view.borrow().revision)
             }
-            Question::Upload(id, offset, piece) => {
-                self.receive(id, offset, piece).await.map(encode)?
+            Question::Upload(name, id, offset, piece) => {
+                self.receive(name, id, offset, piece).await.map(encode)?
             }
-            Question::Order(order) => encode(self.carry_out(order).await?),
+            Question::Order(order) => encode(self.carry_out(order, false).await?),
+            Question::Obey(order) => encode(self.carry_out(order, true).await?),
+            Question::Shards(call) => Box::pin(self.answer_shard(call)).await?,
         })
     }
 
@@ -243,12 +251,4 @@ impl databases_server::Databases for Service {
             node: String::new(),
         }))
     }
-}
-
-fn encode(answer: impl Serialize) -> Vec<u8> {
-    to_json(&Reply::Ok(answer))
-}
-
-fn to_json(reply: &impl Serialize) -> Vec<u8> {
-    serde_json::to_vec(reply).expect("replies have no keys but texts")
 }

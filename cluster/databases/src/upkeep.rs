@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use tidegate_control::control::recovery::is_lossless;
+use tidegate_engine::log::openings::openings;
 use tidegate_engine::{Engine, Role, clock};
 use tidegate_node::blocking::blocking;
-use tidegate_node::identity::Identity;
 use tokio::time::timeout;
 
 use crate::catalog::{ROWS_MAX, Row, State, View};
@@ -116,12 +117,17 @@ impl Databases {
     async fn begin_leading(&self, engine: Arc<Engine>) -> tidegate_engine::Result<()> {
         let (ack, fence, is_enabled) =
             (engine.options().ack, engine.own_fence(), self.is_enabled());
-        let epoch = blocking(move || {
+        let (epoch, loss_epoch) = blocking(move || {
             // A restore, or an interrupted `db enable`, leaves a catalog beside an unmarked `default`.
             if is_enabled {
                 engine.enable_databases()?;
             }
-            Ok(Identity::read(&engine)?.epoch)
+            let all = openings(&mut *engine.store().kept_reader()?)?;
+            let loss = all.iter().rfind(|it| !is_lossless(&it.why));
+            Ok((
+                all.last().map_or(0, |it| it.epoch),
+                loss.map_or(0, |it| it.epoch),
+            ))
         })
         .await?;
         let mut ledger = self.host.ledger();
@@ -155,6 +161,7 @@ impl Databases {
             ack,
             fence,
             is_proven,
+            loss_epoch,
         })));
         Ok(())
     }
@@ -185,6 +192,8 @@ impl Databases {
             self.host
                 .spawn_until_stop("static in-sync set", self.clone().keep_static_set());
         }
+        self.host
+            .spawn_until_stop("shard", self.clone().keep_shard());
         self.start_chores();
         if let Some(config) = self.parts().config.backup.clone() {
             self.host
@@ -225,7 +234,11 @@ impl Databases {
     }
 
     /// The new rows of databases that nobody is creating any more, or that were dropped long enough ago and are archived.
+    /// Also of those that another shard has had for as long.
     fn expired(&self, view: &View) -> Vec<Row> {
+        if view.check_trusted().is_err() {
+            return Vec::new();
+        }
         let keep_ms = i64::try_from(self.parts().extra.databases.keep_dropped.as_millis())
             .unwrap_or(i64::MAX);
         let (building, now_ms) = (lock(&self.building).clone(), clock::now_ms());
@@ -241,10 +254,22 @@ impl Databases {
             dropped_ms: row.dropped_ms.or(Some(now_ms)),
             ..row.clone()
         };
+        let moved = view
+            .moved
+            .iter()
+            .take_while(|(at, _)| *at < Some(now_ms.saturating_sub(keep_ms)))
+            .map(|(_, id)| &view.rows[id]);
+        let left = moved
+            .filter(|row| !view.map.pending.contains(&row.name))
+            .map(|row| Row {
+                state: State::Left,
+                ..row.clone()
+            });
         abandoned
             .chain(old)
-            .take(ROWS_MAX)
             .map(|id| gone(&view.rows[id]))
+            .chain(left)
+            .take(ROWS_MAX)
             .collect()
     }
 
@@ -273,7 +298,7 @@ impl Databases {
                 .filter_map(|(id, _)| match view.state(id) {
                     None => Some((id, false)),
                     // With `ack = 0`, an earlier primary may have served one that its successor takes for unfinished.
-                    Some(State::Gone) => Some((
+                    Some(State::Gone | State::Left) => Some((
                         id,
                         view.rows[&id].created_ms.is_some() || ledger.own.get(id).mark.is_none(),
                     )),
@@ -296,6 +321,10 @@ impl Databases {
         };
         let clear = move || {
             let _files = files;
+            // It has come back from another shard meanwhile.
+            if host.view.borrow().state(id).is_some_and(State::has_files) {
+                return Ok(());
+            }
             if deletes {
                 host.files.delete(id)?;
             } else {

@@ -20,9 +20,13 @@ use crate::catalog::Row;
 use crate::error::{Result, not_ready, refused};
 use crate::ledger::{Finding, Inspection, Mark, Mirror, Page, Report};
 use crate::name::{Id, Name};
+use crate::shards::calls::{Call, ShardOrder};
 
 /// An answer from memory comes within this time.
 pub(crate) const ANSWER_MAX: Duration = Duration::from_secs(4);
+
+/// An order may copy a large database. Pings find a primary that is gone.
+pub(crate) const ORDER_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// A change of the catalog. Any node takes it, and the primary makes it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -48,6 +52,8 @@ pub enum Order {
     },
     /// Moves the name to a copy of its database at this time or position.
     Restore(Name, String),
+    /// About shards and moves.
+    Shards(ShardOrder),
     /// The last step of [`Databases::import`](crate::Databases::import).
     Import {
         /// The new database.
@@ -70,7 +76,7 @@ pub struct Done {
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Envelope {
-    /// The id of the caller's cluster; empty on a witness.
+    /// The id of the cluster that it is meant for; empty if the caller does not know that.
     pub cluster: String,
     pub question: Question,
 }
@@ -82,7 +88,10 @@ pub(crate) enum Question {
     /// For any node: named databases may be enabled from now on.
     Enabling,
     /// The same from the primary, as a [`Bulletin`], when there is news or a second has passed.
-    Watch { term: u64, after: u64 },
+    Watch {
+        term: u64,
+        after: u64,
+    },
     /// Answered with a [`Receipt`].
     Report {
         term: u64,
@@ -101,8 +110,11 @@ pub(crate) enum Question {
     Revision,
     /// Answered with [`Done`].
     Order(Order),
+    /// The same for the shard that it concerns.
+    Obey(Order),
+    Shards(Call),
     /// A piece of a file to import, in base64, at this offset.
-    Upload(Id, u64, String),
+    Upload(Name, Id, u64, String),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -170,10 +182,19 @@ impl Peers {
         question: Question,
         deadline: Duration,
     ) -> Result<Result<T>, String> {
-        let (node, cluster) = {
-            let status = self.status.borrow();
-            (status.node.clone(), status.cluster_id.clone())
-        };
+        let cluster = self.status.borrow().cluster_id.clone();
+        self.call_in(cluster, url, question, deadline).await
+    }
+
+    /// The same for a node of any cluster.
+    pub async fn call_in<T: DeserializeOwned>(
+        &self,
+        cluster: String,
+        url: &str,
+        question: Question,
+        deadline: Duration,
+    ) -> Result<Result<T>, String> {
+        let node = self.status.borrow().node.clone();
         let body = serde_json::to_vec(&Envelope { cluster, question })
             .map_err(|error| error.to_string())?;
         let mut client =
@@ -232,4 +253,12 @@ impl Peers {
     fn lock(&self) -> MutexGuard<'_, HashMap<String, (u64, Channel)>> {
         self.channels.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+pub(crate) fn encode(answer: impl Serialize) -> Vec<u8> {
+    to_json(&Reply::Ok(answer))
+}
+
+pub(crate) fn to_json(reply: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec(reply).expect("replies have no keys but texts")
 }

@@ -41,8 +41,7 @@ impl Retention {
 
     /// Call it before the log is first trimmed.
     pub fn new(parts: Parts, retention: Duration, data_dir: &Path) -> Self {
-        let file = data_dir.join(USED_FILE);
-        let used = file.metadata().and_then(|file| file.modified()).ok();
+        let used = last_use(data_dir);
         let this = Self {
             parts,
             retention,
@@ -75,6 +74,11 @@ impl Retention {
                 .run_until_cancelled(this.keep(counted, || false))
                 .await;
         });
+    }
+
+    /// True while a subscriber of a database might come back. Blocks.
+    pub fn is_used(data_dir: &Path, retention: Duration) -> bool {
+        is_recent(last_use(data_dir), retention)
     }
 
     /// Notes that the feed of a database is in use, whether or not that is open. Blocks.
@@ -112,10 +116,7 @@ impl Retention {
     }
 
     fn is_wanted(&self) -> bool {
-        // Peers hear of a subscriber only at intervals.
-        let span = self.retention.saturating_add(2 * TELL_EVERY);
-        let age = self.used.map(|used| used.elapsed().unwrap_or_default());
-        age.is_some_and(|age| age < span)
+        is_recent(self.used, self.retention)
     }
 
     async fn note_use(&mut self) {
@@ -128,6 +129,16 @@ impl Retention {
             .await
             .ok();
     }
+}
+
+fn last_use(data_dir: &Path) -> Option<SystemTime> {
+    data_dir.join(USED_FILE).metadata().ok()?.modified().ok()
+}
+
+fn is_recent(used: Option<SystemTime>, retention: Duration) -> bool {
+    // Peers hear of a subscriber only at intervals.
+    let span = retention.saturating_add(2 * TELL_EVERY);
+    used.is_some_and(|used| used.elapsed().unwrap_or_default() < span)
 }
 
 async fn tell_peers(parts: &Parts, peers: &watch::Receiver<Sightings>) -> Infallible {

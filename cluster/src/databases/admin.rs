@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, State};
-use axum::http::Extensions;
+use axum::http::{Extensions, Uri};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tidegate_databases::shards::ShardOrder;
 use tidegate_databases::{Databases, Done, Name, Order};
 
 use crate::auth::Role;
@@ -37,6 +38,7 @@ struct Named {
 #[serde(deny_unknown_fields)]
 struct Creation {
     name: Name,
+    shard: Option<Name>,
     size_limit: Option<u64>,
 }
 
@@ -75,22 +77,52 @@ pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, WireError> {
     })
 }
 
-async fn list(State(databases): Shared, extensions: Extensions) -> Answer<Value> {
+pub(super) fn check_holds_data(databases: &Databases) -> Result<(), WireError> {
     if databases.parts().config.cluster.is_witness {
         return Err(WireError::new(
             "TIDEGATE_REFUSED",
             "a witness holds no databases: ask another node",
         ));
     }
+    Ok(())
+}
+
+/// With shards: as their primaries have them, unless `?local` asks for this node's copies. `?name=` selects one name.
+async fn list(State(databases): Shared, extensions: Extensions, uri: Uri) -> Answer<Value> {
+    check_holds_data(&databases)?;
+    let (mut is_local, mut only) = (false, None);
+    for part in uri.query().unwrap_or_default().split_terminator('&') {
+        match part.strip_prefix("name=") {
+            Some(name) => only = Some(Name::parse(name)?),
+            None if part == "local" => is_local = true,
+            None => {
+                return Err(WireError::new(
+                    "TIDEGATE_MALFORMED",
+                    "this route takes `name=NAME` and `local`",
+                ));
+            }
+        }
+    }
     let is_enabled = databases.is_enabled();
     // Without a primary, what this node knows is still of use.
     let refreshed = async { tokio::time::timeout(REFRESH_MAX, databases.refresh()).await };
     let is_current = !is_enabled || matches!(refreshed.await, Ok(Ok(())));
-    let (scope, mut all) = (scope(&extensions), databases.list());
-    all.retain(|it| scope.allows(it.row.name.as_str()));
-    Ok(Json(
-        json!({"enabled": is_enabled, "current": is_current, "databases": all}),
-    ))
+    let (mut all, silent) = match databases.shard().filter(|_| !is_local) {
+        Some(_) => databases.list_everywhere(only.as_ref()).await,
+        None => (databases.list(), Vec::new()),
+    };
+    let scope = scope(&extensions);
+    all.retain(|it| {
+        scope.allows(it.row.name.as_str())
+            && it.row.state.has_files()
+            && only.as_ref().is_none_or(|only| *only == it.row.name)
+    });
+    let is_current = is_current && silent.is_empty();
+    let mut answer = json!({"enabled": is_enabled, "current": is_current, "databases": all});
+    if databases.shard().is_some() {
+        answer["silent_shards"] = json!(silent);
+    }
+    Ok(Json(answer))
 }
 
 async fn enable(State(databases): Shared, body: Bytes) -> Answer {
@@ -99,12 +131,26 @@ async fn enable(State(databases): Shared, body: Bytes) -> Answer {
 }
 
 async fn create(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {
-    let Creation { name, size_limit } = parse(&body)?;
-    authorize_in(&extensions, name.as_str(), Role::Schema)?;
-    databases
-        .order(Order::Create(name, size_limit))
-        .await
-        .map(Json)
+    let Creation {
+        name,
+        size_limit,
+        shard,
+    } = parse(&body)?;
+    let role = if shard.is_some() {
+        Role::Admin
+    } else {
+        Role::Schema
+    };
+    authorize_in(&extensions, name.as_str(), role)?;
+    let order = match shard {
+        Some(shard) => Order::Shards(ShardOrder::Create {
+            name,
+            size_limit,
+            shard,
+        }),
+        None => Order::Create(name, size_limit),
+    };
+    databases.order(order).await.map(Json)
 }
 
 async fn drop(State(databases): Shared, extensions: Extensions, body: Bytes) -> Answer {

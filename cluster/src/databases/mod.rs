@@ -7,6 +7,7 @@ mod namespaces;
 mod resolver;
 mod routing;
 mod selection;
+mod shards;
 
 use std::sync::Arc;
 
@@ -20,6 +21,7 @@ pub(crate) use routing::Shared;
 pub(crate) fn router(databases: &Arc<Databases>) -> Router {
     admin::router(databases.clone())
         .merge(copies::router(databases.clone()))
+        .merge(shards::router(databases.clone()))
         .merge(namespaces::router(databases.clone()))
         .merge(inspecting::router(databases.clone()))
 }

@@ -8,6 +8,7 @@ mod http;
 mod limits;
 mod mysql;
 mod operating;
+mod shards;
 mod threads;
 mod upgrade;
 mod watch;

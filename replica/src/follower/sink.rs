@@ -103,13 +103,17 @@ pub async fn open<'a>(
         dial::name_databases(request.metadata_mut());
         let response = client.follow(request).await?;
         let has_databases = response.metadata().contains_key(dial::DATABASES_METADATA);
+        let granted = response
+            .metadata()
+            .get(dial::EPOCH_METADATA)
+            .and_then(|it| it.to_str().ok()?.parse().ok());
         let mut messages = response.into_inner();
         let first = messages.message().await?;
         let first = first.ok_or_else(|| Error::protocol("the stream ended without a message"))?;
-        Ok::<_, Error>((messages, FromSource::decode(first)?, has_databases))
+        Ok::<_, Error>((messages, FromSource::decode(first)?, has_databases, granted))
     };
     let greeted = tokio::time::timeout(settings.dial_deadline * 2, greeting).await;
-    let (messages, first, has_databases) = greeted
+    let (messages, first, has_databases, granted) = greeted
         .map_err(|_| Ended::Lost(Error::network(format!("{url} did not answer in time"))))?
         .map_err(Ended::Lost)?;
     let accepted = greeting_of(first)?;
@@ -126,7 +130,7 @@ pub async fn open<'a>(
         opened,
         heard: Instant::now(),
         is_undated: false,
-        epoch: accepted.history.epoch(),
+        epoch: granted.map_or(accepted.history.epoch(), Epoch::new),
         follower,
         engine,
         applying,

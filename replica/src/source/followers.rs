@@ -97,6 +97,8 @@ pub struct Followers {
     streams: Mutex<BTreeMap<NodeId, Stream>>,
     /// The floor as far as it is decided: see `slots`.
     pub(crate) claimed: Mutex<Seq>,
+    /// See [`Self::serve_in`].
+    granted: Mutex<Option<crate::ids::Epoch>>,
     /// What an archive has of this node's log: see `retention`.
     pub(crate) archived: Mutex<Seq>,
     /// The log is kept from here on for the change feed.
@@ -151,12 +153,29 @@ impl Default for Followers {
 }
 
 impl Followers {
+    /// The epoch of this primary, which promises are about. A database that has changed its shard has other numbers in its history.
+    pub fn serve_in(&self, epoch: u64) {
+        *self
+            .granted
+            .lock()
+            .unwrap_or_else(std::sync::PoisonError::into_inner) =
+            Some(crate::ids::Epoch::new(epoch));
+    }
+
+    pub(crate) fn granted(&self) -> Option<crate::ids::Epoch> {
+        *self
+            .granted
+            .lock()
+            .unwrap_or_else(std::sync::PoisonError::into_inner)
+    }
+
     /// Nobody follows.
     pub fn new() -> Self {
         Self {
             status: watch::Sender::new(BTreeMap::new()),
             streams: Mutex::new(BTreeMap::new()),
             claimed: Mutex::new(Seq::ZERO),
+            granted: Mutex::default(),
             archived: Mutex::new(Seq::new(u64::MAX)),
             kept_for_feed: Mutex::new(Seq::new(u64::MAX)),
             feed_uses: watch::Sender::new(0),

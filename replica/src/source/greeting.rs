@@ -241,7 +241,13 @@ impl Serving {
             Admission::Refused(Refusal::Protocol)
         } else if hello.boot == self.peer.boot || hello.node == self.peer.node {
             Admission::Refused(Refusal::Itself)
-        } else if hello.promised > ours.history.epoch() {
+        } else if hello.promised
+            > self
+                .peer
+                .followers
+                .granted()
+                .unwrap_or(ours.history.epoch())
+        {
             // Its word belongs to a later primary already.
             Admission::Refused(Refusal::Fenced)
         } else {

@@ -180,6 +180,8 @@ impl Replication for PeerService {
     ) -> Result<Response<Self::FollowStream>, Status> {
         check_version(&request)?;
         let engine = self.engine()?;
+        // While that engine is held, no later one opens.
+        let granted = self.peer.followers.granted();
         let mut enabled = engine.has_databases();
         let has_databases = *enabled.borrow_and_update();
         let is_earlier = !request.metadata().contains_key(dial::DATABASES_METADATA);
@@ -210,6 +212,11 @@ impl Replication for PeerService {
         let mut response = Response::new(ReceiverStream::new(receiver));
         if has_databases {
             dial::name_databases(response.metadata_mut());
+        }
+        if let Some(epoch) = granted {
+            response
+                .metadata_mut()
+                .insert(dial::EPOCH_METADATA, epoch.get().into());
         }
         Ok(response)
     }

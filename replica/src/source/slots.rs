@@ -25,6 +25,9 @@ use crate::source::retention::{self, Decision, Held, Limits, Log, SlotView};
 
 pub use crate::source::followers::NoSlot;
 
+/// The reason in the first epoch record on a new shard. The former primary does not come back.
+pub const ARRIVED: &str = "moved from another shard";
+
 /// What became of a wish to forget a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Forgotten {
@@ -326,7 +329,8 @@ fn former(openings: &[Opening]) -> Option<(&str, Seq)> {
     let first = openings.iter().position(|o| o.epoch == last.epoch)?;
     let before = &openings[first.checked_sub(1)?];
     let shared = openings[first].first_seq.get().saturating_sub(1);
-    (before.node != last.node).then_some((before.node.as_str(), Seq::new(shared)))
+    (before.node != last.node && openings[first].why != ARRIVED)
+        .then_some((before.node.as_str(), Seq::new(shared)))
 }
 
 /// Makes the slot of a node durable, if it is not. Blocks.

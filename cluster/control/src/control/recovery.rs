@@ -31,7 +31,7 @@ use super::wire::{Greeting, Question};
 use super::{ANSWER_MAX, Identity, Links, control_error, store};
 
 /// Epochs in a generation.
-const GENERATION: u64 = 1_000_000;
+pub const GENERATION: u64 = 1_000_000;
 /// The reason in an epoch record of a managed cluster, or its beginning.
 pub(crate) const ELECTED: &str = "elected by the members";
 /// The files of an [`Intention`], and of the epoch that has outranked this member.
@@ -175,7 +175,12 @@ pub fn generation(epoch: u64) -> u64 {
 
 /// That of the present second, or the next one if the clock is behind.
 fn next_generation(epoch: u64) -> u64 {
-    let seconds = clock::unsigned(clock::now_ms()) / 1000;
+    generation_after(epoch, clock::now_ms())
+}
+
+/// The first epoch of a generation that begins at this time, and is above an epoch.
+pub fn generation_after(epoch: u64, now_ms: i64) -> u64 {
+    let seconds = clock::unsigned(now_ms) / 1000;
     seconds
         .saturating_mul(GENERATION)
         .max(generation(epoch).saturating_add(GENERATION))
@@ -192,6 +197,11 @@ pub(crate) fn reason((held, position): (u64, u64), epoch: u64, loss_accepted: u6
     } else {
         ELECTED.to_owned()
     }
+}
+
+/// True if the reason in an epoch record shows that every acknowledged commit was kept.
+pub fn is_lossless(reason: &str) -> bool {
+    reason == ELECTED
 }
 
 /// What data lacks that ends at this epoch and position. An epoch that it has not seen may have lower positions.

@@ -12,7 +12,8 @@ use tidegate_backup::scratch::Scratch;
 use tidegate_backup::{Error, catch_up, restore};
 
 use super::Archived;
-use crate::catalog::{self, Row, State};
+use crate::catalog::{self, Row, State, View};
+use crate::shards::map::Map;
 
 impl Archived {
     /// Turns the latest catalog into the one for a restore with this `--at` and `--epoch`.
@@ -33,7 +34,7 @@ impl Archived {
         }
         let mut all = Vec::new();
         for epoch in epochs.range(..latest).filter(|_| has_begun) {
-            all.extend(rows(&self.catalog, *epoch)?);
+            all.extend(rows(&self.catalog, *epoch)?.0);
         }
         let within = all.len();
         all.append(&mut self.rows);
@@ -92,7 +93,8 @@ fn has_base(folder: &Folder, epoch: u64) -> Result<bool, Error> {
 }
 
 /// Every database that had been live by the end of this epoch, the oldest first.
-pub(super) fn rows(catalog: &Folder, epoch: u64) -> Result<Vec<Row>, Error> {
+/// With the shards and the homes of names.
+pub(super) fn rows(catalog: &Folder, epoch: u64) -> Result<(Vec<Row>, Map), Error> {
     let scratch = Scratch::temporary()?;
     let staged = Plan::within(catalog, Target::End, epoch)
         .and_then(|plan| restore::stage(catalog, &plan, scratch.dir()));
@@ -102,11 +104,15 @@ pub(super) fn rows(catalog: &Folder, epoch: u64) -> Result<Vec<Row>, Error> {
         .reader()
         .and_then(|mut it| catalog::read(&mut it, 0))
         .map_err(Error::failed)?;
-    let mut rows: Vec<Row> = rows
-        .into_iter()
-        .map(|(_, row)| row)
+    let mut view = View::default();
+    for (revision, record) in rows {
+        view.put(revision, record);
+    }
+    let mut rows: Vec<Row> = view
+        .rows
+        .into_values()
         .filter(|row| row.created_ms.is_some())
         .collect();
     rows.sort_by_key(|row| row.created_ms);
-    Ok(rows)
+    Ok((rows, view.map))
 }

@@ -63,7 +63,9 @@ impl Databases {
             archive.restart();
         }
         let mut advanced = Instant::now();
-        while self.host.ledger().own.get(id).fault.is_none() {
+        while self.host.view.borrow().has_archive(id)
+            && self.host.ledger().own.get(id).fault.is_none()
+        {
             let is_urgent = self.is_urgent(&database) || !was_in_use;
             archives.book().urgent.remove(&id);
             let outcome;

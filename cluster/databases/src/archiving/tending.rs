@@ -53,6 +53,9 @@ impl Databases {
 
     /// True if the archive has expired as a whole.
     async fn tend(&self, config: &BackupConfig, id: Id) -> Result<bool, Error> {
+        if !self.host.view.borrow().has_archive(id) {
+            return Ok(false);
+        }
         let (folder, pace) = (self.folder(config, id).await?, config.pace);
         if let Some(row) = self.row_of(id).filter(|row| row.state == State::Gone) {
             let age_ms = row

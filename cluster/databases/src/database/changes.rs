@@ -7,13 +7,13 @@ use futures_util::future::BoxFuture;
 use tidegate_engine::Seq;
 use tidegate_feed::{Feed, Named, Parts, Retention};
 use tidegate_front::Frontend;
-use tidegate_front::error::WireError;
+
 use tidegate_node::mounted::InUse;
 use tidegate_node::options::to_usize;
 use tidegate_node::tasks::Tasks;
 
 use super::Database;
-use crate::error::{Result, unknown};
+use crate::error::Result;
 
 /// An idle subscriber looks at the ledger this often. Watching it would wake each for every commit on the node.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -74,13 +74,12 @@ impl Named for Subscribed {
     }
 
     fn check(&self) -> Result<()> {
-        if self.0.host.view.borrow().admits(self.0.id) {
-            return Ok(());
-        }
-        Err(WireError::new(
-            unknown(self.0.id).code,
-            "this database was dropped, or replaced by a restore",
-        ))
+        self.0
+            .host
+            .view
+            .borrow()
+            .refusal(self.0.id)
+            .map_or(Ok(()), |it| Err(it.into()))
     }
 
     fn open_when_moved(&self, epoch: u64, seq: Seq) -> BoxFuture<'_, Result<InUse>> {

@@ -21,9 +21,10 @@ use tokio::sync::watch;
 
 use super::Database;
 use super::life::TICK;
+use crate::catalog::{Row, State};
 use crate::demand::Purpose;
 use crate::error::{Result, not_ready};
-use crate::files::read_mark;
+use crate::files::{contains, read_mark};
 use crate::host::{Leading, Term, WAIT_MAX, lock, member_of};
 use crate::ledger::{Fault, Mark};
 use crate::name::Id;
@@ -48,6 +49,9 @@ impl Database {
         term: &Term,
         leading: &Leading,
     ) -> Result<(), Unavailable> {
+        if !self.await_row(term).await {
+            return Ok(());
+        }
         let Some(mut open) = self.in_turn(true, self.open_as_primary(leading)).await? else {
             self.host.ended(term).await;
             return Ok(());
@@ -68,7 +72,7 @@ impl Database {
             settings: parts.settings,
         };
         *lock(&self.server) = Some(service::server(peer, tasks.stopping()));
-        self.show_replicas(&open, leading);
+        self.show_replicas(&open);
         self.admit(&mut open, term);
         self.acknowledge(&mut open, term, leading);
         self.mount.show(open.engine.clone());
@@ -99,7 +103,8 @@ impl Database {
                 _ = stir.changed() => {}
                 () = self.demand.wake.notified() => {}
                 _ = ticks.tick() => {
-                    self.show_replicas(&open, leading);
+                    self.drop_slots_of_move(&open, &tasks);
+                    self.show_replicas(&open);
                     if let Some(renewal) = renewal.take_if(|_| open.serves) {
                         tasks.spawn("renewal", renewal.run(tasks.stopping()));
                     }
@@ -117,6 +122,15 @@ impl Database {
         drop(renewal);
         self.close_as_primary(open, tasks).await;
         Ok(())
+    }
+
+    /// The catalog of this term says in which epoch it opens. False if the term ends first.
+    async fn await_row(&self, term: &Term) -> bool {
+        let mut view = self.host.view.subscribe();
+        tokio::select! {
+            _ = view.wait_for(|view| self.id == Id::CATALOG || view.term == Some(term.number)) => true,
+            () = self.host.ended(term) => false,
+        }
     }
 
     /// Waits until the in-sync set holds this mark of the primary's history.
@@ -187,16 +201,36 @@ impl Database {
             &format!("this database is not in service; {IN_A_MOMENT}"),
             FOR_GOOD,
         );
-        let is_same = mark.is_some_and(|mark| mark.epoch == leading.epoch);
-        if is_same && self.host.ledger().replicas.recorded.contains_key(&self.id) {
-            engine.resume_primary()?;
+        self.followers.serve_in(leading.epoch);
+        let row = self.host.view.borrow().rows.get(&self.id).cloned();
+        let arrives_at = row
+            .as_ref()
+            .filter(|row| row.state == State::Incoming)
+            .and_then(|row| row.travel.end);
+        if let Some(end) = arrives_at
+            && !contains(engine.store(), end)?
+        {
+            return Err(Error::Io("its files are from before its move".to_owned()));
+        }
+        let why = if arrives_at.is_some() {
+            slots::ARRIVED
         } else {
-            let epoch = if is_same {
-                NextEpoch::Same
-            } else {
-                NextEpoch::Exactly(leading.epoch)
-            };
-            engine.start_primary_in(self.host.parts.node.as_str(), "opened", epoch)?;
+            "opened"
+        };
+        let next = match epoch_of(row.as_ref(), leading) {
+            Some(epoch) if mark.is_none_or(|mark| mark.epoch != epoch) => {
+                Some(NextEpoch::Exactly(epoch))
+            }
+            Some(_) if !self.host.ledger().replicas.recorded.contains_key(&self.id) => {
+                Some(NextEpoch::Same)
+            }
+            _ => None,
+        };
+        match next {
+            Some(next) => {
+                drop(engine.start_primary_in(self.host.parts.node.as_str(), why, next)?)
+            }
+            None => engine.resume_primary()?,
         }
         if let Err(error) = self.drop_former_slots(&engine) {
             tracing::debug!(%error, "the slots of former replicas stay until the next opening");
@@ -218,6 +252,32 @@ impl Database {
 
     fn drop_former_slots(&self, engine: &Engine) -> tidegate_replica::Result<()> {
         slots::load(engine, &self.followers)?;
+        for node in self.strangers() {
+            slots::forget(engine, &self.followers, &node)?;
+        }
+        Ok(())
+    }
+
+    /// Another shard's nodes keep no log after a move was cancelled.
+    fn drop_slots_of_move(&self, open: &Open, tasks: &Tasks) {
+        if !open.serves || self.host.view.borrow().map.own.is_none() {
+            return;
+        }
+        for node in self.strangers() {
+            let (engine, followers) = (open.engine.clone(), self.followers.clone());
+            tasks.spawn_short(async {
+                tokio::task::spawn_blocking(move || slots::forget(&engine, &followers, &node))
+                    .await
+                    .ok();
+            });
+        }
+    }
+
+    /// Those that have followed it, and are neither in this cluster nor about to take it over.
+    fn strangers(&self) -> Vec<NodeId> {
+        if self.host.view.borrow().leaving.contains(&self.id) {
+            return Vec::new();
+        }
         let parts = &self.host.parts;
         let is_known = |node: &NodeId| match &parts.frontend.status.borrow().control {
             Some(control) => control
@@ -235,10 +295,7 @@ impl Database {
             }
         };
         let nodes: Vec<NodeId> = self.followers.status().borrow().keys().cloned().collect();
-        for node in nodes.iter().filter(|node| !is_known(node)) {
-            slots::forget(engine, &self.followers, node)?;
-        }
-        Ok(())
+        nodes.into_iter().filter(|node| !is_known(node)).collect()
     }
 
     /// Lets clients in once the catalog does. False when it no longer does: closing ends their sessions.
@@ -246,8 +303,15 @@ impl Database {
         // Held so that a drop either sees that it serves, or keeps it from serving.
         let mut wants = self.demand.lock();
         let view = self.host.view.borrow();
-        let admits =
-            self.id == Id::CATALOG || view.term == Some(term.number) && view.admits(self.id);
+        let epoch = term
+            .leading
+            .as_ref()
+            .and_then(|it| epoch_of(view.rows.get(&self.id), it));
+        if epoch.is_some_and(|epoch| epoch != open.opened.epoch) {
+            return false;
+        }
+        let admits = self.id == Id::CATALOG
+            || view.term == Some(term.number) && !view.is_new && view.admits(self.id);
         self.tenant
             .set_size_limit(view.rows.get(&self.id).and_then(|row| row.size_limit));
         if admits && !open.serves {
@@ -340,7 +404,7 @@ impl Database {
         true
     }
 
-    fn show_replicas(&self, open: &Open, leading: &Leading) {
+    fn show_replicas(&self, open: &Open) {
         let (register, bounds) = (self.followers.status(), LagBounds::default());
         let see = |(node, stream): (&NodeId, _)| {
             of_replica(
@@ -352,7 +416,7 @@ impl Database {
             )
         };
         let replicas = register.borrow().iter().map(see).collect();
-        self.show(|status| (status.replicas, status.epoch) = (replicas, leading.epoch));
+        self.show(|status| (status.replicas, status.epoch) = (replicas, open.opened.epoch));
         let bytes = self.host.files.bytes(self.id);
         self.host.update(self.id, |entry| entry.bytes = bytes);
     }
@@ -374,8 +438,18 @@ impl Database {
         {
             tracing::warn!(%error, "closing");
         }
-        self.demand.set_open(None, false);
         let seq = head.borrow().seq.get();
         self.note_closed(Some(Mark { seq, ..opened })).await;
+        // Last: a move reads the mark once the database no longer serves.
+        self.demand.set_open(None, false);
+    }
+}
+
+/// `None` for a database that has moved away, whose history here must stay as it is.
+fn epoch_of(row: Option<&Row>, leading: &Leading) -> Option<u64> {
+    match row {
+        Some(row) if row.state.is_elsewhere() => None,
+        Some(row) => Some(row.travel.epoch(leading.epoch)),
+        None => Some(leading.epoch),
     }
 }

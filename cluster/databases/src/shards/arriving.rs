@@ -1,0 +1,145 @@
+//! A move at the primary of its target. The catalog here knows nothing of it before its commit point.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::try_join_all;
+
+use super::calls::{Call, Intake, Offer};
+use super::keeping::sender;
+use super::placing::full;
+use super::rules::{self, Deed, Sender};
+use crate::databases::Databases;
+use crate::error::{Result, not_ready};
+use crate::host::{Term, WAIT_MAX, lock};
+use crate::name::Id;
+use crate::orders::Building;
+use crate::wire::{ANSWER_MAX, Question};
+
+/// A replica that has not put its copy in place by then gets one from its primary.
+const INSTALL_MAX: Duration = Duration::from_secs(2);
+
+impl Databases {
+    /// An error unless this shard could serve one more database.
+    pub(super) fn check_welcome(&self) -> Result<()> {
+        let (view, max) = (self.host.view.borrow(), self.parts().extra.databases.max);
+        view.check_trusted()?;
+        match view.live.len() + view.arriving.len() < max {
+            true => Ok(()),
+            false => Err(full(view.map.name(), max)),
+        }
+    }
+
+    /// Has every node copy a database. Gives the least advanced of those that writes wait for.
+    pub(super) async fn receive_all(self: &Arc<Self>, term: &Term, offer: Offer) -> Result<Intake> {
+        self.check_may_pass_on(term)?;
+        let mut awaited = Vec::new();
+        for (_, url, is_awaited) in self.replica_addresses() {
+            let (host, question) = (
+                self.host.clone(),
+                Question::Shards(Call::TakeIn(offer.clone())),
+            );
+            let ask = async move { host.peers.ask::<Intake>(&url, question, ANSWER_MAX).await };
+            match is_awaited {
+                true => awaited.push(ask),
+                false => self
+                    .host
+                    .spawn_until_stop("offer of a database", async { drop(ask.await) }),
+            }
+        }
+        let needed = self.host.ledger().replicas.awaited.all().count();
+        if awaited.len() < needed.max(term.leading.as_ref().map_or(0, |it| it.ack)) {
+            return Err(not_ready(format!(
+                "{} has too few in-sync replicas",
+                self.parts().node
+            ))
+            .into());
+        }
+        let (own, others) = tokio::try_join!(self.take_in(offer), try_join_all(awaited))?;
+        Ok(others.into_iter().fold(own, Intake::min))
+    }
+
+    /// Records a deed, and waits until its database is live.
+    pub(super) async fn accept(
+        self: &Arc<Self>,
+        term: &Term,
+        from: Sender,
+        deed: Deed,
+    ) -> Result<Sender> {
+        self.note_heard(&from);
+        let (name, now) = (deed.name.clone(), term.now());
+        self.record(term, move |view| {
+            view.check_trusted()?;
+            rules::check_sender(view, &from)?;
+            Ok(rules::learn(view, deed, now))
+        })
+        .await?;
+        let mut view = self.host.view.subscribe();
+        drop(
+            tokio::time::timeout(
+                2 * WAIT_MAX,
+                view.wait_for(|view| view.incoming(&name).is_none()),
+            )
+            .await,
+        );
+        let done = self.read_settled(term, |view| {
+            view.incoming(&name).is_none().then(|| sender(view))
+        })?;
+        Ok(done.ok_or_else(|| {
+            not_ready(format!(
+                "database `{name}` is not open on its new shard yet"
+            ))
+        })?)
+    }
+
+    /// Makes an incoming database live.
+    pub(super) async fn arrive(self: &Arc<Self>, term: &Term, id: Id) -> Result<()> {
+        let travel = self.row_of(id).map(|row| row.travel).unwrap_or_default();
+        let Some((from, end)) = travel.from.zip(travel.end) else {
+            return Ok(());
+        };
+        // This node was not in sync at the commit point.
+        while !self.has_copy(id, end).await? {
+            let offer = Offer {
+                id,
+                url: self.route_to(&from).await?.url,
+                end: Some(end),
+                has_feed: true,
+            };
+            self.call::<()>(&from, Call::Leads, ANSWER_MAX).await?;
+            self.note_step(id, self.take_in(offer).await?.detail);
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        self.note_step(id, "opening".to_owned());
+        // The replicas first: otherwise they would begin to copy it from here.
+        tokio::join!(
+            self.tell_replicas(Call::Install(id, end), INSTALL_MAX),
+            self.stop_copying(id)
+        );
+        self.install(id, end).await?;
+        let (_building, database) = (Building::begin(self, id)?, self.get(id));
+        let _open = database.stream().await?;
+        self.wait_for_copies(term, id).await?;
+        // It stays open for the requests that have waited.
+        database.demand.lock().written = Some(Instant::now());
+        let _client = database.demand.hold(crate::demand::Purpose::Client);
+        tokio::time::timeout(
+            Duration::from_millis(50),
+            self.host.places.seat(&database.demand),
+        )
+        .await
+        .ok();
+        tracing::info!(database = database.label(), %from, position = end.seq, "a database has arrived from another shard");
+        self.record(term, move |view| Ok(rules::arrive(view, id, end)))
+            .await
+            .map(drop)
+    }
+
+    /// What this node remembers of a database is from before it was on another shard.
+    pub(super) fn forget_stay(&self, id: Id) {
+        lock(&self.host.shards.paused).remove(&id);
+        let mut book = self.host.archives.book();
+        book.reach.remove(&id);
+        book.unpark(id);
+    }
+}

@@ -1,0 +1,194 @@
+//! Reaching the primary of a shard. This node's own shard is called in the same way.
+
+use std::time::Duration;
+
+use futures_util::future::{join_all, select_ok};
+use serde::de::DeserializeOwned;
+
+use super::calls::Call;
+use super::map::Shard;
+use super::rules;
+use crate::databases::Databases;
+use crate::error::{NOT_LEADING, Result, in_doubt, not_ready};
+use crate::host::lock;
+use crate::name::Name;
+use crate::wire::{ANSWER_MAX, Done, ORDER_MAX, Order, Question};
+
+/// A node says within this time whether it leads.
+const PROBE_MAX: Duration = Duration::from_millis(1500);
+/// For a call that waits for commits.
+pub(super) const COMMIT_MAX: Duration = Duration::from_secs(20);
+
+/// The way to a shard.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Route {
+    /// Its name.
+    pub shard: Name,
+    /// The id of its cluster. A node of another cluster must refuse what is sent there.
+    pub cluster: String,
+    /// The peer address of the node that last led it.
+    pub url: String,
+}
+
+impl Databases {
+    /// The way to a shard's primary. Call [`Self::distrust`] if it leads nowhere.
+    pub async fn route_to(&self, shard: &Name) -> Result<Route> {
+        let record = {
+            let view = self.host.view.borrow();
+            view.check_included()?;
+            rules::member(&view, shard)?.clone()
+        };
+        let known = lock(&self.host.shards.primaries)
+            .get(&record.cluster.value)
+            .cloned();
+        match known {
+            Some(url) => Ok(Route {
+                shard: record.name,
+                cluster: record.cluster.value,
+                url,
+            }),
+            None => self.probe(&record).await,
+        }
+    }
+
+    /// The node at the end of this way does not answer, or does not lead.
+    pub fn distrust(&self, route: &Route) {
+        let mut primaries = lock(&self.host.shards.primaries);
+        if primaries.get(&route.cluster) == Some(&route.url) {
+            primaries.remove(&route.cluster);
+        }
+    }
+
+    /// Asks all nodes of a shard which one leads.
+    pub(super) async fn probe(&self, shard: &Shard) -> Result<Route> {
+        let ask = async |url: &String| {
+            let route = Route {
+                shard: shard.name.clone(),
+                cluster: shard.cluster.value.clone(),
+                url: url.clone(),
+            };
+            self.call_at::<()>(&route, Call::Leads, PROBE_MAX)
+                .await
+                .map(|()| route)
+        };
+        let mut all = Vec::new();
+        for (_, url) in &shard.nodes.value {
+            all.push(Box::pin(ask(url)));
+        }
+        let found = if all.is_empty() {
+            None
+        } else {
+            select_ok(all).await.ok()
+        };
+        let (route, _) = found.ok_or_else(|| {
+            not_ready(format!("shard {} has no primary that answers", shard.name))
+        })?;
+        lock(&self.host.shards.primaries).insert(route.cluster.clone(), route.url.clone());
+        Ok(route)
+    }
+
+    /// For a call that may be repeated.
+    pub(super) async fn call<T: DeserializeOwned>(
+        &self,
+        shard: &Name,
+        call: Call,
+        deadline: Duration,
+    ) -> Result<T> {
+        let route = self.route_to(shard).await?;
+        let error = match self.call_at(&route, call.clone(), deadline).await {
+            Ok(answer) => return Ok(answer),
+            Err(error) => error,
+        };
+        match self.route_to(shard).await? {
+            same if same == route => Err(error),
+            other => self.call_at(&other, call, deadline).await,
+        }
+    }
+
+    /// The same for several at once.
+    pub(super) async fn call_each<T: DeserializeOwned>(
+        &self,
+        shards: Vec<Name>,
+        call: Call,
+    ) -> Vec<(Name, Result<T>)> {
+        let answers = join_all(
+            shards
+                .iter()
+                .map(|it| self.call(it, call.clone(), ANSWER_MAX)),
+        )
+        .await;
+        shards.into_iter().zip(answers).collect()
+    }
+
+    pub(super) async fn call_at<T: DeserializeOwned>(
+        &self,
+        route: &Route,
+        call: Call,
+        deadline: Duration,
+    ) -> Result<T> {
+        self.send(route, Question::Shards(call), deadline)
+            .await
+            .map_err(not_ready)?
+    }
+
+    /// Has a shard carry out an order itself. It is sent once.
+    pub(super) async fn order_at(&self, shard: &Name, order: Order) -> Result<Done> {
+        self.call::<()>(shard, Call::Leads, PROBE_MAX).await?;
+        let route = self.route_to(shard).await?;
+        self.send(&route, Question::Obey(order), ORDER_MAX)
+            .await
+            .map_err(in_doubt)?
+    }
+
+    /// The outer error says why no answer came.
+    pub(crate) async fn send<T: DeserializeOwned>(
+        &self,
+        route: &Route,
+        question: Question,
+        deadline: Duration,
+    ) -> Result<Result<T>, String> {
+        let outcome = self
+            .host
+            .peers
+            .call_in(route.cluster.clone(), &route.url, question, deadline)
+            .await;
+        match outcome {
+            Ok(Err(error)) if error.code == NOT_LEADING => {
+                self.distrust(route);
+                Ok(Err(not_ready(format!(
+                    "shard {} is changing its primary",
+                    route.shard
+                ))
+                .into()))
+            }
+            Ok(answer) => Ok(answer),
+            Err(why) => {
+                self.distrust(route);
+                Err(format!("shard {}: {why}", route.shard))
+            }
+        }
+    }
+
+    /// The names and peer addresses of the replicas that report to this primary, and whether writes wait for each.
+    pub(super) fn replica_addresses(&self) -> Vec<(String, String, bool)> {
+        let (peers, now) = (self.peers(), std::time::Instant::now());
+        let replicas = &self.host.ledger().replicas;
+        let address = |(node, url): (String, String)| {
+            let (member, it) = replicas.all.iter().rfind(|(_, it)| it.node == node)?;
+            let is_awaited = replicas.awaited.all().any(|it| it == *member);
+            (is_awaited || it.is_linked(now)).then_some((node, url, is_awaited))
+        };
+        peers.into_iter().filter_map(address).collect()
+    }
+
+    /// Tells those replicas, and waits for them at most so long.
+    pub(super) async fn tell_replicas(&self, call: Call, deadline: Duration) {
+        let all = self.replica_addresses();
+        join_all(all.iter().map(|(_, url, _)| {
+            self.host
+                .peers
+                .ask::<()>(url, Question::Shards(call.clone()), deadline)
+        }))
+        .await;
+    }
+}

@@ -1,0 +1,239 @@
+//! Finding the shard of a name.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+
+use super::calling::Route;
+use super::calls::{Call, Located};
+use super::map::FIRST;
+use crate::database::Database;
+use crate::databases::Databases;
+use crate::demand::{Hold, Purpose};
+use crate::error::{Result, not_ready, unknown};
+use crate::host::{WAIT_MAX, lock};
+use crate::name::{Id, Name};
+use crate::wire::ANSWER_MAX;
+
+/// With so many routes, a node forgets half of them.
+const ROUTES_MAX: usize = 100_000;
+/// Shards that are asked in one search.
+const HOPS_MAX: usize = 6;
+const RETRY_MIN: Duration = Duration::from_millis(5);
+const RETRY_MAX: Duration = Duration::from_millis(100);
+/// A pause ends by itself after this time, in case its primary is lost.
+const PAUSE_MAX: Duration = Duration::from_secs(6);
+/// Requests that are under way get so long before a move ends them.
+pub(super) const REQUESTS_MAX: Duration = Duration::from_secs(1);
+
+/// Where a database is.
+pub enum Location {
+    /// On this shard, if it exists.
+    Here(Pass),
+    /// On another.
+    At(Route),
+}
+
+/// A move waits a moment for whoever has one. Keep it for one request; it opens nothing.
+#[derive(Default)]
+pub struct Pass {
+    _held: Option<(Hold, Arc<Database>)>,
+}
+
+impl Databases {
+    /// This node's shard; `None` in a cluster without shards.
+    pub fn shard(&self) -> Option<Name> {
+        self.host
+            .view
+            .borrow()
+            .map
+            .own
+            .as_ref()
+            .map(|own| own.name.clone())
+    }
+
+    /// False if `default` is this cluster's own.
+    pub fn is_later_shard(&self) -> bool {
+        self.is_enabled() && *self.host.view.borrow().map.name() != *FIRST
+    }
+
+    /// Where a database is; `None` stands for `default`. Waits through the end of a move, and through a failover there.
+    /// A request that `continues` a transaction does not wait for a move, which waits for it. Check the caller's rights first.
+    pub async fn locate(&self, name: Option<&Name>, continues: bool) -> Result<Location> {
+        let (mut since, mut pause) = (None, RETRY_MIN);
+        loop {
+            let error = match self.pass(name, continues).await {
+                Ok(Some(pass)) => return Ok(Location::Here(pass)),
+                Ok(None) => match Box::pin(self.route_of(name)).await {
+                    Ok(Some(route)) => return Ok(Location::At(route)),
+                    Ok(None) => not_ready("the database is changing its shard").into(),
+                    Err(error) => error,
+                },
+                Err(error) => return Err(error),
+            };
+            if !error.retryable || since.get_or_insert_with(Instant::now).elapsed() > WAIT_MAX {
+                return Err(error);
+            }
+            sleep(pause).await;
+            pause = (pause * 2).min(RETRY_MAX);
+        }
+    }
+
+    /// The same without asking another shard: `None` if the database is not on this one.
+    pub async fn pass(&self, name: Option<&Name>, continues: bool) -> Result<Option<Pass>> {
+        let Some(name) = name else {
+            self.await_catalog().await?;
+            return Ok((!self.is_later_shard()).then(Pass::default));
+        };
+        let mut is_fresh = !self.is_enabled();
+        loop {
+            let (holds, id, is_sharded) = {
+                let view = self.host.view.borrow();
+                view.check_included()?;
+                (
+                    view.map.holds(name),
+                    view.live.get(name).copied(),
+                    view.map.own.is_some(),
+                )
+            };
+            match id {
+                _ if !holds => return Ok(None),
+                Some(id) if is_sharded => {
+                    let database = self.get(id);
+                    // First, so that a move either waits for it or is seen.
+                    let hold = database.demand.hold(Purpose::Client);
+                    let is_paused = !continues && self.is_paused(id);
+                    if !is_paused && self.host.view.borrow().live.get(name) == Some(&id) {
+                        return Ok(Some(Pass {
+                            _held: Some((hold, database)),
+                        }));
+                    }
+                    drop(hold);
+                    sleep(RETRY_MIN).await;
+                }
+                None if !is_fresh => {
+                    Box::pin(self.refresh()).await?;
+                    Box::pin(self.await_trust()).await?;
+                    is_fresh = true;
+                }
+                _ => return Ok(Some(Pass::default())),
+            }
+        }
+    }
+
+    /// The shard that [`Self::locate`] gave does not have this database.
+    pub fn reroute(&self, name: &Name) {
+        if let Some((_, is_confirmed)) = lock(&self.host.shards.routes).get_mut(name) {
+            *is_confirmed = false;
+        }
+    }
+
+    /// False on a new member that has not copied the catalog, and so cannot tell whose `default` it has.
+    pub fn knows_shard(&self) -> bool {
+        self.parts().member == 0 || !self.is_enabled() || self.host.view.borrow().position > 0
+    }
+
+    async fn await_catalog(&self) -> Result<()> {
+        if self.knows_shard() {
+            Ok(())
+        } else {
+            Box::pin(self.refresh()).await
+        }
+    }
+
+    /// `None` if it has come to this shard.
+    async fn route_of(&self, name: Option<&Name>) -> Result<Option<Route>> {
+        let Some(name) = name else {
+            return self.route_to(&FIRST).await.map(Some);
+        };
+        let cached = lock(&self.host.shards.routes).get(name).cloned();
+        if let Some((shard, true)) = cached {
+            match self.route_to(&shard).await {
+                Ok(route) => return Ok(Some(route)),
+                Err(_) => self.reroute(name),
+            }
+        }
+        let Located { home, exists } = self.search(name).await?;
+        if !exists {
+            return Err(unknown(name).into());
+        }
+        if self.shard().as_ref() == Some(&home.shard) {
+            return Ok(None);
+        }
+        {
+            let (mut routes, mut keeps) = (lock(&self.host.shards.routes), false);
+            if routes.len() >= ROUTES_MAX {
+                routes.retain(|_, _| {
+                    keeps = !keeps;
+                    keeps
+                });
+            }
+            routes.insert(name.clone(), (home.shard.clone(), true));
+        }
+        self.route_to(&home.shard).await.map(Some)
+    }
+
+    /// Follows hints until a shard says that it is the home. The directory is asked when they end.
+    pub(super) async fn search(&self, name: &Name) -> Result<Located> {
+        let cached = lock(&self.host.shards.routes)
+            .get(name)
+            .map(|(shard, _)| shard.clone());
+        let mut hints = vec![FIRST.clone(), self.host.view.borrow().map.home(name).shard];
+        hints.extend(cached);
+        let (mut asked, mut failure) = (Vec::new(), None);
+        while let Some(shard) = hints.pop().filter(|_| asked.len() < HOPS_MAX) {
+            if asked.contains(&shard) {
+                continue;
+            }
+            match self
+                .call::<Located>(&shard, Call::Locate(name.clone()), ANSWER_MAX)
+                .await
+            {
+                Ok(found) if found.home.shard == shard => return Ok(found),
+                Ok(found) => hints.push(found.home.shard),
+                Err(error) => failure = Some(error).filter(|it| it.retryable).or(failure),
+            }
+            asked.push(shard);
+        }
+        Err(failure.unwrap_or_else(|| {
+            not_ready(format!("database `{name}` is changing its shard")).into()
+        }))
+    }
+
+    /// This primary's answer to a search.
+    pub(super) async fn located(&self, name: &Name) -> Result<Located> {
+        self.refresh().await?;
+        let view = self.host.view.borrow();
+        if view.map.holds(name) {
+            view.check_trusted()?;
+        }
+        Ok(Located {
+            home: view.map.home(name),
+            exists: view.named(name).or(view.incoming(name)).is_some(),
+        })
+    }
+
+    fn is_paused(&self, id: Id) -> bool {
+        lock(&self.host.shards.paused)
+            .get(&id)
+            .is_some_and(|until| Instant::now() < *until)
+    }
+
+    /// Has new requests for a database wait, and gives those that are under way time to end. Or lets them go on.
+    pub(super) async fn pause_requests(&self, id: Id, pauses: bool) {
+        let began = Instant::now();
+        {
+            let mut paused = lock(&self.host.shards.paused);
+            paused.retain(|other, until| *other != id && began < *until);
+            paused.extend(pauses.then_some((id, began + PAUSE_MAX)));
+        }
+        let database = self.get(id);
+        while pauses
+            && database.demand.lock().has(Purpose::Client)
+            && began.elapsed() < REQUESTS_MAX
+        {
+            sleep(Duration::from_millis(1)).await;
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! All shards and their databases, for operators.
+
+use std::ops::Bound;
+
+use futures_util::future::join_all;
+use serde::Serialize;
+use tidegate_node::blocking::blocking;
+
+use super::calls::{Call, Capacity};
+use super::map::Standing;
+use crate::databases::Databases;
+use crate::error::{Result, TRY_AGAIN};
+use crate::host::lock;
+use crate::name::{Id, Name};
+use crate::report::Listed;
+use crate::wire::ANSWER_MAX;
+
+/// Of a list, in one answer. Each may have the text of a fault.
+const PAGE_ROWS: usize = 250;
+
+/// A line of `tidegate shard list`.
+#[derive(Debug, Clone, Serialize)]
+pub struct ShardReport {
+    /// Its name.
+    pub name: Name,
+    /// The id of its cluster, under which its archive lies.
+    pub cluster_id: String,
+    /// Whether it takes databases.
+    pub standing: Standing,
+    /// The names and peer addresses of its nodes.
+    pub nodes: Vec<(String, String)>,
+    /// What its primary says.
+    pub capacity: Option<Capacity>,
+    /// Why it does not answer, or serves no named database.
+    pub problem: Option<String>,
+}
+
+impl Databases {
+    /// Asks every shard. Empty in a cluster without shards.
+    pub async fn shards(&self) -> Vec<ShardReport> {
+        let all: Vec<_> = self.host.view.borrow().map.members().cloned().collect();
+        let answers = self
+            .call_each::<Capacity>(
+                all.iter().map(|it| it.name.clone()).collect(),
+                Call::Capacity,
+            )
+            .await;
+        let reports = all
+            .into_iter()
+            .zip(answers)
+            .map(|(shard, (_, answer))| ShardReport {
+                name: shard.name,
+                cluster_id: shard.cluster.value,
+                standing: shard.standing.value,
+                nodes: shard.nodes.value,
+                problem: answer.as_ref().map_or_else(
+                    |error| Some(error.message.trim_end_matches(TRY_AGAIN).to_owned()),
+                    |it| it.problem.clone(),
+                ),
+                capacity: answer.ok(),
+            });
+        reports.collect()
+    }
+
+    /// The databases of all shards, or the rows of one name, as their primaries have them. Also gives the shards that did
+    /// not answer. Empty in a cluster without shards.
+    pub async fn list_everywhere(&self, only: Option<&Name>) -> (Vec<Listed>, Vec<Name>) {
+        let shards: Vec<Name> = self
+            .host
+            .view
+            .borrow()
+            .map
+            .members()
+            .map(|it| it.name.clone())
+            .collect();
+        let answers = join_all(shards.iter().map(|it| self.list_of(it, only))).await;
+        let (mut all, mut silent) = (Vec::new(), Vec::new());
+        for (shard, answer) in shards.into_iter().zip(answers) {
+            match answer {
+                Ok(list) => all.extend(list),
+                Err(_) => silent.push(shard),
+            }
+        }
+        all.sort_by(Listed::order);
+        (all, silent)
+    }
+
+    async fn list_of(&self, shard: &Name, only: Option<&Name>) -> Result<Vec<Listed>> {
+        if let Some(name) = only {
+            return self
+                .call(shard, Call::Named(name.clone()), ANSWER_MAX)
+                .await;
+        }
+        let mut all: Vec<Listed> = Vec::new();
+        loop {
+            let page: Vec<Listed> = self
+                .call(
+                    shard,
+                    Call::List(all.last().map(|it| it.row.id)),
+                    ANSWER_MAX,
+                )
+                .await?;
+            let is_last = page.len() < PAGE_ROWS;
+            all.extend(page);
+            if is_last {
+                return Ok(all);
+            }
+        }
+    }
+
+    pub(super) fn list_page(&self, after: Option<Id>) -> Vec<Listed> {
+        self.listed(|view| {
+            let rows = view.rows.range((
+                after.map_or(Bound::Unbounded, Bound::Excluded),
+                Bound::Unbounded,
+            ));
+            rows.map(|(_, row)| row)
+                .filter(|row| row.state.has_files())
+                .take(PAGE_ROWS)
+                .collect()
+        })
+    }
+
+    /// The newest, also those without files.
+    pub(super) fn list_named(&self, name: &Name) -> Vec<Listed> {
+        self.listed(|view| {
+            let mut rows: Vec<_> = view.rows_named(name).collect();
+            rows.sort_by_key(|row| std::cmp::Reverse(row.dropped_ms.unwrap_or(i64::MAX)));
+            rows.truncate(PAGE_ROWS);
+            rows
+        })
+    }
+
+    pub(super) async fn capacity(&self) -> Result<Capacity> {
+        self.refresh().await?;
+        let dir = self.parts().config.node.data_dir.clone();
+        let free_bytes = blocking(move || tidegate_engine::disk::space(&dir))
+            .await?
+            .free_bytes;
+        let (bytes, problem) = (self.bytes(), self.shard_problem());
+        let view = self.host.view.borrow();
+        let unjoined = || {
+            view.map
+                .own
+                .is_none()
+                .then(|| "it has not joined: run `tidegate shard add` again".to_owned())
+        };
+        Ok(Capacity {
+            primary: self.parts().node.to_string(),
+            databases: view.live.len() + view.creating.len() + view.arriving.len(),
+            databases_max: self.parts().extra.databases.max,
+            leaving: view.leaving.len() + view.map.pending.len(),
+            bytes,
+            free_bytes,
+            problem: problem.or_else(unjoined),
+        })
+    }
+
+    /// Why this shard serves no named database.
+    pub fn shard_problem(&self) -> Option<String> {
+        let error = self.host.view.borrow().check_trusted().err()?;
+        let why = error.message.trim_end_matches(TRY_AGAIN);
+        Some(
+            lock(&self.host.shards.problem)
+                .as_ref()
+                .map_or_else(|| why.to_owned(), |cause| format!("{why}: {cause}")),
+        )
+    }
+}

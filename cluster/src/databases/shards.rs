@@ -1,0 +1,128 @@
+//! `/admin/v1/shards`, and moves between them. Any node of any shard takes these.
+
+use std::sync::Arc;
+
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, State};
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tidegate_databases::shards::ShardOrder;
+use tidegate_databases::{Databases, Done, Name, Order};
+
+use super::admin::{BODY_BYTES_MAX, check_holds_data, parse};
+use crate::front::error::WireError;
+
+type Shared = State<Arc<Databases>>;
+type Answer<T = Done> = Result<Json<T>, WireError>;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Addition {
+    name: Name,
+    url: String,
+    #[serde(default)]
+    replace: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Removal {
+    name: Name,
+    #[serde(default)]
+    accept_loss: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Drain {
+    name: Name,
+    #[serde(default)]
+    cancel: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Move {
+    name: Name,
+    to: Option<Name>,
+    #[serde(default)]
+    cancel: bool,
+    #[serde(default)]
+    reclaim: bool,
+}
+
+pub(super) fn router(databases: Arc<Databases>) -> Router {
+    Router::new()
+        .route("/admin/v1/shards", get(list))
+        .route("/admin/v1/shards/add", post(add))
+        .route("/admin/v1/shards/remove", post(remove))
+        .route("/admin/v1/shards/drain", post(drain))
+        .route("/admin/v1/databases/move", post(relocate))
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .with_state(databases)
+}
+
+async fn list(State(databases): Shared) -> Answer<Value> {
+    check_holds_data(&databases)?;
+    let shards = databases.shards().await;
+    Ok(Json(json!({"shard": databases.shard(), "shards": shards})))
+}
+
+async fn add(State(databases): Shared, body: Bytes) -> Answer {
+    let Addition { name, url, replace } = parse(&body)?;
+    let kind = if replace {
+        ShardOrder::Replace
+    } else {
+        ShardOrder::Add
+    };
+    send(&databases, kind(name, url)).await
+}
+
+async fn remove(State(databases): Shared, body: Bytes) -> Answer {
+    let Removal { name, accept_loss } = parse(&body)?;
+    send(
+        &databases,
+        ShardOrder::Remove {
+            shard: name,
+            accepts_loss: accept_loss,
+        },
+    )
+    .await
+}
+
+async fn drain(State(databases): Shared, body: Bytes) -> Answer {
+    let Drain { name, cancel } = parse(&body)?;
+    let kind = if cancel {
+        ShardOrder::Reopen
+    } else {
+        ShardOrder::Drain
+    };
+    send(&databases, kind(name)).await
+}
+
+async fn relocate(State(databases): Shared, body: Bytes) -> Answer {
+    let Move {
+        name,
+        to,
+        cancel,
+        reclaim,
+    } = parse(&body)?;
+    let order = match (to, cancel, reclaim) {
+        (Some(to), false, false) => ShardOrder::Move(name, to),
+        (None, true, false) => ShardOrder::Cancel(name),
+        (None, false, true) => ShardOrder::Reclaim(name),
+        _ => {
+            return Err(WireError::new(
+                "TIDEGATE_MALFORMED",
+                "give exactly one of `to`, `cancel` and `reclaim`",
+            ));
+        }
+    };
+    send(&databases, order).await
+}
+
+async fn send(databases: &Arc<Databases>, order: ShardOrder) -> Answer {
+    databases.order(Order::Shards(order)).await.map(Json)
+}

@@ -1,0 +1,1 @@
+//! Kills and partitions during a move.

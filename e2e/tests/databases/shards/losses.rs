@@ -1,0 +1,1 @@
+//! Archives across a move, and shards that lose their data.
