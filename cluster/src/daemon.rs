@@ -39,6 +39,7 @@ use tidegate_replica::source::followers::Followers;
 use tidegate_replica::source::retention;
 use tidegate_replica::source::service::{self, Met, NodeFacts, Peer};
 use tidegate_replica::source::trimmer::Trimmer;
+use tidegate_tunnel::{Gateway, Tunnels};
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -154,7 +155,10 @@ async fn serve(
         .open_databases(&role, control.as_deref(), extra)
         .await?;
     keeper.answer_for(databases.clone());
-    let met = node.serve_peers(peer, databases.serve_peers(service.routes()));
+    let services = node
+        .tunnels
+        .serve_peers(databases.clone(), service.routes());
+    let met = node.serve_peers(peer, databases.serve_peers(services));
     node.watch_peers(met);
     if !node.config.cluster.is_witness {
         tokio::select! {
@@ -221,6 +225,7 @@ struct Node {
     frontend: OnceLock<Arc<Frontend>>,
     health: OnceLock<Arc<Health>>,
     databases: Arc<OnceLock<Arc<Databases>>>,
+    tunnels: Arc<Tunnels>,
     members: MemberDetails,
     /// Everything but those below.
     tasks: Tasks,
@@ -267,7 +272,9 @@ impl Node {
         let sightings = watch::Sender::new(sightings);
         let status = watch::Sender::new(status);
         let dashboard = || Arc::new(Dashboard::new(&config, status.subscribe(), settings));
+        let tasks = Tasks::new();
         Ok(Self {
+            tunnels: Tunnels::new(&config.node.id, settings, tasks.clone()),
             transactions: extra.transactions,
             subscribers_max: extra.subscribers_max,
             dashboard: extra.dashboard.then(dashboard),
@@ -290,7 +297,7 @@ impl Node {
             health: OnceLock::new(),
             databases: Arc::default(),
             members: MemberDetails::default(),
-            tasks: Tasks::new(),
+            tasks,
             feeding: Tasks::new(),
             archiving: Tasks::new(),
             named: Tasks::new(),
@@ -585,7 +592,9 @@ impl Node {
         let probes = health::shared_routes(health.clone()).layer(self.peer_versions());
         let probes = probes.layer(Extension(self.members.clone()));
         let others = probes.merge(admin::router(admin.clone()).layer(Extension(databases.clone())));
-        let others = others.merge(crate::databases::router(databases));
+        let gateway = Gateway::new(databases.clone(), self.tunnels.clone());
+        let managing = crate::databases::router(databases).layer(Extension(gateway.clone()));
+        let others = others.merge(managing);
         let others = others.merge(tidegate_feed::router(self.feed_parts()));
         let others = others.merge(crate::activity::router(frontend.clone()));
         let auth = self.guards.desk.map(Authentication::new);
@@ -593,6 +602,7 @@ impl Node {
             |more: Router| front::router_with(frontend.clone(), auth, others.clone().merge(more));
         let mut shared = Shared {
             dashboard: None,
+            gateway: gateway.clone(),
             databases: databases.clone(),
             admin,
             routes: databases.feed_router(self.tasks.clone()),
@@ -616,6 +626,7 @@ impl Node {
         let resolver = Resolver::new(shared, auth, routes);
         self.serve_locally(resolver.clone().router(), limits);
         let routes = resolver.routes();
+        gateway.serve(routes.clone(), auth);
         let serve = listener::serve_with(socket, self.guards, routes, limits, self.tasks.clone());
         self.tasks.spawn("client listener", serve);
         self.tasks.spawn("stream expiry", expire(frontend.clone()));

@@ -37,7 +37,8 @@ fn the_descriptor_names_the_service_for_reflection() {
         .flat_map(|file| file.service.iter().map(|s| (file.package(), s.name())))
         .collect();
     let package = "tidegate.peer.v1";
-    let expected = ["Replication", "Control", "Dashboard", "Databases"].map(|name| (package, name));
+    let expected =
+        ["Replication", "Control", "Dashboard", "Databases", "Tunnel"].map(|name| (package, name));
     assert_eq!(services, expected);
 }
 
@@ -68,6 +69,7 @@ fn generate(out: &Path) {
     let mut builder = tonic_prost_build::configure()
         .out_dir(out)
         .bytes(".tidegate.peer.v1.BatchPart.data")
+        .bytes(".tidegate.peer.v1.TunnelFrame.data")
         .bytes(".tidegate.peer.v1.SnapshotData.data");
     for message in ["SessionRequestExtension", "SessionReplyExtension"] {
         builder = builder.message_attribute(message, "#[non_exhaustive]");

@@ -138,7 +138,7 @@ pub(crate) fn resumed(id: &[u8]) -> Bytes {
 }
 
 /// The last event of a stream.
-pub(crate) fn end(error: &WireError) -> Bytes {
+pub fn end(error: &WireError) -> Bytes {
     let (code, message) = (quoted(&error.code), quoted(&error.message));
     format!(
         "{},\"code\":{code},\"message\":{message}}}\n\n",

@@ -38,8 +38,9 @@ mod rows;
 mod start;
 mod subscriber;
 
+pub use events::end as end_event;
 pub use named::Named;
 pub use parts::Parts;
 pub use position::START;
 pub use retention::Retention;
-pub use route::{Feed, router};
+pub use route::{Feed, refusal, router};

@@ -81,18 +81,23 @@ async fn changes(
     headers: HeaderMap,
     extensions: Extensions,
 ) -> Response {
+    match feed.subscribe(&uri, &headers, &extensions).await {
+        Ok(body) => event_stream(body),
+        Err(error) => refusal(&headers, &error),
+    }
+}
+
+/// The response to a subscriber that gets no stream.
+pub fn refusal(headers: &HeaderMap, error: &WireError) -> Response {
     let is_event_source = headers
         .get(header::ACCEPT)
         .is_some_and(|accept| accept == EVENT_STREAM);
-    match feed.subscribe(&uri, &headers, &extensions).await {
-        Ok(body) => event_stream(body),
-        // An EventSource reconnects after the end of a stream, but never after an error status.
-        Err(error) if error.retryable && is_event_source => {
-            let pieces = resumed(&headers).into_iter().chain([events::end(&error)]);
-            event_stream(Vec::from_iter(pieces).concat().into())
-        }
-        Err(error) => error_reply(&error),
+    if !error.retryable || !is_event_source {
+        return error_reply(error);
     }
+    // An EventSource reconnects after the end of a stream, but never after an error status.
+    let pieces = resumed(headers).into_iter().chain([events::end(error)]);
+    event_stream(Vec::from_iter(pieces).concat().into())
 }
 
 fn resumed(headers: &HeaderMap) -> Option<Bytes> {

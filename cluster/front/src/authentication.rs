@@ -11,7 +11,7 @@ use axum::middleware::Next;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use tidegate_access::auth::{
-    Authenticator, Need, Role, Scope, Unknown, Who, manages_databases, need,
+    Authenticator, Need, Principal, Role, Scope, Unknown, Who, manages_databases, need,
 };
 use tidegate_access::log_throttle::LogThrottle;
 
@@ -27,7 +27,7 @@ pub struct Local;
 #[derive(Debug, Clone, Copy)]
 pub struct Anybody;
 
-/// Marks a call of the dashboard with its user, whose token was checked by the node that the page talks to.
+/// Marks a forwarded request or a dashboard's call with its user, whose token was checked by the node that the client talks to.
 #[derive(Debug, Clone)]
 pub struct Relayed(pub Who);
 
@@ -71,12 +71,16 @@ pub struct Caller {
 enum Asked {
     Nobody,
     Local,
+    Relayed(Who),
     By(Arc<Authentication>),
 }
 
 impl Caller {
     /// What the request said that became the WebSocket.
     pub fn of(extensions: &Extensions, headers: &HeaderMap) -> Result<Self, WireError> {
+        if extensions.get::<Relayed>().is_some() {
+            return Ok(Self::relayed(&principal(extensions)?));
+        }
         let auth = extensions.get::<Arc<Authentication>>();
         let asked = match (extensions.get::<Anybody>(), extensions.get::<Local>(), auth) {
             (Some(_), ..) => Asked::Nobody,
@@ -90,6 +94,25 @@ impl Caller {
             credential: credential(headers),
             address: address_of(extensions),
         })
+    }
+
+    /// One whose token another node checks.
+    pub(crate) fn relayed(caller: &Principal) -> Self {
+        Self {
+            asked: Asked::Relayed(caller.who()),
+            database: None,
+            credential: None,
+            address: caller.address,
+        }
+    }
+
+    pub(crate) fn is_relayed(&self) -> bool {
+        matches!(self.asked, Asked::Relayed(_))
+    }
+
+    /// As [`Self::identify`], for another node. The role is that in the connection's database.
+    pub(crate) fn principal(&self) -> Result<Principal, WireError> {
+        Ok(Principal::new(&self.identify()?, Scope::ALL, self.address))
     }
 
     /// Where the connection comes from.
@@ -114,6 +137,7 @@ impl Caller {
         match &self.asked {
             Asked::Nobody => Ok(Who::ANYBODY),
             Asked::Local => Ok(Who::local()),
+            Asked::Relayed(who) => Ok(who.clone()),
             Asked::By(auth) => {
                 let known = auth.identify(self.credential.as_deref(), self.database.as_ref());
                 let (who, scope) =
@@ -137,7 +161,8 @@ pub async fn ask(
         Err(error) => return denied(&error),
     };
     let is_polling = request.method() == "GET" && POLLED.contains(&request.uri().path());
-    let is_order = asked == Need::Role(Role::Admin)
+    // The shard that answers knows what was asked, and writes the line.
+    let is_order = asked == Need::Role(Role::Admin) && !request.uri().path().starts_with("/shard/")
         || request.method() != "GET" && manages_databases(request.uri().path());
     let order = match &who {
         Some((who, _)) if is_order && !is_polling => Some((
@@ -157,7 +182,7 @@ pub async fn ask(
         request.extensions_mut().insert(who);
     }
     // These connections check their token again while they are open.
-    if asked == Need::Hello || request.uri().path() == "/v1/changes" {
+    if asked == Need::Hello || request.uri().path().ends_with("/v1/changes") {
         request.extensions_mut().insert(auth);
     }
     let response = next.run(request).await;
@@ -173,6 +198,15 @@ impl Authentication {
     /// Checks requests with this authenticator.
     pub fn new(authenticator: &'static Authenticator) -> Self {
         Self { authenticator }
+    }
+
+    /// An error for a client without a token that another node has let in, if this one requires one.
+    pub fn check_relayed(&self, caller: &Principal) -> Result<(), WireError> {
+        if caller.name.is_none() {
+            self.identify(None, None)
+                .map_err(|why| self.deny(caller.address, "a forwarded connection", &why))?;
+        }
+        Ok(())
     }
 
     /// Who sent a request that needs a role, if the client has that role.
@@ -346,6 +380,15 @@ pub fn sender(extensions: &Extensions) -> Result<Who, WireError> {
     who.ok_or_else(|| told(&Unknown::Missing))
 }
 
+/// The same, for another node.
+pub fn principal(extensions: &Extensions) -> Result<Principal, WireError> {
+    Ok(Principal::new(
+        &sender(extensions)?,
+        scope(extensions),
+        address_of(extensions),
+    ))
+}
+
 /// Where the request with these extensions comes from.
 pub(crate) fn address_of(extensions: &Extensions) -> Option<IpAddr> {
     extensions.get::<Place>().and_then(Place::address)
@@ -384,7 +427,8 @@ fn told(why: &Unknown) -> WireError {
     WireError::new("TIDEGATE_UNAUTHENTICATED", message)
 }
 
-pub(super) fn denied(error: &WireError) -> Response<Body> {
+/// As [`error_reply`], with the challenge of a 401.
+pub fn denied(error: &WireError) -> Response<Body> {
     let mut response = error_reply(error);
     if error.status() == 401 {
         let bearer = HeaderValue::from_static("Bearer");

@@ -74,6 +74,14 @@ impl BodyBudget {
         self.take((bytes as u64).div_ceil(UNIT))
     }
 
+    /// Counts a body of this length that is about to arrive.
+    pub fn hold_body(&self, bytes: usize) -> Result<Held, WireError> {
+        if bytes as u64 > self.one_max {
+            return Err(self.too_large());
+        }
+        self.hold(bytes)
+    }
+
     /// An empty share, for what a connection keeps between its requests.
     pub fn retained(&self) -> Retained {
         Retained::new(
@@ -178,7 +186,20 @@ impl Held {
     }
 }
 
+/// A body that keeps its share until it is read, and thereby counted anew.
+pub fn held_until_read(bytes: Bytes, mut held: Option<Held>) -> Body {
+    Body::new(http_body_util::Full::new(bytes).map_frame(move |frame| {
+        held.take();
+        frame
+    }))
+}
+
 impl HeldBody {
+    /// The bytes and their share.
+    pub fn into_parts(self) -> (Bytes, Option<Held>) {
+        (self.bytes, self.permit)
+    }
+
     /// Lets go of the bytes, and keeps their share for what was made of them.
     pub fn decoded(self) -> Option<Held> {
         self.permit

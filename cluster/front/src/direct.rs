@@ -11,10 +11,10 @@ use axum::Router;
 use axum::extract::Request;
 use axum::http::{Method, header};
 use axum::response::Response;
-use tidegate_access::auth::Who;
+use tidegate_access::auth::{Principal, Scope, Who};
 
 use super::Frontend;
-use super::authentication::{self, Authentication};
+use super::authentication::{self, Authentication, Relayed};
 use super::error::WireError;
 use super::hrana::{Dialect, pipeline};
 use super::listener::{Place, Routes};
@@ -49,13 +49,28 @@ impl Pipeline {
         auth: Option<Authentication>,
     ) -> Option<Self> {
         let (dialect, address) = (dialect(request)?, place.address());
-        let who = auth.map_or(Ok(Who::ANYBODY), |auth| auth.sender_at(request, address));
+        let who = match auth {
+            Some(auth) => auth.sender_at(request, address),
+            None => Ok(request
+                .extensions()
+                .get()
+                .map_or(Who::ANYBODY, |Relayed(who)| who.clone())),
+        };
         Some(Self {
             request: std::mem::take(request),
             dialect,
             who,
             address,
         })
+    }
+
+    /// The sender, with its role in the selected database, and the request.
+    pub fn parts(&mut self) -> Result<(Principal, &mut Request), WireError> {
+        let who = self.who.as_ref().map_err(Clone::clone)?;
+        Ok((
+            Principal::new(who, Scope::ALL, self.address),
+            &mut self.request,
+        ))
     }
 
     /// The database is looked for only if the sender may use it.

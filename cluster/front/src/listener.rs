@@ -127,7 +127,8 @@ impl Routes {
         }
     }
 
-    fn answer(&self, mut request: Request, place: &Place) -> Answer {
+    /// Answers one request.
+    pub fn answer(&self, mut request: Request, place: &Place) -> Answer {
         let taken = self
             .first
             .as_ref()
@@ -179,10 +180,13 @@ impl Places {
         self.place(permit.expect("nobody closes the semaphore"))
     }
 
-    /// One that is free now.
-    fn try_take(&self) -> Option<Place> {
+    /// One that is free now, for a client at this address.
+    pub fn try_take_for(&self, address: Option<IpAddr>) -> Option<Place> {
         let permit = self.permits.clone().try_acquire_owned();
-        permit.ok().map(|permit| self.place(permit))
+        permit.ok().map(|permit| Place {
+            address,
+            ..self.place(permit)
+        })
     }
 
     fn place(&self, permit: OwnedSemaphorePermit) -> Place {
@@ -261,8 +265,7 @@ pub async fn serve_with(
                     place.address,
                     "exceeded the connection limit for its address",
                 );
-                if let Some(mut free) = told.try_take() {
-                    free.address = place.address;
+                if let Some(free) = told.try_take_for(place.address) {
                     tasks.spawn_short(serving.clone().turn_away(socket, free));
                 }
                 continue;

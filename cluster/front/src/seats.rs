@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use crate::error::WireError;
+
 /// The counts of one listener. There are no more entries than connections.
 #[derive(Default)]
 pub struct Seats(Mutex<BTreeMap<String, usize>>);
@@ -48,6 +50,18 @@ impl Seat {
         let name = name.to_owned();
         *state = State::Taken(Taken { of, name });
         true
+    }
+
+    /// The same among the connections for HTTP.
+    pub fn take_for_http(&self, name: &str, connections_max: usize) -> Result<(), WireError> {
+        static SEATS: Seats = Seats::new();
+        if self.take(&SEATS, name, connections_max) {
+            return Ok(());
+        }
+        let why = format!(
+            "database `{name}` has half of http.connections_max: reuse connections, or close some. Nothing was run"
+        );
+        Err(WireError::new("TIDEGATE_OVERLOADED", why))
     }
 
     /// True if the last move failed. Close the connection then: it is counted nowhere.

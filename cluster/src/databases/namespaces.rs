@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use axum::body::Bytes;
-use axum::extract::{DefaultBodyLimit, Path, State};
+use axum::extract::{DefaultBodyLimit, Path, Request, State};
 use axum::http::Extensions;
+use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
-use axum::{Json, Router};
+use axum::{Extension, Json, Router};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use tidegate_databases::{DEFAULT, Databases, Done, Name, Order};
 use tidegate_node::blocking::blocking;
+use tidegate_tunnel::{Dispatched, Gateway};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -22,7 +24,7 @@ use crate::front::closed;
 use crate::front::error::WireError;
 
 type Shared = State<Arc<Databases>>;
-type Answer<T = Done> = Result<Json<T>, WireError>;
+type Answer = Result<Json<Done>, WireError>;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -118,9 +120,15 @@ async fn remove(
 async fn stats(
     State(databases): Shared,
     Path(name): Path<String>,
-    extensions: Extensions,
-) -> Answer<Value> {
-    let name = permitted(&databases, &extensions, &name, Role::Read)?;
+    Extension(gateway): Extension<Arc<Gateway>>,
+    mut request: Request,
+) -> Result<Response, WireError> {
+    let name = permitted(&databases, request.extensions(), &name, Role::Read)?;
+    let named = Some(&name).filter(|it| it.as_str() != DEFAULT);
+    let _pass = match gateway.dispatch(named, &mut request).await? {
+        Dispatched::Here(pass) => pass,
+        Dispatched::Answered(response) => return Ok(response),
+    };
     let frontend = match name.as_str() {
         DEFAULT => databases.parts().frontend.clone(),
         _ => databases.find(&name).await?.frontend.clone(),
@@ -130,9 +138,10 @@ async fn stats(
     let position = engine.head().borrow().seq.get();
     let usage = blocking(move || engine.usage()).await?;
     let id = frontend.status.borrow().cluster_id.clone();
-    Ok(Json(
-        json!({"id": id, "storage_bytes_used": usage.bytes, "replication_index": position}),
-    ))
+    Ok(
+        Json(json!({"id": id, "storage_bytes_used": usage.bytes, "replication_index": position}))
+            .into_response(),
+    )
 }
 
 /// The name, with `default` for its alias, if the sender has this role there.

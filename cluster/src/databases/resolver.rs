@@ -12,6 +12,7 @@ use axum::response::Response;
 use axum::{Extension, Router};
 use tidegate_access::log_throttle::LogThrottle;
 use tidegate_databases::{Databases, Name};
+use tidegate_tunnel::Gateway;
 use tower::ServiceExt;
 
 use super::routing::{self, Shared};
@@ -38,6 +39,9 @@ pub(crate) struct Resolver {
     /// The routes of `default` and of the node.
     default: Router,
     named: Router,
+    gateway: Arc<Gateway>,
+    /// For those routes of `default` that another shard may have to answer.
+    forwarding: Router,
     /// Answers with the error in the request's extensions, so that a browser may read it.
     refusing: Router,
 }
@@ -48,13 +52,18 @@ impl Resolver {
         let frontend = databases.parts().frontend.clone();
         let refuse = |Extension(error): Extension<WireError>| async move { error_reply(&error) };
         let (admin, dashboard) = (shared.admin.clone(), shared.dashboard.clone());
-        let named = front::guarded(frontend.clone(), auth, routing::router(shared));
+        let guarded = |routes| {
+            let routes = front::guarded(frontend.clone(), auth, routes);
+            match &dashboard {
+                Some(ui) => ui.admit_own_pages(routes),
+                None => routes,
+            }
+        };
         Arc::new(Self {
             admin,
-            named: match dashboard {
-                Some(ui) => ui.admit_own_pages(named),
-                None => named,
-            },
+            gateway: shared.gateway.clone(),
+            forwarding: guarded(shared.gateway.clone().router(default.clone())),
+            named: guarded(routing::router(shared)),
             refusing: front::guarded(frontend, None, Router::new().fallback(refuse)),
             databases,
             auth,
@@ -83,7 +92,12 @@ impl Resolver {
     fn divert(self: &Arc<Self>, request: &mut Request, place: Option<&Place>) -> Option<Answer> {
         let is_enabled = self.databases.is_enabled();
         let is_witness = self.databases.parts().config.cluster.is_witness;
-        match selection::select(request, &self.databases, is_enabled) {
+        let selected = selection::select(request, &self.databases, is_enabled);
+        if let (Ok(name), "/") = (&selected, request.uri().path()) {
+            self.gateway
+                .accompany(name.clone(), request, place.map(Place::seat));
+        }
+        match selected {
             Ok(Some(name)) if is_enabled => {
                 let answer = self.to_named(name, request, place)?;
                 Some(Box::pin(fairly(answer, place.map(Place::seat))))
@@ -96,7 +110,10 @@ impl Resolver {
                 if self.auth.is_some() {
                     request.extensions_mut().insert(Selected::DEFAULT);
                 }
-                None
+                self.gateway.takes_unnamed(request).then(|| {
+                    self.pipeline_anywhere(None, request, place)
+                        .unwrap_or_else(|| self.forward(request, place))
+                })
             }
             Ok(None) if !is_witness && selection::names_another(request, &self.databases) => {
                 Some(Box::pin(self.clone().ignore_name(take(request, place))))
@@ -106,10 +123,33 @@ impl Resolver {
         }
     }
 
+    /// The fast path of a cluster with shards.
+    fn pipeline_anywhere(
+        &self,
+        name: Option<&Name>,
+        request: &mut Request,
+        place: Option<&Place>,
+    ) -> Option<Answer> {
+        let place = place.filter(|_| self.gateway.concerns(request))?;
+        let pipeline = Pipeline::take(request, place, self.auth)?;
+        let answer = self
+            .gateway
+            .clone()
+            .pipeline(name.cloned(), pipeline, place.seat());
+        Some(Box::pin(futures_util::FutureExt::map(answer, Ok)))
+    }
+
+    fn forward(&self, request: &mut Request, place: Option<&Place>) -> Answer {
+        Box::pin(self.forwarding.clone().oneshot(take(request, place)))
+    }
+
     fn to_named(&self, name: Name, request: &mut Request, place: Option<&Place>) -> Option<Answer> {
         request
             .extensions_mut()
             .insert(Selected(name.to_string().into()));
+        if let Some(answer) = self.pipeline_anywhere(Some(&name), request, place) {
+            return Some(answer);
+        }
         let databases = self.databases.clone();
         let seat = place.map(Place::seat);
         if let Some(pipeline) = place.and_then(|place| Pipeline::take(request, place, self.auth)) {
@@ -122,7 +162,10 @@ impl Resolver {
         let path = request.uri().path();
         match need(path) {
             // The dashboard passes the name on to the node that it calls.
-            _ if path.starts_with("/ui/api/") => None,
+            _ if path.starts_with("/ui/api/") => self
+                .gateway
+                .takes_call(request)
+                .then(|| self.forward(request, place)),
             _ if path.starts_with("/ui") => {
                 let error = routing::not_per_database(request);
                 Some(self.refuse(take(request, place), error))

@@ -9,7 +9,8 @@ use axum::{Extension, Router};
 use futures_util::StreamExt;
 use tidegate_databases::{Database, Databases, Hold, Name};
 use tidegate_front::listener::Place;
-use tidegate_front::seats::{Seat, Seats};
+use tidegate_front::seats::Seat;
+use tidegate_tunnel::{Dispatched, Gateway};
 use tower::ServiceExt;
 
 use crate::admin::{self, Admin};
@@ -23,6 +24,7 @@ pub(crate) struct Shared {
     /// Its pages may call them.
     pub dashboard: Option<Arc<crate::dashboard::Dashboard>>,
     pub databases: Arc<Databases>,
+    pub gateway: Arc<Gateway>,
     /// That of `default`.
     pub admin: Arc<Admin>,
     /// Routes that take `Arc<Database>` from the request's extensions, and open it themselves.
@@ -56,15 +58,8 @@ pub(super) async fn frontend(
 
 /// Counts a connection for the database of its request.
 fn take_seat(databases: &Databases, name: &Name, seat: Option<Arc<Seat>>) -> Result<(), WireError> {
-    static SEATS: Seats = Seats::new();
     let max = databases.parts().frontend.config.connections_max;
-    if seat.is_none_or(|seat| seat.take(&SEATS, name.as_str(), max)) {
-        return Ok(());
-    }
-    let why = format!(
-        "database `{name}` has half of http.connections_max: reuse connections, or close some. Nothing was run"
-    );
-    Err(WireError::new("TIDEGATE_OVERLOADED", why))
+    seat.map_or(Ok(()), |seat| seat.take_for_http(name.as_str(), max))
 }
 
 pub(super) fn not_per_database(request: &Request) -> WireError {
@@ -92,6 +87,10 @@ impl Shared {
             &name,
             request.extensions().get().map(Place::seat),
         )?;
+        let _pass = match self.gateway.dispatch(Some(&name), &mut request).await? {
+            Dispatched::Here(pass) => pass,
+            Dispatched::Answered(response) => return Ok(response),
+        };
         let database = self.databases.find(&name).await?;
         request.extensions_mut().insert(database.clone());
         let frontend = State(database.frontend.clone());

@@ -157,6 +157,19 @@ async fn call(name: &str, node: &str, url: &str, settings: &Settings) -> Result<
             };
             Ok(format!("{:?}", dashboard.relay(said).await?))
         }
+        "Tunnel/Open" => {
+            let opening = pb::TunnelOpening {
+                node: node_id,
+                ..Default::default()
+            };
+            let said = pb::TunnelFrame {
+                opening: Some(opening),
+                ..Default::default()
+            };
+            let channel = dial::connect_lazy(&endpoint, settings);
+            let mut tunnels = pb::tunnel_client::TunnelClient::new(channel);
+            first(tunnels.open(tokio_stream::once(said)).await?.into_inner()).await
+        }
         "Databases/Ask" => Ok(format!("{:?}", databases.ask(question).await?)),
         "Control/Ask" => Ok(format!("{:?}", control.ask(question).await?)),
         _ => Err(Status::internal(

@@ -49,6 +49,11 @@ pub use crate::source::peer::{Met, NodeFacts, Peer};
 /// Time for the last messages of streams to leave once the node stops.
 const STREAMS_END_MAX: Duration = Duration::from_secs(1);
 
+/// So many streams of a connection may go unread without holding up another.
+pub const STALLED_STREAMS_MAX: u32 = 32;
+/// Bytes of one stream that may wait to be read.
+const STREAM_WINDOW: u32 = 1 << 20;
+
 /// Serves until `stop`; streams end at once then. `others` are served on the same address.
 pub async fn serve(
     listener: TcpListener,
@@ -88,6 +93,8 @@ where
         .http2_keepalive_interval(Some(settings.ping_interval))
         .http2_keepalive_timeout(Some(settings.ping_deadline))
         .max_concurrent_streams(streams_of_one_connection(&settings))
+        .initial_stream_window_size(STREAM_WINDOW)
+        .initial_connection_window_size((STALLED_STREAMS_MAX + 1) * STREAM_WINDOW)
         .max_frame_size(Some(1 << 20))
         .add_routes(others)
         .add_service(health_service)

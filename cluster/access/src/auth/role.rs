@@ -1,10 +1,12 @@
 //! The roles that a token can grant.
 
 use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
 use tidegate_engine::Rights;
 
 /// Each role includes the ones before it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Role {
     /// Reads rows and the cluster's status
     Read,

@@ -35,7 +35,9 @@ pub fn need(path: &str) -> Need {
         "/admin/v1/databases/fork" => Need::Role(Role::Schema),
         "/admin/v1/databases" => Need::Role(Role::Read),
         "/admin/v1/databases/create" | "/admin/v1/databases/drop" => Need::Role(Role::Schema),
-        path if path.starts_with("/admin/") => Need::Role(Role::Admin),
+        path if path.starts_with("/admin/") || path.starts_with("/shard/") => {
+            Need::Role(Role::Admin)
+        }
         _ => Need::Role(Role::Read),
     }
 }

@@ -4,6 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
 use super::Role;
 
 /// The database that every cluster has.
@@ -12,21 +14,31 @@ const NAME_BYTES_MAX: usize = 64;
 const PATTERNS_MAX: usize = 256;
 
 /// A set of database names. As text it is a list such as `shop,blog_*`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Scope(Extent);
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 enum Extent {
     All,
     Default,
+    #[serde(serialize_with = "write_grants", deserialize_with = "read_grants")]
     Listed(Arc<[Grant]>),
 }
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Grant {
     name: String,
     is_prefix: bool,
     role_max: Role,
+}
+
+fn write_grants<S: Serializer>(grants: &[Grant], to: S) -> Result<S::Ok, S::Error> {
+    grants.serialize(to)
+}
+
+fn read_grants<'a, D: Deserializer<'a>>(from: D) -> Result<Arc<[Grant]>, D::Error> {
+    Vec::deserialize(from).map(Into::into)
 }
 
 impl Scope {

@@ -53,6 +53,36 @@ impl Databases {
             .map(|own| own.name.clone())
     }
 
+    /// False if this node knows that its cluster has no shards.
+    pub fn may_have_shards(&self) -> bool {
+        let is_shard = || self.host.view.borrow().map.own.is_some();
+        self.is_enabled() && (!self.knows_shard() || is_shard())
+    }
+
+    /// Ends when a database is not on this shard; `None` stands for `default`.
+    pub async fn departure(&self, name: Option<&Name>) {
+        let mut view = self.host.view.subscribe();
+        let gone = view.wait_for(|view| match name {
+            Some(name) => !view.map.holds(name),
+            None => *view.map.name() != *FIRST,
+        });
+        gone.await.ok();
+    }
+
+    /// The way to a node of any shard, whether or not it leads.
+    pub fn route_to_node(&self, has_name: impl Fn(&str) -> bool) -> Option<Route> {
+        let view = self.host.view.borrow();
+        view.check_included().ok()?;
+        view.map.members().find_map(|shard| {
+            let (_, url) = shard.nodes.value.iter().find(|(node, _)| has_name(node))?;
+            Some(Route {
+                shard: shard.name.clone(),
+                cluster: shard.cluster.value.clone(),
+                url: url.clone(),
+            })
+        })
+    }
+
     /// False if `default` is this cluster's own.
     pub fn is_later_shard(&self) -> bool {
         self.is_enabled() && *self.host.view.borrow().map.name() != *FIRST

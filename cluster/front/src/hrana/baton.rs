@@ -61,6 +61,30 @@ pub enum Reading {
     Garbage,
 }
 
+/// The node whose stream holds something that no other has, such as a transaction.
+#[derive(Debug, Clone, Copy)]
+pub struct Holder([u8; 4]);
+
+impl Holder {
+    /// By the baton in the body of a pipeline or a cursor. `None` if any node can answer that.
+    pub fn in_body(body: &[u8]) -> Option<Self> {
+        #[derive(serde::Deserialize)]
+        struct Body {
+            baton: Option<String>,
+        }
+        let baton = serde_json::from_slice::<Body>(body).ok()?.baton?;
+        let mut bytes = [0u8; LENGTH + 2];
+        let length = URL_SAFE_NO_PAD.decode_slice(baton, &mut bytes).ok()?;
+        let node = *bytes[1..].first_chunk()?;
+        (length == LENGTH && bytes[0] == HOLDING).then_some(Self(node))
+    }
+
+    /// True if it has this name.
+    pub fn is(self, node: &str) -> bool {
+        self.0 == node_mark(node)
+    }
+}
+
 impl Issuer {
     /// For a node's name and this process.
     pub fn new(node: &str) -> Self {

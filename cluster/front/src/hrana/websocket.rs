@@ -6,6 +6,7 @@
 //! way; beyond that the connection is not read, and TCP holds the client back. Their bytes count
 //! in the budget of request bodies until they are answered.
 
+mod relay;
 mod socket;
 mod task;
 
@@ -17,12 +18,13 @@ use axum::body::{Body, Bytes};
 use axum::extract::{Request as HttpRequest, State};
 use axum::http::{Response, header};
 use axum::response::IntoResponse;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, poll_immediate};
 use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 use std::borrow::Cow;
-use tidegate_access::auth::Who;
+use tidegate_access::auth::{Principal, Who};
 use tidegate_engine::Rights;
+use tidegate_replica::link::Link;
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
@@ -35,6 +37,7 @@ use crate::body::Held;
 use crate::error::WireError;
 use crate::listener::Place;
 use crate::{Frontend, error_reply};
+pub use relay::{Whereabouts, serve_relayed};
 use socket::{WebSocket, send};
 use task::StreamTask;
 
@@ -54,6 +57,8 @@ const PROTOCOL_ERROR: u16 = 1002;
 const NOT_LET_IN: u16 = 1008;
 /// Close code of a server that goes away.
 const GOING_AWAY: u16 = 1001;
+/// Its reason after a move.
+const DEPARTED: &str = "the database is on another shard now: connect again";
 
 /// In a request's extensions: finds the connection's named database, once its client has authenticated.
 #[derive(Clone)]
@@ -65,6 +70,17 @@ pub struct Lookup(Arc<dyn Fn() -> BoxFuture<'static, Found> + Send + Sync>);
 pub struct NameIgnored(pub Lookup);
 
 type Found = Result<Arc<Frontend>, WireError>;
+
+/// The code and reason of a Close frame.
+type Close = (u16, String);
+
+/// How a connection finds its database.
+#[derive(Default)]
+struct Outset {
+    whereabouts: Option<Arc<dyn Whereabouts>>,
+    lookup: Option<Lookup>,
+    ignored: Option<NameIgnored>,
+}
 
 impl Lookup {
     /// With this function.
@@ -95,13 +111,16 @@ pub async fn or_greeting(
         Err(rejection) => return rejection.into_response(),
     };
     let place = parts.extensions.remove::<Place>().map(Place::upgrade);
-    let lookup = parts.extensions.remove::<Lookup>();
-    let ignored = parts.extensions.remove::<NameIgnored>();
+    let outset = Outset {
+        whereabouts: parts.extensions.remove(),
+        lookup: parts.extensions.remove(),
+        ignored: parts.extensions.remove(),
+    };
     tokio::spawn(async move {
         let _place = place;
         if let Some(socket) = opening.open().await {
             Connection::new(frontend, caller)
-                .run(socket, lookup, ignored)
+                .run(socket, outset, Box::pin(std::future::pending()))
                 .await;
         }
     });
@@ -167,38 +186,45 @@ impl Connection {
     async fn run(
         mut self,
         mut socket: WebSocket,
-        mut lookup: Option<Lookup>,
-        ignored: Option<NameIgnored>,
+        mut outset: Outset,
+        mut departure: BoxFuture<'static, ()>,
     ) {
         let (replies, mut answered) = mpsc::channel(REPLIES_MAX);
         self.replies = replies;
         let stopping = self.frontend.stopping.clone();
         let removal = self.frontend.removal();
-        let (mut outstanding, mut is_stopping) = (0, false);
+        let (mut outstanding, mut ending) = (0, None::<&str>);
         let mut too_late = std::pin::pin!(tokio::time::sleep(HELLO_MAX));
         let close = loop {
-            if is_stopping && outstanding == 0 {
-                let why = match removal.is_cancelled() {
-                    true => "the node is not a member of the cluster",
-                    false => "the node is shutting down",
-                };
+            if let Some(why) = ending.filter(|_| outstanding == 0) {
                 break (GOING_AWAY, why.into());
             }
+            let is_stopping = ending.is_some();
             tokio::select! {
                 message = socket.next(), if outstanding < OUTSTANDING_MAX && !is_stopping => {
                     let Some(Ok(message)) = message else { return };
-                    if let Some(NameIgnored(Lookup(find))) = &ignored && find().await.is_err() {
+                    if poll_immediate(&mut departure).await.is_some() {
+                        ending = Some(DEPARTED);
+                        continue;
+                    }
+                    if let Some(NameIgnored(Lookup(find))) = &outset.ignored && find().await.is_err() {
                         break (GOING_AWAY, "named databases were enabled: connect again".into());
                     }
                     let handled = match &message {
                         Message::Text(text) => self.take(text.as_bytes()),
+                        Message::Binary(caller) if self.caller.is_relayed() => {
+                            let Ok(caller) = request::parse(caller) else { return };
+                            self.caller = Caller::relayed(&caller);
+                            continue;
+                        }
                         Message::Binary(_) => Err(Malformed("binary messages are not supported".into())),
                         Message::Close(_) => return say_goodbye(socket).await,
                         Message::Ping(_) | Message::Pong(_) | Message::Frame(_) => continue,
                     };
-                    if let Some(Lookup(find)) = lookup.take_if(|_| self.greeted) {
-                        match find().await {
-                            Ok(frontend) => self.frontend = frontend,
+                    if self.greeted {
+                        match self.settle(&mut outset, &mut departure).await {
+                            Ok(None) => {}
+                            Ok(Some((link, told))) => return Box::pin(relay::run(self, socket, link, told)).await,
                             Err(error) => {
                                 send(&mut socket, greeting(Some(error)).into()).await.ok();
                                 break (NOT_LET_IN, "the database is not available".into());
@@ -222,23 +248,39 @@ impl Connection {
                     break (NOT_LET_IN, "authentication failed".into());
                 }
                 // What is under way is answered still.
-                () = stopping.cancelled(), if !is_stopping => is_stopping = true,
-                () = removal.cancelled(), if !is_stopping => is_stopping = true,
+                () = stopping.cancelled(), if !is_stopping => ending = Some("the node is shutting down"),
+                () = removal.cancelled(), if !is_stopping => ending = Some("the node is not a member of the cluster"),
+                () = &mut departure, if !is_stopping => ending = Some(DEPARTED),
             }
         };
-        let (code, reason) = close;
-        let frame = CloseFrame {
-            code: code.into(),
-            reason: reason.into(),
-        };
-        // A client that reads nothing must not keep its connection slot.
-        let closing = socket.send(Message::Close(Some(frame)));
-        tokio::time::timeout(GOODBYE_MAX, closing).await.ok();
+        let code = close.0;
+        send_close(&mut socket, close).await;
         // Clients send requests right behind `hello`. Closing with those unread resets the connection, and loses the error.
-        if code == NOT_LET_IN {
+        if code == NOT_LET_IN || ending == Some(DEPARTED) {
             drop((self, answered));
             say_goodbye(socket).await;
         }
+    }
+
+    /// Finds the database after the first `hello`. If it is on another shard: the link there, and the caller that it is for.
+    async fn settle(
+        &mut self,
+        outset: &mut Outset,
+        departure: &mut BoxFuture<'static, ()>,
+    ) -> Result<Option<(Link, Principal)>, WireError> {
+        if let Some(whereabouts) = outset.whereabouts.take() {
+            if whereabouts.may_be_elsewhere() {
+                let caller = self.caller.principal()?;
+                if let Some(link) = whereabouts.reach(caller.clone()).await? {
+                    return Ok(Some((link, caller)));
+                }
+            }
+            *departure = whereabouts.departure();
+        }
+        if let Some(Lookup(find)) = outset.lookup.take() {
+            self.frontend = find().await?;
+        }
+        Ok(None)
     }
 
     /// Handles a message: an immediate reply, or `None` when a stream will answer.
@@ -427,6 +469,16 @@ impl From<Malformed> for Failure {
     fn from(malformed: Malformed) -> Self {
         Self::Protocol(malformed)
     }
+}
+
+async fn send_close(socket: &mut WebSocket, (code, reason): Close) {
+    let frame = CloseFrame {
+        code: code.into(),
+        reason: reason.into(),
+    };
+    // A client that reads nothing must not keep its connection slot.
+    let closing = socket.send(Message::Close(Some(frame)));
+    tokio::time::timeout(GOODBYE_MAX, closing).await.ok();
 }
 
 /// The answer to a client's Close frame leaves while the socket is read on, to its end.

@@ -9,9 +9,10 @@ use axum::extract::ws::WebSocketUpgrade;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, Response, StatusCode, header};
-use futures_util::SinkExt;
-use hyper::upgrade::{OnUpgrade, Upgraded};
+use futures_util::{Sink, SinkExt};
+use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
+use tidegate_replica::link::Link;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
@@ -24,12 +25,12 @@ const READ_BYTES: usize = 16 << 10;
 /// The largest frame that is sent.
 const FRAGMENT_BYTES: usize = 128 << 10;
 
-pub(super) type WebSocket = WebSocketStream<TokioIo<Upgraded>>;
+pub(super) type WebSocket = WebSocketStream<Link>;
 
 /// A connection that becomes a WebSocket once the response has been sent.
 pub(super) struct Opening {
     upgrade: Option<OnUpgrade>,
-    config: WebSocketConfig,
+    bytes_max: usize,
 }
 
 /// Checks a request for a WebSocket whose messages may have so many bytes, and gives the response.
@@ -52,23 +53,31 @@ pub(super) async fn accept(
     if let Some(protocol) = checked.selected_protocol() {
         headers.insert(header::SEC_WEBSOCKET_PROTOCOL, protocol.clone());
     }
+    Ok((response, Opening { upgrade, bytes_max }))
+}
+
+/// One end of a connection whose handshake is done.
+pub(super) async fn over(link: Link, role: Role, bytes_max: Option<usize>) -> WebSocket {
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BYTES)
-        .max_message_size(Some(bytes_max))
-        .max_frame_size(Some(bytes_max));
-    Ok((response, Opening { upgrade, config }))
+        .max_message_size(bytes_max)
+        .max_frame_size(bytes_max);
+    WebSocketStream::from_raw_socket(link, role, Some(config)).await
 }
 
 impl Opening {
     /// `None` when the client has gone.
     pub(super) async fn open(self) -> Option<WebSocket> {
         let socket = TokioIo::new(self.upgrade?.await.ok()?);
-        Some(WebSocketStream::from_raw_socket(socket, Role::Server, Some(self.config)).await)
+        Some(over(Box::new(socket), Role::Server, Some(self.bytes_max)).await)
     }
 }
 
 /// Sends a text message.
-pub(super) async fn send(socket: &mut WebSocket, mut json: Bytes) -> Result<(), Error> {
+pub(super) async fn send(
+    socket: &mut (impl Sink<Message, Error = Error> + Unpin),
+    mut json: Bytes,
+) -> Result<(), Error> {
     let mut kind = Data::Text;
     loop {
         let fragment = json.split_to(json.len().min(FRAGMENT_BYTES));

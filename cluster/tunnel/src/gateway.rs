@@ -1,0 +1,338 @@
+//! The entry node: finds who answers an authenticated request, and sends it there.
+//!
+//! A request is sent again only after a [`Refusal`], which says that it did not run.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, Weak};
+use std::time::{Duration, Instant};
+
+use axum::body::{Bytes, HttpBody};
+use axum::extract::Request;
+use axum::response::Response;
+use tidegate_access::auth::Principal;
+use tidegate_databases::shards::{Location, Pass, Route};
+use tidegate_databases::{Databases, Name};
+use tidegate_front::authentication::{Caller, Selected, principal};
+use tidegate_front::body::{BodyBudget, Held, held_until_read};
+use tidegate_front::error::WireError;
+use tidegate_front::hrana::baton::Holder;
+use tokio::time::sleep;
+
+use crate::lock;
+use crate::messages::{Head, Headers, Question, Refusal, Shape, Target, Verdict};
+use crate::pieces::Pieces;
+use crate::pool::{KEPT_FOR, Pool};
+use crate::stream::Tunnel;
+use crate::tunnels::{Protocol, Tunnels};
+
+/// No further node is tried after this time.
+const SEARCH_MAX: Duration = Duration::from_secs(5);
+const RETRY_MAX: Duration = Duration::from_millis(100);
+/// A database's share of the connections is limit enough for bodies up to this size.
+const SMALL_BYTES: u64 = 4 << 10;
+
+/// A node's way to the databases of other shards, for HTTP and WebSockets.
+pub struct Gateway {
+    pub(crate) databases: Arc<Databases>,
+    pub(crate) tunnels: Arc<Tunnels>,
+    pool: Arc<Pool>,
+    /// Of the databases that have large requests under way.
+    budgets: Mutex<HashMap<Name, Weak<BodyBudget>>>,
+}
+
+/// What has become of a request.
+pub enum Dispatched {
+    /// It is this node's to answer. Keep the pass until then.
+    Here(Pass),
+    /// By another node, or with an error.
+    Answered(Response),
+}
+
+/// Marks a request that has reached its database's shard.
+#[derive(Clone, Copy)]
+pub(crate) struct Located;
+
+/// A request that can be sent.
+struct Parcel {
+    question: Question,
+    body: Bytes,
+    held: Option<Held>,
+    _budget: Option<Arc<BodyBudget>>,
+    /// Of a change feed.
+    subscriber: Option<Caller>,
+}
+
+/// The pauses between the attempts of one request.
+#[derive(Default)]
+pub(crate) struct Patience(Option<Instant>);
+
+impl Patience {
+    async fn wait(&mut self, refusal: Refusal) -> Result<(), WireError> {
+        let waited = self.0.get_or_insert_with(Instant::now).elapsed();
+        if matches!(refusal, Refusal::Failed(..)) || waited > SEARCH_MAX {
+            return Err(refusal.into());
+        }
+        sleep((waited / 2).min(RETRY_MAX)).await;
+        Ok(())
+    }
+}
+
+impl Gateway {
+    /// One for each node.
+    pub fn new(databases: Arc<Databases>, tunnels: Arc<Tunnels>) -> Arc<Self> {
+        let pool = Arc::new(Pool::default());
+        let (idle, stopping) = (pool.clone(), tunnels.tasks.stopping());
+        tunnels.tasks.spawn_short(async move {
+            while stopping
+                .run_until_cancelled(sleep(KEPT_FOR / 3))
+                .await
+                .is_some()
+            {
+                idle.expire();
+            }
+        });
+        Arc::new(Self {
+            databases,
+            tunnels,
+            pool,
+            budgets: Mutex::default(),
+        })
+    }
+
+    /// False if this node answers the request whatever it names.
+    pub fn concerns(&self, request: &Request) -> bool {
+        self.databases.may_have_shards() && request.extensions().get::<Located>().is_none()
+    }
+
+    /// For a request whose right to the database has been checked; `None` stands for `default`.
+    pub async fn dispatch(
+        &self,
+        name: Option<&Name>,
+        request: &mut Request,
+    ) -> Result<Dispatched, WireError> {
+        // The dashboard's report is about the node that is asked.
+        if !self.concerns(request) || request.uri().path() == "/report" {
+            return Ok(Dispatched::Here(Pass::default()));
+        }
+        let caller = principal(request.extensions())?;
+        match Box::pin(self.dispatch_for(caller, name, request)).await {
+            Err(error) if is_feed(request) => Ok(Dispatched::Answered(tidegate_feed::refusal(
+                request.headers(),
+                &error,
+            ))),
+            outcome => outcome,
+        }
+    }
+
+    pub(crate) async fn dispatch_for(
+        &self,
+        caller: Principal,
+        name: Option<&Name>,
+        request: &mut Request,
+    ) -> Result<Dispatched, WireError> {
+        let mut parcel = self.pack(caller, name, request).await?;
+        let has_stream = matches!(
+            request.uri().path(),
+            "/v2/pipeline" | "/v3/pipeline" | "/v3/cursor"
+        );
+        let holder = has_stream.then(|| Holder::in_body(&parcel.body)).flatten();
+        let mut pass = None;
+        if holder.is_some_and(|it| it.is(self.databases.parts().node.as_str())) {
+            pass = Some(
+                self.databases
+                    .pass(name, true)
+                    .await?
+                    .ok_or_else(stream_lost)?,
+            );
+        } else if let Some(route) =
+            holder.and_then(|it| self.databases.route_to_node(|node| it.is(node)))
+        {
+            parcel.question.target = Target::Stream(name.cloned());
+            match self.send(&route, &mut parcel).await {
+                Ok(response) => return Ok(Dispatched::Answered(response)),
+                Err(Refusal::NotOwner) => return Err(stream_lost()),
+                // The owner then answers as for any baton of another node.
+                Err(Refusal::Unavailable(_)) => {}
+                Err(failed) => return Err(failed.into()),
+            }
+        }
+        let mut patience = Patience::default();
+        while pass.is_none() {
+            match self.databases.locate(name, false).await? {
+                Location::Here(found) => pass = Some(found),
+                Location::At(route) => {
+                    parcel.question.target = Target::Owner(name.cloned());
+                    match self.send(&route, &mut parcel).await {
+                        Ok(response) => return Ok(Dispatched::Answered(response)),
+                        Err(refusal) => self.learn(name, &route, refusal, &mut patience).await?,
+                    }
+                }
+            }
+        }
+        *request.body_mut() = held_until_read(parcel.body, parcel.held);
+        Ok(Dispatched::Here(pass.unwrap_or_default()))
+    }
+
+    /// Has a shard's primary answer a request as one for `uri`.
+    pub(crate) async fn ask_shard(
+        &self,
+        shard: &Name,
+        uri: String,
+        request: &mut Request,
+    ) -> Result<Response, WireError> {
+        let caller = principal(request.extensions())?;
+        let mut parcel = self.pack(caller, None, request).await?;
+        parcel.question.uri = uri;
+        let mut patience = Patience::default();
+        loop {
+            match self.databases.route_to(shard).await {
+                Ok(route) => match self.send(&route, &mut parcel).await {
+                    Ok(response) => return Ok(response),
+                    Err(refusal) => self.learn(None, &route, refusal, &mut patience).await?,
+                },
+                Err(error) => patience.wait(error.into()).await?,
+            }
+        }
+    }
+
+    /// Forgets what has led to a refusal. An error if there is to be no further attempt.
+    pub(crate) async fn learn(
+        &self,
+        name: Option<&Name>,
+        route: &Route,
+        refusal: Refusal,
+        patience: &mut Patience,
+    ) -> Result<(), WireError> {
+        if matches!(refusal, Refusal::Unavailable(_)) {
+            self.databases.distrust(route);
+        }
+        if let Some(name) = name.filter(|_| !matches!(refusal, Refusal::Failed(..))) {
+            self.databases.reroute(name);
+        }
+        patience.wait(refusal).await
+    }
+
+    async fn pack(
+        &self,
+        caller: Principal,
+        name: Option<&Name>,
+        request: &mut Request,
+    ) -> Result<Parcel, WireError> {
+        let body = std::mem::take(request.body_mut());
+        let is_small = body
+            .size_hint()
+            .upper()
+            .is_some_and(|bytes| bytes <= SMALL_BYTES);
+        let budget = name.filter(|_| !is_small).map(|name| self.budget_of(name));
+        let bodies = budget
+            .as_deref()
+            .unwrap_or(&self.databases.parts().frontend.bodies);
+        let (body, held) = bodies.read(request.headers_mut(), body).await?.into_parts();
+        let uri = request.uri().path_and_query().map_or("/", |it| it.as_str());
+        let travels = |name: &str| {
+            name.starts_with("tidegate-")
+                || matches!(name, "accept" | "content-type" | "last-event-id")
+        };
+        let question = Question {
+            target: Target::Shard,
+            caller,
+            method: request.method().as_str().to_owned(),
+            uri: match request.extensions().get() {
+                Some(Selected(name)) => ["/db/", name, uri].concat(),
+                None => uri.to_owned(),
+            },
+            headers: Headers::of(request.headers(), travels),
+        };
+        let subscriber = is_feed(request)
+            .then(|| Caller::of(request.extensions(), request.headers()))
+            .transpose()?;
+        Ok(Parcel {
+            question,
+            body,
+            held,
+            _budget: budget,
+            subscriber,
+        })
+    }
+
+    fn budget_of(&self, name: &Name) -> Arc<BodyBudget> {
+        let mut all = lock(&self.budgets);
+        all.get(name).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let budget = Arc::new(self.databases.parts().frontend.bodies.share());
+            all.retain(|_, it| it.strong_count() > 0);
+            all.insert(name.clone(), Arc::downgrade(&budget));
+            budget
+        })
+    }
+
+    async fn send(&self, route: &Route, parcel: &mut Parcel) -> Verdict<Response> {
+        let tunnel = match self.pool.take(route) {
+            Some(tunnel) => tunnel,
+            None => self.tunnels.open(route, Protocol::Http, Vec::new()).await?,
+        };
+        self.exchange(route, tunnel, parcel)
+            .await
+            .unwrap_or_else(|_| {
+                self.databases.distrust(route);
+                self.pool.forget(route);
+                let lost = format!("the connection to shard {} was lost", route.shard);
+                Err(match parcel.question.method.as_str() {
+                    "GET" | "HEAD" => Refusal::Failed(
+                        "TIDEGATE_NOT_READY".to_owned(),
+                        format!("{lost}; try again"),
+                    ),
+                    _ => Refusal::Failed(
+                        "TIDEGATE_INDETERMINATE".to_owned(),
+                        format!("{lost}. The request may have run: check before you send it again"),
+                    ),
+                })
+            })
+    }
+
+    async fn exchange(
+        &self,
+        route: &Route,
+        mut tunnel: Tunnel,
+        parcel: &mut Parcel,
+    ) -> std::io::Result<Verdict<Response>> {
+        match tunnel.send(&parcel.question, Some(&parcel.body)).await {
+            Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => return Err(error),
+            // A node that has closed the tunnel may have said why.
+            _ => {}
+        }
+        let Head {
+            status,
+            headers,
+            shape,
+        } = match tunnel.receive::<Verdict<Head>>().await? {
+            Ok(head) => head,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        let mut response = match (shape, parcel.subscriber.take()) {
+            (Shape::Whole, _) => {
+                let body = tunnel.message().await?;
+                self.pool.put(route.clone(), tunnel);
+                Response::new(body.into())
+            }
+            (Shape::Events, Some(subscriber)) => {
+                Pieces::new(tunnel).events(subscriber, self.tunnels.tasks.stopping())
+            }
+            _ => Pieces::new(tunnel).response(self.pool.clone(), route.clone()),
+        };
+        *response.status_mut() = status.try_into().map_err(std::io::Error::other)?;
+        *response.headers_mut() = headers.decode()?;
+        Ok(Ok(response))
+    }
+}
+
+fn is_feed(request: &Request) -> bool {
+    request.uri().path().ends_with("/v1/changes")
+}
+
+fn stream_lost() -> WireError {
+    WireError::new(
+        "STREAM_LOST",
+        "the stream is lost: its database has moved to another shard; an open transaction was rolled back. Open a new \
+         stream and run the transaction again",
+    )
+}

@@ -1,0 +1,32 @@
+//! Tunnels: byte streams from the node that a client talks to, the **entry node**, to the primary of another shard.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `stream` | one end of a tunnel |
+//! | `tunnels`, `accepting` | opening tunnels over shared connections; the peer listener's service |
+//! | `routes`, `gateway`, `pool`, `pieces` | HTTP at the entry node: which requests travel, and how |
+//! | `sockets` | WebSockets at the entry node |
+//! | `messages`, `owner` | what is said for both, and the node that answers |
+//!
+//! Internal to Tidegate.
+
+mod accepting;
+mod gateway;
+mod messages;
+mod owner;
+mod pieces;
+mod pool;
+mod routes;
+mod sockets;
+mod stream;
+mod tunnels;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub use gateway::{Dispatched, Gateway};
+pub use stream::Tunnel;
+pub use tunnels::{HEAD_BYTES_MAX, Protocol, Tunnels};
+
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}

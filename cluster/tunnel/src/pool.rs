@@ -1,0 +1,50 @@
+//! Tunnels for HTTP between two requests.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use futures_util::FutureExt;
+use tidegate_databases::shards::Route;
+
+use crate::lock;
+use crate::stream::Tunnel;
+
+/// Idle tunnels to one node, and how long each is kept.
+const IDLE_MAX: usize = 256;
+pub(crate) const KEPT_FOR: Duration = Duration::from_secs(30);
+
+#[derive(Default)]
+pub(crate) struct Pool(Mutex<HashMap<Route, VecDeque<(Instant, Tunnel)>>>);
+
+impl Pool {
+    /// One that is not known to be closed.
+    pub(crate) fn take(&self, route: &Route) -> Option<Tunnel> {
+        loop {
+            let (_, mut tunnel) = lock(&self.0).get_mut(route)?.pop_back()?;
+            if tunnel.up_to(1).now_or_never().is_none() {
+                return Some(tunnel);
+            }
+        }
+    }
+
+    pub(crate) fn put(&self, route: Route, tunnel: Tunnel) {
+        let mut all = lock(&self.0);
+        let idle = all.entry(route).or_default();
+        if idle.len() < IDLE_MAX {
+            idle.push_back((Instant::now(), tunnel));
+        }
+    }
+
+    /// Closes those to a node that has failed.
+    pub(crate) fn forget(&self, route: &Route) {
+        lock(&self.0).remove(route);
+    }
+
+    pub(crate) fn expire(&self) {
+        lock(&self.0).retain(|_, idle| {
+            idle.retain(|(since, _)| since.elapsed() < KEPT_FOR);
+            !idle.is_empty()
+        });
+    }
+}
