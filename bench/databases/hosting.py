@@ -136,18 +136,28 @@ class Hosting:
 @contextmanager
 def hosting(program: str, *settings: str, route: Callable[[Node], str] = lambda it: it.peer_url) -> Iterator[Hosting]:
     """`route` gives the address at which the others dial a node."""
-    nodes = [Node(f"node-{letter}", "--mode=managed", "--ack=1", *settings, program=program) for letter in "abc"]
-    peers = [f"--peer={node.name}={route(node)}" for node in nodes]
+    with trios(program, ["node"], settings, route) as (trio,):
+        yield trio
+
+
+@contextmanager
+def trios(
+    program: str, prefixes: list[str], settings: tuple[str, ...], route: Callable[[Node], str]
+) -> Iterator[list[Hosting]]:
+    """The first has named databases enabled."""
+    flags = ("--mode=managed", "--ack=1", *settings)
+    started = [Hosting([Node(f"{prefix}-{it}", *flags, program=program) for it in "abc"]) for prefix in prefixes]
     with ExitStack() as stack:
-        for node in nodes:
-            node.command += peers
-            stack.enter_context(node)
+        for trio in started:
+            peers = [f"--peer={node.name}={route(node)}" for node in trio.nodes]
+            for node in trio.nodes:
+                node.command += peers
+                stack.enter_context(node)
         try:
-            trio = Hosting(nodes)
-            insist(order, trio.wait_well()[0], "enable", {})
-            trio.wait_well()
-            yield trio
+            insist(order, started[0].wait_well()[0], "enable", {})
+            started[0].wait_well()
+            yield started
         except BaseException:
-            for node in nodes:
+            for node in (node for trio in started for node in trio.nodes):
                 print(node.name, node.status(), node.log()[-3000:], sep="\n", file=sys.stderr)
             raise

@@ -58,7 +58,13 @@ def mariadb(*arguments: str) -> Iterator[MariaDB]:
 
 class MySql(Session):
     def __init__(
-        self, port: int, autocommit: bool = True, user: str = "app", password: str = "secret", found_rows: bool = False
+        self,
+        port: int,
+        autocommit: bool = True,
+        user: str = "app",
+        password: str = "secret",
+        found_rows: bool = False,
+        database: str = "tidegate",
     ) -> None:
         super().__init__()
         try:
@@ -67,7 +73,7 @@ class MySql(Session):
                 port=port,
                 user=user,
                 password=password,
-                database="tidegate",
+                database=database,
                 client_flag=CLIENT.FOUND_ROWS if found_rows else 0,
                 autocommit=autocommit,
                 connect_timeout=DEADLINE_SECONDS,
