@@ -34,14 +34,15 @@ impl Managed {
         Self::of(options.collect::<Result<_>>()?, extra).await
     }
 
-    /// The same, wherever these members run.
+    /// The same, wherever these members run. `{node}` in a flag stands for each one's name.
     pub async fn of(mut all: Vec<NodeOptions>, extra: &[&str]) -> Result<Self> {
         for options in &mut all {
             let is_witness = options.id == "w" || options.role == "witness";
             let role = if is_witness { "witness" } else { "data" };
             options.role = role.to_owned();
             let words = ["--mode", "managed"].iter().chain(extra);
-            options.extra.splice(0..0, words.map(|&w| w.into()));
+            let words = words.map(|word| word.replace("{node}", &options.id));
+            options.extra.splice(0..0, words);
         }
         let known = all.clone();
         let mut nodes = Vec::new();

@@ -53,14 +53,15 @@ impl Node {
         let Some(front) = self.frontend.get() else {
             return;
         };
+        let server = MysqlServer::new(front.clone(), self.guards, self.config.mysql.clone());
+        let server = Arc::new(match self.databases.get() {
+            Some(databases) => server.with_databases(databases.clone(), self.tunnels.clone()),
+            None => server,
+        });
+        server.serve_tunnels();
         if sockets.port.is_none() && sockets.socket.is_none() {
             return;
         }
-        let server = MysqlServer::new(front.clone(), self.guards, self.config.mysql.clone());
-        let server = Arc::new(match self.databases.get() {
-            Some(databases) => server.with_databases(databases.clone()),
-            None => server,
-        });
         self.tasks
             .spawn("MySQL temporary tables", sweep(server.clone()));
         let serve = serve(server, sockets.port, sockets.socket, self.tasks.clone());

@@ -1,6 +1,6 @@
 //! Named databases through MySQL's protocol, and their running statements.
 
-mod connection;
+pub mod connection;
 
 use std::path::PathBuf;
 

@@ -19,6 +19,7 @@ use tokio::time::{Instant, Sleep};
 
 use super::MysqlServer;
 use super::counts::COUNTS;
+use super::crossing::{KILL, Visit};
 use super::error::ends_connection;
 use super::handshake::{Broken, Proof, Wire, client, note_denial};
 use super::prepared::given;
@@ -52,12 +53,16 @@ const WAIT_MAX: Duration = Duration::from_secs(30 * 365 * 86_400);
 /// See the module's head.
 pub struct Connection {
     server: Arc<MysqlServer>,
-    wire: Wire,
-    session: Session,
+    pub(super) wire: Wire,
+    pub(super) session: Session,
     /// The answer under construction.
-    packets: Packets,
+    pub(super) packets: Packets,
     /// A text may hold several statements.
-    takes_several: bool,
+    pub(super) takes_several: bool,
+    /// While its session is on another shard.
+    pub(super) visit: Option<Box<Visit>>,
+    /// The statements of the command's text before this place have run.
+    pub(super) resume_at: usize,
     /// For the proof of another user: what the greeting held, whether nobody else hears, and from where.
     came: (([u8; NONCE], bool), String),
 }
@@ -74,6 +79,8 @@ impl Connection {
             takes_several: client.can & tidegate_mysql_wire::login::can::MULTI_STATEMENTS != 0,
             session: Session::new(server.clone(), client),
             packets: Packets::default(),
+            visit: None,
+            resume_at: 0,
             came: ((nonce, is_secret), host),
             server,
             wire,
@@ -101,19 +108,26 @@ impl Connection {
         let mut late = pin!(tokio::time::sleep(Duration::ZERO));
         while served.is_ok() && !self.is_over() {
             self.wire.sequence = 0;
-            served = match self.is_asked(ended.as_mut(), late.as_mut()).await {
+            let is_asked = match self.is_asked_away(ended.as_mut()).await {
+                Some(is_asked) => is_asked,
+                None => self.is_asked(ended.as_mut(), late.as_mut()).await,
+            };
+            served = match is_asked {
                 true => self.serve().await,
                 false => Err(Broken::Gone),
             };
         }
         self.session.leave().await;
+        if let Some(visit) = self.visit.take() {
+            visit.close().await;
+        }
         if let Err(Broken::Told(refusal)) = served {
             self.wire.tell(&refusal).await.ok();
         }
     }
 
     /// The client has asked for its end, or it was killed.
-    fn is_over(&self) -> bool {
+    pub(super) fn is_over(&self) -> bool {
         self.session.is_released
             || self.session.has_lost_locks()
             || self.session.activity.is_terminated()
@@ -130,7 +144,7 @@ impl Connection {
     }
 
     /// Waits for the next command.
-    async fn is_asked(
+    pub(super) async fn is_asked(
         &mut self,
         mut ended: Pin<&mut impl Future<Output = ()>>,
         mut late: Pin<&mut Sleep>,
@@ -157,8 +171,8 @@ impl Connection {
         }
     }
 
-    /// Reads one command and answers it.
-    async fn serve(&mut self) -> Result<(), Broken> {
+    /// Reads a packet, with the memory that it takes.
+    pub(super) async fn read(&mut self, max: usize) -> Result<(Vec<u8>, Vec<Held>), Broken> {
         let mut held: Vec<Held> = Vec::new();
         let bodies = &self.session.server.front.bodies;
         let reserve = |bytes: usize| {
@@ -170,9 +184,15 @@ impl Connection {
             }
             Ok(())
         };
-        let reading = self.wire.packet(self.server.config.packet_max, reserve);
+        let reading = self.wire.packet(max, reserve);
         let read = tokio::time::timeout(self.server.front.config.body_timeout, reading).await;
-        let packet = read.unwrap_or(Err(Broken::Gone))?;
+        Ok((read.unwrap_or(Err(Broken::Gone))?, held))
+    }
+
+    /// Reads one command and answers it.
+    async fn serve(&mut self) -> Result<(), Broken> {
+        let (packet, mut held) = self.read(self.server.config.packet_max).await?;
+        self.resume_at = 0;
         let command = Command::read(&packet);
         COUNTS.command(command.name());
         self.session.identify()?;
@@ -181,7 +201,20 @@ impl Connection {
             // From here on its statement counts it.
             held.clear();
         }
-        let done = self.command(command).await;
+        let mut done = match self.visit {
+            None => self.command(command).await,
+            Some(_) => Ok(()),
+        };
+        if self.visit.is_some() || self.session.selection.departure.is_some() {
+            done = Box::pin(self.forward(&packet)).await;
+        }
+        self.conclude(done)?;
+        self.flush().await
+    }
+
+    /// Ends a command. Its error becomes the answer, unless that ends the connection.
+    pub(super) fn conclude(&mut self, done: Result<(), Broken>) -> Result<(), Broken> {
+        self.session.selection.pass = None;
         self.session.prepared.give_back();
         // Of results that were not shown.
         drop(self.session.take_result_memory());
@@ -194,10 +227,10 @@ impl Connection {
             Err(broken) => return Err(broken),
             Ok(()) => {}
         }
-        self.flush().await
+        Ok(())
     }
 
-    async fn command(&mut self, command: Command<'_>) -> Result<(), Broken> {
+    pub(super) async fn command(&mut self, command: Command<'_>) -> Result<(), Broken> {
         if self.is_silent(&command) {
             return Ok(());
         }
@@ -211,7 +244,11 @@ impl Connection {
                     given = given.into_iter().map(sent_in_latin1).collect();
                 }
                 let home = self.session.prepared.home(id);
-                self.session.route(&statement, &given, Some(home)).await?;
+                let routed = self.session.route(&statement, &given, Some(home)).await;
+                if self.session.selection.departure.is_none() {
+                    self.session.prepared.reset(id)?;
+                }
+                routed?;
                 let text = statement.shape.as_bytes();
                 let answer = self.answer(text, &statement, &given).await??;
                 return self.show(answer, Form::Binary, false).await;
@@ -228,6 +265,7 @@ impl Connection {
                 Box::pin(self.session.choose(&String::from_utf8_lossy(name))).await?
             }
             Command::Kill(id) => {
+                self.session.require_entry(false)?;
                 let id = Value::Integer(id.into());
                 Box::pin(self.session.kill(&id, Scope::Session)).await?;
             }
@@ -312,10 +350,19 @@ impl Connection {
     ) -> Result<Result<Answer, MysqlError>, Broken> {
         check_dates(self.session.rules(), statement, given)?;
         let _memory = write_memory::reserve(statement, given)?;
+        let of_guest = self
+            .session
+            .is_guest()
+            .then(|| self.session.activity.clone());
         let gone = async {
-            if self.wire.begins().await {
-                // The peer is ahead of this node.
-                std::future::pending::<()>().await;
+            while self.wire.begins().await {
+                match &of_guest {
+                    Some(activity) if self.wire.take_ahead() == Some(KILL) => {
+                        activity.kill(Scope::Statement, None, "a client of its entry node");
+                    }
+                    // The peer is ahead of this node.
+                    _ => std::future::pending().await,
+                }
             }
         };
         let running = self.session.begin_statement(text, statement);
@@ -351,9 +398,10 @@ impl Connection {
     }
 
     async fn query(&mut self, text: &[u8]) -> Result<(), Broken> {
-        let mut at = 0;
+        let mut at = self.resume_at;
         loop {
             let start = at;
+            self.resume_at = at;
             let (statement, _held) = self.scan(text, &mut at)?;
             let has_more = !is_over(text, at);
             if has_more && !self.takes_several {
@@ -460,13 +508,21 @@ impl Connection {
         Ok(())
     }
 
-    /// Sends what is there. A client that reads slowly must not keep a database from being closed.
-    async fn flush(&mut self) -> Result<(), Broken> {
+    /// Sends what is there.
+    pub(super) async fn flush(&mut self) -> Result<(), Broken> {
         if self.packets.is_empty() {
             return Ok(());
         }
+        if self.session.is_guest() {
+            return Box::pin(self.send_frames(None)).await;
+        }
         let bytes = self.packets.leave();
-        let mut writing = pin!(self.wire.write(&bytes));
+        self.send(&bytes).await
+    }
+
+    /// A client that reads slowly must not keep a database from being closed.
+    pub(super) async fn send(&mut self, bytes: &[u8]) -> Result<(), Broken> {
+        let mut writing = pin!(self.wire.write(bytes));
         // Most answers fit into the socket's buffer, and need no timer.
         let first = std::future::poll_fn(|waker| Poll::Ready(writing.as_mut().poll(waker)));
         if let Poll::Ready(written) = first.await {

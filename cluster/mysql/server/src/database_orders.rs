@@ -14,6 +14,8 @@ use tidegate_mysql_wire::session_commands::syntax_error;
 use tidegate_mysql_wire::words::{Kind, each_word, words};
 
 use super::error::{nothing_to_drop, read_only, refusal, wrong_database_name};
+use super::routing::Found;
+use super::selection::remember;
 use super::session::Session;
 
 /// True for one of these statements.
@@ -77,6 +79,19 @@ impl Session {
             ),
             false => (self.drop_database(databases, &name).await, errors::BAD_DB),
         };
+        if done
+            .as_ref()
+            .err()
+            .is_none_or(|it| is_conditional && it.is(needless))
+        {
+            match creates {
+                true => remember(&mut self.selection.created, self.root.proper_name(&name)),
+                false => self
+                    .selection
+                    .used
+                    .retain(|it| !it.eq_ignore_ascii_case(&name)),
+            }
+        }
         let error = match done {
             Ok(()) => {
                 return Ok(Answer::Done {
@@ -104,7 +119,7 @@ impl Session {
         (options, given): (&str, &[Value]),
     ) -> Result<(), MysqlError> {
         // Applications say IF NOT EXISTS as they start, whatever their role.
-        match self.resolve(name).await {
+        match self.resolve_anew(name).await {
             Ok(_) => return Err(exists(name)),
             Err(error) if error.is(errors::BAD_DB) => self.require(name, Role::Schema)?,
             Err(error) => return Err(error),
@@ -133,11 +148,15 @@ impl Session {
             return Ok(());
         }
         let altered = async {
-            let server = self.resolve(name).await?;
-            self.move_to(server).await?;
-            self.planned(&alter(name), given).await
+            match self.resolve_anew(name).await? {
+                Found::At(route) => self.run_at(route, &alter(name)).await,
+                Found::Here(server) => {
+                    self.move_to(server).await?;
+                    self.planned(&alter(name), given).await.map(drop)
+                }
+            }
         };
-        altered.await.map(drop).map_err(|error| MysqlError {
+        altered.await.map_err(|error| MysqlError {
             message: format!(
                 "{} (the database was created without its options: run ALTER DATABASE)",
                 error.message

@@ -6,6 +6,8 @@ use tidegate_engine::Value;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_functions::errors::Code;
 use tidegate_mysql_functions::warnings::{Level, Warnings, shortened};
+use tidegate_mysql_wire::pack::Pack;
+use tidegate_mysql_wire::packet::Fields;
 use tidegate_mysql_wire::reply::Answer;
 use tidegate_mysql_wire::session_commands::{Asked, SessionCommand};
 use tidegate_mysql_wire::value::{ANY_TEXT, WHOLE, column};
@@ -107,5 +109,35 @@ impl Diagnostics {
         }
         let info = std::mem::take(&mut self.info).text(self.count);
         (self.count.try_into().unwrap_or(u16::MAX), info)
+    }
+}
+
+/// Between two statements.
+impl Pack for Diagnostics {
+    fn pack(&self, out: &mut Vec<u8>) {
+        let listed = self
+            .listed
+            .iter()
+            .map(|(level, number, message)| ((*level).to_owned(), (*number, message.clone())));
+        (Vec::from_iter(listed), (self.count, self.has_failed)).pack(out);
+    }
+
+    fn unpack(from: &mut Fields<'_>) -> Option<Self> {
+        let (listed, (count, has_failed)): (Vec<(String, _)>, _) = Pack::unpack(from)?;
+        let listed = listed.into_iter().map(|(level, (number, message))| {
+            Some((
+                ["Note", "Warning", "Error"]
+                    .into_iter()
+                    .find(|it| *it == level)?,
+                number,
+                message,
+            ))
+        });
+        Some(Self {
+            listed: listed.collect::<Option<_>>()?,
+            count,
+            has_failed,
+            ..Self::default()
+        })
     }
 }

@@ -6,15 +6,17 @@ use std::sync::{Arc, PoisonError};
 use tidegate_databases::{DEFAULT, Database, Databases, Id};
 use tidegate_engine::log::meta::ClusterId;
 use tidegate_engine::tenant::Tenant;
+use tidegate_tunnel::Tunnels;
 
 use super::{MysqlServer, Serves, sweep};
 
 impl MysqlServer {
     /// It serves named databases too, once they are enabled.
     #[doc(hidden)]
-    pub fn with_databases(self, databases: Arc<Databases>) -> Self {
+    pub fn with_databases(self, databases: Arc<Databases>, tunnels: Arc<Tunnels>) -> Self {
         Self {
             databases: Some(databases),
+            tunnels: Some(tunnels),
             ..self
         }
     }

@@ -21,6 +21,14 @@ pub fn ends_connection(refusal: &MysqlError) -> bool {
     refusal.is(errors::SERVER_SHUTDOWN) || refusal.is(errors::CON_COUNT)
 }
 
+/// An error that ends the connection.
+pub fn closing(why: &str) -> MysqlError {
+    MysqlError::of(
+        errors::SERVER_SHUTDOWN,
+        format!("Server shutdown in progress ({why})"),
+    )
+}
+
 /// True for an error after which the transaction is gone.
 pub fn ends_transaction(refusal: &MysqlError) -> bool {
     refusal.is(errors::LOCK_DEADLOCK)

@@ -87,6 +87,8 @@ pub enum Credential {
     Said(String),
     /// The hash of the client's token.
     Proven(Hash),
+    /// A node of another shard has it, and checks it.
+    Vouched(Who, Scope),
 }
 
 /// Proves who a client is: at the beginning of a connection, and again when it changes the user.
@@ -279,6 +281,7 @@ impl Credential {
     /// Who has it now.
     pub fn identify(&self, server: &MysqlServer) -> Result<(Who, Scope), MysqlError> {
         let known = match (server.guards.desk, self) {
+            (_, Self::Vouched(who, scope)) => return Ok((who.clone(), scope.clone())),
             (None, _) => return Ok((Who::ANYBODY, Scope::ALL)),
             (Some(authenticator), Self::Nothing) => authenticator.identify_scoped(None),
             (Some(authenticator), Self::Said(token)) => authenticator.identify_scoped(Some(token)),
@@ -293,7 +296,7 @@ impl Credential {
 
 impl Wire {
     /// Nothing was said yet.
-    fn new(link: Box<dyn Link>) -> Self {
+    pub fn new(link: Box<dyn Link>) -> Self {
         Self {
             link,
             sequence: 0,
@@ -336,6 +339,17 @@ impl Wire {
             };
         }
         self.ahead.is_some()
+    }
+
+    /// Takes the byte that [`Self::begins`] has waited for.
+    pub fn take_ahead(&mut self) -> Option<u8> {
+        self.ahead.take()
+    }
+
+    /// Says no more, and waits until the other side has closed.
+    pub async fn drain(&mut self) -> io::Result<u64> {
+        self.link.shutdown().await?;
+        tokio::io::copy(&mut self.link, &mut tokio::io::sink()).await
     }
 
     async fn login_packet(&mut self) -> Result<Vec<u8>, Broken> {

@@ -16,6 +16,8 @@
 //! | `step`, `outcome`, `written`, `found_rows`, `raised`, `diagnostics` | one step of a plan; the counts, ids and warnings of all steps; SHOW WARNINGS |
 //! | `mentions`, `routing`, `selection` | the databases that a statement names, and how its session gets there |
 //! | `directory`, `holding`, `database_orders` | a server for each database; keeping one open; CREATE and DROP DATABASE |
+//! | `sharding`, `packing` | when a session goes to another shard, and what goes along |
+//! | `crossing`, `forwarding`, `hosting` | what is said in a tunnel; the entry node's side; the owner's |
 //! | `processes` | PROCESSLIST, KILL and time limits |
 //! | `temporary` | temporary tables and their cleanup |
 //! | `error`, `duplicate`, `counts` | MySQL's error numbers and messages; metrics |
@@ -27,6 +29,7 @@
 
 mod connection;
 pub mod counts;
+mod crossing;
 mod database_orders;
 mod diagnostics;
 mod directory;
@@ -35,13 +38,16 @@ mod duplicate;
 mod error;
 mod explain;
 mod foreign_keys;
+mod forwarding;
 mod found_rows;
 mod handshake;
 mod holding;
+mod hosting;
 mod listener;
 mod locks;
 mod mentions;
 mod outcome;
+mod packing;
 mod planning;
 mod plans;
 mod prepared;
@@ -55,6 +61,7 @@ mod run;
 mod selection;
 mod session;
 mod set;
+mod sharding;
 mod shared_snapshots;
 mod sleep;
 mod step;
@@ -101,6 +108,7 @@ pub struct MysqlServer {
     started: Instant,
     serves: Serves,
     databases: Option<Arc<Databases>>,
+    tunnels: Option<Arc<tidegate_tunnel::Tunnels>>,
     /// The servers of named databases.
     named: Mutex<HashMap<Id, Weak<Self>>>,
     /// The one for sessions without a database.
@@ -131,6 +139,7 @@ impl MysqlServer {
             started: Instant::now(),
             serves: Serves::Default,
             databases: None,
+            tunnels: None,
             named: Mutex::default(),
             empty: OnceLock::new(),
             is_swept: AtomicBool::new(false),

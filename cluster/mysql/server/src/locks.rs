@@ -258,8 +258,10 @@ impl Session {
         let answer = match function {
             "is_free_lock" => Some(i64::from(answer.is_none())),
             "is_used_lock" if self.rows()?.holds_lock(&name) => Some(own),
-            // The primary's number for another session may be this node's number for this one.
-            "is_used_lock" if answer == Some(own) => Some(i64::from(u32::MAX)),
+            // The primary's number for another session may be this node's number for this one, or the entry node's for any.
+            "is_used_lock" if answer == Some(own) || (answer.is_some() && self.is_guest()) => {
+                Some(i64::from(u32::MAX))
+            }
             _ => answer,
         };
         Ok(answer.map_or(Value::Null, Value::Integer))

@@ -53,6 +53,8 @@ pub(super) struct Mentions {
     pub catalogue: bool,
     /// It lists databases.
     pub lists: bool,
+    /// It lists or kills sessions.
+    pub sessions: bool,
     /// It compares a schema column of the catalogue with the parameters at these places.
     pub compared: Vec<usize>,
     /// It asks for tablespaces, as `mysqldump` does for all its databases at once. None has any.
@@ -151,6 +153,7 @@ impl Mentions {
                 _ => {}
             }
         }
+        found.sessions = verb.is("KILL");
         found.tables(verb, &mut words);
         if found.reads_files {
             found.compared.clear();
@@ -174,6 +177,7 @@ impl Mentions {
             return;
         };
         self.lists = what.is(&["DATABASES", "SCHEMAS"]);
+        self.sessions = what.is(&["PROCESSLIST"]);
         let of_table = what.is(&["COLUMNS", "FIELDS", "INDEX", "INDEXES", "KEYS"]);
         let of_database = what.is(&["TABLES", "TABLE", "TRIGGERS", "EVENTS"]);
         match rest {
@@ -289,6 +293,7 @@ impl Mentions {
         match &path.parts[..] {
             [schema, table] if is_among(schema, SYSTEM_SCHEMAS) => {
                 self.reads_files |= is_among(table, &["FILES"]);
+                self.sessions |= is_among(table, &["PROCESSLIST"]);
                 self.lists |= is_among(table, &["SCHEMATA"]);
                 self.catalogue |= !is_among(table, &["SCHEMATA", "PROCESSLIST"]);
             }

@@ -10,6 +10,8 @@ use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_wire::command::{Types, parameters};
 use tidegate_mysql_wire::literals::{Slot, Statement};
+use tidegate_mysql_wire::pack::{Bytes, Pack};
+use tidegate_mysql_wire::packet::Fields;
 
 /// Most statements of one connection, and most bytes of their texts.
 const STATEMENTS_MAX: usize = 1_024;
@@ -167,20 +169,61 @@ impl Prepared {
         self.bytes -= one.forget_long();
     }
 
-    /// A statement with its parameters, to be run.
+    /// A statement with its parameters. [Reset](Self::reset) it once it is known to run on this node.
     pub fn run(&mut self, id: u32, sent: &[u8]) -> Result<(Statement, Vec<Value>), MysqlError> {
         let one = self.statements.get_mut(&id).ok_or_else(|| unknown(id))?;
         // Also of a run that is refused: a client may send the types only once.
         let values = parameters(sent, &mut one.types, &one.long);
-        self.bytes -= one.forget_long();
-        match one.refused.take() {
-            Some(refusal) => Err(refusal),
-            None => {
-                let values = values?;
+        match one.refused.take().map_or(values, Err) {
+            Err(refusal) => {
+                self.bytes -= one.forget_long();
+                Err(refusal)
+            }
+            Ok(values) => {
                 let exact = one.statement.with_bound_decimals(&one.types, &values);
                 Ok((exact.unwrap_or_else(|| one.statement.clone()), values))
             }
         }
+    }
+
+    /// What they take.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// For another node.
+    pub fn pack(&self, out: &mut Vec<u8>) {
+        (self.last, self.statements.len()).pack(out);
+        for (id, one) in &self.statements {
+            id.pack(out);
+            one.statement.pack(out);
+            one.home.pack(out);
+            one.types.pack(out);
+            one.refused.as_ref().map(|it| it.message.clone()).pack(out);
+            for long in &one.long {
+                long.clone().map(Bytes).pack(out);
+            }
+        }
+    }
+
+    /// Takes what was packed, if that fits.
+    pub fn unpack(&mut self, from: &mut Fields<'_>) -> Option<()> {
+        let (last, count) = <(u32, usize)>::unpack(from)?;
+        for _ in 0..count {
+            self.last = u32::unpack(from)?.checked_sub(1)?;
+            let id = self.add(Pack::unpack(from)?).ok()?;
+            let one = self.statements.get_mut(&id)?;
+            (one.home, one.types) = Pack::unpack(from)?;
+            one.refused =
+                Option::<String>::unpack(from)?.map(|it| MysqlError::of(errors::UNKNOWN_ERROR, it));
+            for long in &mut one.long {
+                *long = Option::<Bytes>::unpack(from)?.map(|it| it.0);
+            }
+            one.long_bytes = one.long.iter().flatten().map(Vec::len).sum();
+            self.bytes += one.long_bytes;
+        }
+        self.last = last;
+        self.memory.resize(self.bytes).then_some(())
     }
 
     /// Gives back the memory of what was forgotten. Call it after each command: long data counts while it runs.

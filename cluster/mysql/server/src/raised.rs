@@ -96,6 +96,9 @@ impl Session {
                 report::set_row(outline.row_of(*at));
             }
             match ProcessList::is_asked_by(parameter) {
+                true if self.is_guest() => Err(MysqlError::unsupported(
+                    "this use of PROCESSLIST through another shard",
+                )),
                 true => Ok(self.process_list(true).json()),
                 false => parameter.value(given, moment),
             }

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use tidegate_access::auth::Role;
+use tidegate_databases::shards::Route;
 use tidegate_databases::{DEFAULT, Name};
 use tidegate_engine::Value;
 use tidegate_front::seats::Seats;
@@ -18,12 +19,21 @@ use tidegate_mysql_wire::words::each_word;
 
 use super::MysqlServer;
 use super::database_orders::is_order;
-use super::error::{ends_transaction, no_database, unknown_database, wrong_database_name};
+use super::error::{
+    ends_connection, ends_transaction, no_database, unknown_database, wrong_database_name,
+};
 use super::mentions::{Mentions, reads_database_variable};
+use super::selection::{Departure, remember};
 use super::session::Session;
 use super::transaction::Lost;
 
 static SEATS: Seats = Seats::new();
+
+/// Where a database is.
+pub(super) enum Found {
+    Here(Arc<MysqlServer>),
+    At(Route),
+}
 
 impl Session {
     /// Asks again who the client is, before each command.
@@ -42,7 +52,7 @@ impl Session {
         Ok(())
     }
 
-    /// USE. The database is not opened.
+    /// USE. The database is not opened, and the session goes to another shard only with its next statement.
     pub async fn choose(&mut self, name: &str) -> Result<(), MysqlError> {
         let only = &self.root.config.database;
         if self.root.enabled().is_none() && name != only {
@@ -51,14 +61,35 @@ impl Session {
             );
             return Err(MysqlError::of(errors::BAD_DB, message));
         }
-        let server = self.resolve(name).await?;
+        self.leave_foreign();
+        let found = self.resolve_anew(name).await?;
+        let server = match &found {
+            Found::Here(server) => server.clone(),
+            Found::At(_) => self.root.without_database(),
+        };
         // At once: `mysqldump` takes a failed SHOW TABLES for an empty database.
-        if server.name() != self.server.name() {
-            self.check_movable(&server)?;
-        }
-        self.database = Some(spelling(&server, Some(name)).to_owned());
+        self.bind_to(name, &found).await?;
+        self.database = Some(match self.root.proper_name(name) {
+            DEFAULT => spelling(&self.root, Some(name)).to_owned(),
+            _ => name.to_ascii_lowercase(),
+        });
         if !self.is_pinned() {
             self.enter(server);
+        }
+        Ok(())
+    }
+
+    /// Notes that it selects or uses a database, if it may.
+    async fn bind_to(&mut self, name: &str, found: &Found) -> Result<(), MysqlError> {
+        let route = match found {
+            Found::At(route) => self.check_unanchored(name).map(|()| Some(route))?,
+            Found::Here(server) if server.name() == self.server.name() => None,
+            Found::Here(server) => self.check_movable(server).map(|()| None)?,
+        };
+        let name = self.root.proper_name(name);
+        if self.selection.used.last().is_none_or(|it| it != name) {
+            Box::pin(self.check_shard(name, route)).await?;
+            remember(&mut self.selection.used, name);
         }
         Ok(())
     }
@@ -83,17 +114,26 @@ impl Session {
             return Ok(());
         }
         let home = home.unwrap_or_else(|| self.home());
-        Box::pin(self.route_from(statement, given, home)).await
+        let routed = Box::pin(self.route_from(statement, given, home.as_deref())).await;
+        // A move may have ended while it waited for its database.
+        if routed.as_ref().is_err_and(ends_connection)
+            && self.selection.departure.is_none()
+            && self.is_in_foreign()
+        {
+            return Box::pin(self.route_from(statement, given, home.as_deref())).await;
+        }
+        routed
     }
 
     async fn route_from(
         &mut self,
         statement: &Statement,
         given: &[Value],
-        home: Option<String>,
+        home: Option<&str>,
     ) -> Result<(), MysqlError> {
         let verb = each_word(&statement.shape).next();
         let is = |any: &[&str]| verb.is_some_and(|verb| any.iter().any(|it| verb.is(it)));
+        self.leave_foreign();
         if self.is_pinned() {
             match self.hold().await {
                 Err(refusal) if refusal.is(errors::BAD_DB) => self.abandon(),
@@ -115,9 +155,10 @@ impl Session {
             is(&["SAVEPOINT"]) && (self.transaction.unbound.is_some() || !self.is_pinned());
         mentions.catalogue |= reads_database_variable(statement);
         let binds = mentions.selected || !mentions.named.is_empty();
-        let name = self
-            .target(&mentions, (statement, given), home.as_deref())
-            .await?;
+        if mentions.sessions {
+            self.require_entry(binds || mentions.catalogue)?;
+        }
+        let name = self.target(&mentions, (statement, given), home).await?;
         let is_there = name.as_deref().map(|it| self.root.proper_name(it)) == self.server.name();
         // BEGIN commits what is open, and should not then wait for its turn in a database that the client has left.
         if is(&["BEGIN", "START"])
@@ -128,43 +169,73 @@ impl Session {
             self.commit_open().await?;
         }
         if !self.is_pinned() || (!is_there && (binds || mentions.catalogue)) {
-            let found = match &name {
-                Some(name) => self.resolve(name).await,
-                None => Ok(self.root.without_database()),
-            };
-            let server = match found {
-                Err(refusal)
-                    if !binds
-                        && matches!(refusal.code(), errors::BAD_DB | errors::DBACCESS_DENIED) =>
-                {
-                    self.root.without_database()
-                }
-                found => found?,
-            };
+            let server = self.server_for(name.as_deref(), &mentions, binds).await?;
             self.move_to(server).await?;
             if self.dropped_locks {
                 self.rows()?;
             }
         }
         if binds {
+            remember(
+                &mut self.selection.used,
+                self.server.name().unwrap_or(DEFAULT),
+            );
             (self.selection.is_unbound, self.transaction.unbound) = (false, None);
         }
         if binds || is(&["BEGIN", "START"]) {
             self.hold_if_needed().await?;
         }
         let all = match mentions.lists {
-            true => Some(self.visible_names().await),
+            true => Some(Box::pin(self.visible_names()).await?),
             false => None,
         };
         let own = spelling(&self.server, name.as_deref());
-        if all.is_some() || own != self.server.config.database || home.as_deref() != Some(own) {
+        if all.is_some() || own != self.server.config.database || home != Some(own) {
             self.selection.surroundings = Some(Arc::new(Surroundings {
                 own: own.to_owned(),
-                selected: home,
+                selected: home.map(str::to_owned),
                 all,
             }));
         }
         Ok(())
+    }
+
+    /// The server for a statement about this database, unless that has to run on another shard.
+    async fn server_for(
+        &mut self,
+        name: Option<&str>,
+        mentions: &Mentions,
+        binds: bool,
+    ) -> Result<Arc<MysqlServer>, MysqlError> {
+        let needs_it = binds || mentions.catalogue || !mentions.compared.is_empty();
+        // What a client says before it selects a database must not depend on the first shard.
+        let stays = !needs_it
+            && ((self.database.is_none() && !self.root.has_default())
+                || (mentions.sessions && self.root.sharded().is_some()));
+        let Some(name) = name.filter(|_| !stays) else {
+            return Ok(self.root.without_database());
+        };
+        let found = match self.resolve(name).await {
+            Err(refusal)
+                if !binds && matches!(refusal.code(), errors::BAD_DB | errors::DBACCESS_DENIED) =>
+            {
+                return Ok(self.root.without_database());
+            }
+            found => found?,
+        };
+        if binds {
+            self.bind_to(name, &found).await?;
+        }
+        match found {
+            Found::Here(server) => Ok(server),
+            Found::At(route) => {
+                self.check_unanchored(name)?;
+                Err(self.depart(Departure::To(
+                    route,
+                    self.root.proper_name(name).to_ascii_lowercase(),
+                )))
+            }
+        }
     }
 
     /// The one database that a statement is about.
@@ -180,19 +251,12 @@ impl Session {
         }
         let asks_for_one = mentions.lists && mentions.compared.len() == 1 && names.is_empty();
         if (mentions.catalogue || asks_for_one) && !mentions.compared.is_empty() {
-            let (values, visible) = (
-                self.values(statement, given).unwrap_or_default(),
-                self.visible_names().await,
-            );
+            let values = self.values(statement, given).unwrap_or_default();
             let compared = mentions
                 .compared
                 .iter()
                 .filter_map(|at| values.get(*at)?.as_text());
-            names.extend(
-                compared
-                    .filter_map(|name| visible.iter().find(|it| it.eq_ignore_ascii_case(name)))
-                    .cloned(),
-            );
+            names.extend(Box::pin(self.visible_among(compared.collect())).await?);
         }
         let Some(first) = names.first() else {
             return Ok(home.map(str::to_owned));
@@ -203,8 +267,8 @@ impl Session {
         else {
             return Ok(Some(first.clone()));
         };
-        self.resolve(first).await?;
-        self.resolve(second).await?;
+        self.resolve_anew(first).await?;
+        self.resolve_anew(second).await?;
         Err(MysqlError::unsupported(&format!(
             "two databases in one statement (`{first}` and `{second}`)"
         )))
@@ -223,12 +287,24 @@ impl Session {
         Err(MysqlError::of(errors::DBACCESS_DENIED, message))
     }
 
+    /// [`Self::resolve`], without trust in where a database was last found.
+    pub(super) async fn resolve_anew(&mut self, name: &str) -> Result<Found, MysqlError> {
+        let before = std::mem::replace(&mut self.selection.doubts_routes, true);
+        let found = Box::pin(self.resolve(name)).await;
+        self.selection.doubts_routes = before;
+        found
+    }
+
     /// Rights are checked before existence.
-    pub(super) async fn resolve(&mut self, name: &str) -> Result<Arc<MysqlServer>, MysqlError> {
+    async fn resolve(&mut self, name: &str) -> Result<Found, MysqlError> {
         self.require(name, Role::Read)?;
         let root = self.root.clone();
         if root.proper_name(name) == DEFAULT {
-            return Ok(root);
+            let route = match root.sharded() {
+                Some(databases) => Box::pin(self.locate(databases, None)).await?,
+                None => None,
+            };
+            return Ok(route.map_or(Found::Here(root), Found::At));
         }
         let databases = root.enabled().ok_or_else(|| unknown_database(name))?;
         let parsed = Name::parse(name).map_err(|error| {
@@ -237,8 +313,24 @@ impl Session {
                 false => wrong_database_name(name, &error),
             }
         })?;
-        let found = self.meanwhile(databases.find(&parsed)).await;
-        let database = found.map_err(|error| super::error::refusal(&error, name))?;
+        let mut may_have_left = true;
+        let found = loop {
+            if root.sharded().is_some()
+                && let Some(route) = Box::pin(self.locate(databases, Some(&parsed))).await?
+            {
+                break Found::At(route);
+            }
+            match self.meanwhile(databases.find(&parsed)).await {
+                Ok(database) if self.server.id() == Some(database.id) => {
+                    break Found::Here(self.server.clone());
+                }
+                Ok(database) => break Found::Here(root.of(parsed.as_str(), database)),
+                Err(error) if error.retryable && may_have_left && root.sharded().is_some() => {
+                    may_have_left = false
+                }
+                Err(error) => return Err(super::error::refusal(&error, name)),
+            }
+        };
         let max = root.config.connections_max;
         if !self.selection.seat.take(&SEATS, parsed.as_str(), max) {
             let message = format!(
@@ -246,17 +338,37 @@ impl Session {
             );
             return Err(MysqlError::of(errors::CON_COUNT, message));
         }
-        Ok(match self.server.id() == Some(database.id) {
-            true => self.server.clone(),
-            false => root.of(parsed.as_str(), database),
-        })
+        Ok(found)
     }
 
-    /// The databases that the token may use. Without a primary, as far as this node knows.
-    async fn visible_names(&mut self) -> Vec<String> {
+    /// Those of these databases that the token may use. It needs only their shards.
+    async fn visible_among(&mut self, mut names: Vec<&str>) -> Result<Vec<String>, MysqlError> {
+        if self.root.sharded().is_none() {
+            let visible = self.visible_names().await?;
+            return Ok(names
+                .iter()
+                .filter_map(|name| visible.iter().find(|it| it.eq_ignore_ascii_case(name)))
+                .cloned()
+                .collect());
+        }
+        names.dedup();
+        let mut visible = Vec::new();
+        for name in names {
+            if self.is_visible(name).await? {
+                visible.push(name.to_ascii_lowercase());
+            }
+        }
+        Ok(visible)
+    }
+
+    /// The databases that the token may use. Without shards and a primary, as far as this node knows.
+    async fn visible_names(&mut self) -> Result<Vec<String>, MysqlError> {
         const REFRESH_MAX: std::time::Duration = std::time::Duration::from_millis(500);
         let mut names = Vec::new();
-        if let Some(databases) = self.root.enabled() {
+        if let Some(databases) = self.root.sharded().cloned() {
+            names = self.names_everywhere(&databases).await?;
+        }
+        if let Some(databases) = self.root.enabled().filter(|it| it.shard().is_none()) {
             tokio::time::timeout(REFRESH_MAX, databases.refresh())
                 .await
                 .ok();
@@ -270,14 +382,14 @@ impl Session {
                 .then(|| self.root.default_name().to_owned()),
         );
         names.sort();
-        names
+        Ok(names)
     }
 
     pub(super) fn holds_any_lock(&self) -> bool {
         self.holds_locks() || self.read_lock.is_some() || self.is_locked
     }
 
-    fn is_pinned(&self) -> bool {
+    pub(super) fn is_pinned(&self) -> bool {
         self.is_in_transaction() || self.holds_any_lock()
     }
 

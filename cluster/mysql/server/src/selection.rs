@@ -4,10 +4,22 @@ use std::sync::Arc;
 
 use tidegate_access::auth::{Role, Scope};
 use tidegate_databases::Id;
+use tidegate_databases::shards::{Pass, Route};
 use tidegate_engine::Seq;
 use tidegate_front::seats::Seat;
 use tidegate_mysql_dialect::Surroundings;
 use tidegate_node::mounted::InUse;
+
+/// A session remembers so many of the databases that it has used, and of those that it has created.
+const REMEMBERED_MAX: usize = 64;
+
+/// Where the next statement has to run.
+pub(super) enum Departure {
+    /// On the shard of the database with this name.
+    To(Route, String),
+    /// On the entry node.
+    Back,
+}
 
 /// See the module's head.
 pub(super) struct Selection {
@@ -27,6 +39,15 @@ pub(super) struct Selection {
     pub awaited: Vec<(Option<Id>, Seq)>,
     /// Its part in the connections of a named database.
     pub seat: Seat,
+    /// Has a move wait for the running statement.
+    pub pass: Option<Pass>,
+    pub departure: Option<Departure>,
+    /// Where a database was last found may be outdated.
+    pub doubts_routes: bool,
+    /// It stays in the shard of the last of these, but follows each of them anywhere.
+    pub used: Vec<String>,
+    /// It may use these on any shard.
+    pub created: Vec<String>,
 }
 
 impl Selection {
@@ -40,11 +61,25 @@ impl Selection {
             surroundings: None,
             awaited: Vec::new(),
             seat: Seat::default(),
+            pass: None,
+            departure: None,
+            doubts_routes: false,
+            used: Vec::new(),
+            created: Vec::new(),
         }
     }
 
     /// What the token may do in a database.
     pub fn role_in(&self, name: &str) -> Option<Role> {
         self.scope.role_in(name, self.role)
+    }
+}
+
+/// Makes a name the last of a list.
+pub(super) fn remember(names: &mut Vec<String>, name: &str) {
+    if !names.last().is_some_and(|it| it.eq_ignore_ascii_case(name)) {
+        names.retain(|it| !it.eq_ignore_ascii_case(name));
+        names.push(name.to_ascii_lowercase());
+        names.drain(..names.len().saturating_sub(REMEMBERED_MAX));
     }
 }

@@ -131,7 +131,11 @@ impl Session {
 
     /// A fresh one.
     pub fn new(server: Arc<MysqlServer>, client: Client) -> Self {
-        let activity = Activity::with_id(client.listed(), client.connection);
+        let id = match client.credential {
+            Credential::Vouched(..) => tidegate_engine::activity::next_id(),
+            _ => client.connection,
+        };
+        let activity = Activity::with_id(client.listed(), id);
         Self::with_activity(server, client, activity)
     }
 
@@ -444,6 +448,12 @@ impl Session {
             return Err(MysqlError::of(errors::SERVER_SHUTDOWN, message));
         }
         if self.rows.is_none() {
+            // A new member may have learnt of its shard since the statement was routed.
+            if Arc::ptr_eq(&self.server, &self.root) && !self.root.has_default() {
+                return Err(error::closing(
+                    "this node has joined a shard: connect again",
+                ));
+            }
             let opened = self.server.front.open_session(&self.client.who);
             let mut rows = opened.map_err(|error| self.refusal(&error))?;
             let state = SessionState {

@@ -10,6 +10,8 @@ use tidegate_front::retained::Retained;
 use tidegate_mysql_dialect::MysqlError;
 use tidegate_mysql_schema::grammar::DECIMAL_VARIABLE;
 use tidegate_mysql_wire::literals::{Slot, Statement, variable_key};
+use tidegate_mysql_wire::pack::Pack;
+use tidegate_mysql_wire::packet::Fields;
 
 /// Most variables of one session, and most bytes of one value.
 const COUNT_MAX: usize = 1_000;
@@ -25,6 +27,8 @@ pub struct UserValue {
     /// Of a DECIMAL, whose scale and further digits a double does not keep.
     pub digits: Option<String>,
 }
+
+tidegate_mysql_wire::pack_fields!(UserValue: value, digits);
 
 impl From<Value> for UserValue {
     fn from(value: Value) -> Self {
@@ -85,6 +89,33 @@ impl UserVariables {
             bytes: 0,
             memory,
         }
+    }
+
+    /// What they take.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// For another node.
+    pub fn pack(&self, out: &mut Vec<u8>) {
+        self.values.len().pack(out);
+        for (name, value) in &self.values {
+            name.pack(out);
+            value.pack(out);
+        }
+    }
+
+    /// Takes what was packed, if that fits.
+    pub fn unpack(&mut self, from: &mut Fields<'_>) -> Option<()> {
+        self.values = Vec::<(String, UserValue)>::unpack(from)?
+            .into_iter()
+            .collect();
+        self.bytes = self
+            .values
+            .iter()
+            .map(|(name, value)| value.bytes(name))
+            .sum();
+        self.memory.resize(self.bytes).then_some(())
     }
 
     /// NULL for one that was never set.

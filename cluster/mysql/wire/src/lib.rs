@@ -6,6 +6,7 @@
 //! | [`literals`], `scanner`, `constants`, `numbers`, [`words`], [`bulk`] | a client's text: one statement after the other, its values as parameters |
 //! | [`sql_mode`], [`charsets`] | the settings that change how that text is read |
 //! | [`session_commands`], `control`, [`variables`] | statements that the session answers itself |
+//! | [`pack`] | the parts of a session as bytes |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
@@ -20,6 +21,7 @@ pub mod fuzzing;
 pub mod literals;
 pub mod login;
 mod numbers;
+pub mod pack;
 pub mod packet;
 pub mod reply;
 mod scanner;

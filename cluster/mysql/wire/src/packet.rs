@@ -127,6 +127,11 @@ impl Packets {
         self.bytes.len()
     }
 
+    /// The number of the next one.
+    pub fn sequence(&self) -> u8 {
+        self.sequence
+    }
+
     /// True when all have left.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()

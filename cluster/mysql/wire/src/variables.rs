@@ -291,6 +291,25 @@ impl Variables {
         &self.system
     }
 
+    /// Those that a session can set, as far as they differ from their built-in values.
+    pub fn settings(&self) -> Vec<(String, String)> {
+        let all = self.system.iter().zip(KNOWN);
+        let set = all.filter(|((_, value), (_, usual, rule))| {
+            !matches!(rule, Rule::Fact | Rule::FixedSwitch) && value != usual
+        });
+        set.map(|(it, _)| it.clone()).collect()
+    }
+
+    /// Replaces its [settings](Self::settings).
+    pub fn restore(&mut self, settings: Vec<(String, String)>) -> Result<(), MysqlError> {
+        for (name, _) in self.settings() {
+            self.set(&name, None)?;
+        }
+        settings
+            .into_iter()
+            .try_for_each(|(name, value)| self.set(&name, Some(&value.into())))
+    }
+
     /// The same as SHOW VARIABLES prints them: a switch is ON or OFF.
     pub fn shown(&self) -> Vec<(String, String)> {
         let shown = self

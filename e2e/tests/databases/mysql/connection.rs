@@ -51,9 +51,22 @@ impl Connection {
     }
 
     pub async fn command(&mut self, kind: u8, body: &[u8]) -> Result<String> {
-        self.sequence = 0;
-        self.write(&[&[kind], body].concat()).await?;
+        self.send(kind, body).await?;
         self.answer().await
+    }
+
+    /// A command that is not answered.
+    pub async fn send(&mut self, kind: u8, body: &[u8]) -> Result<()> {
+        self.sequence = 0;
+        self.write(&[&[kind], body].concat()).await
+    }
+
+    /// Of a statement with parameters and without columns.
+    pub async fn prepare(&mut self, sql: &str) -> Result<()> {
+        let answer = self.command(22, sql.as_bytes()).await?;
+        ensure!(answer.is_empty(), "{sql}: {answer}");
+        while self.read().await?[0] != 0xfe {}
+        Ok(())
     }
 
     async fn answer(&mut self) -> Result<String> {

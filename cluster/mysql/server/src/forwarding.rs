@@ -1,0 +1,273 @@
+//! The entry node's side of a connection whose session is on another shard.
+//!
+//! It still reads each command and checks the token. An owner never passes a session on: it gives it back, and the entry
+//! node routes the rest of the command. Only what an owner has given back is sent again.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidegate_access::auth::{Principal, Who};
+use tidegate_databases::DEFAULT;
+use tidegate_databases::shards::Route;
+use tidegate_engine::activity::{Dialect, Outcome};
+use tidegate_engine::log::meta::ClusterId;
+use tidegate_engine::tenant::Tenant;
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
+use tidegate_mysql_wire::command::Command;
+use tidegate_mysql_wire::pack::FORMAT;
+use tidegate_mysql_wire::packet::{HEAD, Packets};
+use tidegate_tunnel::Protocol;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::connection::Connection;
+use super::crossing::{Frame, Head, State, Visit};
+use super::error::{closing, ends_connection};
+use super::handshake::Broken;
+use super::selection::Departure;
+use super::session::Session;
+
+/// A statement looks so long for a node that takes it.
+const SEARCH_MAX: Duration = Duration::from_secs(10);
+const PAUSE_STEP: Duration = Duration::from_millis(5);
+/// How soon a kill is passed on.
+const KILL_CHECK_EVERY: Duration = Duration::from_millis(20);
+/// How soon an idle connection ends with its token.
+const TOKEN_CHECK_EVERY: Duration = Duration::from_secs(1);
+/// The entry node's statistics count all forwarded commands as this.
+const SHAPE: &str = "EXECUTE";
+
+impl Connection {
+    /// Carries out a command of a session that is on another shard, or has to go there.
+    pub(super) async fn forward(&mut self, packet: &[u8]) -> Result<(), Broken> {
+        let (mut until, mut pause, mut reached) = (Instant::now() + SEARCH_MAX, Duration::ZERO, 0);
+        loop {
+            let mut state = None;
+            if let Some(Departure::To(route, name)) = self.session.selection.departure.take() {
+                match self.session.visit(route).await {
+                    Ok(visit) => {
+                        (state, self.visit) = (Some(self.pack()), Some(Box::new(visit)));
+                        self.session.vacate().await;
+                        self.session.list_in(&name);
+                    }
+                    Err(error) if ends_connection(&error) && Instant::now() < until => {}
+                    Err(error) => return Err(error.into()),
+                }
+            }
+            if let Some(mut visit) = self.visit.take() {
+                if matches!(
+                    Command::read(packet),
+                    Command::Quit | Command::ChangeUser(_)
+                ) {
+                    visit.close().await;
+                } else if let Some(back) = self.relay(&mut visit, state, packet).await? {
+                    self.unpack(back).await?;
+                } else {
+                    self.visit = Some(visit);
+                    return Ok(());
+                }
+            }
+            if !pause.is_zero() {
+                self.session.meanwhile(sleep(pause)).await;
+            }
+            self.session.selection.doubts_routes = true;
+            let done = Box::pin(self.command(Command::read(packet))).await;
+            self.session.selection.doubts_routes = false;
+            if self.session.selection.departure.is_none() {
+                return done;
+            }
+            pause += PAUSE_STEP;
+            if self.resume_at > reached {
+                (until, pause, reached) =
+                    (Instant::now() + SEARCH_MAX, Duration::ZERO, self.resume_at);
+            } else if Instant::now() > until {
+                return Err(
+                    closing("no shard takes this statement at the moment. It was not run").into(),
+                );
+            }
+        }
+    }
+
+    /// Sends a command, and passes its answer on. Gives the session if that comes back. An error ends the connection.
+    async fn relay(
+        &mut self,
+        visit: &mut Visit,
+        state: Option<State>,
+        packet: &[u8],
+    ) -> Result<Option<State>, Broken> {
+        self.flush().await?;
+        self.wire.sequence = self.packets.sequence();
+        let (text, mut may_tell) = match Command::read(packet) {
+            Command::Query(text) | Command::Prepare(text) => (text, true),
+            other => (
+                SHAPE.as_bytes(),
+                !matches!(other, Command::Close(_) | Command::LongData { .. }),
+            ),
+        };
+        if visit.principal != self.session.principal() {
+            let message = "Access denied (this token has changed: connect again)";
+            self.wire
+                .tell(&MysqlError::of(errors::ACCESS_DENIED, message))
+                .await?;
+            return Err(Broken::Gone);
+        }
+        let mut running = self
+            .session
+            .activity
+            .begin_as(text, (SHAPE, Dialect::Mysql), &|_| true);
+        running.set_slow_threshold(Duration::MAX);
+        visit
+            .send(((self.resume_at, self.wire.sequence), state), packet)
+            .await;
+        let (mut outcome, mut is_ahead, mut check) =
+            (Outcome::Rows(0), false, Instant::now() + KILL_CHECK_EVERY);
+        loop {
+            let frame = tokio::select! {
+                frame = visit.next() => frame,
+                begins = self.wire.begins(), if !is_ahead => {
+                    is_ahead = begins.then_some(true).ok_or(Broken::Gone)?;
+                    continue;
+                }
+                () = sleep_until(check), if outcome != Outcome::Killed => {
+                    check = Instant::now() + KILL_CHECK_EVERY;
+                    if self.session.activity.must_stop() && visit.kill().await.is_ok() {
+                        outcome = Outcome::Killed;
+                    }
+                    continue;
+                }
+            };
+            match frame {
+                Some(Frame::Data(bytes)) => {
+                    may_tell = false;
+                    self.send(&bytes.0).await?;
+                }
+                Some(Frame::Done(done)) => {
+                    running.end(outcome, done.in_transaction);
+                    visit.note(done);
+                    return Ok(None);
+                }
+                Some(Frame::Back(state, progress)) => {
+                    running.end(outcome, false);
+                    if let Some((at, sequence)) = progress {
+                        (self.resume_at, self.wire.sequence, self.packets) =
+                            (at, sequence, Packets::from(sequence));
+                    }
+                    return Ok(Some(state));
+                }
+                None if may_tell => {
+                    self.wire.tell(&unknown_outcome(&visit.route)).await?;
+                    return Err(Broken::Gone);
+                }
+                Some(Frame::End) | None => return Err(Broken::Gone),
+            }
+        }
+    }
+
+    /// Waits for the next command while the session is on another shard. `None` once it is here.
+    pub(super) async fn is_asked_away(
+        &mut self,
+        mut ended: Pin<&mut impl Future<Output = ()>>,
+    ) -> Option<bool> {
+        let visit = self.visit.as_mut()?;
+        let frame = loop {
+            tokio::select! {
+                biased;
+                () = &mut ended => return Some(false),
+                frame = visit.next() => break frame,
+                begins = self.wire.begins() => return Some(begins),
+                () = sleep(TOKEN_CHECK_EVERY) => {
+                    if self.session.identify().is_err() || visit.principal != self.session.principal() {
+                        return Some(false);
+                    }
+                }
+            }
+        };
+        let state = match (frame, self.visit.take()?.into_copy()) {
+            (Some(Frame::Back(state, _)), _) | (None, Some(state)) => state,
+            _ => return Some(false),
+        };
+        Box::pin(self.unpack(state)).await.is_err().then_some(false)
+    }
+}
+
+impl Session {
+    fn principal(&self) -> Principal {
+        let who = Who {
+            role: self.selection.role,
+            ..self.client.who.clone()
+        };
+        Principal::new(
+            &who,
+            self.selection.scope.clone(),
+            self.client.listed().address,
+        )
+    }
+
+    /// Opens a session for its client on another shard.
+    async fn visit(&mut self, route: Route) -> Result<Visit, MysqlError> {
+        let root = self.root.clone();
+        let (databases, tunnels) = root
+            .enabled()
+            .zip(root.tunnels.as_ref())
+            .ok_or_else(|| MysqlError::unsupported("shards"))?;
+        let head = Head {
+            format: FORMAT,
+            principal: self.principal(),
+            user: self.client.user.clone(),
+            can: self.client.can,
+            connection: self.client.connection,
+        };
+        let bytes = serde_json::to_vec(&head).expect("it has no map");
+        match self
+            .meanwhile(tunnels.open(&route, Protocol::Mysql, bytes))
+            .await
+        {
+            Ok(tunnel) => Ok(Visit::new(route, head.principal, tunnel)),
+            Err(error) => {
+                databases.distrust(&route);
+                Err(self.refusal(&error))
+            }
+        }
+    }
+
+    /// Lists it under a database of another shard. That decides who may see and kill it.
+    fn list_in(&self, name: &str) {
+        let tenant = Tenant::new(ClusterId::from_bytes([0xff; 16]), Default::default());
+        tenant.set_name(name);
+        self.activity
+            .set_database((name != DEFAULT).then(|| Arc::new(tenant)));
+        let mut listed = self.client.listed();
+        listed.rights = self.selection.role.rights();
+        self.activity.set_client(listed);
+    }
+
+    /// Runs a statement without rows in a fresh session on another shard.
+    pub(super) async fn run_at(&mut self, route: Route, sql: &str) -> Result<(), MysqlError> {
+        const QUERY: &[u8] = &[3];
+        let mut visit = self.visit(route).await?;
+        visit
+            .send(((0, 1), None), &[QUERY, sql.as_bytes()].concat())
+            .await;
+        let Some(Frame::Data(answer)) = self.meanwhile(visit.next()).await else {
+            return Err(unknown_outcome(&visit.route));
+        };
+        visit.close().await;
+        match answer.0.get(HEAD..) {
+            // Its number and its state come first.
+            Some([0xff, error @ ..]) => Err(MysqlError::of(
+                errors::UNKNOWN_ERROR,
+                String::from_utf8_lossy(error.get(8..).unwrap_or_default()),
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn unknown_outcome(route: &Route) -> MysqlError {
+    let message = format!(
+        "indeterminate: the connection to shard {} was lost, and this statement may or may not have taken effect",
+        route.shard
+    );
+    MysqlError::of(errors::UNKNOWN_ERROR, message)
+}

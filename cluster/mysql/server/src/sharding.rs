@@ -1,0 +1,216 @@
+//! Which shard has a session's database, and whether the session may go there.
+//!
+//! A session leaves before a statement begins: routing fails with a [`Departure`] noted, and its connection acts on that.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use tidegate_databases::catalog::State;
+use tidegate_databases::shards::{Location, Route};
+use tidegate_databases::{Databases, Name};
+use tidegate_mysql_dialect::MysqlError;
+use tidegate_mysql_functions::errors;
+
+use super::error::{closing, refusal};
+use super::handshake::Credential;
+use super::selection::Departure;
+use super::session::Session;
+use super::{MysqlServer, Serves};
+
+impl MysqlServer {
+    /// Its databases, if there are shards or may be.
+    pub(super) fn sharded(&self) -> Option<&Arc<Databases>> {
+        self.enabled()
+            .filter(|it| it.shard().is_some() || !it.knows_shard())
+    }
+
+    /// False where `default` is the first shard's, or may be.
+    pub(super) fn has_default(&self) -> bool {
+        self.enabled()
+            .is_none_or(|it| it.knows_shard() && !it.is_later_shard())
+    }
+}
+
+impl Session {
+    /// Its client is connected to a node of another shard.
+    pub(super) fn is_guest(&self) -> bool {
+        matches!(self.client.credential, Credential::Vouched(..))
+    }
+
+    /// The way to a database, unless that is on this shard. Waits through the end of a move.
+    pub(super) async fn locate(
+        &mut self,
+        databases: &Databases,
+        name: Option<&Name>,
+    ) -> Result<Option<Route>, MysqlError> {
+        if let Some(name) = name.filter(|_| self.selection.doubts_routes) {
+            databases.reroute(name);
+        }
+        // The move would wait for what an earlier statement of this command has held.
+        self.rest();
+        let continues = self.is_pinned() && self.server.name() == name.map(Name::as_str);
+        let found = self.meanwhile(databases.locate(name, continues)).await;
+        match found.map_err(|error| refusal(&error, name.map_or("", Name::as_str)))? {
+            Location::At(route) => Ok(Some(route)),
+            Location::Here(pass) => {
+                self.selection.pass = Some(pass);
+                Ok(None)
+            }
+        }
+    }
+
+    /// True in a database that is not this shard's, or no longer.
+    pub(super) fn is_in_foreign(&self) -> bool {
+        match &self.server.serves {
+            Serves::Default => !self.root.has_default(),
+            Serves::Named(database) => {
+                let row = self.root.sharded().and_then(|it| it.row_of(database.id));
+                row.is_some_and(|it| it.state.is_elsewhere())
+            }
+            Serves::Nothing(_) => false,
+        }
+    }
+
+    /// Leaves such a database, and loses its transaction and its locks there.
+    pub(super) fn leave_foreign(&mut self) {
+        if self.is_in_foreign() {
+            self.abandon();
+        }
+    }
+
+    /// Error 1235 unless it may select or use a database of this shard, which is `None` for its node's.
+    pub(super) async fn check_shard(
+        &mut self,
+        name: &str,
+        route: Option<&Route>,
+    ) -> Result<(), MysqlError> {
+        let (root, selection) = (self.root.clone(), &self.selection);
+        let Some(databases) = root.sharded() else {
+            return Ok(());
+        };
+        let name = root.proper_name(name);
+        let is_own = selection
+            .used
+            .iter()
+            .chain(&selection.created)
+            .any(|it| it.eq_ignore_ascii_case(name));
+        let Some(last) = selection.used.last().filter(|_| !is_own).cloned() else {
+            return Ok(());
+        };
+        let parsed = Name::parse(&last)
+            .ok()
+            .filter(|_| !databases.is_default(&last));
+        parsed.iter().for_each(|it| databases.reroute(it));
+        let bound = match self
+            .meanwhile(databases.locate(parsed.as_ref(), true))
+            .await
+        {
+            Ok(Location::At(route)) => Some(route.shard),
+            Ok(Location::Here(_)) if parsed.is_none_or(|it| databases.row(&it).is_some()) => None,
+            // A database that is gone binds nobody.
+            _ => return Ok(()),
+        };
+        if bound.as_ref() == route.map(|it| &it.shard) {
+            return Ok(());
+        }
+        Err(MysqlError::unsupported(&format!(
+            "databases of two shards in one connection (`{last}` and `{name}`: open another connection)"
+        )))
+    }
+
+    /// An error if it could not go to this database of another shard. It ends a connection whose own database has left.
+    pub(super) fn check_unanchored(&self, name: &str) -> Result<(), MysqlError> {
+        let Some(anchor) = self.anchor() else {
+            return Ok(());
+        };
+        let is_it = |other: &str| other.eq_ignore_ascii_case(name);
+        let mut temporary = self.temporary.iter().chain(&self.temporary_elsewhere);
+        let has_moved = temporary.any(|it| it.database().is_some_and(is_it))
+            || (!self.is_pinned() && self.selection.used.last().is_some_and(|it| is_it(it)));
+        Err(match has_moved {
+            true => closing(&format!(
+                "`{name}` has moved to another shard, and this session cannot follow it: connect again"
+            )),
+            false => MysqlError::unsupported(&format!("using `{name}` on another shard {anchor}")),
+        })
+    }
+
+    /// Session ids are those of the entry node, so KILL and PROCESSLIST run there.
+    pub(super) fn require_entry(&mut self, uses_table: bool) -> Result<(), MysqlError> {
+        if !self.is_guest() {
+            return Ok(());
+        }
+        match self
+            .anchor()
+            .or(uses_table.then_some("in a statement that uses a table"))
+        {
+            Some(why) => Err(MysqlError::unsupported(&format!(
+                "KILL or PROCESSLIST through another shard {why}"
+            ))),
+            None => Err(self.depart(Departure::Back)),
+        }
+    }
+
+    /// Gives the error that ends its routing. No client sees that.
+    pub(super) fn depart(&mut self, departure: Departure) -> MysqlError {
+        self.selection.departure = Some(departure);
+        closing("this statement is for another shard")
+    }
+
+    /// The named databases of all shards. An error unless all answer.
+    pub(super) async fn names_everywhere(
+        &mut self,
+        databases: &Databases,
+    ) -> Result<Vec<String>, MysqlError> {
+        let incomplete = |why: &str| {
+            MysqlError::of(
+                errors::UNKNOWN_ERROR,
+                format!("The list of databases would be incomplete ({why})"),
+            )
+        };
+        if !databases.knows_shard() {
+            databases
+                .refresh()
+                .await
+                .map_err(|it| incomplete(&it.message))?;
+        }
+        let (all, silent) = self.meanwhile(databases.list_everywhere(None)).await;
+        if let Some(shard) = silent.first() {
+            return Err(incomplete(&format!("shard {shard} does not answer")));
+        }
+        let named = |states: &[State]| {
+            let rows = all
+                .iter()
+                .map(|it| &it.row)
+                .filter(|it| states.contains(&it.state));
+            BTreeSet::from_iter(rows.map(|it| it.name.to_string()))
+        };
+        let mut names = named(&[State::Live, State::Incoming]);
+        // Its target may have answered before it arrived.
+        for name in &named(&[State::Moved]) - &names {
+            if self
+                .is_visible(&name)
+                .await
+                .map_err(|it| incomplete(&it.message))?
+            {
+                names.insert(name);
+            }
+        }
+        Ok(Vec::from_iter(names))
+    }
+
+    /// True for a database of any shard that the token may use.
+    pub(super) async fn is_visible(&mut self, name: &str) -> Result<bool, MysqlError> {
+        match self.resolve_anew(name).await {
+            Err(error)
+                if matches!(
+                    error.code(),
+                    errors::BAD_DB | errors::DBACCESS_DENIED | errors::WRONG_DB_NAME
+                ) =>
+            {
+                Ok(false)
+            }
+            found => found.map(|_| true),
+        }
+    }
+}
