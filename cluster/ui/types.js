@@ -28,7 +28,7 @@
  * @property {Record<string, string>} alarms
  * @property {{attached: boolean, transfer: {bytes: number, total_bytes: number} | null} | null} link
  * @property {Replica[]} replicas
- * @property {{live: number}} [databases] Once named databases are enabled.
+ * @property {{live: number, shard?: {name: string}}} [databases] Once named databases are enabled.
  * @property {Peer[]} peers
  * @property {{members: {node: string, is_witness: boolean}[]} | null} control
  * @property {{free_bytes: number, total_bytes: number}} disk
@@ -124,7 +124,20 @@
 
 /**
  * @typedef {{id: string, name: string, state: string, open: boolean, bytes: number, size_limit: number | null,
- *   position: number | null, fault: Record<string, string> | null}} Database
+ *   position: number | null, fault: Record<string, string> | null, load: Load, shard?: string,
+ *   travel?: {to: string | null}, progress?: {step: string, problem: string | null}}} Database
+ */
+
+/** @typedef {{statements: number, changes: number}} Load */
+
+/**
+ * @typedef {object} Shard
+ * @property {string} name
+ * @property {string} standing
+ * @property {[string, string][]} nodes
+ * @property {string | null} problem
+ * @property {{primary: string, ready_nodes: number, databases: number, leaving: number, bytes: number,
+ *   free_bytes: number, load: Load} | null} capacity
  */
 
 export {};

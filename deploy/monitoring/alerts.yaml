@@ -164,3 +164,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has named databases that are unverified, lagging, unusable or quarantined"
           runbook: docs/monitoring.md#tidegatenameddatabases
+
+      - alert: TidegateShardInDoubt
+        expr: tidegate_shard_in_doubt > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} belongs to a shard that serves no named database"
+          runbook: docs/monitoring.md#tidegateshardindoubt
+
+      - alert: TidegateMoveHeldUp
+        expr: tidegate_shard_moves_held_up > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot finish moving a database between shards"
+          runbook: docs/monitoring.md#tidegatemoveheldup

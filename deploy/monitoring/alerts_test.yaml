@@ -241,3 +241,35 @@ tests:
             exp_annotations:
               summary: n1 reports that the archive has not passed restore verification for 15d 1h 59m 59s
               runbook: docs/monitoring.md#tidegatearchiveunproven
+
+  - name: a node belongs to a shard that serves no named database
+    interval: 1m
+    input_series:
+      - series: tidegate_shard_in_doubt{job="db", instance="n1"}
+        values: 1x15
+      - series: tidegate_shard_in_doubt{job="db", instance="n2"}
+        values: 0x10 1 0
+    alert_rule_test:
+      - alertname: TidegateShardInDoubt
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 belongs to a shard that serves no named database
+              runbook: docs/monitoring.md#tidegateshardindoubt
+
+  - name: a node cannot finish moving a database between shards
+    interval: 1m
+    input_series:
+      - series: tidegate_shard_moves_held_up{job="db", instance="n1"}
+        values: 1x15
+      - series: tidegate_shard_moves_held_up{job="db", instance="n2"}
+        values: 0x10 1 0
+    alert_rule_test:
+      - alertname: TidegateMoveHeldUp
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: db, instance: n1}
+            exp_annotations:
+              summary: n1 cannot finish moving a database between shards
+              runbook: docs/monitoring.md#tidegatemoveheldup

@@ -47,6 +47,25 @@ def lost_ports(resource, known):
     return f"no container has a port named {', '.join(sorted(lost))}" if lost else None
 
 
+def miswired(one: dict, resources: list[dict]) -> str | None:
+    """Why the pods of a StatefulSet would not find each other, or would be taken for another shard's."""
+    name, service, pod = one["metadata"]["name"], one["spec"]["serviceName"], one["spec"]["template"]
+    known = {(resource["kind"], resource["metadata"]["name"]): resource for resource in resources}
+    (config,) = [volume["configMap"]["name"] for volume in pod["spec"]["volumes"] if "configMap" in volume]
+    if f"{name}-0=http://{name}-0.{service}:" not in known["ConfigMap", config]["data"]["tidegate.toml"]:
+        return "its pods are not the peers in its tidegate.toml"
+    selecting = [known["Service", name], known["Service", service], known["PodDisruptionBudget", name]]
+    parts = [one["spec"]["selector"], pod] + [resource["spec"] for resource in selecting]
+    if set(named(parts, "app.kubernetes.io/name")) != {name}:
+        return "it, a Service or its disruption budget selects other pods"
+    policy = known.get(("NetworkPolicy", "tidegate-shards"))
+    if policy and name not in policy["spec"]["podSelector"]["matchExpressions"][0]["values"]:
+        return "the other shards cannot reach it"
+    if ("Certificate", "tidegate-peer") in known and "tidegate-peer" not in named(pod, "secretName"):
+        return "it lacks the peer certificate"
+    return None
+
+
 def main():
     resources = [resource for resource in yaml.safe_load_all(sys.stdin) if resource]
     sets = [resource for resource in resources if resource["kind"] == "StatefulSet"]
@@ -54,6 +73,7 @@ def main():
     containers = [container for pod in pods for container in pod["containers"]]
     ports = {port["name"] for container in containers for port in container["ports"]}
     found = [(resource, problem(resource) or lost_ports(resource, ports)) for resource in resources]
+    found += [(one, miswired(one, resources)) for one in sets]
     for resource, text in found:
         if text:
             print(f"{resource['kind']}/{resource['metadata']['name']}: {text}", file=sys.stderr)

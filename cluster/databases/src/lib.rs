@@ -18,7 +18,7 @@
 //! | `elections`, [`report`] | answers for the control plane, and for operators |
 //! | [`shards`] | several clusters behind one set of names, and moves between them |
 //! | `inspecting` | the checks and repairs that operators ask for |
-//! | [`standing`], [`tally`] | the replicas' states and lags; counters that outlast an opening |
+//! | [`standing`], [`tally`], [`load`] | the replicas' states and lags; counters and rates that outlast an opening |
 //!
 //! Internal to Tidegate.
 
@@ -42,6 +42,7 @@ mod importing;
 mod inspecting;
 pub mod ledger;
 mod link;
+pub mod load;
 mod name;
 mod on_demand;
 mod orders;

@@ -8,7 +8,9 @@ use tidegate_node::status::replication_status::LagBounds;
 use crate::catalog::{Row, State, View};
 use crate::databases::Databases;
 use crate::ledger::{Fault, Lags, Verification};
+use crate::load::Load;
 use crate::name::{Id, Name};
+use crate::shards::ShardSummary;
 use crate::shards::calls::Progress;
 use crate::tally::Tally;
 
@@ -25,6 +27,8 @@ pub struct Listed {
     pub open: bool,
     /// Of its file here.
     pub bytes: u64,
+    /// Here, lately.
+    pub load: Load,
     /// Its head here.
     pub position: Option<u64>,
     /// What is wrong with this node's copy.
@@ -62,6 +66,9 @@ pub struct Summary {
     pub faulty_on_primary: usize,
     /// With quarantined changes, or quarantined as a whole.
     pub quarantined: usize,
+    /// If there are shards.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shard: Option<ShardSummary>,
 }
 
 impl Summary {
@@ -94,6 +101,7 @@ impl Databases {
     pub fn summary(&self) -> Summary {
         let (tally, now) = (&self.host.tally, Instant::now());
         let (open, quarantined) = (tally.open(), tally.quarantined());
+        let shard = self.shard_summary();
         let follows = self.host.term().leading.is_none();
         let (view, ledger) = (self.host.view.borrow(), self.host.ledger());
         let late = |lags: &Lags| {
@@ -117,6 +125,7 @@ impl Databases {
             faulty: ledger.faults.len(),
             faulty_on_primary: ledger.upstream.lost().count(),
             quarantined,
+            shard,
         }
     }
 
@@ -165,13 +174,19 @@ impl Databases {
                 row: row.clone(),
                 open: open.contains(&row.id),
                 bytes: entry.bytes,
+                load: Load::default(),
                 position: entry.mark.map(|it| it.seq),
                 fault: entry.fault.clone(),
                 shard: shard.clone(),
                 progress: progress.get(&row.id).cloned(),
             }
         };
-        choose(&view).into_iter().map(list).collect()
+        let mut all: Vec<Listed> = choose(&view).into_iter().map(list).collect();
+        drop((view, ledger));
+        for one in &mut all {
+            one.load = self.host.tally.load(Some(one.row.id));
+        }
+        all
     }
 
     /// Whether the named databases let this node be ready; `None` until they are enabled. It names none of them, because
@@ -232,7 +247,7 @@ impl Databases {
             .count();
         if stopped > 0 {
             return Err(format!(
-                "{stopped} diverged or stalled: see `tidegate db list`"
+                "{stopped} diverged or stalled: see `tidegate db list --local`"
             ));
         }
         let bounds = LagBounds::default();

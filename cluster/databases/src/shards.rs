@@ -36,4 +36,4 @@ pub mod travel;
 pub use calling::Route;
 pub use calls::{Capacity, Progress, ShardOrder};
 pub use locating::{Location, Pass};
-pub use overview::ShardReport;
+pub use overview::{ShardReport, ShardSummary};

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, Weak};
+use std::time::{Duration, Instant};
 
 use tidegate_engine::locking::TransactionStats;
 use tidegate_engine::snapshot::quarantine;
@@ -14,7 +15,11 @@ use tidegate_replica::source::followers::Followers;
 use tokio::sync::watch;
 
 use crate::files::Files;
+use crate::load::{Load, Meters};
 use crate::name::Id;
+
+/// The load of open databases is sampled this often, and when they close.
+const SAMPLE_EVERY: Duration = Duration::from_secs(3);
 
 /// See the module's head.
 #[derive(Default)]
@@ -24,6 +29,8 @@ pub struct Tally(Mutex<Sources>);
 struct Sources {
     engines: HashMap<Id, Weak<Engine>>,
     closed: Figures,
+    meters: Meters,
+    sampled: Option<Instant>,
     following: Vec<watch::Receiver<FollowerState>>,
     feeding: Vec<Arc<Followers>>,
     ended: Streams,
@@ -137,7 +144,43 @@ impl Streams {
     }
 }
 
+impl Sources {
+    fn sample_open(&mut self, now: Instant) {
+        if self.sampled.is_some_and(|at| now - at < SAMPLE_EVERY) {
+            return;
+        }
+        self.sampled = Some(now);
+        for (id, engine) in &self.engines {
+            if let Some(engine) = engine.upgrade() {
+                sample(&mut self.meters, *id, &engine, true);
+            }
+        }
+        self.meters.forget_idle(now);
+    }
+}
+
+fn sample(meters: &mut Meters, id: Id, engine: &Engine, stays_open: bool) {
+    if id != Id::CATALOG {
+        let stats = engine.stats();
+        meters.sample(
+            id,
+            [stats.sql_requests.values().sum(), stats.head.get()],
+            stays_open,
+            Instant::now(),
+        );
+    }
+}
+
 impl Tally {
+    /// The recent load of one database, or of all, at the last sample.
+    pub(crate) fn load(&self, only: Option<Id>) -> Load {
+        let sources = self.lock();
+        sources
+            .sampled
+            .map(|at| sources.meters.load(only, at))
+            .unwrap_or_default()
+    }
+
     /// Adds the counters of all engines, and the queues of the open ones.
     pub fn add_engines(&self, all: &mut Figures) {
         let sources = self.lock();
@@ -170,10 +213,11 @@ impl Tally {
         }
     }
 
-    /// Lets go of the streams that have ended, and counts what is quarantined. Blocks.
+    /// Samples the load, lets go of the streams that have ended, and counts what is quarantined. Blocks.
     pub fn sweep(&self, files: &Files) {
         let mut guard = self.lock();
         let sources = &mut *guard;
+        sources.sample_open(Instant::now());
         for state in sources
             .following
             .extract_if(.., |it| it.has_changed().is_err())
@@ -213,6 +257,7 @@ impl Tally {
     /// An engine was opened, or has stopped.
     pub(crate) fn note_engine(&self, id: Id, engine: &Arc<Engine>, is_open: bool) {
         let mut sources = self.lock();
+        sample(&mut sources.meters, id, engine, is_open);
         if is_open {
             sources.engines.insert(id, Arc::downgrade(engine));
         } else if sources.engines.remove(&id).is_some() {

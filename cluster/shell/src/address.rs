@@ -8,7 +8,7 @@ use clap::Args;
 use http_body_util::BodyExt;
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::Failure;
 use super::http::{Certificates, Failed, Http};
@@ -193,11 +193,20 @@ impl Node {
                 "{name:?} is not a database name: use a-z, 0-9, `_` and `-`"
             )));
         }
-        let prefix = format!("/db/{name}");
-        Ok(Self {
-            http: Arc::new(self.http.under(&prefix)),
+        Ok(self.under(&format!("/db/{name}")))
+    }
+
+    /// A client of a shard's primary, through this node.
+    #[must_use]
+    pub fn in_shard(&self, name: &str) -> Self {
+        self.under(&format!("/shard/{name}"))
+    }
+
+    fn under(&self, prefix: &str) -> Self {
+        Self {
+            http: Arc::new(self.http.under(prefix)),
             base: format!("{}{prefix}", self.base),
-        })
+        }
     }
 
     /// The address.
@@ -301,6 +310,18 @@ impl Node {
             Failure::usage(message)
         })?;
         Ok((status, answer))
+    }
+
+    /// Stops a statement or ends a session. With `statement`, no later statement of the session is stopped.
+    pub async fn kill(
+        &self,
+        id: u32,
+        ends_session: bool,
+        statement: Option<u64>,
+    ) -> Result<Value, Failure> {
+        let scope = if ends_session { "session" } else { "statement" };
+        let body = json!({"id": id, "scope": scope, "statement": statement});
+        Ok(self.order("kill", &body).await?.1)
     }
 
     fn failure(&self, failed: Failed) -> Failure {

@@ -39,6 +39,11 @@ impl DatabaseAddress {
         self.selection.on(self.address.node(default)?)
     }
 
+    /// A client of the node itself, whatever is selected.
+    pub fn entry(&self) -> Result<Node, Failure> {
+        self.address.node(CLIENT_DEFAULT)
+    }
+
     /// The name that was given.
     pub fn database(&self) -> Option<&str> {
         self.selection.database.as_deref()

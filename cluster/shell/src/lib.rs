@@ -1,4 +1,4 @@
-//! The SQL shell, and what all commands share: addresses, the HTTP client, output and failures.
+//! The SQL shell, `tidegate top`, and what all commands share: addresses, the HTTP client, output and failures.
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
@@ -8,6 +8,7 @@ pub mod http;
 pub mod sql;
 pub mod terminal;
 pub mod text;
+pub mod top;
 
 use std::io::{ErrorKind, Write};
 

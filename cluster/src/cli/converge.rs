@@ -8,6 +8,7 @@
 //! found in one table: the exit code is then that table's.
 
 mod named;
+mod shards;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
@@ -15,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
-use comfy_table::{Attribute, Cell, Color, Table};
+use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::{Value, json};
 
@@ -37,6 +38,9 @@ pub struct ConvergeArgs {
     /// With --repair: shows what would be repaired, and changes nothing
     #[arg(long, requires = "repair")]
     dry_run: bool,
+    /// Checks only this node's shard, or only this node if it is a replica. Default with shards: all of them
+    #[arg(long, conflicts_with_all = ["database", "table"])]
+    local: bool,
     /// Maximum time to wait for the verdict, in seconds
     #[arg(long, default_value_t = 600, value_name = "SECONDS")]
     timeout: u64,
@@ -60,6 +64,42 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
     }
     let deadline = Instant::now() + Duration::from_secs(args.timeout);
     let status = node.get_json("/status").await?;
+    let entry = args.address.entry()?;
+    let found = match shards::chosen(&entry, &status, &args).await? {
+        Some(all) => shards::check_each(&entry, &all, &args, deadline, output).await,
+        None => {
+            check(&node, &status, &args, deadline, output, |found| {
+                report(found, output, "")
+            })
+            .await?
+        }
+    };
+    if args.dry_run && found.note.is_empty() {
+        eprintln!("{}", repairs(&found.verdicts));
+    }
+    report(&found.verdicts, output, &found.note);
+    Ok(exit_of(&found.verdicts, found.expected))
+}
+
+/// What a check has found.
+#[derive(Default)]
+struct Found {
+    verdicts: Vec<Value>,
+    /// How many there should be.
+    expected: usize,
+    /// Why nothing was compared.
+    note: String,
+}
+
+/// Checks one cluster, and repairs it if that is asked for.
+async fn check(
+    node: &Node,
+    status: &Value,
+    args: &ConvergeArgs,
+    deadline: Instant,
+    output: Output,
+    before_repair: impl Fn(&[Value]),
+) -> Result<Found, Failure> {
     let is_named = status["database"]["name"].is_string();
     if is_named && args.table.is_some() {
         return Err(Failure::usage(
@@ -67,13 +107,18 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
         ));
     }
     let compared = if is_named {
-        Some((Vec::new(), 0))
+        Found::default()
     } else {
-        compare_default(&node, deadline, output).await?
+        compare_default(node, deadline, output).await?
     };
-    let Some((mut verdicts, expected)) = compared else {
-        return Ok(Exit::Inconclusive);
-    };
+    if !compared.note.is_empty() {
+        return Ok(compared);
+    }
+    let Found {
+        mut verdicts,
+        expected,
+        note,
+    } = compared;
     if let Some(table) = &args.table {
         verdicts = verdicts.iter().map(|v| of_table(v, table)).collect();
     }
@@ -83,21 +128,18 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
     let path = if is_named { "" } else { "databases/" };
     let mut others = Vec::new();
     if is_named || covers_all {
-        others = named::inspect(&node, path, "converge", deadline).await?;
+        others = named::inspect(node, path, "converge", deadline).await?;
     }
     let differs = exit_of(&verdicts, expected) == Exit::Failure;
     let others_differ = others.iter().any(named::is_repairable);
-    let found = [&verdicts[..], &others].concat();
-    if args.dry_run {
-        eprintln!("{}", repairs(&found));
-    } else if args.repair && (differs || others_differ) {
-        report(&found, output, "");
+    if args.repair && !args.dry_run && (differs || others_differ) {
+        before_repair(&[&verdicts[..], &others].concat());
         eprintln!("repairing: replicas copy the primary's rows");
         if differs {
-            merge(&mut verdicts, repair(&node, deadline, output).await?);
+            merge(&mut verdicts, repair(node, deadline, output).await?);
         }
         if others_differ {
-            others = named::inspect(&node, path, "repair", deadline).await?;
+            others = named::inspect(node, path, "repair", deadline).await?;
         }
     }
     for other in others.iter().filter(|_| covers_all) {
@@ -109,16 +151,15 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
     }
     let expected = expected + others.len();
     verdicts.extend(others);
-    report(&verdicts, output, "");
-    Ok(exit_of(&verdicts, expected))
+    Ok(Found {
+        verdicts,
+        expected,
+        note,
+    })
 }
 
-/// The verdicts on `default`, and how many there should be. `None`, after saying so, if there is no replica.
-async fn compare_default(
-    node: &Node,
-    deadline: Instant,
-    output: Output,
-) -> Result<Option<(Vec<Value>, usize)>, Failure> {
+/// The verdicts on `default`.
+async fn compare_default(node: &Node, deadline: Instant, output: Output) -> Result<Found, Failure> {
     // A replica that has left by the next try keeps its verdict.
     let (mut verdicts, mut nodes) = (Vec::new(), BTreeSet::new());
     for _ in 0..TRIES_MAX {
@@ -130,8 +171,15 @@ async fn compare_default(
                 break;
             }
             let none = "no replica is attached, so nothing was compared";
-            report(&[], output, started["message"].as_str().unwrap_or(none));
-            return Ok(None);
+            let note = started["message"]
+                .as_str()
+                .filter(|it| !it.is_empty())
+                .unwrap_or(none)
+                .to_owned();
+            return Ok(Found {
+                note,
+                ..Found::default()
+            });
         }
         nodes.extend(waiting.keys().cloned());
         let is_lost = |replica: &Value| {
@@ -147,7 +195,11 @@ async fn compare_default(
             break;
         }
     }
-    Ok(Some((verdicts, nodes.len())))
+    Ok(Found {
+        verdicts,
+        expected: nodes.len(),
+        note: String::new(),
+    })
 }
 
 fn merge(verdicts: &mut Vec<Value>, newer: Vec<Value>) {
@@ -352,10 +404,15 @@ fn report(verdicts: &[Value], output: Output, note: &str) {
     let mut table = Table::new();
     table.load_preset(UTF8_HORIZONTAL_ONLY);
     let has_names = verdicts.iter().any(|v| v["database"].is_string());
+    let has_shards = verdicts.iter().any(|v| v["shard"].is_string());
+    if has_shards {
+        table.set_content_arrangement(ContentArrangement::Dynamic);
+    }
     table.set_header(
-        ["node", "database", "verdict", "at", "details"]
+        ["shard", "node", "database", "verdict", "at", "details"]
             .into_iter()
-            .filter(|head| has_names || *head != "database"),
+            .filter(|head| has_names || *head != "database")
+            .filter(|head| has_shards || *head != "shard"),
     );
     for verdict in verdicts {
         let word = verdict["verdict"].as_str().unwrap_or("inconclusive");
@@ -366,7 +423,7 @@ fn report(verdicts: &[Value], output: Output, note: &str) {
         };
         let detail = verdict["detail"].as_str().unwrap_or_default();
         let mut row = vec![
-            Cell::new(verdict["node"].as_str().unwrap_or_default()),
+            Cell::new(verdict["node"].as_str().unwrap_or("–")),
             Cell::new(word).fg(color).add_attribute(Attribute::Bold),
             verdict
                 .get("at_seq")
@@ -378,6 +435,9 @@ fn report(verdicts: &[Value], output: Output, note: &str) {
                 1,
                 Cell::new(verdict["database"].as_str().unwrap_or("default")),
             );
+        }
+        if let Some(shard) = verdict["shard"].as_str() {
+            row.insert(0, Cell::new(shard));
         }
         table.add_row(row);
     }

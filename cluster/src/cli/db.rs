@@ -1,7 +1,8 @@
 //! `tidegate db`: the named databases of a cluster.
 
 mod copies;
-mod list;
+pub(super) mod list;
+mod relocate;
 
 use std::path::PathBuf;
 
@@ -9,7 +10,7 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tidegate_databases::Name;
 
-use super::address::{Access, Address, CLIENT_DEFAULT, Node};
+use super::address::{Access, CLIENT_DEFAULT, Node};
 use super::{Exit, Failure, Output};
 use crate::config::units;
 
@@ -19,7 +20,7 @@ pub enum DbCommand {
     /// Lets the cluster have named databases. Earlier versions cannot open its data afterwards
     Enable(Via),
     /// Lists the named databases, and the dropped ones that are still kept
-    List(Address),
+    List(list::ListArgs),
     /// Creates an empty database
     Create {
         #[command(flatten)]
@@ -27,7 +28,12 @@ pub enum DbCommand {
         /// Largest size of the database, such as 500MB
         #[arg(long, value_name = "SIZE", value_parser = units::bytes)]
         size_limit: Option<u64>,
+        /// Shard to create it on. Default: the one with the most free space
+        #[arg(long, value_name = "SHARD", value_parser = name)]
+        shard: Option<Name>,
     },
+    /// Moves a database to another shard while it serves
+    Move(relocate::MoveArgs),
     /// Drops a database and ends its sessions; its files are kept for databases.keep_dropped
     Drop(Target),
     /// Creates a database from an SQLite file
@@ -89,7 +95,8 @@ pub struct Via {
 /// Runs it. Exit code 2 when a change may or may not take effect.
 pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
     let (via, action, body, hint) = match command {
-        DbCommand::List(address) => return list::run(&address.node(CLIENT_DEFAULT)?, output).await,
+        DbCommand::List(args) => return list::run(args, output).await,
+        DbCommand::Move(args) => return relocate::run(args, output).await,
         DbCommand::Import { target, file } => {
             let done = judge(copies::import(&target.via.node()?, &target.name, &file).await?)?;
             return Ok(tell(&done, None, output));
@@ -115,6 +122,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
         DbCommand::Create {
             target: Target { name, via },
             size_limit,
+            shard,
         } => {
             let node = via.node()?;
             let base = Some(node.base())
@@ -124,7 +132,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
             (
                 via,
                 "create",
-                json!({"name": name, "size_limit": size_limit}),
+                json!({"name": name, "size_limit": size_limit, "shard": shard}),
                 Some(hint),
             )
         }
@@ -148,7 +156,7 @@ pub async fn run(command: DbCommand, output: Output) -> Result<Exit, Failure> {
     Ok(tell(&done, hint, output))
 }
 
-fn tell(done: &Value, hint: Option<String>, output: Output) -> Exit {
+pub(super) fn tell(done: &Value, hint: Option<String>, output: Output) -> Exit {
     if output == Output::Json {
         println!("{done}");
     } else {
@@ -165,7 +173,7 @@ pub(super) async fn order(node: &Node, action: &str, body: &Value) -> Result<Val
     judge(node.order(&format!("databases/{action}"), body).await?)
 }
 
-fn judge((status, answer): (u16, Value)) -> Result<Value, Failure> {
+pub(super) fn judge((status, answer): (u16, Value)) -> Result<Value, Failure> {
     let exit = match answer["code"].as_str() {
         _ if status == 200 => return Ok(answer),
         Some("TIDEGATE_INDETERMINATE") => Exit::Inconclusive,
@@ -179,7 +187,7 @@ fn judge((status, answer): (u16, Value)) -> Result<Value, Failure> {
 }
 
 impl Via {
-    fn node(&self) -> Result<Node, Failure> {
+    pub(super) fn node(&self) -> Result<Node, Failure> {
         self.access.node(self.url.as_deref(), CLIENT_DEFAULT)
     }
 }

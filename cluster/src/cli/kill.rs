@@ -1,9 +1,8 @@
 //! `tidegate kill`: stops a statement, or ends a session with its transaction.
 
 use clap::Args;
-use serde_json::{Value, json};
 
-use super::address::{CLIENT_DEFAULT, Node};
+use super::address::CLIENT_DEFAULT;
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, terminal};
 
@@ -22,7 +21,7 @@ pub struct KillArgs {
 /// Kills. Exit code 1 when nothing was stopped, and 2 when the kill has not taken effect yet.
 pub async fn run(args: KillArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(CLIENT_DEFAULT)?;
-    let answer = ask(&node, args.id, args.session, None).await?;
+    let answer = node.kill(args.id, args.session, None).await?;
     let outcome = answer["outcome"].as_str();
     if output == Output::Json {
         println!("{answer}");
@@ -40,16 +39,4 @@ pub async fn run(args: KillArgs, output: Output) -> Result<Exit, Failure> {
         Some("pending") => Exit::Inconclusive,
         _ => Exit::Failure,
     })
-}
-
-/// The node's answer. With `statement`, no later statement of the session is stopped.
-pub(super) async fn ask(
-    node: &Node,
-    id: u32,
-    ends_session: bool,
-    statement: Option<u64>,
-) -> Result<Value, Failure> {
-    let scope = if ends_session { "session" } else { "statement" };
-    let body = json!({"id": id, "scope": scope, "statement": statement});
-    Ok(node.order("kill", &body).await?.1)
 }

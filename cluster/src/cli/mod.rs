@@ -17,6 +17,7 @@ mod config;
 mod converge;
 mod db;
 mod dev;
+mod figures;
 mod forget;
 mod health;
 mod history;
@@ -24,22 +25,23 @@ mod import;
 mod interrupt;
 mod kill;
 mod members;
+mod moving;
 mod pages;
 mod recover;
 mod restore;
 mod roles;
 mod serve;
+mod shard;
 mod status;
 mod store;
 mod token;
-mod top;
 
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 pub use tidegate_shell::{Failure, Output};
-use tidegate_shell::{address, database, sql, terminal, text, write_out};
+use tidegate_shell::{address, database, sql, terminal, text, top, write_out};
 
 pub use tidegate_node::error::Exit;
 
@@ -67,9 +69,12 @@ enum Command {
     Dev(dev::DevArgs),
     /// Opens an interactive SQL shell, or runs statements
     Sql(sql::SqlArgs),
-    /// Enables, lists, creates and drops named databases
+    /// Enables, lists, creates, moves and drops named databases
     #[command(subcommand)]
     Db(Box<db::DbCommand>),
+    /// Adds, lists, drains and removes shards: clusters among which named databases are spread
+    #[command(subcommand)]
+    Shard(Box<shard::ShardCommand>),
     /// Follows the change feed: prints changed rows as JSON lines, or posts them to a webhook
     Changes(Box<changes::ChangesArgs>),
     /// Shows the role, state, replication lag and version of each node
@@ -162,6 +167,7 @@ pub fn main() -> ExitCode {
         Command::Man(args) => pages::man(&args),
         Command::Sql(args) => block_on(sql::run(args, cli.output)),
         Command::Db(command) => block_on(db::run(*command, cli.output)),
+        Command::Shard(command) => block_on(shard::run(*command, cli.output)),
         Command::Changes(args) => block_on(changes::run(*args)),
         Command::Status(args) => block_on(status::run(args, cli.output)),
         Command::Top(args) => block_on(top::run(args, cli.output)),

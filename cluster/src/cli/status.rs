@@ -9,8 +9,10 @@ use comfy_table::presets::UTF8_HORIZONTAL_ONLY;
 use comfy_table::{Attribute, Cell, Color, ContentArrangement, Table};
 use serde_json::Value;
 
-use super::address::HEALTH_DEFAULT;
+use super::address::{HEALTH_DEFAULT, Node};
 use super::database::DatabaseAddress;
+use super::db::list;
+use super::figures::{WIDTH, items, note, word};
 use super::{Exit, Failure, Output};
 
 /// Which node to ask, and how often.
@@ -23,9 +25,6 @@ pub struct StatusArgs {
     watch: bool,
 }
 
-/// No line is longer.
-const WIDTH: u16 = 80;
-
 /// Shows the status; exit code 1 when the node is not ready, or another one takes writes beside it.
 pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
     let node = args.address.node(HEALTH_DEFAULT)?;
@@ -37,7 +36,7 @@ pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
         Ok(())
     };
     loop {
-        let answer = node.get_json("/status").await;
+        let answer = fetch(&node, !args.watch).await;
         if args.watch && std::io::stdout().is_terminal() {
             // Home, and clear to the end: no flicker.
             print!("\x1b[H\x1b[2J");
@@ -63,6 +62,24 @@ pub async fn run(args: StatusArgs, output: Output) -> Result<Exit, Failure> {
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
+}
+
+/// With shards, also their reports. The list of all databases is too long to be fetched every second.
+async fn fetch(node: &Node, lists_databases: bool) -> Result<Value, Failure> {
+    let mut status = node.get_json("/status").await?;
+    if status["databases"]["shard"].is_object() {
+        let busiest = async {
+            if lists_databases {
+                list::busiest(node).await
+            } else {
+                Vec::new()
+            }
+        };
+        let (all, busiest) = tokio::join!(node.get_json("/status?shards"), busiest);
+        status["shards"] = all?["shards"].clone();
+        status["busiest"] = busiest.into();
+    }
+    Ok(status)
 }
 
 fn is_well(status: &Value) -> bool {
@@ -141,6 +158,16 @@ fn show(status: &Value) -> String {
     }
     for (check, warning) in status["warnings"].as_object().into_iter().flatten() {
         text += &note(&format!("warning: {check}: {}", word(warning)));
+    }
+    if let all @ [_, ..] = items(&status["shards"]) {
+        let own = word(&status["databases"]["shard"]["name"]);
+        text += &format!(
+            "\n\nshards (the nodes above are {own})\n{}",
+            super::shard::show(all)
+        );
+    }
+    if let all @ [_, ..] = items(&status["busiest"]) {
+        text += &format!("\n\nbusiest databases\n{}", list::show(all, false));
     }
     text
 }
@@ -222,28 +249,6 @@ fn built_in_data(status: &Value) -> Option<String> {
     Some(format!("keys fingerprint: {keys}, time zones: {zones}"))
 }
 
-/// A sentence below the table, broken between words; what does not fit on the first line is set in.
-fn note(sentence: &str) -> String {
-    let mut text = String::new();
-    for line in sentence.lines() {
-        text.push('\n');
-        let mut width = 0;
-        for word in line.split(' ') {
-            let letters = word.chars().count() + 1;
-            if width > 0 && width + letters > usize::from(WIDTH) {
-                text += "\n ";
-                width = 1;
-            }
-            if width > 0 {
-                text.push(' ');
-            }
-            text += word;
-            width += letters;
-        }
-    }
-    text
-}
-
 /// Nodes that have no row as replicas: on a replica, the primary and the other replicas.
 fn others(status: &Value) -> impl Iterator<Item = &Value> {
     let replicas = status["replicas"].as_array().into_iter().flatten();
@@ -290,14 +295,6 @@ fn replica_state(status: &Value, replica: &Value) -> Cell {
     match own {
         Some(own) => state(&own["state"], &Value::Null),
         None => state(&replica["state"], &replica["reason"]),
-    }
-}
-
-fn word(value: &Value) -> String {
-    match value {
-        Value::String(text) => text.clone(),
-        Value::Number(number) => number.to_string(),
-        _ => "–".to_owned(),
     }
 }
 

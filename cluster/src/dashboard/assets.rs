@@ -44,6 +44,7 @@ const FILES: &[(&str, &str)] = &[
     ("views/differences.js", include_str!("../../ui/views/differences.js")),
     ("views/frame.js", include_str!("../../ui/views/frame.js")),
     ("views/operations.js", include_str!("../../ui/views/operations.js")),
+    ("views/shards.js", include_str!("../../ui/views/shards.js")),
     ("views/sign-in.js", include_str!("../../ui/views/sign-in.js")),
     ("views/table.js", include_str!("../../ui/views/table.js")),
     ("views/topology.js", include_str!("../../ui/views/topology.js")),

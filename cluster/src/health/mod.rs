@@ -97,10 +97,15 @@ impl Health {
                 name: readiness::DATABASES_CHECK,
                 outcome,
             });
+            let summary = databases.summary();
             checks.push(Check {
                 name: readiness::DATABASES_ALARM,
-                outcome: databases.summary().alarm(),
+                outcome: summary.alarm(),
             });
+            checks.extend(summary.shard.map(|shard| Check {
+                name: readiness::SHARD_ALARM,
+                outcome: shard.alarm(),
+            }));
         }
         checks
     }
@@ -483,6 +488,7 @@ async fn status(
     State(view): Shared,
     versions: Option<Extension<PeerVersions>>,
     members: Option<Extension<MemberDetails>>,
+    uri: Uri,
     extensions: Extensions,
 ) -> Response<Body> {
     let mut body = match selected(&extensions) {
@@ -491,6 +497,12 @@ async fn status(
             .health
             .status_json(&view.default_status(), &view.scope(&extensions)),
     };
+    if let Some(all) = view.health.metrics.databases()
+        && body["databases"]["shard"].is_object()
+        && Query::of(&uri).has("shards")
+    {
+        body["shards"] = json!(all.shards().await);
+    }
     if let Some(Extension(versions)) = versions {
         versions.add_to(&mut body["peers"]);
     }

@@ -35,6 +35,23 @@ pub(super) fn write(out: &mut Out<'_>, all: &Summary, bytes: u64) -> fmt::Result
         "Named databases; one may be in several states",
         counts.map(|(state, count)| (vec![("state", state)], count as f64)),
     )?;
+    if let Some(shard) = &all.shard {
+        out.gauge(
+            "shard_in_doubt",
+            "1 while this shard serves no named database",
+            f64::from(shard.in_doubt),
+        )?;
+        out.gauge(
+            "shard_moves",
+            "Databases that are leaving this shard or arriving",
+            shard.moving as f64,
+        )?;
+        out.gauge(
+            "shard_moves_held_up",
+            "Moves whose last attempt on this node has failed",
+            shard.held_up as f64,
+        )?;
+    }
     out.gauge(
         "databases_bytes",
         "Size of the files of all named databases",

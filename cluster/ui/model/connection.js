@@ -3,7 +3,7 @@
 // When that node stops answering, the page moves to another one. A request is never sent twice: only the caller
 // knows whether that is harmless.
 
-/** @import { Database, Session } from "../types.js" */
+/** @import { Database, Session, Shard } from "../types.js" */
 
 const TOKEN_KEY = "tidegate-token";
 const SESSION_MS = 4000;
@@ -35,7 +35,11 @@ export const DATABASE =
     .get("database")
     ?.toLowerCase()
     .replace(/^default$/, "") || null;
+/** The shard that the page is for, if it is not that of its database or its node. */
+const SHARD = new URLSearchParams(location.search).get("shard");
 const PREFIX = DATABASE ? `/db/${encodeURIComponent(DATABASE)}` : "";
+/** Statements and the change feed find their shard by themselves. */
+const CALL_PREFIX = PREFIX || (SHARD ? `/shard/${encodeURIComponent(SHARD)}` : "");
 
 export class Connection {
   #base = HOME;
@@ -113,7 +117,8 @@ export class Connection {
     const node = this.session?.node ?? "The node";
     let response, text;
     try {
-      response = await fetch(this.#base + PREFIX + path, { ...request, redirect: "error" });
+      const prefix = path.startsWith("/ui/") ? CALL_PREFIX : PREFIX;
+      response = await fetch(this.#base + prefix + path, { ...request, redirect: "error" });
       text = await response.text();
     } catch {
       throw new RequestError(0, `${node} did not answer.`);
@@ -137,18 +142,31 @@ export class Connection {
     return fetch(this.#base + PREFIX + path, { headers: this.#headers, signal: either, redirect: "error" });
   }
 
-  /** The named databases that the token covers. @returns {Promise<Database[]>} */
-  async databases() {
+  /** Those that the token covers. @returns {Promise<{databases: Database[], silent_shards?: string[]}>} */
+  databases() {
+    return this.#get("/admin/v1/databases");
+  }
+
+  /** None for a token without `default`. @returns {Promise<Shard[]>} */
+  async shards() {
+    const status = await this.#get("/status?shards").catch((/** @type {RequestError} */ error) => {
+      if (error.status !== 403) throw error;
+    });
+    return status?.shards ?? [];
+  }
+
+  /** @param {string} path */
+  async #get(path) {
     const request = { headers: this.#headers, signal: AbortSignal.timeout(QUERY_MS) };
-    const response = await fetch(`${this.#base}/admin/v1/databases`, { ...request, redirect: "error" });
+    const response = await fetch(this.#base + path, { ...request, redirect: "error" });
     const answer = parse(await response.text());
-    if (response.ok && answer) return answer.databases;
+    if (response.ok && answer) return answer;
     throw new RequestError(response.status, answer?.message ?? `The node answered HTTP ${response.status}.`);
   }
 
   /** A token without `default` begins in the first of its own databases. */
   async #selectOwn() {
-    const first = (await this.databases().catch(() => [])).find(({ state }) => state === "live");
+    const first = (await this.databases().catch(() => null))?.databases.find(({ state }) => state === "live");
     if (first) location.replace(`?${new URLSearchParams({ database: first.name })}#databases`);
   }
 

@@ -59,7 +59,8 @@ const ALARMS = {
     "keeps its log for a missing replica",
     "Bring the replica back, or run `tidegate forget` if it is gone for good.",
   ],
-  database_copies: ["has databases that need attention", "Run `tidegate db list` on it, and `tidegate converge`."],
+  database_copies: ["has databases that need attention", "Run `tidegate db list --local` and `tidegate converge`."],
+  shard: ["reports a problem of its shard", "The view Databases shows the cause."],
   copies: ["accepts writes with too few copies", "Do not restart the primary until a replica is back."],
   tls_cert: [
     "has a certificate problem",

@@ -50,6 +50,7 @@ export function frame(app, section, content) {
         serious > 0 &&
         h("span.tally", null, String(serious), h("span.unseen", null, " to look at")),
     );
+  const shard = status?.databases?.shard ? ` · shard ${status.databases.shard.name}` : "";
   const heard = monitor.heardMs ? `Last heard ${ago(silence)}` : "Connecting";
   return h(
     ".frame",
@@ -69,7 +70,7 @@ export function frame(app, section, content) {
           h(
             "span.muted.grow",
             null,
-            `${status.cluster_name} · ${plural(members.length, "node")} · epoch ${status.epoch}`,
+            `${status.cluster_name}${shard} · ${plural(members.length, "node")} · epoch ${status.epoch}`,
           ),
         h(
           ".heard",

@@ -33,6 +33,8 @@ async fn every_series_of_the_alerts_and_the_dashboard_exists() -> Result<()> {
             asked.extend(selectors(target["expr"].as_str().context("expr")?));
         }
     }
+    // The tests of shards look for these.
+    asked.retain(|one| !one.name.starts_with("tidegate_shard_"));
     ensure!(asked.len() > 20, "only {asked:#?}");
     // With certificates, an archive and named databases, which have series of their own.
     let dir = TempDir::new()?;

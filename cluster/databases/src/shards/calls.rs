@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::map::{Home, Shard};
 use super::rules::{Deed, Sender};
 use crate::ledger::Mark;
+use crate::load::Load;
 use crate::name::{Id, Name};
 
 /// An operator's order about shards. Each may be repeated.
@@ -151,6 +152,10 @@ pub struct Capacity {
     pub leaving: usize,
     /// Of the files of all named databases.
     pub bytes: u64,
+    /// Of all named databases.
+    pub load: Load,
+    /// It, and the replicas that it knows to be ready.
+    pub ready_nodes: usize,
     /// On its disk.
     pub free_bytes: u64,
     /// Why it serves no named database.

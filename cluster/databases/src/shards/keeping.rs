@@ -22,7 +22,7 @@ use crate::wire::ANSWER_MAX;
 
 const GREET_EVERY: Duration = Duration::from_secs(1);
 /// A new primary waits so long to hear whether its shard was given up, or has lost records.
-const FIRST_GREETINGS_MAX: Duration = Duration::from_secs(1);
+const FIRST_GREETINGS_MAX: Duration = Duration::from_secs(2);
 /// Databases that leave a shard at once.
 const MOVES_MAX: usize = 2;
 const RETRY_MIN: Duration = Duration::from_millis(50);
@@ -32,7 +32,7 @@ const RETRY_MAX: Duration = Duration::from_secs(2);
 enum Job {
     Leave(Id, Name),
     Arrive(Id),
-    Deliver(Name, u64),
+    Deliver(Name, u64, Option<Id>),
     /// Under this incarnation.
     Compare(u64),
 }
@@ -74,11 +74,10 @@ impl Databases {
         while has_lost && self.doubt_self(term).await.is_err() {
             sleep(GREET_EVERY).await;
         }
-        let greet = async {
-            self.settled().await?;
-            self.greet_all(term, None).await
-        };
-        drop(timeout(FIRST_GREETINGS_MAX, greet).await);
+        while self.settled().await.is_err() {
+            sleep(RETRY_MIN).await;
+        }
+        drop(timeout(FIRST_GREETINGS_MAX, self.greet_all(term, None)).await);
         // News that have arrived are committed first.
         drop(self.changing.lock().await);
         self.host
@@ -122,7 +121,7 @@ impl Databases {
             let due = jobs(&view.borrow_and_update());
             for (job, handle) in handles.extract_if(|job, _| !due.contains(job)) {
                 handle.abort();
-                if let Job::Leave(id, _) | Job::Arrive(id) = job {
+                if let Job::Leave(id, _) | Job::Arrive(id) | Job::Deliver(_, _, Some(id)) = job {
                     lock(&self.host.shards.progress).remove(&id);
                 }
             }
@@ -147,7 +146,7 @@ impl Databases {
             let (outcome, id) = match &job {
                 Job::Leave(id, to) => (self.depart(term, *id, to, turns).await, Some(*id)),
                 Job::Arrive(id) => (Box::pin(self.arrive(term, *id)).await, Some(*id)),
-                Job::Deliver(name, _) => (Box::pin(self.deliver(term, name)).await, None),
+                Job::Deliver(name, _, id) => (Box::pin(self.deliver(term, name)).await, *id),
                 Job::Compare(incarnation) => {
                     (Box::pin(self.regain_trust(term, *incarnation)).await, None)
                 }
@@ -327,11 +326,13 @@ fn jobs(view: &View) -> HashSet<Job> {
         .leaving
         .iter()
         .filter_map(|id| Some(Job::Leave(*id, view.rows[id].travel.to.clone()?)));
-    let pending = view
-        .map
-        .pending
-        .iter()
-        .map(|name| Job::Deliver(name.clone(), view.map.homes[name].number));
+    let pending = view.map.pending.iter().map(|name| {
+        Job::Deliver(
+            name.clone(),
+            view.map.homes[name].number,
+            view.map.homes[name].id,
+        )
+    });
     leaving
         .chain(pending)
         .chain(view.arriving.values().copied().map(Job::Arrive))

@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use super::calling::COMMIT_MAX;
-use super::calls::{Call, Intake, Offer};
+use super::calls::{Call, Intake, Offer, Progress};
 use super::keeping::sender;
 use super::locating::REQUESTS_MAX;
 use super::map::FIRST;
@@ -133,7 +133,9 @@ impl Databases {
         self.note_step(id, "waiting for its turn".to_owned());
         let turn = turns.acquire().await;
         self.check_may_pass_on(term)?;
-        rules::check_open(&self.host.view.borrow(), to)?;
+        if rules::check_open(&self.host.view.borrow(), to).is_err() {
+            return Box::pin(self.replan(term, id, to)).await;
+        }
         let database = self.get(id);
         let _open = Box::pin(database.stream()).await?;
         let offer = Box::pin(self.copy_to(id, to)).await?;
@@ -142,13 +144,11 @@ impl Databases {
         let outcome = Box::pin(self.hand_over(term, &database, to, offer)).await;
         drop(turn);
         if let Err(error) = &outcome {
-            self.note_step(
-                id,
-                format!(
-                    "waiting to try again: {}",
-                    error.message.trim_end_matches(TRY_AGAIN)
-                ),
-            );
+            let progress = Progress {
+                step: "waiting to try again".to_owned(),
+                problem: Some(error.message.trim_end_matches(TRY_AGAIN).to_owned()),
+            };
+            lock(&self.host.shards.progress).insert(id, progress);
             sleep(began.elapsed().min(WAIT_MAX) * REST).await;
         }
         outcome
@@ -177,7 +177,10 @@ impl Databases {
             let intake: Intake = self
                 .call(to, Call::Receive(offer.clone()), COMMIT_MAX)
                 .await?;
-            lock(&self.host.shards.progress).remove(&id);
+            // A hand-over that fails again and again stays a problem between its attempts.
+            if !intake.is_proven {
+                lock(&self.host.shards.progress).remove(&id);
+            }
             self.note_step(id, intake.detail);
             if intake.is_proven && intake.position >= goal {
                 if std::mem::replace(&mut is_archived, true) {

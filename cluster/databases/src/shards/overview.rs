@@ -5,6 +5,7 @@ use std::ops::Bound;
 use futures_util::future::join_all;
 use serde::Serialize;
 use tidegate_node::blocking::blocking;
+use tidegate_node::status::State;
 
 use super::calls::{Call, Capacity};
 use super::map::Standing;
@@ -35,7 +36,52 @@ pub struct ShardReport {
     pub problem: Option<String>,
 }
 
+/// What a node knows of its own shard. It names no database, because probes have no token.
+#[derive(Debug, Clone, Serialize)]
+pub struct ShardSummary {
+    /// Its name.
+    pub name: Name,
+    /// It serves no named database. The first greetings of a new primary do not count.
+    pub in_doubt: bool,
+    /// Databases that are leaving or arriving.
+    pub moving: usize,
+    /// On the primary: moves whose last attempt has failed.
+    pub held_up: usize,
+}
+
+impl ShardSummary {
+    /// What needs attention, although the node may be ready.
+    pub fn alarm(&self) -> Result<String, String> {
+        let name = &self.name;
+        match self.held_up {
+            _ if self.in_doubt => Err(format!(
+                "{name} serves no named database here: see `tidegate shard list`"
+            )),
+            0 => Ok(format!("{name} serves its databases")),
+            count => Err(format!(
+                "moves held up on {name}: {count}; see `tidegate db list`"
+            )),
+        }
+    }
+}
+
 impl Databases {
+    pub(crate) fn shard_summary(&self) -> Option<ShardSummary> {
+        let name = self.shard()?;
+        let held_up = lock(&self.host.shards.progress)
+            .values()
+            .filter(|it| it.problem.is_some())
+            .count();
+        let view = self.host.view.borrow();
+        let is_excluded = !view.cluster.is_empty() && view.check_included().is_err();
+        Some(ShardSummary {
+            name,
+            in_doubt: is_excluded || !view.map.is_compared(),
+            moving: view.leaving.len() + view.arriving.len() + view.map.pending.len(),
+            held_up,
+        })
+    }
+
     /// Asks every shard. Empty in a cluster without shards.
     pub async fn shards(&self) -> Vec<ShardReport> {
         let all: Vec<_> = self.host.view.borrow().map.members().cloned().collect();
@@ -137,6 +183,10 @@ impl Databases {
         let free_bytes = blocking(move || tidegate_engine::disk::space(&dir))
             .await?
             .free_bytes;
+        let mut status = self.parts().frontend.status.borrow().clone();
+        self.cover(&mut status);
+        let ready = status.replicas.iter().filter(|it| it.state == State::Ready);
+        let load = self.host.tally.load(None);
         let (bytes, problem) = (self.bytes(), self.shard_problem());
         let view = self.host.view.borrow();
         let unjoined = || {
@@ -151,6 +201,8 @@ impl Databases {
             databases_max: self.parts().extra.databases.max,
             leaving: view.leaving.len() + view.map.pending.len(),
             bytes,
+            load,
+            ready_nodes: 1 + ready.count(),
             free_bytes,
             problem: problem.or_else(unjoined),
         })

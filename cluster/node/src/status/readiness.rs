@@ -87,7 +87,9 @@ impl Check {
     /// True unless it makes the node unready. An alarm never does: taking traffic from a primary
     /// because of a replica that is away would help nobody.
     pub fn passes(&self) -> bool {
-        self.outcome.is_ok() || ALARMS.contains(&self.name) || self.name == DATABASES_ALARM
+        self.outcome.is_ok()
+            || ALARMS.contains(&self.name)
+            || [DATABASES_ALARM, SHARD_ALARM].contains(&self.name)
     }
 }
 
@@ -95,6 +97,8 @@ impl Check {
 pub const DATABASES_CHECK: &str = "databases";
 /// The alarm that it has then.
 pub const DATABASES_ALARM: &str = "database_copies";
+/// The alarm of a node of a shard.
+pub const SHARD_ALARM: &str = "shard";
 
 /// Checks that only tell.
 const ALARMS: [&str; 5] = ["log_retention", "copies", "tls_cert", "tokens", "backup"];

@@ -17,7 +17,11 @@ pub(super) fn at(text: &str) -> Result<String, String> {
 pub(super) async fn import(node: &Node, name: &Name, file: &Path) -> Result<(u16, Value), Failure> {
     let bytes = read(file).map_err(|why| Failure::usage(format!("{}: {why}", file.display())))?;
     // An answer that comes during the upload may be lost with the connection.
-    if node.get_json("/admin/v1/databases").await?["enabled"] == false {
+    if node
+        .get_json(&format!("/admin/v1/databases?local&name={name}"))
+        .await?["enabled"]
+        == false
+    {
         return Err(Failure::failed(
             "this cluster has only the database `default`: run `tidegate db enable` first",
         ));

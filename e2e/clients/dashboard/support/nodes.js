@@ -34,7 +34,8 @@ export class Cluster {
   dir = mkdtempSync(join(tmpdir(), "tidegate-ui-"));
   network = `127.${randomInt(1, 255)}.${randomInt(256)}`;
 
-  constructor(size) {
+  constructor(size, prefix = "n") {
+    this.prefix = prefix;
     this.nodes = Array.from({ length: size }, (_, at) => new Node(this, at + 1));
   }
 
@@ -66,7 +67,7 @@ class Node {
 
   constructor(cluster, number) {
     this.cluster = cluster;
-    this.name = `n${number}`;
+    this.name = `${cluster.prefix}${number}`;
     this.host = `${cluster.network}.${number}`;
     this.dir = join(cluster.dir, this.name);
     process.on("exit", () => this.process?.kill("SIGKILL"));

@@ -2,7 +2,7 @@
 
 use console::{measure_text_width, truncate_str};
 
-use crate::cli::terminal::picture;
+use crate::terminal::picture;
 
 /// Between two columns.
 const GAP: &str = "  ";

@@ -17,8 +17,8 @@ use serde_json::{Value, json};
 use super::address::{CLIENT_DEFAULT, Node};
 use super::database::DatabaseAddress;
 use super::{Exit, Failure, Output, write_out};
-use crate::config::units;
 use screen::View;
+use tidegate_node::config::units;
 
 /// Shorter intervals would only load the node.
 const INTERVAL_MIN: Duration = Duration::from_millis(100);

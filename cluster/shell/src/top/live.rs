@@ -13,8 +13,8 @@ use tokio::sync::mpsc;
 use super::cells::{BOLD, Line, RED, YELLOW};
 use super::screen::View;
 use super::{Session, Sort, TopArgs, fetch, read};
-use crate::cli::address::Node;
-use crate::cli::{Failure, kill, write_out};
+use crate::address::Node;
+use crate::{Failure, write_out};
 
 /// The alternate screen, without cursor and without wrapping.
 const ENTER: &[u8] = b"\x1b[?1049h\x1b[?25l\x1b[?7l";
@@ -119,7 +119,7 @@ fn question(session: &Session, ends_session: bool) -> Line {
 async fn killed(node: &Node, session: &Session, ends_session: bool) -> Line {
     /// Keys wait meanwhile.
     const ANSWER_MAX: Duration = Duration::from_secs(5);
-    let asking = kill::ask(node, session.id, ends_session, Some(session.statement));
+    let asking = node.kill(session.id, ends_session, Some(session.statement));
     match tokio::time::timeout(ANSWER_MAX, asking).await {
         Ok(Ok(answer)) => Line::default().and(answer["message"].as_str().unwrap_or_default(), BOLD),
         Ok(Err(failure)) => Line::default().and(failure.message, RED),
