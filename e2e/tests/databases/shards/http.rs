@@ -308,11 +308,9 @@ async fn moves_and_switchovers_fail_no_request_and_streams_resume() -> Result<()
     };
     let disturb = async {
         for shard in [0, 1] {
-            println!("moving to shard {shard}");
             shards.relocate("shop", shard).await?;
             let cluster = &shards.all[shard];
             let old = cluster.primary().await?;
-            println!("switching over");
             let to = json!({"to": cluster.nodes[(old + 1) % 3].options().id});
             let path = format!("/shard/s{}/admin/v1/switchover", shard + 1);
             let (status, answer) = shards.primary(1 - shard).await?.post(&path, &to).await?;
