@@ -8,7 +8,7 @@ use tidegate_backup::archive::Archive;
 use tidegate_backup::destination::{self, Destination};
 use tidegate_backup::{Error, named};
 use tidegate_node::config::BackupConfig;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use crate::name::Id;
 
@@ -23,6 +23,8 @@ pub(crate) struct Archives {
     destination: OnceLock<Destination>,
     book: Mutex<Book>,
     pub alarm: watch::Sender<Option<String>>,
+    /// One has become urgent. Clients wait for that at the end of a move.
+    pub hurry: Notify,
 }
 
 /// Of one term. Its lock is taken last.

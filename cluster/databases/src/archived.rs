@@ -1,5 +1,6 @@
 //! A cluster's named databases as a backup destination has them, for restores without a running cluster. It blocks.
 
+mod catalogs;
 mod past;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,8 @@ use crate::files::{DATABASES_DIR, Files};
 use crate::name::{Id, Name};
 use crate::shards::map::{Home, Map};
 use crate::shards::travel::Travel;
+
+pub use catalogs::Catalogs;
 
 /// Lies among the named databases until `default` is restored too, so that a second attempt may remove them.
 const UNFINISHED: &str = "restoring";
@@ -65,9 +68,23 @@ pub fn resolve<'a>(
             .filter(|row| {
                 is_created(row, second) && row.dropped_ms.is_none_or(|ms| ms / 1000 >= second)
             })
-            .max_by_key(|row| row.created_ms),
-        _ => rows.max_by_key(|row| row.dropped_ms.unwrap_or(i64::MAX)),
+            .max_by_key(|row| precedence(row)),
+        _ => rows.max_by_key(|row| {
+            (
+                row.dropped_ms.or(row.travel.left_ms).unwrap_or(i64::MAX),
+                row.created_ms,
+            )
+        }),
     }
+}
+
+/// Among those that seem to have had a name at one time. One that has left may have been dropped since, or may be a
+/// restored copy that never served.
+fn precedence(row: &Row) -> (bool, Option<i64>) {
+    (
+        !row.state.is_elsewhere() || row.dropped_ms.is_some(),
+        row.created_ms,
+    )
 }
 
 fn is_created(row: &Row, second: i64) -> bool {
@@ -103,8 +120,10 @@ impl Archived {
         for row in &mut rows {
             let home = map.home(&row.name);
             // Its target may never have heard of it. If it has, its higher number wins.
-            let is_undelivered =
-                row.state == State::Moved && home.is_pending && home.id == Some(row.id);
+            let is_undelivered = row.state == State::Moved
+                && home.is_pending
+                && !map.holds(&row.name)
+                && home.id == Some(row.id);
             if is_undelivered {
                 map.put_home(
                     row.name.clone(),
@@ -117,7 +136,7 @@ impl Archived {
                 );
             }
             if is_undelivered || row.state == State::Incoming {
-                row.state = State::Live;
+                (row.state, row.travel.left_ms) = (State::Live, None);
             }
         }
         Ok(Some(Self { catalog, rows, map }))
@@ -138,17 +157,21 @@ impl Archived {
         let target = at.map_or(Target::End, |at| at.target);
         let was_live = |row: &&Row| match target {
             Target::Second(second) => {
-                is_created(row, second) && row.dropped_ms.is_none_or(|ms| ms / 1000 > second)
+                is_created(row, second)
+                    && row
+                        .dropped_ms
+                        .or(row.travel.left_ms)
+                        .is_none_or(|ms| ms / 1000 > second)
             }
             _ => row.state == State::Live,
         };
-        let live: BTreeMap<&Name, &Row> = self
-            .rows
-            .iter()
-            .filter(was_live)
-            .filter(|row| self.map.holds(&row.name))
+        let mut rows: Vec<&Row> = self.rows.iter().filter(was_live).collect();
+        rows.sort_by_key(|row| precedence(row));
+        let (live, away): (BTreeMap<&Name, &Row>, _) = rows
+            .into_iter()
             .map(|row| (&row.name, row))
-            .collect();
+            .partition(|(name, _)| self.map.holds(name));
+        told.extend(listed(&Vec::from_iter(away.into_keys())).map(|list| format!("not restored, because another shard has the name now: {list}. --database restores one from any shard")));
         let (mut planned, mut missing) = (Vec::new(), Vec::new());
         let mut idle = Vec::new();
         for (name, row) in live {
@@ -179,7 +202,7 @@ impl Archived {
                 Err(error) => return Err(error.within(&label)),
             }
         }
-        told.extend(ending_early(&idle));
+        told.extend(listed(&idle).map(|list| format!("nothing is archived after the requested time for {list}, which is normal for an idle database: commits that were not archived, if any, are missing")));
         Ok((planned, missing))
     }
 
@@ -272,16 +295,14 @@ impl Archived {
     }
 }
 
-/// One warning for all archives that end before the requested time.
-fn ending_early(names: &[&Name]) -> Option<String> {
+/// For one warning about all of them.
+fn listed(names: &[&Name]) -> Option<String> {
     let shown = names.iter().take(NAMED_MAX).map(|name| format!("`{name}`"));
     let mut list = shown.reduce(|list, name| format!("{list}, {name}"))?;
     if names.len() > NAMED_MAX {
         list = format!("{list} and {} more", names.len() - NAMED_MAX);
     }
-    Some(format!(
-        "nothing is archived after the requested time for {list}, which is normal for an idle database: commits that were not archived, if any, are missing"
-    ))
+    Some(list)
 }
 
 /// Its first base backup was not finished at the target, or in this epoch.

@@ -73,8 +73,10 @@ impl Databases {
             if began.elapsed() > patience {
                 return false;
             }
-            archives.book().urgent.insert(id);
-            tokio::time::sleep(PERIOD / 4).await;
+            if archives.book().urgent.insert(id) {
+                archives.hurry.notify_waiters();
+            }
+            tokio::time::sleep(PERIOD / 20).await;
         }
         true
     }
@@ -169,6 +171,7 @@ impl Databases {
             }
             tokio::select! {
                 () = tokio::time::sleep(PERIOD) => {}
+                () = self.host.archives.hurry.notified() => {}
                 Some(_) = closed.join_next() => {}
             }
             while open.try_join_next().is_some() {}
@@ -178,7 +181,7 @@ impl Databases {
     async fn attend_archive(self: Arc<Self>, config: BackupConfig, id: Id, writes: bool) {
         let (state, archives) = (self.host.view.borrow().state(id), &self.host.archives);
         let is_awaited = archives.book().urgent.contains(&id);
-        let is_own = self.host.view.borrow().has_archive(id);
+        let is_own = self.host.has_archive(id);
         match state.filter(|_| is_own) {
             Some(State::Live | State::Dropped | State::Creating)
                 if state != Some(State::Creating) || is_awaited =>
@@ -204,6 +207,7 @@ impl Databases {
             book.enter(id, false);
         } else {
             book.problems.remove(&id);
+            book.urgent.remove(&id);
         }
     }
 }

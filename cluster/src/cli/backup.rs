@@ -3,6 +3,7 @@
 mod chosen;
 mod expire;
 mod look;
+mod shards;
 
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -86,7 +87,10 @@ enum BackupCommand {
 /// Makes a backup, or looks at those that are there. Exit code 1 when it could not be made, or something is wrong.
 pub async fn backup(args: BackupArgs, output: Output) -> Result<Exit, Failure> {
     match args.command {
-        Some(BackupCommand::Base(address)) => order(&address, "base-backup", output).await,
+        Some(BackupCommand::Base(address)) => {
+            let (exit, told) = order(&address.node(CLIENT_DEFAULT)?, "base-backup", output).await?;
+            Ok(finish(exit, &told, output))
+        }
         Some(BackupCommand::Expire(args)) => expire::run(&args, output),
         Some(BackupCommand::List {
             at,
@@ -120,36 +124,46 @@ pub async fn backup(args: BackupArgs, output: Output) -> Result<Exit, Failure> {
                 export(&node, &file, output).await
             }
             (Some(to), None) => {
-                copy_all(
-                    &args.address.node(CLIENT_DEFAULT)?,
-                    args.database.as_ref(),
-                    (&args.store, &to),
-                    output,
-                )
-                .await
+                let (node, only) = (args.address.node(CLIENT_DEFAULT)?, args.database.as_ref());
+                let copy =
+                    async |node: &Node| copy_all(node, only, (&args.store, &to), output).await;
+                let report = match only {
+                    Some(_) => copy(&shards::owner(node, only).await?).await?,
+                    None => shards::each(&node, output, copy).await?,
+                };
+                Ok(finish(Exit::Success, &report, output))
             }
             (None, None) if args.database.is_some() => {
                 Err(Failure::usage("--database needs --to or --file"))
             }
-            (None, None) => order(&args.address, "backup", output).await,
+            (None, None) => {
+                let put = async |node: &Node| Ok(order(node, "backup", output).await?.1);
+                let report = shards::each(&args.address.node(CLIENT_DEFAULT)?, output, put).await?;
+                Ok(finish(Exit::Success, &report, output))
+            }
         },
     }
 }
 
-async fn order(address: &Address, what: &str, output: Output) -> Result<Exit, Failure> {
-    let node = address.node(CLIENT_DEFAULT)?;
+fn finish(exit: Exit, report: &Value, output: Output) -> Exit {
+    if output == Output::Json {
+        println!("{report}");
+    }
+    exit
+}
+
+async fn order(node: &Node, what: &str, output: Output) -> Result<(Exit, Value), Failure> {
     let (status, told) = node.order(what, &json!({})).await?;
     let message = told["message"].as_str().unwrap_or_default();
     if status != 200 && status != 202 {
         return Err(Failure::failed(format!("{}: {message}", node.base())));
     }
-    match output {
-        Output::Text => println!("{message}"),
-        Output::Json => println!("{told}"),
+    if output == Output::Text {
+        println!("{message}");
     }
     Ok(match status {
-        200 => Exit::Success,
-        _ => Exit::Inconclusive,
+        200 => (Exit::Success, told),
+        _ => (Exit::Inconclusive, told),
     })
 }
 
@@ -272,9 +286,9 @@ async fn write_file(
     ))
 }
 
-/// The live named databases; `None` if the cluster cannot have any.
+/// The live named databases of a node's own shard; `None` if the cluster cannot have any.
 async fn live(node: &Node) -> Result<Option<Vec<Row>>, Failure> {
-    let (status, text) = node.get("/admin/v1/databases").await?;
+    let (status, text) = node.get("/admin/v1/databases?local").await?;
     let mut list: Value = serde_json::from_str(&text).unwrap_or_default();
     if status == 404 || list["enabled"] == false {
         return Ok(None);
@@ -302,7 +316,10 @@ async fn exported(node: Node, only: Option<&Name>) -> Result<Node, Failure> {
             "tidegate: warning: the file holds only `default`: --database NAME exports a named database"
         );
     }
-    only.map_or(Ok(node.clone()), |name| node.in_database(name.as_str()))
+    match only.filter(|name| name.as_str() != DEFAULT) {
+        Some(name) => node.in_database(name.as_str()),
+        None => shards::owner(node, None).await,
+    }
 }
 
 /// `default` goes last, so that an interrupted first backup does not look whole.
@@ -311,7 +328,7 @@ async fn copy_all(
     only: Option<&Name>,
     (store, to): (&StoreArgs, &str),
     output: Output,
-) -> Result<Exit, Failure> {
+) -> Result<Value, Failure> {
     let (root, mut report, mut reports) = (store.open(to)?, json!({}), Vec::new());
     let one = only.filter(|name| name.as_str() != DEFAULT);
     let mut rows = if only == one { live(node).await? } else { None };
@@ -354,10 +371,7 @@ async fn copy_all(
     if rows.is_some() {
         report["databases"] = reports.into();
     }
-    if output == Output::Json {
-        println!("{report}");
-    }
-    Ok(Exit::Success)
+    Ok(report)
 }
 
 /// Gives the report for programs, and that for people.

@@ -27,7 +27,8 @@ use crate::guards::Guards;
 use named::Named;
 use tidegate_backup::at::{At, described};
 use tidegate_backup::gaps;
-use tidegate_databases::archived::{Archived, resolve};
+use tidegate_databases::archived::{Archived, Catalogs, resolve};
+use tidegate_databases::shards::map::FIRST;
 use tidegate_databases::{DEFAULT, Id, Name};
 use tidegate_node::seen::leads;
 use tidegate_node::unfinished::Unfinished;
@@ -65,6 +66,9 @@ pub struct RestoreArgs {
     /// Id of the cluster to restore, if the destination holds backups of several and --at does not decide
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
+    /// Shard to restore, if the destination holds backups of shards. --database finds its shard by itself
+    #[arg(long, value_name = "NAME", value_parser = super::db::name, conflicts_with_all = ["cluster", "database", "file", "table"])]
+    shard: Option<Name>,
     /// Configuration file of the node to restore. Supplies the data directory; the restore is refused while one of
     /// its peers is the primary of the original cluster
     #[arg(long, value_name = "FILE")]
@@ -359,7 +363,48 @@ fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan)
     within(folder)
 }
 
-/// The one of these that `--cluster` and `--at` leave.
+/// Leaves only one of the clusters that are or were shards.
+fn choose_shard(args: &RestoreArgs, all: &mut Vec<Folder>) -> Result<(), Failure> {
+    let Some(first) = all.first() else {
+        return Ok(());
+    };
+    let catalogs = Catalogs::read(first.site(), &args.store.open_named(&args.from)?)
+        .map_err(Failure::failed)?;
+    let (at, names) = (
+        args.at.as_ref(),
+        Vec::from_iter(catalogs.shards().map(|it| it.name.as_str())),
+    );
+    let is_whole = args.database.is_none() && args.file.is_none() && !args.tables.is_asked();
+    let chosen = match (&args.shard, args.named()) {
+        (Some(shard), _) => catalogs.cluster_of(shard, at),
+        (_, Some(name)) => catalogs
+            .owner(name, at)
+            .map_err(|why| Failure::failed(format!("{why}. Choose a cluster with --cluster")))?
+            .or(catalogs.cluster_of(&FIRST, at)),
+        _ if is_whole && names.len() > 1 => {
+            return Err(Failure::usage(format!(
+                "there are backups of several shards: choose one with --shard: {}",
+                names.join(", ")
+            )));
+        }
+
+        _ => catalogs.cluster_of(&FIRST, at),
+    };
+    all.retain(|it| {
+        chosen == Some(it.cluster())
+            || args.shard.is_none() && catalogs.shard_of(it.cluster()).is_none()
+    });
+    match all.is_empty() {
+        true => Err(Failure::usage(format!(
+            "{} holds no backup of shard {}: see `tidegate backup list`",
+            args.from,
+            args.shard.as_ref().unwrap_or(&FIRST)
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// The one of these that `--cluster`, `--shard` and `--at` leave.
 fn cluster(
     args: &RestoreArgs,
     mut all: Vec<Folder>,
@@ -376,6 +421,9 @@ fn cluster(
         .into_iter()
         .chain(of_position)
         .collect();
+    if args.shard.is_some() || named.is_empty() && all.len() > 1 {
+        choose_shard(args, &mut all)?;
+    }
     all.retain(|folder| named.iter().all(|id| *id == folder.cluster()));
     let why = match (all.len(), named.is_empty()) {
         (1, _) => return Ok(all.swap_remove(0)),

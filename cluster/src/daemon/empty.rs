@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
+use tidegate_backup::folder::{BASES, Folder};
 use tidegate_backup::{destination, named};
-use tidegate_databases::Databases;
 use tidegate_databases::archived::{Archived, Provisional};
+use tidegate_databases::{Databases, Id};
 use tidegate_engine::disk::DATABASE_FILE;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -13,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::{Error, Node};
 use crate::backup::clock::utc;
 use crate::backup::latest;
-use crate::config::BackupConfig;
+use crate::config::{BackupConfig, Mode};
 use crate::status::{BackupStatus, NodeStatus, Role, State, StatusSender};
 
 impl Node {
@@ -53,6 +54,15 @@ impl Node {
     /// An empty node that joins a cluster gets its data from there, so only the founder of a new one warns.
     fn warn_if_founding(&self, backup: BackupConfig) {
         let (mut status, stopping) = (self.status.subscribe(), self.tasks.stopping());
+        let is_managed = self.config.cluster.mode == Mode::Managed;
+        let mut nodes = Vec::from_iter(
+            self.config
+                .cluster
+                .peers
+                .iter()
+                .map(|(name, _)| name.clone()),
+        );
+        nodes.push(self.config.node.id.clone());
         let warn = async move {
             let leads =
                 |status: &NodeStatus| status.role == Role::Primary && !status.cluster_id.is_empty();
@@ -62,15 +72,20 @@ impl Node {
             };
             let to = backup.to.clone();
             // The archiver reports a destination that cannot be read.
-            let all = spawn_blocking(move || latest::clusters(&backup.to, &backup.access))
-                .await
-                .ok()?
-                .ok()?;
-            let others: Vec<&str> = all
-                .iter()
-                .map(|folder| folder.cluster())
-                .filter(|id| *id != own)
-                .collect();
+            let look = move || {
+                let mut all = latest::clusters(&backup.to, &backup.access).ok()?;
+                all.retain(|folder| folder.cluster() != own);
+                let may_join = is_managed && may_be_new_shard(&backup, &all, &nodes) == Ok(true);
+                Some((all, may_join))
+            };
+            let (all, may_join) = spawn_blocking(look).await.ok()??;
+            let others: Vec<&str> = all.iter().map(Folder::cluster).collect();
+            if may_join {
+                tracing::info!(
+                    "started a new, empty cluster beside those in {to}: `tidegate shard add` makes it a shard, and `tidegate restore` brings a lost one back"
+                );
+                return None;
+            }
             if others.is_empty() {
                 return None;
             }
@@ -88,6 +103,26 @@ impl Node {
     }
 }
 
+/// Another cluster has named databases, and none has had one of these nodes, as after a loss of volumes. Blocks.
+fn may_be_new_shard(
+    backup: &BackupConfig,
+    others: &[Folder],
+    nodes: &[String],
+) -> Result<bool, tidegate_backup::Error> {
+    let place = destination::connect(&named::place(&backup.to), &backup.access)?;
+    let mut has_catalog = false;
+    for folder in others {
+        if let Some(last) = folder.list_bases(BASES)?.last()
+            && nodes.contains(&folder.base_backup(BASES, *last)?.base.node)
+        {
+            return Ok(false);
+        }
+        let catalog = Id::CATALOG.cluster_id(folder.cluster()).to_string();
+        has_catalog |= !Folder::new(&place, &catalog).is_unfinished()?;
+    }
+    Ok(has_catalog)
+}
+
 /// Blocks.
 fn restore_all(
     backup: &BackupConfig,
@@ -97,6 +132,12 @@ fn restore_all(
     let restored = latest::restore_with(&backup.to, &backup.access, dir, |cluster| {
         let place = destination::connect(&named::place(&backup.to), &backup.access)?;
         if let Some(archived) = Archived::read(&place, cluster)? {
+            if !archived.map.others().is_empty() {
+                return Err(tidegate_backup::Error::Failed(format!(
+                    "cluster {cluster} is shard {}, which a single node cannot be",
+                    archived.map.name()
+                )));
+            }
             let (planned, _) = archived.plan(None, u64::MAX, &mut warnings)?;
             tracing::info!(count = planned.len(), "restoring named databases");
             databases = Some(tokio::runtime::Handle::current().block_on(archived.restore(

@@ -19,13 +19,13 @@ use crate::{
 };
 
 /// A directory for an archive and for restored files.
-struct Place {
+pub(crate) struct Place {
     dir: TempDir,
-    to: String,
+    pub to: String,
 }
 
 impl Place {
-    fn new() -> Result<Self> {
+    pub fn new() -> Result<Self> {
         let dir = TempDir::new()?;
         Ok(Self {
             to: dir.path().join("archive").display().to_string(),
@@ -33,11 +33,11 @@ impl Place {
         })
     }
 
-    fn path(&self, name: &str) -> String {
+    pub fn path(&self, name: &str) -> String {
         self.dir.path().join(name).display().to_string()
     }
 
-    fn flags<'a>(&'a self, more: &'a str) -> Vec<&'a str> {
+    pub fn flags<'a>(&'a self, more: &'a str) -> Vec<&'a str> {
         ["--backup-to", &self.to]
             .into_iter()
             .chain(more.split_whitespace())
@@ -45,7 +45,7 @@ impl Place {
     }
 
     /// Waits until the latest archived state has so many rows.
-    async fn wait_rows(&self, name: &str, rows: i64) -> Result<()> {
+    pub async fn wait_rows(&self, name: &str, rows: i64) -> Result<()> {
         eventually(async || {
             let file = self.path("out.db");
             std::fs::remove_file(&file).ok();
@@ -67,7 +67,7 @@ impl Place {
 }
 
 /// A restore exits with 2 if its last state has no digests.
-async fn command(line: &str) -> Result<String> {
+pub(crate) async fn command(line: &str) -> Result<String> {
     let (code, said) = tidegate(&Vec::from_iter(line.split(' ')), LIMIT).await?;
     ensure!(
         code == 0 || code == 2 && line.starts_with("restore"),
@@ -90,14 +90,14 @@ async fn insert(client: &Client) -> Result<()> {
     run(client, "INSERT INTO t (v) VALUES (1)").await.map(drop)
 }
 
-fn second() -> u64 {
+pub(crate) fn second() -> u64 {
     SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .map_or(0, |it| it.as_secs())
 }
 
 /// The present second, once it is over.
-async fn past_second() -> u64 {
+pub(crate) async fn past_second() -> u64 {
     let at = second();
     while second() == at {
         sleep(Duration::from_millis(20)).await;

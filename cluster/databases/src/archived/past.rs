@@ -44,7 +44,11 @@ impl Archived {
             if let Some(first) = known.get_mut(&row.id) {
                 let late = row.dropped_ms.filter(|ms| *ms >= since_ms && !is_beyond);
                 first.dropped_ms = first.dropped_ms.or(late);
-            } else if !is_beyond || has_base(&self.folder(&row), limit)? {
+                // It has come back, so no other shard restores it.
+                if first.state.is_elsewhere() && !row.state.is_elsewhere() {
+                    (first.state, first.travel.left_ms) = (row.state, None);
+                }
+            } else if !is_beyond || has_base(&self.folder(&row), row.travel.epoch(limit))? {
                 if is_beyond {
                     (row.state, row.dropped_ms) = (State::Live, None);
                 }

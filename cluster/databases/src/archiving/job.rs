@@ -63,9 +63,7 @@ impl Databases {
             archive.restart();
         }
         let mut advanced = Instant::now();
-        while self.host.view.borrow().has_archive(id)
-            && self.host.ledger().own.get(id).fault.is_none()
-        {
+        while self.host.has_archive(id) && self.host.ledger().own.get(id).fault.is_none() {
             let is_urgent = self.is_urgent(&database) || !was_in_use;
             archives.book().urgent.remove(&id);
             let outcome;
@@ -194,7 +192,9 @@ impl Databases {
         let urgent = async {
             sleep(URGENT_PAUSE).await;
             while !may_hurry || !self.is_urgent(database) {
-                sleep(4 * URGENT_PAUSE).await;
+                tokio::time::timeout(4 * URGENT_PAUSE, self.host.archives.hurry.notified())
+                    .await
+                    .ok();
             }
         };
         tokio::time::timeout(until_phase(), urgent).await.ok();

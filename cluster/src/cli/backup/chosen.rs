@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tidegate_backup::Error;
 use tidegate_backup::destination::Destination;
 use tidegate_backup::folder::Folder;
-use tidegate_backup::{Error, named};
-use tidegate_databases::archived::Archived;
+use tidegate_databases::archived::{Archived, Catalogs};
 use tidegate_databases::catalog::State;
 use tidegate_databases::{DEFAULT, Name};
 use tidegate_shell::Failure;
@@ -21,6 +21,7 @@ pub(super) struct Chosen {
     /// The named databases that are not looked at, by cluster.
     pub names: BTreeMap<String, BTreeSet<Name>>,
     pub problems: Vec<String>,
+    pub catalogs: Catalogs,
 }
 
 impl Chosen {
@@ -41,12 +42,24 @@ impl Chosen {
                 .folders
                 .extend(all.into_iter().map(|dated| dated.folder));
         }
+        let catalogs = Catalogs::read(root, place).map_err(Failure::usage)?;
         if only == one {
-            for cluster in named::clusters(root, place).map_err(Failure::usage)? {
-                let added = chosen.add(place, cluster.cluster(), one, takes_all);
+            chosen
+                .problems
+                .extend(catalogs.unreadable.values().map(Error::to_string));
+            for (cluster, archived) in &catalogs.all {
+                let added = chosen.add(archived, cluster, one, takes_all);
                 chosen.problems.extend(added.err().map(String::from));
             }
         }
+        for shard in catalogs.shards().filter(|_| only.is_none() && takes_all) {
+            if !catalogs.all.contains_key(&shard.cluster.value) {
+                chosen
+                    .problems
+                    .push(format!("shard {} has no backup of its catalog", shard.name));
+            }
+        }
+        chosen.catalogs = catalogs;
         if let Some(name) = one.filter(|_| chosen.folders.is_empty() && chosen.problems.is_empty())
         {
             return Err(Failure::failed(format!(
@@ -58,18 +71,20 @@ impl Chosen {
 
     fn add(
         &mut self,
-        place: &Destination,
+        archived: &Archived,
         cluster: &str,
         one: Option<&Name>,
         takes_all: bool,
     ) -> Result<(), Error> {
-        let Some(archived) = Archived::read(place, cluster)? else {
-            return Ok(());
-        };
         if one.is_none() && !takes_all {
             self.names.insert(
                 cluster.to_owned(),
-                archived.rows.into_iter().map(|row| row.name).collect(),
+                archived
+                    .rows
+                    .iter()
+                    .filter(|row| !row.state.is_elsewhere())
+                    .map(|row| row.name.clone())
+                    .collect(),
             );
             return Ok(());
         }
@@ -81,7 +96,7 @@ impl Chosen {
             let folder = archived.folder(row);
             if !folder.is_unfinished()? {
                 self.push(folder, row.name.as_str());
-            } else if row.state == State::Live {
+            } else if row.state == State::Live && archived.map.includes(cluster) {
                 self.problems.push(format!(
                     "database `{}` of cluster {cluster} has no backup",
                     row.name
@@ -89,14 +104,19 @@ impl Chosen {
             }
         }
         if one.is_none() {
-            self.push(archived.catalog, "(catalog)");
+            self.push(archived.catalog.clone(), "(catalog)");
         }
         Ok(())
     }
 
+    /// A database that has moved is in several catalogs.
     fn push(&mut self, folder: Folder, label: &str) {
-        self.labels
-            .insert(folder.cluster().to_owned(), label.to_owned());
-        self.folders.push(folder);
+        if self
+            .labels
+            .insert(folder.cluster().to_owned(), label.to_owned())
+            .is_none()
+        {
+            self.folders.push(folder);
+        }
     }
 }

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use serde_json::json;
-use tidegate_backup::destination::Destination;
-use tidegate_backup::named;
-use tidegate_databases::archived::Archived;
+use tidegate_databases::archived::Catalogs;
+use tidegate_databases::shards::map::FIRST;
 use tidegate_engine::Seq;
 use tidegate_engine::clock::now_ms;
 
@@ -42,7 +41,9 @@ pub(super) fn run(args: &ExpireArgs, output: Output) -> Result<Exit, Failure> {
     let destination = args.at.store.open(&args.at.at)?;
     let all = clusters::by_time(Folder::find_all(&destination).map_err(Failure::usage)?);
     let mut done = Vec::new();
-    for one in chosen(args, &all)? {
+    let place = args.at.store.open_named(&args.at.at)?;
+    let mut catalogs = Catalogs::read(&destination, &place).map_err(Failure::failed)?;
+    for one in chosen(args, &all, &catalogs)? {
         let copies = one
             .folder
             .list_bases(COPIES)
@@ -51,8 +52,13 @@ pub(super) fn run(args: &ExpireArgs, output: Output) -> Result<Exit, Failure> {
         let kept = if args.on_demand { 0 } else { copies };
         let mut objects = None;
         if !args.dry_run {
-            let place = args.at.store.open_named(&args.at.at)?;
-            objects = Some(remove(&one.folder, &place, args.on_demand).map_err(Failure::failed)?);
+            // Its named databases go first: they are found only through it.
+            let named = catalogs
+                .remove(one.folder.cluster(), args.on_demand)
+                .map_err(Failure::failed)?;
+            objects = Some(
+                named + removal::remove(&one.folder, args.on_demand).map_err(Failure::failed)?,
+            );
         }
         if output == Output::Text {
             let did = if args.dry_run {
@@ -77,40 +83,38 @@ pub(super) fn run(args: &ExpireArgs, output: Output) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// Its named databases go first: they are found only through it.
-fn remove(folder: &Folder, place: &Destination, copies: bool) -> Result<usize, Error> {
-    let mut objects = 0;
-    if let Some(archived) = Archived::read(place, folder.cluster())? {
-        let all: Vec<Folder> = archived
-            .rows
-            .iter()
-            .map(|row| archived.folder(row))
-            .collect();
-        objects = named::remove(folder.cluster(), &archived.catalog, &all, copies)?;
-    }
-    Ok(objects + removal::remove(folder, copies)?)
-}
-
-fn chosen<'a>(args: &ExpireArgs, all: &'a [Dated]) -> Result<Vec<&'a Dated>, Failure> {
+fn chosen<'a>(
+    args: &ExpireArgs,
+    all: &'a [Dated],
+    catalogs: &Catalogs,
+) -> Result<Vec<&'a Dated>, Failure> {
     let known = all
         .iter()
         .map(Known::of)
         .collect::<Result<Vec<_>, _>>()
         .map_err(Failure::failed)?;
-    let latest = known.iter().filter_map(|one| one.last_ms).max();
+    // Times and positions of different shards say nothing about each other.
+    let shard = |one: &Known| {
+        catalogs
+            .shard_of(one.dated.folder.cluster())
+            .unwrap_or(&FIRST)
+    };
+    let rivals = |of| known.iter().filter(move |it| shard(it) == of);
+    let latest = |one: &Known| rivals(shard(one)).filter_map(|it| it.last_ms).max();
     // A cluster that was started empty by mistake has the latest commit, and not the data.
-    let furthest = known.iter().filter_map(|one| one.position).max();
+    let furthest = |one: &Known| rivals(shard(one)).filter_map(|it| it.position).max();
     if let Some(age) = args.older_than {
         let before = now_ms().saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
         // An idle cluster commits nothing, but goes on verifying its archive.
         let is_old = |one: &&Known| {
             one.last_ms
-                .is_some_and(|ms| ms.max(one.verified_ms) < before && Some(ms) < latest)
+                .is_some_and(|ms| ms.max(one.verified_ms) < before && Some(ms) < latest(one))
         };
         let earlier = known
             .iter()
             .filter(is_old)
-            .filter(|one| one.position < furthest);
+            .filter(|one| one.position < furthest(one))
+            .filter(|one| catalogs.serving(one.dated.folder.cluster()).is_none());
         return Ok(earlier.map(|one| one.dated).collect());
     }
     let named = |id: &String| {
@@ -118,9 +122,18 @@ fn chosen<'a>(args: &ExpireArgs, all: &'a [Dated]) -> Result<Vec<&'a Dated>, Fai
         let one = one.ok_or_else(|| {
             Failure::usage(format!("{} holds no backup of cluster {id}", args.at.at))
         })?;
+        if let Some(shard) = catalogs.serving(id) {
+            return Err(Failure::failed(format!(
+                "{id} is shard {shard}, which was neither replaced nor removed: nothing was removed"
+            )));
+        }
         // If its times are damaged, it may be the latest.
-        let is_latest = one.last_ms.is_none_or(|ms| Some(ms) == latest);
-        match is_latest && one.position.is_some() && one.position == furthest {
+        let is_latest = one.last_ms.is_none_or(|ms| Some(ms) == latest(one));
+        match is_latest
+            && one.position.is_some()
+            && one.position == furthest(one)
+            && catalogs.shard_of(id).is_none()
+        {
             false => Ok(one.dated),
             true => Err(Failure::failed(format!(
                 "{id} has the latest commit and the highest position, so it is no earlier cluster: nothing was removed"

@@ -93,6 +93,14 @@ pub(super) fn look(
             one["database"] = json!(label);
             text += &format!("database `{label}` of ");
         }
+        if let Some(shard) = chosen.catalogs.shard_of(cluster.cluster()) {
+            let serves = chosen.catalogs.serving(cluster.cluster()).is_some();
+            (one["shard"], one["in_service"]) = (json!(shard), json!(serves));
+            text += &format!(
+                "shard {shard}{} of ",
+                if serves { "" } else { " (not in service)" }
+            );
+        }
         if let Some(names) = chosen.names.get(cluster.cluster()) {
             one["databases"] = json!(names);
         }
@@ -115,21 +123,7 @@ pub(super) fn look(
     for problem in &chosen.problems {
         eprintln!("tidegate: {problem}");
     }
-    if let Some((_, earlier @ [_, ..])) =
-        surveys[..surveys.len() - chosen.labels.len()].split_last()
-    {
-        text += &format!(
-            "Retention leaves the backups of the {} earlier {} ({} uncompressed); if none runs any more, \
-             `tidegate backup expire` removes them\n",
-            earlier.len(),
-            if earlier.len() == 1 {
-                "cluster"
-            } else {
-                "clusters"
-            },
-            compact::size(earlier.iter().map(|survey| survey.bytes).sum())
-        );
-    }
+    text += &earlier_text(&chosen, &surveys);
     match output {
         Output::Json => println!("{}", json!(listed)),
         Output::Text if text.is_empty() => println!("{} holds no backup", at.at),
@@ -141,6 +135,26 @@ pub(super) fn look(
             true => Exit::Success,
             false => Exit::Failure,
         },
+    )
+}
+
+fn earlier_text(chosen: &Chosen, surveys: &[Survey]) -> String {
+    let mut earlier = Vec::from_iter(&surveys[..surveys.len() - chosen.labels.len()]);
+    earlier.retain(|it| chosen.catalogs.serving(&it.cluster).is_none());
+    earlier.pop_if(|_| chosen.catalogs.shards().next().is_none());
+    if earlier.is_empty() {
+        return String::new();
+    }
+    format!(
+        "Retention leaves the backups of the {} earlier {} ({} uncompressed); if none runs any more, \
+         `tidegate backup expire` removes them\n",
+        earlier.len(),
+        if earlier.len() == 1 {
+            "cluster"
+        } else {
+            "clusters"
+        },
+        compact::size(earlier.iter().map(|survey| survey.bytes).sum())
     )
 }
 

@@ -35,6 +35,11 @@ pub struct TableArgs {
 }
 
 impl TableArgs {
+    /// True if only tables are restored.
+    pub(super) fn is_asked(&self) -> bool {
+        !self.table.is_empty()
+    }
+
     /// What they ask for, if anything, once the cluster has been found to allow it.
     pub async fn transfer(&self, database: Option<&Name>) -> Result<Option<Transfer>, Failure> {
         let Some(url) = &self.into else {

@@ -1,0 +1,130 @@
+//! The catalogs of all clusters in a destination. Together they say which cluster is which shard, and whose an archive is.
+
+use std::collections::BTreeMap;
+
+use tidegate_backup::at::At;
+use tidegate_backup::destination::Destination;
+use tidegate_backup::folder::Folder;
+use tidegate_backup::plan::Target;
+use tidegate_backup::{Error, named};
+
+use super::{Archived, resolve};
+use crate::catalog::Row;
+use crate::name::Name;
+use crate::shards::map::{Map, Shard};
+
+/// See the module's head.
+#[derive(Default)]
+pub struct Catalogs {
+    /// By cluster id.
+    pub all: BTreeMap<String, Archived>,
+    /// Those that cannot be read.
+    pub unreadable: BTreeMap<String, Error>,
+    /// The newest record of each shard.
+    map: Map,
+}
+
+impl Catalogs {
+    /// `place` is at [`named::place`] of `root`.
+    pub fn read(root: &Destination, place: &Destination) -> Result<Self, Error> {
+        let mut found = Self::default();
+        for folder in named::clusters(root, place)? {
+            let cluster = folder.cluster().to_owned();
+            match Archived::read(place, &cluster) {
+                Ok(Some(archived)) => {
+                    let news = found
+                        .map
+                        .news(&Vec::from_iter(archived.map.shards.values().cloned()));
+                    found
+                        .map
+                        .shards
+                        .extend(news.into_iter().map(|it| (it.name.clone(), it)));
+                    found.all.insert(cluster, archived);
+                }
+                Ok(None) => {}
+                Err(error) => found.unreadable.extend([(cluster, error)]),
+            }
+        }
+        Ok(found)
+    }
+
+    /// The shards in service; none if there never were any.
+    pub fn shards(&self) -> impl Iterator<Item = &Shard> {
+        self.map.members()
+    }
+
+    /// The shard that a cluster is now.
+    pub fn serving(&self, cluster: &str) -> Option<&Name> {
+        self.shards()
+            .find(|it| it.cluster.value == cluster)
+            .map(|it| &it.name)
+    }
+
+    /// The shard that a cluster is, was, or is a restored copy of.
+    pub fn shard_of(&self, cluster: &str) -> Option<&Name> {
+        self.serving(cluster)
+            .or_else(|| Some(&self.all.get(cluster)?.map.own.as_ref()?.name))
+    }
+
+    /// The cluster that was a shard at the target; the last one, unless that is a time.
+    pub fn cluster_of(&self, shard: &Name, at: Option<&At>) -> Option<&str> {
+        let records = self.all.values().filter_map(|it| it.map.shards.get(shard));
+        let all = records.map(|it| &it.cluster);
+        // A version is the time at which the cluster took the name.
+        let begun = all.clone().filter(|it| match at.map(|at| at.target) {
+            Some(Target::Second(second)) => it.version / 1000 <= second.unsigned_abs(),
+            _ => true,
+        });
+        begun.max().or(all.min()).map(|it| it.value.as_str())
+    }
+
+    /// The cluster of the shard that knows best which database had a name at the target.
+    pub fn owner(&self, name: &Name, at: Option<&At>) -> Result<Option<&str>, Error> {
+        let mut rows = Vec::new();
+        for cluster in self
+            .map
+            .shards
+            .keys()
+            .filter_map(|it| self.cluster_of(it, at))
+        {
+            self.require(cluster)?;
+            if let Some(catalog) = self.all.get(cluster) {
+                let named = catalog.rows.iter().filter(|row| row.name == *name);
+                rows.extend(named.map(|row| (cluster, catalog.map.home(name).number, row)));
+            }
+        }
+        // A shard does not hear what becomes of a database that has left it.
+        rows.sort_by_key(|(_, number, row)| (!row.state.is_elsewhere(), *number));
+        let best = BTreeMap::from_iter(rows.iter().map(|it| (it.2.id, it)));
+        let found = resolve(best.values().map(|it| it.2), name, at);
+        Ok(found
+            .map(|row| best[&row.id])
+            .or(rows.last())
+            .map(|it| it.0))
+    }
+
+    /// Removes the archives of a cluster's catalog, and of the databases that no other cluster has. Counts the objects.
+    pub fn remove(&mut self, cluster: &str, copies: bool) -> Result<usize, Error> {
+        self.require(cluster)?;
+        self.shards()
+            .try_for_each(|it| self.require(&it.cluster.value))?;
+        let Some(archived) = self.all.remove(cluster) else {
+            return Ok(0);
+        };
+        let is_own = |row: &&Row| !row.state.is_elsewhere();
+        let mut own =
+            BTreeMap::from_iter(archived.rows.iter().filter(is_own).map(|row| (row.id, row)));
+        // A lost shard's catalog still lists what was reclaimed from it.
+        for row in self.all.values().flat_map(|it| &it.rows).filter(is_own) {
+            own.remove(&row.id);
+        }
+        let folders: Vec<Folder> = own.values().map(|row| archived.folder(row)).collect();
+        named::remove(cluster, &archived.catalog, &folders, copies)
+    }
+
+    fn require(&self, cluster: &str) -> Result<(), Error> {
+        self.unreadable.get(cluster).map_or(Ok(()), |error| {
+            Err(error.clone().within(&format!("cluster {cluster}")))
+        })
+    }
+}

@@ -1,0 +1,108 @@
+//! On-demand backups with shards: each shard backs up what it has.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use tidegate_databases::shards::map::FIRST;
+use tidegate_databases::{DEFAULT, Name};
+use tidegate_shell::Failure;
+
+use crate::cli::Output;
+use crate::cli::address::Node;
+
+/// A node of each shard, by name: the given one for its own. Empty without shards.
+async fn all(node: &Node) -> Result<BTreeMap<String, Node>, Failure> {
+    let list: Value =
+        serde_json::from_str(&node.get("/admin/v1/shards").await?.1).unwrap_or_default();
+    let names = list["shards"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(|it| it["name"].as_str());
+    let reach = |name: &str| {
+        if list["shard"] == name {
+            node.clone()
+        } else {
+            node.in_shard(name)
+        }
+    };
+    Ok(names.map(|name| (name.to_owned(), reach(name))).collect())
+}
+
+/// The shard of each database; none for one that is between two.
+async fn homes(node: &Node) -> Result<BTreeMap<String, Option<String>>, Failure> {
+    let list = node.get_json("/admin/v1/databases").await?;
+    let home = |it: &Value| {
+        let name = it["name"]
+            .as_str()
+            .filter(|_| it["state"] == "live" || it["state"] == "incoming")?;
+        Some((
+            name.to_owned(),
+            it["shard"]
+                .as_str()
+                .filter(|_| it["state"] == "live")
+                .map(str::to_owned),
+        ))
+    };
+    Ok(list["databases"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(home)
+        .collect())
+}
+
+/// A node of the shard that has a database, or `default`.
+pub(super) async fn owner(node: Node, name: Option<&Name>) -> Result<Node, Failure> {
+    let mut all = all(&node).await?;
+    let shard = match name.filter(|it| it.as_str() != DEFAULT && !all.is_empty()) {
+        Some(name) => homes(&node)
+            .await?
+            .remove(name.as_str())
+            .flatten()
+            .ok_or_else(|| {
+                Failure::failed(format!(
+                    "no shard that answers serves a database `{name}`: see `tidegate db list`"
+                ))
+            })?,
+        None => FIRST.to_string(),
+    };
+    Ok(all.remove(&shard).unwrap_or(node))
+}
+
+/// Backs up every shard, also after one has failed. Gives the first one's report, with all under `shards`.
+pub(super) async fn each(
+    node: &Node,
+    output: Output,
+    back_up: impl AsyncFn(&Node) -> Result<Value, Failure>,
+) -> Result<Value, Failure> {
+    let all = all(node).await?;
+    if all.is_empty() {
+        return back_up(node).await;
+    }
+    let (before, mut reports, mut problems) = (homes(node).await?, json!({}), Vec::new());
+    for (name, shard) in all {
+        if output == Output::Text {
+            println!("shard {name}:");
+        }
+        match back_up(&shard).await {
+            Ok(report) => reports[name] = report,
+            Err(failure) => problems.push(format!("shard {name}: {}", failure.message)),
+        }
+    }
+    // Its target may have had its turn before the move, and its source after.
+    for (name, home) in homes(node).await? {
+        if home.is_none() || before.get(&name).is_some_and(|it| *it != home) {
+            problems.push(format!("database `{name}` was changing its shard"));
+        }
+    }
+    if !problems.is_empty() {
+        return Err(Failure::failed(format!(
+            "the backup is incomplete; run it again: {}",
+            problems.join("; ")
+        )));
+    }
+    let mut report = reports[FIRST.as_str()].clone();
+    report["shards"] = reports;
+    Ok(report)
+}
