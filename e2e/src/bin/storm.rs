@@ -67,6 +67,9 @@ struct DrillArguments {
     /// Also creates, writes, drops, forks and restores named databases.
     #[arg(long)]
     databases: bool,
+    /// The same on two shards, between which the databases move.
+    #[arg(long)]
+    shards: bool,
 }
 
 fn main() -> Result<ExitCode> {
@@ -86,7 +89,9 @@ fn drill(arguments: &DrillArguments) -> Result<ExitCode> {
         let mut again = vec!["drill", "--seed", &number];
         again.extend(keep_in.into_iter().flat_map(|dir| ["--keep-in", dir]));
         again.extend(arguments.databases.then_some("--databases"));
+        again.extend(arguments.shards.then_some("--shards"));
         let play = match arguments.databases {
+            _ if arguments.shards => drill::play_with_shards,
             true => drill::play_with_databases,
             false => drill::play,
         };

@@ -350,6 +350,20 @@ impl Lives {
     }
 }
 
+/// A write that a database acknowledged in one epoch, although it was sent after an answer from a later one. Each owner
+/// has epochs of its own, so there were two.
+pub fn late_owner<'a>(acts: impl Iterator<Item = &'a Record<Act>>) -> Option<String> {
+    let placed: Vec<_> = acts
+        .filter(|it| it.fate == Fate::Acknowledged && it.op.epoch.is_some())
+        .collect();
+    placed.iter().find_map(|late| {
+        let newer = placed.iter().find(|it| {
+            it.ended < late.started && it.op.epoch > late.op.epoch && it.op.id == late.op.id
+        })?;
+        Some(format!("two owners: {late:?} after {newer:?}"))
+    })
+}
+
 /// When it may have taken effect.
 fn window(act: &Record<Act>) -> Range<Duration> {
     match act.fate {

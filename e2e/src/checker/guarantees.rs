@@ -233,11 +233,16 @@ impl Checker {
         let is_recorded = later.clone().any(|it| it.why.contains("los"));
         let is_destroyed =
             |it: &Destroyed| it.during.contains(&sent) && (it.is_told || is_recorded);
-        self.outcasts
-            .iter()
-            .any(|(node, it)| node == via && it.during.contains(&sent))
+        self.was_cast_out(via, sent)
             || self.destroyed.iter().any(is_destroyed)
             || !self.is_synchronous && later.next().is_some()
+    }
+
+    /// True if the operator had given this machine up at that time.
+    pub fn was_cast_out(&self, via: &str, at: Duration) -> bool {
+        self.outcasts
+            .iter()
+            .any(|(node, it)| node == via && it.during.contains(&at))
     }
 
     /// A restore of a cluster to a second gave these rows, or failed.

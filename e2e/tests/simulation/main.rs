@@ -13,6 +13,7 @@ mod many;
 mod network;
 mod primary;
 mod replica;
+mod shards;
 mod tally;
 mod world;
 
@@ -66,6 +67,14 @@ fn tell(world: &World, seed: u64) {
         eprintln!("{line}");
     }
     eprintln!("again: TIDEGATE_SIM_SEED={seed} bash e2e/test -E 'binary(simulation)' --no-capture");
+}
+
+fn chosen_seeds() -> std::ops::Range<u64> {
+    let first = number("TIDEGATE_SIM_FIRST").unwrap_or(0);
+    match number("TIDEGATE_SIM_SEED") {
+        Some(seed) => seed..seed + 1,
+        None => first..first + number("TIDEGATE_SIM_SEEDS").unwrap_or(SEEDS),
+    }
 }
 
 fn number(variable: &str) -> Option<u64> {

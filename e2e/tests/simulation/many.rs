@@ -12,18 +12,14 @@ use std::collections::BTreeMap;
 use cluster::{Cluster, EVENTS};
 use reign::Mistake;
 
-use crate::{SEEDS, number};
+use crate::{SEEDS, chosen_seeds};
 
 /// A wrong rule must lose a write within so many.
 const SEARCH_SEEDS: u64 = 200;
 
 #[test]
 fn no_failover_loses_a_write_to_any_database() {
-    let first = number("TIDEGATE_SIM_FIRST").unwrap_or(0);
-    let seeds = match number("TIDEGATE_SIM_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => first..first + number("TIDEGATE_SIM_SEEDS").unwrap_or(SEEDS),
-    };
+    let seeds = chosen_seeds();
     let mut counts = BTreeMap::from(EVENTS.map(|event| (event, 0)));
     for seed in seeds.clone() {
         let mut cluster = Cluster::new(seed, None);

@@ -22,6 +22,7 @@ pub(super) struct Consumer(Arc<Mutex<Copy>>);
 struct Copy {
     keys: Keys,
     position: Option<String>,
+    resets: Vec<String>,
 }
 
 impl Consumer {
@@ -30,7 +31,13 @@ impl Consumer {
         self.lock().keys.clone()
     }
 
-    pub async fn follow(self, table: &str, targets: Targets, seed: u64) {
+    /// Those since the last call that it has not asked for.
+    pub fn take_resets(&self) -> Vec<String> {
+        std::mem::take(&mut self.lock().resets)
+    }
+
+    /// `path` selects the database.
+    pub async fn follow(self, path: String, table: &str, targets: Targets, seed: u64) {
         let mut rng = Rng::new(seed);
         let http = reqwest::Client::builder()
             .no_proxy()
@@ -43,7 +50,7 @@ impl Consumer {
                 .map(|client| client.url())
                 .collect();
             if let Some(url) = rng.choose(&urls) {
-                tokio::time::timeout(STAY, self.read(&http, url, table))
+                tokio::time::timeout(STAY, self.read(&http, &format!("{url}{path}"), table))
                     .await
                     .ok();
             }
@@ -76,6 +83,10 @@ impl Consumer {
     fn commit(&self, unit: &[Value], position: &str) -> Result<()> {
         let mut copy = self.lock();
         for event in unit {
+            if event["type"] == "reset" && event["reason"] != "start" {
+                let reset = format!("{event} from {:?} to {position}", copy.position);
+                copy.resets.push(reset);
+            }
             let rowid = || event["rowid"].as_i64().context("a rowid");
             match event["type"].as_str() {
                 Some("put") => drop(copy.keys.insert(rowid()?)),

@@ -29,7 +29,7 @@ impl Drill {
             "replica".clone_into(&mut self.site.machine(&node).options.role);
         } else if self.site.shape.has_witness || self.site.shape.ack == 0 {
             // One node may have acknowledged alone.
-            self.checker.destroyed(self.calm..Duration::MAX, false);
+            self.note_destroyed(Duration::MAX, false);
         }
         self.lose_disk(&node)?;
         self.site.start(&node)?;
@@ -98,7 +98,7 @@ impl Drill {
             self.checker.given_up(node, self.now());
         }
         self.site.members.retain(|member| !lost.contains(member));
-        self.checker.destroyed(self.calm..Duration::MAX, false);
+        self.note_destroyed(Duration::MAX, false);
         self.note_archived().await?;
         self.repair()?;
         let mut spares = Vec::new();
@@ -124,7 +124,7 @@ impl Drill {
     /// The machines come back at once with empty disks, as pods do.
     async fn lose_quorum_of_disks(&mut self, lost: &[String], survivor: &str) -> Result<()> {
         lost.iter().try_for_each(|node| self.lose_disk(node))?;
-        self.checker.destroyed(self.calm..Duration::MAX, false);
+        self.note_destroyed(Duration::MAX, false);
         self.note_archived().await?;
         self.end_faults()?;
         for node in self.site.members.clone() {
@@ -152,6 +152,7 @@ impl Drill {
     }
 
     async fn recover(&mut self, survivor: &str) -> Result<()> {
+        self.count("Recover".to_owned());
         self.site
             .members
             .clone()
@@ -199,6 +200,7 @@ impl Drill {
 
     /// Machines that were given up start again, unchanged. One of them may be taken back.
     async fn let_return(&mut self, lost: &[String], via: &str) -> Result<()> {
+        self.allow_reset();
         self.step(format!("they return: {}", lost.join(", ")));
         lost.iter()
             .try_for_each(|node| self.site.start_unchanged(node))?;
@@ -211,7 +213,8 @@ impl Drill {
                 .peers
                 .iter()
                 .any(|peer| members.contains(peer));
-            if lists_one || self.site.shape.has_archive {
+            // A node of the second shard only passes writes to `default` on.
+            if self.site.shard == 0 && (lists_one || self.site.shape.has_archive) {
                 self.checker.could_know(node, self.now());
             }
         }
@@ -241,7 +244,7 @@ impl Drill {
         }
         self.repair()?;
         self.note_archived().await?;
-        self.checker.destroyed(self.calm..self.now(), true);
+        self.note_destroyed(self.now(), true);
         let members = self.site.with_rows();
         let node = self.one_of(&members);
         for member in members
@@ -268,6 +271,9 @@ impl Drill {
         ];
         let (code, said) = self.command(&restore).await?;
         ensure!(matches!(code, 0 | 2), "the restore failed: {said}");
+        if self.site.shape.has_shards {
+            self.add_shard(self.site.shard, true).await?;
+        }
         Ok(())
     }
 

@@ -41,6 +41,10 @@ pub(super) enum Kind {
     DisksCrowded,
     StoreMisbehaves,
     StoreDown,
+    /// Nothing passes between the shards.
+    ShardsParted,
+    /// A database begins to change its shard.
+    Move,
 }
 
 impl Drill {
@@ -61,15 +65,25 @@ impl Drill {
             (Kind::DisksCrowded, archives),
             (Kind::StoreMisbehaves, 2 * archives),
             (Kind::StoreDown, archives),
+            (Kind::ShardsParted, 3 * u64::from(shape.has_shards)),
+            (Kind::Move, 5 * u64::from(shape.has_shards)),
         ]);
+        let shard = self.any_shard();
+        let before = self.site.turn_to(shard);
         let members = self.site.members.clone();
         let (any, prefers_primary) = (self.one_of(&members), self.rng.percent(40));
         let primary = self.site.primary().await.filter(|_| prefers_primary);
-        self.strike_with(kind, &primary.unwrap_or(any)).await
+        self.strike_with(kind, &primary.unwrap_or(any)).await?;
+        self.site.turn_to(before);
+        Ok(())
     }
 
     pub(super) async fn strike_with(&mut self, kind: Kind, node: &str) -> Result<()> {
         self.step(format!("fault: {kind:?} {node}"));
+        self.count(format!("{kind:?}"));
+        if matches!(kind, Kind::DiskFull | Kind::DisksCrowded) {
+            self.allow_reset();
+        }
         let mut others = self.site.members.clone();
         others.retain(|other| other != node);
         match kind {
@@ -104,6 +118,14 @@ impl Drill {
             }
             Kind::StoreMisbehaves => self.set_mood(30),
             Kind::StoreDown => self.set_mood(100),
+            Kind::ShardsParted => {
+                for one in &self.site.members {
+                    for other in &self.site.others {
+                        self.site.lab.part(one, other)?;
+                    }
+                }
+            }
+            Kind::Move => drop(self.begin_move().await),
         }
         let (node, since) = (node.to_owned(), self.now());
         self.faults.push(Fault { kind, node, since });
@@ -147,8 +169,7 @@ impl Drill {
     pub(super) fn end_faults(&mut self) -> Result<()> {
         self.repair()?;
         self.site
-            .members
-            .clone()
+            .everyone()
             .iter()
             .try_for_each(|member| self.site.start(member))
     }
@@ -161,7 +182,7 @@ impl Drill {
         self.step("the faults end");
         // A start that the store has failed already may end at any moment, when the fault no longer excuses it.
         let may_be_ending = self.site.shape.nodes == 1 && self.may_exit();
-        for member in self.site.members.clone() {
+        for member in self.site.everyone() {
             match may_be_ending {
                 true => self.kill(&member)?,
                 false => self.require_alive(&member)?,

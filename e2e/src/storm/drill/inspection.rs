@@ -39,6 +39,10 @@ struct Rows {
 impl Drill {
     /// Ends the faults, waits for every node, and shows the checker what the cluster holds.
     pub(super) async fn settle(&mut self) -> Result<()> {
+        let before = self.site.turn_to(0);
+        if self.site.shape.has_shards {
+            self.wait_for_shards().await?;
+        }
         self.wait_until_well().await?;
         let held = self.load.hold().await;
         let (rows, history) = self.read_cluster().await?;
@@ -61,7 +65,7 @@ impl Drill {
             );
         }
         self.check_staging().await?;
-        for node in self.site.with_rows() {
+        for node in [self.site.with_rows(), self.site.others.clone()].concat() {
             for what in self.over_mysql(Some(&node), receipts::violations).await? {
                 self.checker
                     .violated(Rule::CommittedState, format!("on {node}, {what}"));
@@ -73,6 +77,7 @@ impl Drill {
         self.step(format!("calm, with {} rows", rows.all.len()));
         (self.calm, self.has_lost_disk) = (self.now(), false);
         drop(held);
+        self.site.turn_to(before);
         Ok(())
     }
 
@@ -266,7 +271,7 @@ impl Drill {
 
     /// At any moment: compares what the nodes say of the archive with a restore, and restores a recent second.
     pub(super) async fn inspect_archive(&mut self) -> Result<()> {
-        if !self.site.shape.has_archive {
+        if !self.site.shape.has_archive || self.site.shard != 0 {
             return Ok(());
         }
         let (mut cluster, mut green) = (None, None);
@@ -310,7 +315,7 @@ impl Drill {
 
     /// Tells the checker what the archive holds as a disaster strikes.
     pub(super) async fn note_archived(&mut self) -> Result<()> {
-        if !self.site.shape.has_archive {
+        if !self.site.shape.has_archive || self.site.shard != 0 {
             return Ok(());
         }
         let (cluster, _) = self.archived_position().await?;
@@ -341,7 +346,9 @@ impl Drill {
                 let end = cluster["stretches"].as_array()?.last()?["to"]["position"].as_u64()?;
                 Some((cluster["cluster"].as_str()?.to_owned(), end))
             });
-        ends.max_by_key(|(_, end)| *end)
+        let known = self.site.clusters[self.site.shard].as_ref();
+        ends.filter(|(cluster, _)| known.is_none_or(|it| it == cluster))
+            .max_by_key(|(_, end)| *end)
             .context("the archive is empty")
     }
 

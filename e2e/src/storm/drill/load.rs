@@ -70,21 +70,21 @@ impl Load {
     }
 
     /// Writes until the runtime ends. A write that waits holds up no other.
-    pub fn start(&self, seed: u64) {
+    pub fn start(&self, seed: u64, is_light: bool) {
         let (writes, targets, turn) =
             (self.writes.clone(), self.targets.clone(), self.turn.clone());
         tokio::spawn(
             self.consumer
                 .clone()
-                .follow("ledger", targets.clone(), seed),
+                .follow(String::new(), "ledger", targets.clone(), seed),
         );
         let consumer = self.staging_consumer.clone();
-        tokio::spawn(consumer.follow("staging", targets.clone(), !seed));
+        tokio::spawn(consumer.follow(String::new(), "staging", targets.clone(), !seed));
         tokio::spawn(fill_and_clear(targets.clone(), turn.clone(), seed));
         tokio::spawn(async move {
             let mut rng = Rng::new(seed);
             for key in 1.. {
-                tokio::time::sleep(PERIOD).await;
+                tokio::time::sleep(if is_light { PERIOD * 4 } else { PERIOD }).await;
                 let turn = turn.clone().read_owned().await;
                 let all: Vec<_> = targets.borrow().clone().into_iter().collect();
                 let Some((via, client)) = rng.choose(&all).cloned() else {

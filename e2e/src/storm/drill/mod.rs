@@ -10,6 +10,7 @@
 //! | `site` | machines, processes and the store |
 //! | `load`, `receipts`, `consumer` | the clients |
 //! | `tenants` | named databases, their clients and their operators |
+//! | `shards` | a second shard, moves and reclaims |
 //! | `faults` | what strikes, and how it ends |
 //! | `procedures`, `emergencies` | what the operator does: a new feature adds its operations here |
 //! | `inspection` | what is read for the checker |
@@ -21,9 +22,11 @@ mod inspection;
 mod load;
 mod procedures;
 mod receipts;
+mod shards;
 mod site;
 mod tenants;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -50,6 +53,8 @@ struct Drill {
     rng: Rng,
     began: Instant,
     steps: Vec<String>,
+    /// How often each fault and procedure ran.
+    counts: BTreeMap<String, usize>,
     /// The faults that have not ended.
     faults: Vec<Fault>,
     /// When something last stood in the way of archiving.
@@ -65,19 +70,29 @@ struct Drill {
 /// Plays one seed inside a [lab](crate::lab::enter). The error of a failed one has its steps and its violations.
 /// `keep_in` gets the steps of any, and the logs and the archive of a failed one.
 pub fn play(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
-    play_as(dir, seed, keep_in, false)
+    play_as(dir, seed, keep_in, |rng| Shape::choose(rng, false))
 }
 
 /// The same, with named databases beside `default`.
 pub fn play_with_databases(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
-    play_as(dir, seed, keep_in, true)
+    play_as(dir, seed, keep_in, |rng| Shape::choose(rng, true))
 }
 
-fn play_as(dir: &Path, seed: u64, keep_in: Option<&Path>, has_databases: bool) -> Result<()> {
+/// The same on two shards, between which the databases move.
+pub fn play_with_shards(dir: &Path, seed: u64, keep_in: Option<&Path>) -> Result<()> {
+    play_as(dir, seed, keep_in, Shape::of_shards)
+}
+
+fn play_as(
+    dir: &Path,
+    seed: u64,
+    keep_in: Option<&Path>,
+    choose: fn(&mut Rng) -> Shape,
+) -> Result<()> {
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(2).enable_all().build()?;
     let mut seeds = Rng::new(seed);
-    let shape = Shape::choose(&mut seeds, has_databases);
+    let shape = choose(&mut seeds);
     let mut drill = runtime.block_on(Drill::new(dir, shape))?;
     if let Err(error) = runtime.block_on(drill.run(&mut seeds)) {
         let account = runtime.block_on(drill.site.account());
@@ -91,6 +106,10 @@ fn play_as(dir: &Path, seed: u64, keep_in: Option<&Path>, has_databases: bool) -
         drill.steps.len(),
         drill.now().as_secs(),
         writes.acknowledged
+    );
+    summary += &format!(
+        "\n  faults and procedures: {}",
+        serde_json::json!(drill.counts)
     );
     if let Some(tenants) = &drill.tenants {
         summary += &format!("\n  {}", tenants.summary());
@@ -119,18 +138,20 @@ fn play_as(dir: &Path, seed: u64, keep_in: Option<&Path>, has_databases: bool) -
 
 impl Drill {
     async fn new(dir: &Path, shape: Shape) -> Result<Self> {
-        let tokens = match shape.has_databases {
-            true => Some(tenants::tokens(dir).await?),
+        let began = Instant::now();
+        let tenants = match shape.has_databases {
+            true => Some(Tenants::new(dir, shape.has_shards, began).await?),
             false => None,
         };
-        let (site, began) = (Site::new(dir, shape)?, Instant::now());
+        let site = Site::new(dir, shape)?;
         Ok(Self {
             load: Load::new(site.targets(), began),
-            tenants: tokens.map(|tokens| Tenants::new(tokens, began)),
+            tenants,
             checker: Checker::new(shape.ack > 0 || shape.nodes == 1),
             rng: Rng::new(0),
             began,
             steps: Vec::new(),
+            counts: BTreeMap::new(),
             faults: Vec::new(),
             disturbed: Duration::ZERO,
             calm: Duration::ZERO,
@@ -149,11 +170,21 @@ impl Drill {
             self.execute(&sql).await?;
         }
         let seed = seeds.next_u64();
-        self.load.start(seed);
+        self.load.start(seed, self.site.shape.has_shards);
         if let Some(tenants) = self.tenants.clone() {
+            // Until it is added, the second cluster has a `default` of its own.
+            let held = match self.site.shape.has_shards {
+                true => Some(self.load.hold().await),
+                false => None,
+            };
             let url = self.site.url(&self.site.members[0]);
             self.insist_calmly(&["db", "enable", "--url", &url], &[])
                 .await?;
+            if let Some(_held) = held {
+                self.wait_for_shards().await?;
+                self.add_shard(1, false).await?;
+                self.wait_for_shards().await?;
+            }
             tenants.start(&self.site.targets(), &self.load.turn, seed);
         }
         self.settle().await?;
@@ -181,7 +212,11 @@ impl Drill {
         }
         self.let_faults_work().await?;
         self.inspect_archive().await?;
+        let shard = self.any_shard();
+        self.site
+            .turn_to(if procedure.needs_default() { 0 } else { shard });
         self.carry_out(procedure).await?;
+        self.site.turn_to(0);
         self.disturbed = self.now();
         match settles {
             true => self.settle().await,
@@ -199,6 +234,10 @@ impl Drill {
             self.steps
                 .push(format!("{:7.1} s  {what}", at.as_secs_f64()));
         }
+    }
+
+    fn count(&mut self, what: String) {
+        *self.counts.entry(what).or_default() += 1;
     }
 
     /// Lets the clients work for up to so many milliseconds.

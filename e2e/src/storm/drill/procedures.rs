@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
+use super::site::SHARDS;
 use super::{Drill, load};
 use crate::checker::guarantees::Rule;
 use crate::node::tidegate;
@@ -37,9 +38,16 @@ pub(super) enum Procedure {
     ReplaceCluster,
     RestoreAtStartup,
     FillWithRows,
+    DisturbMoves,
+    Reclaim,
 }
 
 impl Procedure {
+    /// It concerns the first shard only.
+    pub fn needs_default(self) -> bool {
+        matches!(self, Self::RecoverTable | Self::LoseObject)
+    }
+
     /// The next one may rely on what this one has left in doubt.
     pub fn needs_settling(self) -> bool {
         use Procedure::{BaseBackup, Compact, Dump, OnDemandBackup, Restart, Switchover};
@@ -60,6 +68,7 @@ impl Drill {
             shape.has_archive,
         ]
         .map(u64::from);
+        let shards = u64::from(shape.has_shards);
         let spare_holder = u64::from(shape.is_managed() && !shape.has_witness);
         self.weighted(&[
             (Procedure::Restart, 2),
@@ -76,14 +85,23 @@ impl Drill {
             (Procedure::ReplaceDisk, 2 * (pair + managed)),
             (Procedure::ManualFailover, 6 * pair),
             (Procedure::LoseQuorum, 8 * managed),
-            (Procedure::ReplaceCluster, archives),
+            (Procedure::ReplaceCluster, archives + 6 * shards),
             (Procedure::RestoreAtStartup, 9 * lone),
             (Procedure::FillWithRows, 3 * lone + pair),
+            (Procedure::DisturbMoves, 12 * shards),
+            (Procedure::Reclaim, 4 * shards),
         ])
     }
 
     pub(super) async fn carry_out(&mut self, procedure: Procedure) -> Result<()> {
-        self.step(format!("procedure: {procedure:?}"));
+        let what = match self.site.shape.has_shards
+            && !matches!(procedure, Procedure::DisturbMoves | Procedure::Reclaim)
+        {
+            true => format!("{procedure:?} of {}", SHARDS[self.site.shard]),
+            false => format!("{procedure:?}"),
+        };
+        self.step(format!("procedure: {what}"));
+        self.count(what);
         let node = self.one_of(&self.site.with_rows());
         let url = self.site.url(&node);
         match procedure {
@@ -116,6 +134,8 @@ impl Drill {
             Procedure::ReplaceCluster => self.replace_cluster().await,
             Procedure::RestoreAtStartup => self.restore_at_startup().await,
             Procedure::FillWithRows => self.fill_with_rows().await,
+            Procedure::DisturbMoves => self.disturb_moves().await,
+            Procedure::Reclaim => self.reclaim().await,
         }
     }
 

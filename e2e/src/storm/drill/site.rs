@@ -19,6 +19,7 @@ use crate::s3::{self, Store};
 
 pub(super) const MYSQL_PORT: u16 = 3306;
 pub(super) const TOKENS_FILE: &str = "tokens";
+pub(super) const SHARDS: [&str; 2] = ["s1", "s2"];
 const DISK_MIB: u32 = 160;
 /// A frozen node does not answer at all.
 const PATIENCE: Duration = Duration::from_millis(1_500);
@@ -37,6 +38,8 @@ pub(super) struct Shape {
     pub is_store_slow: bool,
     pub is_concurrent: bool,
     pub has_databases: bool,
+    /// There are two such clusters.
+    pub has_shards: bool,
 }
 
 /// How the store treats requests: so many in a hundred get a fault.
@@ -46,6 +49,7 @@ pub(super) struct Mood {
 }
 
 pub(super) struct Machine {
+    shard: usize,
     pub disk: Disk,
     pub options: NodeOptions,
     /// `None` while it is meant to be down.
@@ -63,6 +67,12 @@ pub(super) struct Site {
     pub mood: Arc<Mutex<Mood>>,
     /// The cluster as the operator wants it.
     pub members: Vec<String>,
+    /// Which shard that is.
+    pub shard: usize,
+    /// The members of the other one.
+    pub others: Vec<String>,
+    /// With shards: the ids of their clusters when they were last well.
+    pub clusters: [Option<String>; 2],
     machines: BTreeMap<String, Machine>,
     targets: watch::Sender<BTreeMap<String, Client>>,
 }
@@ -83,6 +93,18 @@ impl Shape {
             is_store_slow: rng.percent(30),
             is_concurrent: rng.percent(50),
             has_databases,
+            has_shards: false,
+        }
+    }
+
+    pub fn of_shards(rng: &mut Rng) -> Self {
+        Self {
+            nodes: 3,
+            ack: 1,
+            has_witness: false,
+            has_archive: true,
+            has_shards: true,
+            ..Self::choose(rng, true)
         }
     }
 
@@ -93,6 +115,9 @@ impl Shape {
 
 impl fmt::Display for Shape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.has_shards {
+            write!(f, "two shards of ")?;
+        }
         match (self.nodes, self.has_witness) {
             (1, _) => write!(f, "one node")?,
             (2, _) => write!(f, "static pair, ack {}", self.ack)?,
@@ -142,6 +167,9 @@ impl Site {
             store: Store::start_at(lab.own_address(), dir, rule)?,
             dir: dir.to_owned(),
             members: Vec::new(),
+            shard: 0,
+            others: Vec::new(),
+            clusters: [None, None],
             machines: BTreeMap::new(),
             targets: watch::Sender::default(),
             shape,
@@ -155,10 +183,39 @@ impl Site {
         if shape.nodes == 2 {
             "replica".clone_into(&mut site.machine("n2").options.role);
         }
-        for name in site.members.clone() {
+        if shape.has_shards {
+            site.turn_to(1);
+            for _ in 0..shape.nodes {
+                let name = site.new_machine(false)?;
+                site.members.push(name);
+            }
+            site.turn_to(0);
+        }
+        for name in site.everyone() {
             site.start(&name)?;
         }
         Ok(site)
+    }
+
+    /// Makes `members` those of this shard. Gives the shard that it was before.
+    pub fn turn_to(&mut self, shard: usize) -> usize {
+        if shard != self.shard {
+            std::mem::swap(&mut self.members, &mut self.others);
+        }
+        std::mem::replace(&mut self.shard, shard)
+    }
+
+    pub fn members_of(&self, shard: usize) -> &[String] {
+        if shard == self.shard {
+            &self.members
+        } else {
+            &self.others
+        }
+    }
+
+    /// The members of both shards.
+    pub fn everyone(&self) -> Vec<String> {
+        [self.members_of(0), self.members_of(1)].concat()
     }
 
     pub fn targets(&self) -> Targets {
@@ -174,6 +231,7 @@ impl Site {
             options.role = if is_witness { "witness" } else { "data" }.to_owned();
         }
         let machine = Machine {
+            shard: self.shard,
             disk: Disk::mount(&data_dir, DISK_MIB)?,
             options,
             node: None,
@@ -211,12 +269,14 @@ impl Site {
     /// Starts a node that is down, with the present members as its peers.
     pub fn start(&mut self, name: &str) -> Result<()> {
         if !self.is_up(name) {
-            let others = self.members.iter().filter(|other| *other != name);
+            let shard = self.machines[name].shard;
+            let others = self.members_of(shard).iter().filter(|other| *other != name);
             let mut peers: Vec<String> = others.cloned().collect();
             // A member lists two at least. After a recovery those are the replacements that are to come.
             let newest = (1..=self.machines.len())
                 .rev()
-                .map(|number| format!("n{number}"));
+                .map(|number| format!("n{number}"))
+                .filter(|other| self.machines[other].shard == shard);
             for other in newest.filter(|other| other != name && self.shape.is_managed()) {
                 if peers.len() < 2 && !peers.contains(&other) {
                     peers.push(other);
@@ -257,11 +317,15 @@ impl Site {
         let peers = self.machines[name].peers.iter();
         settings.extend(peers.map(|peer| format!("--peer={peer}=http://{peer}:9070")));
         if shape.has_databases {
-            settings.extend(database_settings(&self.dir));
+            settings.extend(database_settings(&self.dir, shape));
         }
         let mut words = Vec::new();
         if shape.is_managed() {
             words.push("--mode=managed");
+        }
+        if shape.has_shards {
+            // Twice as many nodes share the processors.
+            words.push("--lease=3s");
         }
         if shape.has_witness {
             words.push("--ack-when-alone=go_on");
@@ -327,7 +391,7 @@ impl Site {
     /// What is wrong with each member, and the end of its log.
     pub async fn account(&self) -> String {
         let mut text = String::new();
-        for name in &self.members {
+        for name in &self.everyone() {
             let status = self.status(name).await;
             let (state, detail) = (&status["state"], &status["detail"]);
             let (failing, control) = (&status["failing"], &status["control"]);
@@ -361,11 +425,15 @@ impl Site {
 }
 
 /// Fewer places than databases, and times short enough to pass. The drill's other clients have no token.
-fn database_settings(dir: &Path) -> Vec<String> {
+fn database_settings(dir: &Path, shape: Shape) -> Vec<String> {
     let fixed = [
         "--databases-open-max=4",
         "--databases-idle=2s",
-        "--databases-keep-dropped=30s",
+        match shape.has_shards {
+            // A reclaim and a restored shard need the files that a move has left.
+            true => "--databases-keep-dropped=180s",
+            false => "--databases-keep-dropped=30s",
+        },
         "--auth-mode=prefer",
     ];
     let tokens = format!("--tokens-file={}", dir.join(TOKENS_FILE).display());

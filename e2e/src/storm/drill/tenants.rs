@@ -3,10 +3,12 @@
 //! | module | contents |
 //! |---|---|
 //! | `writes`, `orders` | what changes the databases |
+//! | `homes` | on which shards they are |
 //! | `probes` | what a token gets to see |
 //! | `audit` | what is read for the [checker](crate::checker::databases) when the cluster is calm |
 
 mod audit;
+mod homes;
 mod orders;
 mod probes;
 mod writes;
@@ -21,6 +23,7 @@ use reqwest::RequestBuilder;
 use serde_json::{Value, json};
 use tokio::sync::RwLock;
 
+use super::consumer::Consumer;
 use super::site::{TOKENS_FILE, Targets};
 use crate::checker::databases::{Act, Kind, Lives};
 use crate::checker::guarantees::Position;
@@ -29,8 +32,12 @@ use crate::history::{Fate, Record};
 use crate::node::tidegate;
 use crate::paths::text;
 use crate::rng::Rng;
+use homes::Homes;
+pub(super) use homes::Loss;
 
 const NAMES: [&str; 6] = ["amber", "aspen", "birch", "beech", "cedar", "cherry"];
+/// Never dropped or restored, so that one database meets every fault.
+pub(super) const LASTING: &str = NAMES[NAMES.len() - 1];
 /// Each fork and its source, whose rows it may show.
 const FORKS: [(&str, &str); 2] = [("aspen", "amber"), ("beech", "birch")];
 
@@ -42,6 +49,11 @@ pub(super) struct Tenants {
     tokens: BTreeMap<&'static str, String>,
     began: Instant,
     notes: Mutex<Notes>,
+    has_shards: bool,
+    /// With shards: of the lasting database.
+    consumer: Consumer,
+    /// An SQLite file with an empty table.
+    import: Vec<u8>,
 }
 
 #[derive(Default)]
@@ -52,6 +64,9 @@ struct Notes {
     in_doubt: BTreeSet<&'static str>,
     /// The first thing that a token should not have seen.
     leak: Option<String>,
+    /// The first write that ran again despite its idempotency key.
+    repeated: Option<String>,
+    homes: Homes,
     lives: Lives,
     counts: BTreeMap<String, usize>,
     /// The orders that did not fail, and the first error of each kind, as lines among the drill's steps.
@@ -68,8 +83,7 @@ struct Visit {
     rng: Rng,
 }
 
-/// Creates the tokens, before any node starts.
-pub(super) async fn tokens(dir: &Path) -> Result<BTreeMap<&'static str, String>> {
+async fn tokens(dir: &Path) -> Result<BTreeMap<&'static str, String>> {
     let (file, mut tokens) = (dir.join(TOKENS_FILE), BTreeMap::new());
     for name in NAMES {
         let command = [
@@ -90,18 +104,24 @@ pub(super) async fn tokens(dir: &Path) -> Result<BTreeMap<&'static str, String>>
 }
 
 impl Tenants {
-    pub fn new(tokens: BTreeMap<&'static str, String>, began: Instant) -> Arc<Self> {
+    /// Creates the tokens, so call it before any node starts.
+    pub async fn new(dir: &Path, has_shards: bool, began: Instant) -> Result<Arc<Self>> {
+        let file = dir.join("import.db");
+        rusqlite::Connection::open(&file)?.execute_batch(writes::TABLE)?;
         let http = reqwest::Client::builder().no_proxy().timeout(PATIENCE);
         let notes = Mutex::new(Notes {
             lives: Lives::new(&NAMES),
             ..Notes::default()
         });
-        Arc::new(Self {
-            http: http.build().expect("a client"),
-            tokens,
+        Ok(Arc::new(Self {
+            http: http.build()?,
+            tokens: tokens(dir).await?,
             began,
             notes,
-        })
+            has_shards,
+            consumer: Consumer::default(),
+            import: std::fs::read(file)?,
+        }))
     }
 
     /// Works until the runtime ends. Whatever changes a database holds `turn` for reading.
@@ -112,6 +132,14 @@ impl Tenants {
             self.clone()
                 .keep_writing(targets.clone(), turn.clone(), rng()),
         );
+        if self.has_shards {
+            let path = format!("/db/{LASTING}");
+            tokio::spawn(
+                self.consumer
+                    .clone()
+                    .follow(path, "items", targets.clone(), seed),
+            );
+        }
         for _ in 0..2 {
             tokio::spawn(
                 self.clone()
@@ -155,6 +183,9 @@ impl Tenants {
 
     /// Mostly one of two databases, which change every few seconds, so that the others close.
     fn busy_name(&self, rng: &mut Rng) -> &'static str {
+        if self.has_shards && rng.percent(25) {
+            return LASTING;
+        }
         let among = if rng.percent(85) {
             2
         } else {
@@ -184,16 +215,16 @@ impl Tenants {
         })
     }
 
-    /// The live rows of a node's catalog, and those that are being created.
-    async fn list(&self, url: &str) -> Result<Vec<Value>> {
-        let answer = send(self.http.get(format!("{url}/admin/v1/databases"))).await;
+    /// The live rows of a node's catalog, and those that are being created or are arriving.
+    pub async fn list(&self, url: &str, query: &str) -> Result<Vec<Value>> {
+        let answer = send(self.http.get(format!("{url}/admin/v1/databases{query}"))).await;
         let (body, _) = answer.map_err(|outcome| anyhow::anyhow!("{outcome:?}"))?;
         let all = body["databases"]
             .as_array()
             .context("a list of databases")?;
         Ok(all
             .iter()
-            .filter(|row| row["state"] != "dropped")
+            .filter(|row| row["state"] != "dropped" && row["state"] != "moved")
             .cloned()
             .collect())
     }
@@ -224,7 +255,15 @@ impl Visit {
     }
 
     async fn execute(&mut self, sql: &str) -> (Outcome, Option<Position>) {
-        let answer = send(self.request(self.name, "/v3/pipeline", Some(&pipeline(sql)))).await;
+        self.execute_under(None, sql).await
+    }
+
+    async fn execute_under(&mut self, key: Option<i64>, sql: &str) -> (Outcome, Option<Position>) {
+        let mut request = self.request(self.name, "/v3/pipeline", Some(&pipeline(sql)));
+        if let Some(key) = key {
+            request = request.header("tidegate-idempotency-key", key);
+        }
+        let answer = send(request).await;
         let (outcome, position) = match answer {
             Ok((body, position)) => (outcome_of(&body["results"][0]), position),
             Err(outcome) => (outcome, None),

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use rusqlite::Connection;
 
-use super::{NAMES, Tenants, Visit};
-use crate::checker::databases::{Act, Found};
+use super::{LASTING, NAMES, Tenants, Visit};
+use crate::checker::databases::{Act, Found, late_owner};
 use crate::checker::guarantees::{Epoch, Keys, Rule};
 use crate::client::{Outcome, as_integer};
 use crate::history::Record;
@@ -16,6 +16,7 @@ use crate::node::tidegate;
 use crate::paths::text;
 use crate::rng::Rng;
 use crate::storm::drill::Drill;
+use crate::storm::drill::site::SHARDS;
 
 const AGREEMENT_MAX: Duration = Duration::from_secs(45);
 const PERIOD: Duration = Duration::from_millis(500);
@@ -33,15 +34,31 @@ impl Drill {
             self.checker.violated(Rule::Isolation, leak);
         }
         let found = eventually(async || self.agreed_contents(&tenants).await).await?;
+        let homes = eventually(async || self.homes(&tenants).await).await?;
+        if tenants.has_shards {
+            self.audit_feed(&tenants, found[LASTING].as_ref()).await;
+        }
         let violations = {
             let mut notes = tenants.notes();
             let acts = std::mem::take(&mut notes.acts);
             notes.in_doubt.clear();
-            let may_be_lost = |act: &Record<Act>| {
-                self.checker
-                    .excuses(&act.op.via, act.started, act.op.epoch, history)
+            let before = std::mem::take(&mut notes.homes);
+            notes.homes.certain = homes
+                .iter()
+                .map(|(name, at)| (*name, SHARDS[*at]))
+                .collect();
+            let may_be_lost = |act: &Record<Act>| match tenants.has_shards {
+                true => before.excuses(act) || self.checker.was_cast_out(&act.op.via, act.started),
+                false => self
+                    .checker
+                    .excuses(&act.op.via, act.started, act.op.epoch, history),
             };
-            notes.lives.calm(&acts, may_be_lost, &found, self.now())
+            let mut all = notes.lives.calm(&acts, may_be_lost, &found, self.now());
+            all.extend(notes.repeated.take());
+            all.extend(late_owner(acts.iter().filter(|act| {
+                !self.checker.was_cast_out(&act.op.via, act.started)
+            })));
+            all
         };
         if !violations.is_empty() {
             self.checker
@@ -51,7 +68,11 @@ impl Drill {
             let Some(found) = found.as_ref().filter(|_| self.site.shape.has_archive) else {
                 continue;
             };
-            match eventually(async || self.require_archived(name, &found.keys).await).await {
+            self.site.turn_to(homes.get(name).copied().unwrap_or(0));
+            let archived =
+                eventually(async || self.require_archived(name, &found.keys).await).await;
+            self.site.turn_to(0);
+            match archived {
                 Ok(()) => tenants.count("archives compared", 1),
                 Err(error) => {
                     self.checker
@@ -63,9 +84,54 @@ impl Drill {
         Ok(())
     }
 
+    /// With shards: the one whose nodes take each database for theirs.
+    async fn homes(&self, tenants: &Tenants) -> Result<BTreeMap<&'static str, usize>> {
+        let mut homes = BTreeMap::new();
+        for shard in (0..SHARDS.len()).filter(|_| tenants.has_shards) {
+            for node in self.site.members_of(shard) {
+                let rows = tenants.list(&self.site.url(node), "?local").await?;
+                for name in NAMES
+                    .into_iter()
+                    .filter(|name| rows.iter().any(|row| row["name"] == *name))
+                {
+                    ensure!(
+                        *homes.entry(name).or_insert(shard) == shard,
+                        "{name} has two owners"
+                    );
+                }
+            }
+        }
+        Ok(homes)
+    }
+
+    async fn audit_feed(&mut self, tenants: &Tenants, found: Option<&Found>) {
+        let caught_up = eventually(async || {
+            let keys = tenants.consumer.keys();
+            let differing = found.map(|it| &it.keys ^ &keys).unwrap_or_default();
+            ensure!(
+                differing.is_empty(),
+                "the consumer of {LASTING} differs in {differing:?}"
+            );
+            Ok(())
+        });
+        if let Err(error) = caught_up.await {
+            self.checker
+                .violated(Rule::CommittedState, error.to_string());
+        }
+        let resets = tenants.consumer.take_resets();
+        tenants.count("feed resets", resets.len());
+        if !resets.is_empty() && !tenants.notes().homes.excuses_reset() {
+            let what = format!(
+                "before {:.1?} the consumer of {LASTING} got {resets:?}",
+                self.now()
+            );
+            self.checker.violated(Rule::CommittedState, what);
+        }
+    }
+
     async fn agreed_contents(&self, tenants: &Arc<Tenants>) -> Result<Contents> {
         let mut agreed = None;
-        for node in self.site.with_rows() {
+        for node in [self.site.with_rows(), self.site.others.clone()].concat() {
             let own = self
                 .contents(tenants, &node)
                 .await
@@ -86,11 +152,11 @@ impl Drill {
     async fn contents(&self, tenants: &Arc<Tenants>, node: &str) -> Result<Contents> {
         let url = self.site.url(node);
         let mut contents = Contents::from(NAMES.map(|name| (name, None)));
-        for row in tenants.list(&url).await? {
+        for row in tenants.list(&url, "").await? {
             let name = NAMES.into_iter().find(|name| row["name"] == *name);
             let name = name.with_context(|| format!("nobody has created {row}"))?;
             ensure!(
-                row["state"] == "live" && row["fault"].is_null(),
+                row["state"] == "live" && row["fault"].is_null() && row["travel"]["to"].is_null(),
                 "not in service: {row}"
             );
             let mut visit = Visit {

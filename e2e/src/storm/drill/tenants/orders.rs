@@ -1,4 +1,4 @@
-//! An operator for each name, who creates, drops, brings back, forks and restores it whatever else goes on.
+//! An operator for each name, who creates, imports, drops, brings back, forks and restores it whatever else goes on.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -7,15 +7,13 @@ use serde_json::json;
 use tokio::sync::RwLock;
 
 use super::writes::TABLE;
-use super::{FORKS, NAMES, PATIENCE, Tenants, Visit, send};
+use super::{FORKS, LASTING, PATIENCE, Tenants, Visit, send};
 use crate::checker::databases::Kind;
 use crate::client::Outcome;
 use crate::rng::Rng;
 use crate::storm::drill::site::Targets;
 
 const PAUSE_MS_MAX: u64 = 3_000;
-/// Never dropped or restored, so that one database meets every fault.
-const LASTING: &str = NAMES[NAMES.len() - 1];
 
 impl Tenants {
     pub(super) async fn keep_ordering(
@@ -31,7 +29,7 @@ impl Tenants {
             if let Some(visit) = self
                 .visit(name, &targets, &mut rng)
                 .filter(|_| !is_in_doubt)
-                && let Ok(listed) = self.list(&visit.url).await
+                && let Ok(listed) = self.list(&visit.url, "").await
             {
                 visit
                     .order(listed.iter().any(|row| row["name"] == name), round == 0)
@@ -57,12 +55,14 @@ impl Visit {
             (false, ..) if is_first || name == LASTING => ("created", "create", Kind::Create),
             (_, 0..7, _) => ("restored", "restore", Kind::Copy { from: name, at }),
             (true, 7..18, _) => ("dropped", "drop", Kind::Drop),
+            (true, 18..45, _) if self.tenants.has_shards => return self.relocate().await,
             (true, ..) => return,
             (false, 7..45, _) => ("brought back", "restore", Kind::BringBack),
             (false, 45..60, Some((_, from))) => {
                 ("forked at a time", "fork", Kind::Copy { from, at })
             }
             (false, _, Some((_, from))) => ("forked", "fork", Kind::Copy { from, at: None }),
+            (false, 45..70, None) => ("imported", "import", Kind::Create),
             (false, _, None) => ("created", "create", Kind::Create),
         };
         let mut body = json!({"name": name});
@@ -74,12 +74,19 @@ impl Visit {
                 body["at"] = json!(format!("@{second}"));
             }
         }
-        let request = self
-            .tenants
-            .http
-            .post(format!("{}/admin/v1/databases/{route}", self.url));
+        let (http, url) = (
+            &self.tenants.http,
+            format!("{}/admin/v1/databases/{route}", self.url),
+        );
+        let request = match route {
+            "import" => http
+                .post(format!("{url}?name={name}"))
+                .body(self.tenants.import.clone()),
+            _ => http.post(url).json(&body),
+        };
+        self.tenants.may_move(name);
         let mut act = self.act(kind);
-        let outcome = match send(request.json(&body).timeout(PATIENCE * 4)).await {
+        let outcome = match send(request.timeout(PATIENCE * 4)).await {
             Ok((done, _)) => {
                 act.id = done["database"]["id"].as_str().map(str::to_owned);
                 act.has_warned = done["message"]

@@ -6,8 +6,9 @@ use std::time::Duration;
 use tokio::sync::{RwLock, Semaphore};
 use tokio::time::{sleep, timeout};
 
-use super::{PATIENCE, Tenants, Visit};
+use super::{LASTING, PATIENCE, Tenants, Visit};
 use crate::checker::databases::{Act, Kind};
+use crate::checker::guarantees::Position;
 use crate::client::Outcome;
 use crate::rng::Rng;
 use crate::storm::drill::load::connect;
@@ -33,8 +34,11 @@ impl Tenants {
             let place = places.clone().acquire_owned().await;
             let turn = turn.clone().read_owned().await;
             if let Some(visit) = self.visit(self.busy_name(&mut rng), &targets, &mut rng) {
+                let again = self
+                    .visit(visit.name, &targets, &mut rng)
+                    .filter(|it| self.has_shards && it.name == LASTING && rng.percent(40));
                 tokio::spawn(async move {
-                    visit.write(key).await;
+                    visit.write(key, again).await;
                     drop((turn, place));
                 });
             }
@@ -43,12 +47,15 @@ impl Tenants {
 }
 
 impl Visit {
-    async fn write(mut self, key: i64) {
+    async fn write(mut self, key: i64, again: Option<Self>) {
         let (name, started) = (self.name, self.tenants.began.elapsed());
         let sql = format!("INSERT INTO items SELECT {key}, 'row_of_{name}' AS text_of_{name}");
-        let (what, (outcome, position)) = match self.rng.percent(25) {
-            true => ("writes over MySQL", (self.over_mysql(&sql).await, None)),
-            false => ("writes over HTTP", self.execute(&sql).await),
+        let (what, (outcome, position)) = match again {
+            Some(again) => ("writes sent twice", self.twice(key, &sql, again).await),
+            None if self.rng.percent(25) => {
+                ("writes over MySQL", (self.over_mysql(&sql).await, None))
+            }
+            None => ("writes over HTTP", self.execute(&sql).await),
         };
         let (id, epoch) = position.map(|at| (at.cluster, at.epoch)).unzip();
         self.note(
@@ -64,6 +71,22 @@ impl Visit {
         if matches!(&outcome, Outcome::Failed(_, why) if why.contains("no such table")) {
             self.execute(TABLE).await;
         }
+    }
+
+    /// Under one idempotency key, with time for a move in between. Gives the answer that says more.
+    async fn twice(&mut self, key: i64, sql: &str, mut again: Self) -> (Outcome, Option<Position>) {
+        let first = self.execute_under(Some(key), sql).await;
+        sleep(PERIOD * self.rng.below(10) as u32).await;
+        let second = again.execute_under(Some(key), sql).await;
+        if matches!(&second.0, Outcome::Failed(code, _) if code.contains("CONSTRAINT")) {
+            let what = format!("{sql} ran twice: {first:?}, then {second:?}");
+            self.tenants.notes().repeated.get_or_insert(what);
+        }
+        if first.0.is_acknowledged() || matches!(second.0, Outcome::Failed(..)) {
+            return first;
+        }
+        self.via = again.via;
+        second
     }
 
     async fn over_mysql(&self, sql: &str) -> Outcome {
