@@ -184,7 +184,10 @@ impl Databases {
                 ledger.checks.set_live(id, is_live);
                 ledger.update(id, now, |entry| {
                     entry.is_dropped = entry.mark.is_some()
-                        && !matches!(view.state(id), None | Some(State::Live | State::Creating));
+                        && !matches!(
+                            view.state(id),
+                            None | Some(State::Live | State::Creating | State::Incoming)
+                        );
                     if is_live && entry.mark.is_none() {
                         entry.fault.get_or_insert_with(absent);
                     } else {

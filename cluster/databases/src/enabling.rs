@@ -47,7 +47,7 @@ impl Databases {
                 .peers
                 .ask::<()>(&url, Question::Enabling, ANSWER_MAX)
                 .await;
-            told.map_err(|error| refused(format!("{node} could not be told: {}", error.message)))?;
+            told.map_err(|error| refused(format!("the enabling has begun, and {node} could not be told ({}). Run the command again", error.message)))?;
         }
         Ok(())
     }

@@ -198,6 +198,21 @@ impl Host {
         });
     }
 
+    /// This node may write and expire the archive of a database. Only its primary knows whether a shard has had a loss.
+    pub fn has_archive(&self, id: Id) -> bool {
+        let (term, view) = (self.term(), self.view.borrow());
+        let is_current = match term.leading {
+            _ if view.map.own.is_none() || id == Id::CATALOG => true,
+            Some(_) => view.term == Some(term.number),
+            None => self
+                .ledger()
+                .upstream
+                .trusted_at
+                .is_some_and(|at| at <= view.revision),
+        };
+        is_current && view.has_archive(id)
+    }
+
     /// Waits until the ledger shows something.
     pub async fn until<T>(&self, find: impl Fn(&Ledger) -> Option<T>) -> T {
         let mut progress = self.progress.subscribe();

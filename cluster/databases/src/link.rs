@@ -121,6 +121,8 @@ impl Databases {
     fn read(&self, bulletin: Bulletin, active: &mut HashMap<Id, Hold>) {
         let mut guard = self.host.ledger();
         let (ledger, now) = (&mut *guard, Instant::now());
+        let since = &mut ledger.upstream.trusted_at;
+        *since = bulletin.trusted_at.map(|at| since.unwrap_or(at));
         let ids = ledger.upstream.apply(bulletin.page, &ledger.own, now);
         let mirror = &ledger.upstream.mirror;
         if ids.iter().any(|id| mirror.get(*id).mark.is_none()) {

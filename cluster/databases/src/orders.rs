@@ -116,6 +116,8 @@ impl Databases {
         name: Name,
         size_limit: Option<u64>,
     ) -> Result<Done> {
+        let turn = tokio::time::timeout(3 * WAIT_MAX, self.host.creations.acquire());
+        let _turn = turn.await.map_err(|_| too_many())?;
         let size_limit = inherited_limit(&self.host.view.borrow(), &name, size_limit)?;
         let empty =
             |dir: PathBuf| async { Ok(blocking(move || crate::files::write_blank(&dir)).await?) };
@@ -147,10 +149,13 @@ impl Databases {
             Order::Shards(order) => return Box::pin(self.obey_shard_order(term, order)).await,
             Order::Drop(name) => {
                 self.check_named(&name)?;
+                let stranded = self.stranded(&name).await?;
                 (
                     self.change(term, move |view| {
                         // One that cannot arrive has no files here. Its archive can bring it back.
-                        if let Some(row) = view.incoming(&name) {
+                        if let Some(row) =
+                            view.incoming(&name).filter(|row| stranded == Some(row.id))
+                        {
                             return Ok(vec![Row {
                                 state: State::Gone,
                                 ..dropped(row)
@@ -266,7 +271,7 @@ Ok(vec![row]) }).await?;
                 let row = Row {
                     state: State::Live,
                     created_ms: Some(clock::now_ms()),
-                    ..row
+                    ..row.bound_for(view.named(&row.name).and_then(|it| it.travel.to.clone()))
                 };
                 Ok(std::iter::once(row).chain(replaced).collect())
             })

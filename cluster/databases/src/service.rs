@@ -185,12 +185,17 @@ impl Databases {
             .ok();
         }
         let (term, leading) = self.leading()?;
+        let trusted_at = {
+            let view = self.host.view.borrow();
+            (view.term == Some(term) && view.check_trusted().is_ok()).then_some(view.revision)
+        };
         let ledger = self.host.ledger();
         let page = ledger.own.page(if term == known { after } else { 0 });
         Ok(Bulletin {
             term,
             epoch: leading.epoch,
             is_proven: leading.is_proven,
+            trusted_at,
             inspections: ledger.inspections.due(node, Instant::now()),
             page,
         })

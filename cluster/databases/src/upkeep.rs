@@ -219,9 +219,15 @@ impl Databases {
         loop {
             tokio::time::sleep(PERIOD).await;
             let term = self.host.term();
-            if term.leading.is_some() && !self.expired(&self.host.view.borrow()).is_empty() {
+            let open: Vec<Id> = self
+                .resident()
+                .iter()
+                .filter(|it| it.demand.lock().is_running)
+                .map(|it| it.id)
+                .collect();
+            if term.leading.is_some() && !self.expired(&self.host.view.borrow(), &open).is_empty() {
                 let this = self.clone();
-                self.change(&term, move |view| Ok(this.expired(view)))
+                self.change(&term, move |view| Ok(this.expired(view, &open)))
                     .await
                     .ok();
             }
@@ -235,7 +241,7 @@ impl Databases {
 
     /// The new rows of databases that nobody is creating any more, or that were dropped long enough ago and are archived.
     /// Also of those that another shard has had for as long.
-    fn expired(&self, view: &View) -> Vec<Row> {
+    fn expired(&self, view: &View, open: &[Id]) -> Vec<Row> {
         if view.check_trusted().is_err() {
             return Vec::new();
         }
@@ -260,7 +266,8 @@ impl Databases {
             .take_while(|(at, _)| *at < Some(now_ms.saturating_sub(keep_ms)))
             .map(|(_, id)| &view.rows[id]);
         let left = moved
-            .filter(|row| !view.map.pending.contains(&row.name))
+            // One that is open is being copied by a shard that had lost it.
+            .filter(|row| !view.map.pending.contains(&row.name) && !open.contains(&row.id))
             .map(|row| Row {
                 state: State::Left,
                 ..row.clone()

@@ -122,6 +122,8 @@ pub(crate) struct Bulletin {
     pub term: u64,
     pub epoch: u64,
     pub is_proven: bool,
+    /// The revision of its catalog, unless its shard is in doubt.
+    pub trusted_at: Option<i64>,
     /// Those that the replica has yet to begin.
     pub inspections: Vec<Inspection>,
     pub page: Page,

@@ -64,6 +64,11 @@ impl Seat {
         Err(WireError::new("TIDEGATE_OVERLOADED", why))
     }
 
+    /// Counts for no named database any more.
+    pub fn leave(&self) {
+        *lock(&self.0) = State::Unused;
+    }
+
     /// True if the last move failed. Close the connection then: it is counted nowhere.
     pub fn was_refused(&self) -> bool {
         matches!(*lock(&self.0), State::Refused)

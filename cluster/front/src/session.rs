@@ -71,6 +71,8 @@ pub struct Session {
     pub awaited: Option<Seq>,
     /// Of the primary's last answer.
     answered_at: Option<Position>,
+    /// Of the last one that was waited for.
+    written_at: Option<Position>,
     /// Of the next statement.
     key: Option<String>,
     /// Of the statement that runs, see [`Self::execute_for_schema`].
@@ -120,6 +122,7 @@ impl Session {
             ending: Ending::default(),
             awaited: None,
             answered_at: None,
+            written_at: None,
             key: None,
             schema_read_at: None,
             rights: Rights::default(),
@@ -345,7 +348,9 @@ impl Session {
 
     /// Where the answer just given was made, if it has a sequence number or this node has yet to apply it.
     pub(crate) fn made_at(&self, seq: Option<Seq>) -> Option<Position> {
-        let seq = seq.or(self.awaited)?;
+        let Some(seq) = seq else {
+            return self.written_at.filter(|at| Some(at.seq) == self.awaited);
+        };
         self.answered_at.filter(|at| at.seq == seq).or_else(|| {
             let epoch = self.local.peek().ok()?.epoch();
             Some(Position { epoch, seq })
@@ -541,6 +546,7 @@ impl Session {
         {
             let applied = forwarder.wait_applied(position).await;
             self.awaited = (!applied).then_some(position.seq);
+            self.written_at = Some(position);
         }
         match answer.answer {
             Answer::Failed(failure) => Err(wire(failure)),

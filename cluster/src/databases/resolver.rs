@@ -92,6 +92,7 @@ impl Resolver {
     fn divert(self: &Arc<Self>, request: &mut Request, place: Option<&Place>) -> Option<Answer> {
         let is_enabled = self.databases.is_enabled();
         let is_witness = self.databases.parts().config.cluster.is_witness;
+        let has_prefix = is_enabled && request.uri().path().starts_with("/db/");
         let selected = selection::select(request, &self.databases, is_enabled);
         if let (Ok(name), "/") = (&selected, request.uri().path()) {
             self.gateway
@@ -106,6 +107,17 @@ impl Resolver {
             Ok(Some(name)) => Some(Box::pin(
                 self.clone().refuse_name(name, take(request, place)),
             )),
+            Ok(None)
+                if has_prefix
+                    && request.uri().path().starts_with("/admin/")
+                    && self.databases.is_later_shard() =>
+            {
+                let why = "`default` is on shard s1: ask one of its nodes, or begin the path with /shard/s1/";
+                Some(self.refuse(
+                    take(request, place),
+                    WireError::new("TIDEGATE_REFUSED", why),
+                ))
+            }
             Ok(None) if is_enabled => {
                 if self.auth.is_some() {
                     request.extensions_mut().insert(Selected::DEFAULT);

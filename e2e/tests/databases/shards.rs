@@ -22,7 +22,7 @@ struct Shards {
 }
 
 impl Shards {
-    /// With so many nodes each. A shard of two cannot fail over. `{dir}` in a flag stands for a shared directory.
+    /// With so many nodes each, at least three. `{dir}` in a flag stands for a shared directory.
     async fn start(sizes: &[usize], extra: &[&str]) -> Result<Self> {
         let mut shards = Self {
             all: Vec::new(),
@@ -50,12 +50,12 @@ impl Shards {
 
     /// A cluster that could become a shard.
     async fn cluster(&self, prefix: String, size: usize, extra: &[&str]) -> Result<Managed> {
-        let dir = self.dir.path().display().to_string();
+        let (size, dir) = (size.max(3), self.dir.path().display().to_string());
         let names: Vec<_> = ('a'..)
             .take(size)
             .map(|it| format!("{prefix}{it}"))
             .collect();
-        let flags: Vec<_> = ["--lease=3s"]
+        let flags: Vec<_> = ["--lease=3s", "--ack=1"]
             .iter()
             .chain(extra)
             .map(|it| it.replace("{dir}", &dir))

@@ -53,7 +53,7 @@ impl Databases {
 
     /// True if the archive has expired as a whole.
     async fn tend(&self, config: &BackupConfig, id: Id) -> Result<bool, Error> {
-        if !self.host.view.borrow().has_archive(id) {
+        if !self.host.has_archive(id) {
             return Ok(false);
         }
         let (folder, pace) = (self.folder(config, id).await?, config.pace);

@@ -28,6 +28,8 @@ pub struct Upstream {
     pub problem: Option<String>,
     /// Its writes wait for this node, and could go on without it.
     pub could_leave: bool,
+    /// The revision of its catalog from which on its shard was not in doubt.
+    pub trusted_at: Option<i64>,
 }
 
 impl Upstream {

@@ -12,7 +12,7 @@ use super::rules::{self, Deed, Sender};
 use crate::databases::Databases;
 use crate::error::{Result, not_ready};
 use crate::host::{Term, WAIT_MAX, lock};
-use crate::name::Id;
+use crate::name::{Id, Name};
 use crate::orders::Building;
 use crate::wire::{ANSWER_MAX, Question};
 
@@ -74,14 +74,7 @@ impl Databases {
             Ok(rules::learn(view, deed, now))
         })
         .await?;
-        let mut view = self.host.view.subscribe();
-        drop(
-            tokio::time::timeout(
-                2 * WAIT_MAX,
-                view.wait_for(|view| view.incoming(&name).is_none()),
-            )
-            .await,
-        );
+        self.await_arrival(&name).await;
         let done = self.read_settled(term, |view| {
             view.incoming(&name).is_none().then(|| sender(view))
         })?;
@@ -90,6 +83,39 @@ impl Databases {
                 "database `{name}` is not open on its new shard yet"
             ))
         })?)
+    }
+
+    async fn await_arrival(&self, name: &Name) {
+        let mut view = self.host.view.subscribe();
+        let arrived = view.wait_for(|view| view.incoming(name).is_none());
+        drop(tokio::time::timeout(2 * WAIT_MAX, arrived).await);
+    }
+
+    /// Waits for the database that is arriving under a name. Gives it if it does not, and nothing of it has come here.
+    pub(crate) async fn stranded(&self, name: &Name) -> Result<Option<Id>> {
+        self.await_arrival(name).await;
+        self.await_trust().await?;
+        let incoming = self
+            .host
+            .view
+            .borrow()
+            .incoming(name)
+            .and_then(|row| Some((row.id, row.travel.end?)));
+        let Some((id, end)) = incoming else {
+            return Ok(None);
+        };
+        let is_fed = self
+            .host
+            .shards
+            .copies
+            .lock()
+            .await
+            .get(&id)
+            .is_some_and(|it| {
+                let state = it.follower.state.borrow();
+                state.is_attached() || state.transfer.is_some()
+            });
+        Ok((!is_fed && !self.has_copy(id, end).await?).then_some(id))
     }
 
     /// Makes an incoming database live.

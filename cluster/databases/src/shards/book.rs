@@ -40,4 +40,6 @@ pub(crate) struct Copying {
     pub mount: Arc<Mount>,
     pub tasks: Tasks,
     pub offered: Instant,
+    /// When it was last seen to have a stream or a snapshot.
+    pub fed: Instant,
 }

@@ -11,7 +11,7 @@ use tokio::sync::RwLockReadGuard;
 
 use super::calling::{COMMIT_MAX, Route};
 use super::calls::Call;
-use super::map::{FIRST, Home, Own};
+use super::map::{Home, Own};
 use super::rules::{self, Deed};
 use crate::catalog::{ROWS_MAX, Record, State};
 use crate::databases::Databases;
@@ -52,23 +52,11 @@ impl Databases {
         retired: Option<Route>,
     ) -> Result<()> {
         let (own, mut newest, removed) = self.read_settled(term, |view| {
-            let own = view.map.name();
-            let removed: Vec<Name> = view
-                .map
-                .shards
-                .values()
-                .filter(|it| it.is_removed() && *own == *FIRST)
-                .map(|it| it.name.clone())
-                .collect();
-            let orphans = view
-                .map
-                .homes
-                .iter()
-                .filter(|(_, home)| removed.contains(&home.shard));
-            let orphans: BTreeMap<Name, Deed> = orphans
-                .map(|(name, _)| (name.clone(), rules::deed(view, name, own, term.now())))
-                .collect();
-            (own.clone(), orphans, removed)
+            (
+                view.map.name().clone(),
+                rules::orphans(view, term.now()),
+                rules::bequeathing(view),
+            )
         })?;
         let mut routes = Vec::from_iter(retired);
         for shard in self.greet_all(term, None).await? {
@@ -78,14 +66,8 @@ impl Databases {
             self.gather(route, &own, &mut newest).await?;
         }
         {
-            let map = &self.host.view.borrow().map;
-            // A shard that is trusted gets its own names from their senders.
-            newest.retain(|name, it| {
-                let is_concerned =
-                    own == *FIRST || it.home.shard == own || map.homes.contains_key(name);
-                removed.contains(&it.home.shard)
-                    || !map.is_compared() && is_concerned && it.home.rank() > map.home(name).rank()
-            });
+            let view = self.host.view.borrow();
+            newest.retain(|_, it| rules::concerns(&view, it, &removed));
         }
         let mut deeds = newest.into_values().peekable();
         while deeds.peek().is_some() {
@@ -108,13 +90,6 @@ impl Databases {
         own: &Name,
         newest: &mut BTreeMap<Name, Deed>,
     ) -> Result<()> {
-        fn worth(deed: &Deed) -> impl Ord {
-            (
-                deed.home.rank(),
-                deed.database.is_some(),
-                deed.earlier.len(),
-            )
-        }
         let mut after = None;
         loop {
             let page: Vec<Deed> = self
@@ -124,14 +99,7 @@ impl Databases {
                 return Ok(());
             };
             after = Some(last.name.clone());
-            for deed in page {
-                if newest
-                    .get(&deed.name)
-                    .is_none_or(|known| worth(known) < worth(&deed))
-                {
-                    newest.insert(deed.name.clone(), deed);
-                }
-            }
+            rules::keep_newest(newest, page);
         }
     }
 
@@ -148,7 +116,7 @@ impl Databases {
                 Bound::Unbounded,
             ));
             page(
-                &mut names.map(|(name, _)| rules::deed(view, name, reader, term.now())),
+                &mut names.map(|(name, _)| rules::deed_to_compare(view, name, reader, term.now())),
                 PAGE_ITEMS,
             )
         })

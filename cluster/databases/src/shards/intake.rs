@@ -42,6 +42,8 @@ const FOLLOWS_MAX: Duration = Duration::from_secs(30);
 /// And is deleted after so long, unless it may be the only one.
 const KEPT_MAX: Duration = Duration::from_secs(600);
 const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// A copy that gets nothing for so long is reported.
+const UNFED_MAX: Duration = Duration::from_secs(10);
 /// One call waits so long for the end that it names.
 const END_MAX: Duration = Duration::from_millis(250);
 
@@ -71,6 +73,18 @@ impl Databases {
             copy.source
                 .send_if_modified(|present| std::mem::replace(present, url.clone()) != url);
             copy.offered = Instant::now();
+            let now = copy.follower.state.borrow().clone();
+            if now.is_attached() || now.transfer.is_some() {
+                copy.fed = copy.offered;
+            } else if now.failures > 0 && copy.fed.elapsed() > UNFED_MAX {
+                // A new stream needs the source's write lock for a moment.
+                return Err(not_ready(format!(
+                    "a transaction holds the write lock, or {node} cannot copy from {} ({})",
+                    offer.url,
+                    step(&now)
+                ))
+                .into());
+            }
             (copy.follower.state.clone(), copy.mount.clone())
         };
         if let Some(end) = offer.end {
@@ -148,6 +162,7 @@ impl Databases {
             mount,
             tasks,
             offered: Instant::now(),
+            fed: Instant::now(),
         }
     }
 

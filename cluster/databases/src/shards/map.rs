@@ -72,7 +72,7 @@ pub struct Home {
     /// The database that went there with the name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<Id>,
-    /// This shard has decided it, and has yet to tell the home and the directory.
+    /// This shard has passed the name on or received it, and has yet to tell the home and the directory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_pending: bool,
 }

@@ -407,6 +407,22 @@ impl Databases {
         ))
     }
 
+    /// The target of a move takes no databases any more. A drain chooses another; any other move is cancelled.
+    pub(super) async fn replan(self: &Arc<Self>, term: &Term, id: Id, from: &Name) -> Result<()> {
+        let drains = self.read_settled(term, |view| {
+            rules::check_open(view, view.map.name()).is_err()
+        })?;
+        let to = match drains {
+            true => Some(roomiest(&mut self.open_shards().await?, self.bytes_of(id))?),
+            false => None,
+        };
+        tracing::warn!(
+            database = self.label(id),
+            "its move to shard {from} was cancelled, because that takes no databases"
+        );
+        self.set_targets(term, vec![(id, to)]).await
+    }
+
     async fn set_targets(
         self: &Arc<Self>,
         term: &Term,

@@ -7,6 +7,7 @@ use super::calling::{COMMIT_MAX, Route};
 use super::calls::{Call, Capacity, Located, ShardOrder};
 use super::map::{FIRST, Standing};
 use super::rules;
+use crate::catalog::State;
 use crate::databases::Databases;
 use crate::error::{Result, exists, not_ready, refused, unknown};
 use crate::host::{Term, WAIT_MAX};
@@ -44,8 +45,8 @@ impl Databases {
                 }
                 self.place(name, Some(&found.home.shard)).await?
             }
+            Order::Undrop(name) => self.keeper_of_dropped(name).await?,
             Order::Drop(name)
-            | Order::Undrop(name)
             | Order::Limit(name, _)
             | Order::Restore(name, _)
             | Order::Import { name, .. }
@@ -126,6 +127,23 @@ impl Databases {
                 }
                 found => return found,
             }
+        }
+    }
+
+    /// A creation that failed may have taken a name away from the files of its last database. It goes back to them.
+    async fn keeper_of_dropped(&self, name: &Name) -> Result<Name> {
+        let (found, (all, _)) = (
+            self.home_of(name).await?,
+            self.list_everywhere(Some(name)).await,
+        );
+        let served = all.into_iter().filter(|it| it.row.created_ms.is_some());
+        let last = served.max_by_key(|it| (it.row.dropped_ms, it.row.state == State::Dropped));
+        match last
+            .filter(|it| it.row.state == State::Dropped && !found.exists)
+            .and_then(|it| it.shard)
+        {
+            Some(shard) => self.place(name, Some(&shard)).await,
+            None => Ok(found.home.shard),
         }
     }
 

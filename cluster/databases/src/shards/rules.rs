@@ -3,11 +3,13 @@
 //! Each function takes an acknowledged view. Nothing that it gives may be acted on, or told to another shard, before that
 //! is acknowledged too.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tidegate_control::control::recovery::generation_after;
 use tidegate_front::error::WireError;
 
-use super::map::{Home, NAMES_MAX, Shard, Standing};
+use super::map::{FIRST, Home, NAMES_MAX, Shard, Standing};
 use super::travel::{Anchor, Travel};
 use crate::catalog::{Record, Row, State, View};
 use crate::error::{Result, elsewhere, exists, not_ready, refused};
@@ -192,6 +194,20 @@ pub fn deed(view: &View, name: &Name, reader: &Name, now: Now) -> Deed {
     deed
 }
 
+/// The same for a reader that compares its names. No third shard hears of a new home before that has: if this one lost its
+/// record then, the name would be with a shard that knows nothing of it.
+pub fn deed_to_compare(view: &View, name: &Name, reader: &Name, now: Now) -> Deed {
+    let (mut deed, own) = (deed(view, name, reader, now), view.map.name());
+    let home = &mut deed.home;
+    if view.map.pending.contains(name)
+        && ![own, reader].contains(&&home.shard)
+        && member(view, &home.shard).is_ok()
+    {
+        (home.shard, home.number) = (own.clone(), home.number - 1);
+    }
+    deed
+}
+
 /// Enters a deed, if it is newer than what this shard knows.
 pub fn learn(view: &View, deed: Deed, now: Now) -> Vec<Record> {
     let Deed {
@@ -249,7 +265,9 @@ pub fn learn(view: &View, deed: Deed, now: Now) -> Vec<Record> {
         });
         records.push(row.into());
     }
-    records.push(Record::Home(name, home));
+    // The sender may be lost before it has told the directory.
+    let is_pending = home.shard == *view.map.name() && home.shard != *FIRST;
+    records.push(Record::Home(name, Home { is_pending, ..home }));
     records
 }
 
@@ -264,7 +282,6 @@ pub fn relearn(view: &View, mut deed: Deed, is_heir: bool, now: Now) -> Vec<Reco
         deed.home = Home {
             shard: own.clone(),
             number: deed.home.number + OUTBID,
-            is_pending: true,
             ..deed.home
         };
         if let Some((_, latest)) = &mut deed.database {
@@ -272,6 +289,60 @@ pub fn relearn(view: &View, mut deed: Deed, is_heir: bool, now: Now) -> Vec<Reco
         }
     }
     learn(view, deed, now)
+}
+
+/// The removed shards whose names this one inherits.
+pub fn bequeathing(view: &View) -> Vec<Name> {
+    view.map
+        .shards
+        .values()
+        .filter(|it| it.is_removed() && *view.map.name() == *FIRST)
+        .map(|it| it.name.clone())
+        .collect()
+}
+
+/// This shard's own deeds of those names, with which a comparison begins.
+pub fn orphans(view: &View, now: Now) -> BTreeMap<Name, Deed> {
+    let removed = bequeathing(view);
+    view.map
+        .homes
+        .iter()
+        .filter(|(_, home)| removed.contains(&home.shard))
+        .map(|(name, _)| (name.clone(), deed(view, name, view.map.name(), now)))
+        .collect()
+}
+
+/// Adds a shard's answer to a comparison.
+pub fn keep_newest(newest: &mut BTreeMap<Name, Deed>, deeds: Vec<Deed>) {
+    fn worth(deed: &Deed) -> impl Ord {
+        (
+            deed.home.rank(),
+            deed.database.is_some(),
+            deed.earlier.len(),
+        )
+    }
+
+    for deed in deeds {
+        if newest
+            .get(&deed.name)
+            .is_none_or(|known| worth(known) < worth(&deed))
+        {
+            newest.insert(deed.name.clone(), deed);
+        }
+    }
+}
+
+/// True if a comparison must [`relearn`] this newest deed. `removed` were [`bequeathing`] when it began.
+pub fn concerns(view: &View, deed: &Deed, removed: &[Name]) -> bool {
+    let (map, Deed { name, home, .. }) = (&view.map, deed);
+    // A name that was passed on twice may have been here in between, and its sender may repeat that deed.
+    let is_concerned = *map.name() == *FIRST
+        || home.shard == *map.name()
+        || home.number > 1
+        || map.homes.contains_key(name);
+    // A shard that is trusted gets its own names from their senders.
+    removed.contains(&home.shard)
+        || !map.is_compared() && is_concerned && home.rank() > map.home(name).rank()
 }
 
 /// The database that was last moved away under a name, while its files are kept.
@@ -302,7 +373,8 @@ pub fn reclaim(view: &View, name: &Name, newest: &Home, now: Now) -> Result<Vec<
     let row = outranking(reclaimable(view, name)?, now);
     let home = Home {
         shard: view.map.name().clone(),
-        number: newest.number + OUTBID,
+        // The lost home may have outbid, or even reclaimed, and told nobody. The clock orders two reclaims.
+        number: (newest.number + 2 * OUTBID).max(now.ms.unsigned_abs()),
         id: Some(row.id),
         is_pending: true,
     };

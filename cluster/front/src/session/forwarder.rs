@@ -71,7 +71,7 @@ pub struct Forwarder {
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
-    /// That of the position which was last waited for.
+    /// The latest in which a position was waited for.
     awaited_epoch: AtomicU64,
     /// See [`Self::removal`].
     pub(super) removal: Mutex<CancellationToken>,
@@ -141,7 +141,8 @@ impl Forwarder {
 
     /// Waits until this node has applied a position.
     pub(super) async fn wait_applied(&self, position: Position) -> bool {
-        self.awaited_epoch.store(position.epoch, Ordering::Relaxed);
+        self.awaited_epoch
+            .fetch_max(position.epoch, Ordering::Relaxed);
         let Some(reached) = self.engine.get().map(|engine| position.reached_by(&engine)) else {
             return false;
         };

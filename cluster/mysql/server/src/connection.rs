@@ -207,6 +207,14 @@ impl Connection {
         };
         if self.visit.is_some() || self.session.selection.departure.is_some() {
             done = Box::pin(self.forward(&packet)).await;
+            if let (Err(_), Command::Execute { id, .. }) = (&done, Command::read(&packet)) {
+                self.session.prepared.reset(id).ok();
+            }
+        }
+        // The earlier statements of a text have run, whatever the error of this one says.
+        if self.resume_at > 0 && matches!(&done, Err(Broken::Told(it)) if ends_connection(it)) {
+            self.flush().await?;
+            self.wire.sequence = self.packets.sequence();
         }
         self.conclude(done)?;
         self.flush().await

@@ -89,7 +89,7 @@ impl Connection {
         }
     }
 
-    /// Sends a command, and passes its answer on. Gives the session if that comes back. An error ends the connection.
+    /// Sends a command, and passes its answer on. Gives the session if that comes back.
     async fn relay(
         &mut self,
         visit: &mut Visit,
@@ -152,6 +152,19 @@ impl Connection {
                     if let Some((at, sequence)) = progress {
                         (self.resume_at, self.wire.sequence, self.packets) =
                             (at, sequence, Packets::from(sequence));
+                    }
+                    if outcome == Outcome::Killed
+                        && matches!(
+                            Command::read(packet),
+                            Command::Query(_) | Command::Execute { .. }
+                        )
+                    {
+                        self.unpack(state).await?;
+                        return Err(MysqlError::of(
+                            errors::QUERY_INTERRUPTED,
+                            "Query execution was interrupted",
+                        )
+                        .into());
                     }
                     return Ok(Some(state));
                 }

@@ -58,6 +58,15 @@ async fn host(server: Arc<MysqlServer>, places: Arc<Semaphore>, head: Vec<u8>, t
             errors::CON_COUNT,
             "Too many connections (mysql.connections_max of the database's shard)",
         )),
+        // Its entry node may have no tokens.
+        Ok(_)
+            if head.principal.name.is_none() && Credential::Nothing.identify(&server).is_err() =>
+        {
+            Some(MysqlError::of(
+                errors::ACCESS_DENIED,
+                "Access denied (the database's shard requires a token)",
+            ))
+        }
         Ok(_) => None,
     };
     let client = Client {
@@ -118,7 +127,10 @@ impl Connection {
             is_asked = self.is_asked(ended.as_mut(), late.as_mut()).await;
         }
         Ok(
-            match stopping.is_cancelled() && !self.is_over() && self.session.anchor().is_none() {
+            match stopping.is_cancelled()
+                && !self.is_over()
+                && self.session.anchor_or_snapshot().is_none()
+            {
                 true => Frame::Back(self.pack(), None),
                 false => Frame::End,
             },
@@ -140,7 +152,7 @@ impl Connection {
             Box::pin(self.unpack(state)).await?;
         }
         if !self.session.root.enabled().is_some_and(|it| it.leads())
-            && self.session.anchor().is_none()
+            && self.session.anchor_or_snapshot().is_none()
         {
             return Ok(Some(Frame::Back(self.pack(), None)));
         }

@@ -57,6 +57,13 @@ impl Session {
         }
     }
 
+    /// The same where it would come back to this database, and find a later snapshot.
+    pub(super) fn anchor_or_snapshot(&self) -> Option<&'static str> {
+        let has_snapshot = self.is_in_transaction() && self.transaction.unbound == Some(true);
+        self.anchor()
+            .or(has_snapshot.then_some("with a consistent snapshot (end it first)"))
+    }
+
     pub(super) fn kept_bytes(&self) -> usize {
         self.prepared.bytes() + self.user_variables.bytes()
     }

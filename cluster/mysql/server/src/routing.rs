@@ -299,7 +299,13 @@ impl Session {
     async fn resolve(&mut self, name: &str) -> Result<Found, MysqlError> {
         self.require(name, Role::Read)?;
         let root = self.root.clone();
+        // A session that cannot leave its database keeps its seat there.
+        let may_move =
+            !self.is_pinned() || self.transaction.unbound.is_some() && !self.holds_any_lock();
         if root.proper_name(name) == DEFAULT {
+            if may_move {
+                self.selection.seat.leave();
+            }
             let route = match root.sharded() {
                 Some(databases) => Box::pin(self.locate(databases, None)).await?,
                 None => None,
@@ -332,7 +338,7 @@ impl Session {
             }
         };
         let max = root.config.connections_max;
-        if !self.selection.seat.take(&SEATS, parsed.as_str(), max) {
+        if may_move && !self.selection.seat.take(&SEATS, parsed.as_str(), max) {
             let message = format!(
                 "Too many connections (database '{parsed}' has half of mysql.connections_max)"
             );

@@ -449,7 +449,8 @@ impl Session {
         }
         if self.rows.is_none() {
             // A new member may have learnt of its shard since the statement was routed.
-            if Arc::ptr_eq(&self.server, &self.root) && !self.root.has_default() {
+            let is_unsure = !self.root.has_default() && !self.is_pinned();
+            if Arc::ptr_eq(&self.server, &self.root) && (is_unsure || self.is_in_foreign()) {
                 return Err(error::closing(
                     "this node has joined a shard: connect again",
                 ));

@@ -62,7 +62,7 @@ impl Session {
     /// True in a database that is not this shard's, or no longer.
     pub(super) fn is_in_foreign(&self) -> bool {
         match &self.server.serves {
-            Serves::Default => !self.root.has_default(),
+            Serves::Default => self.root.enabled().is_some_and(|it| it.is_later_shard()),
             Serves::Named(database) => {
                 let row = self.root.sharded().and_then(|it| it.row_of(database.id));
                 row.is_some_and(|it| it.state.is_elsewhere())
@@ -141,7 +141,7 @@ impl Session {
             return Ok(());
         }
         match self
-            .anchor()
+            .anchor_or_snapshot()
             .or(uses_table.then_some("in a statement that uses a table"))
         {
             Some(why) => Err(MysqlError::unsupported(&format!(
