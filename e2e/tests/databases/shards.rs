@@ -22,16 +22,19 @@ struct Shards {
 }
 
 impl Shards {
-    /// With so many nodes each, at least three. `{dir}` in a flag stands for a shared directory.
-    async fn start(sizes: &[usize], extra: &[&str]) -> Result<Self> {
+    /// Two of three nodes each. `{dir}` in a flag stands for a shared directory.
+    async fn start(extra: &[&str]) -> Result<Self> {
+        Self::of(&["s1", "s2"], extra).await
+    }
+
+    async fn of(names: &[&str], extra: &[&str]) -> Result<Self> {
         let mut shards = Self {
             all: Vec::new(),
             dir: TempDir::new()?,
         };
-        let each = sizes
+        let each = names
             .iter()
-            .enumerate()
-            .map(|(at, size)| shards.cluster(format!("s{}", at + 1), *size, extra));
+            .map(|&name| shards.cluster(name.to_owned(), extra));
         shards.all = futures_util::future::try_join_all(each).await?;
         let first = shards.primary(0).await?;
         order(&first, "enable", json!({})).await?;
@@ -49,12 +52,9 @@ impl Shards {
     }
 
     /// A cluster that could become a shard.
-    async fn cluster(&self, prefix: String, size: usize, extra: &[&str]) -> Result<Managed> {
-        let (size, dir) = (size.max(3), self.dir.path().display().to_string());
-        let names: Vec<_> = ('a'..)
-            .take(size)
-            .map(|it| format!("{prefix}{it}"))
-            .collect();
+    async fn cluster(&self, prefix: String, extra: &[&str]) -> Result<Managed> {
+        let dir = self.dir.path().display().to_string();
+        let names: Vec<_> = ('a'..).take(3).map(|it| format!("{prefix}{it}")).collect();
         let flags: Vec<_> = ["--lease=3s", "--ack=1"]
             .iter()
             .chain(extra)
@@ -64,7 +64,7 @@ impl Shards {
             [&names, &flags].map(|all| Vec::from_iter(all.iter().map(String::as_str)));
         let mut cluster = Managed::start(self.dir.path(), &names, &flags).await?;
         cluster.wait_ready().await?;
-        cluster.wait_in_sync(cluster.primary().await?, size).await?;
+        cluster.wait_in_sync(cluster.primary().await?, 3).await?;
         Ok(cluster)
     }
 

@@ -56,6 +56,14 @@ impl Databases {
         if !was_in_use && !is_damaged && self.is_archived(&folder, id).await? {
             return Ok(());
         }
+        // A shard that recovers from an archived catalog without the arrival would take the database as it was at its move.
+        let has_arrived = self
+            .row_of(id)
+            .is_some_and(|row| row.travel.anchor.is_some())
+            && archives.reach(id).is_none();
+        if has_arrived && !self.flush_archive(Id::CATALOG, STILL_MAX).await {
+            return Err("it waits for the archive of the catalog".to_owned());
+        }
         let _open = database.open().await.map_err(|error| error.message)?;
         let parked = archives.book().unpark(id);
         let mut archive = parked.unwrap_or_else(|| self.new_archive(config, &folder, &database));

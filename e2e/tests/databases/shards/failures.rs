@@ -108,7 +108,7 @@ impl Shards {
 
 /// `shop` is on `s1`, with one row.
 async fn with_shop() -> Result<Shards> {
-    let shards = Shards::start(&[3, 3], PATIENT).await?;
+    let shards = Shards::start(PATIENT).await?;
     put(&shards.create("shop", 0).await?, 1).await?;
     Ok(shards)
 }

@@ -202,7 +202,7 @@ async fn every_route_is_forwarded_over_tls_with_the_rights_of_its_token() -> Res
     let tls = certs::flags(&certs::certificates(dir.path(), &["*"]).await?.join("all"));
     let mut flags = vec!["--tokens-file", &file, "--auth-mode=prefer"];
     flags.extend(tls.iter().map(String::as_str));
-    let shards = Shards::start(&[3, 3], &flags).await?;
+    let shards = Shards::start(&flags).await?;
     run(&shards.create("shop", 1).await?, INSERT).await?;
     let entry = shards.primary(0).await?;
     check_routes(&entry, &reader).await?;
@@ -259,7 +259,7 @@ async fn every_route_is_forwarded_over_tls_with_the_rights_of_its_token() -> Res
 
 #[tokio::test]
 async fn moves_and_switchovers_fail_no_request_and_streams_resume() -> Result<()> {
-    let shards = Shards::start(&[3, 3], &[]).await?;
+    let shards = Shards::start(&[]).await?;
     let shop = shards.create("shop", 0).await?;
     let clients = everywhere(&shards);
     let mut open = Vec::new();
@@ -330,10 +330,10 @@ async fn moves_and_switchovers_fail_no_request_and_streams_resume() -> Result<()
 
 #[tokio::test]
 async fn default_is_the_first_shards_and_a_silent_shard_gives_honest_errors() -> Result<()> {
-    let (mut shards, mut early) = (Shards::start(&[3, 3], &[]).await?, Vec::new());
+    let (mut shards, mut early) = (Shards::start(&[]).await?, Vec::new());
     let (first, third) = (
         shards.primary(0).await?,
-        shards.cluster("s3".into(), 3, &[]).await?,
+        shards.cluster("s3".into(), &[]).await?,
     );
     for node in &third.nodes {
         early.push((

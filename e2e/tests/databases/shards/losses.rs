@@ -30,7 +30,7 @@ impl Shards {
             self.dir.path().display()
         ))
         .await?;
-        self.cluster("new".to_owned(), 3, flags).await
+        self.cluster("new".to_owned(), flags).await
     }
 
     /// Puts `all[shard]` in service, through the other shard.
@@ -43,7 +43,7 @@ impl Shards {
 
     /// `out` is on `s2` and `in` on `s1`, with a row each.
     async fn before_swap(flags: &[&str]) -> Result<Self> {
-        let shards = Self::start(&[3, 3], flags).await?;
+        let shards = Self::start(flags).await?;
         put(&shards.create("out", 1).await?, 1).await?;
         put(&shards.create("in", 0).await?, 1).await?;
         Ok(shards)
@@ -131,7 +131,7 @@ async fn backup_commands_tell_the_shards_apart() -> Result<()> {
         command(&format!("backup {}", first.url())).await,
         "incomplete",
     )?;
-    let third = shards.cluster("s3".to_owned(), 3, &flags).await?;
+    let third = shards.cluster("s3".to_owned(), &flags).await?;
     eventually(async || {
         third
             .nodes
@@ -146,7 +146,7 @@ async fn backup_commands_tell_the_shards_apart() -> Result<()> {
 #[tokio::test]
 async fn every_second_is_restored_across_moves() -> Result<()> {
     let place = Place::new()?;
-    let shards = Shards::start(&[3, 3], &place.flags("--backup-every 5s")).await?;
+    let shards = Shards::start(&place.flags("--backup-every 5s")).await?;
     let first = shards.primary(0).await?;
     put(&shards.create("shop", 1).await?, 77).await?;
     place.wait_rows("shop", 1).await?;
@@ -371,7 +371,7 @@ async fn the_first_shard_is_replaced() -> Result<()> {
 
     // Without a backup, the directory comes from the other shards.
     shards.kill_shard(0)?;
-    shards.all[0] = shards.cluster("empty".to_owned(), 3, &flags).await?;
+    shards.all[0] = shards.cluster("empty".to_owned(), &flags).await?;
     shards.replace(0).await?;
     eventually(async || refused(shards.create("in", 0).await, "TIDEGATE_DATABASE_EXISTS")).await?;
     shards.relocate("in", 0).await?;
@@ -382,8 +382,7 @@ async fn the_first_shard_is_replaced() -> Result<()> {
 async fn a_survivor_has_missed_the_moves() -> Result<()> {
     let place = Place::new()?;
     for (flags, rows) in [(Vec::new(), 1), (place.flags("--backup-every 1s"), 2)] {
-        let mut shards =
-            Shards::before_swap(&[&flags[..], &["--ack-when-alone=go_on"]].concat()).await?;
+        let mut shards = Shards::before_swap(&flags).await?;
         let survivor = (shards.all[1].primary().await? + 1) % 3;
         shards.all[1].nodes[survivor].stop_in_order()?;
         shards.swap().await?;
@@ -392,6 +391,10 @@ async fn a_survivor_has_missed_the_moves() -> Result<()> {
         }
         shards.kill_shard(1)?;
         shards.kill_shard(0)?;
+        shards.all[1].nodes[survivor]
+            .options_mut()
+            .extra
+            .push("--ack-when-alone=go_on".to_owned());
         shards.all[1].nodes[survivor].spawn()?;
         let client = shards.all[1].nodes[survivor].client();
         eventually(async || command(&format!("recover {} --accept-loss", client.url())).await)

@@ -10,7 +10,7 @@ const INSERT: &str = "INSERT INTO t (v) VALUES (randomblob(100))";
 
 #[tokio::test]
 async fn a_database_moves_back_and_forth_with_its_id_and_its_idempotency_keys() -> Result<()> {
-    let shards = Shards::start(&[3, 3], &[]).await?;
+    let shards = Shards::start(&[]).await?;
     let (first, shop) = (shards.primary(0).await?, shards.create("shop", 0).await?);
     let id = listed(&first, "shop").await?["id"].clone();
     run(&shop.with_key("once"), INSERT).await?;
@@ -35,7 +35,7 @@ async fn a_database_moves_back_and_forth_with_its_id_and_its_idempotency_keys() 
 
 #[tokio::test]
 async fn a_name_is_one_database_on_all_shards_and_outlasts_its_shard() -> Result<()> {
-    let shards = Shards::start(&[3, 3], &[]).await?;
+    let shards = Shards::start(&[]).await?;
     let (first, second) = (shards.primary(0).await?, shards.primary(1).await?);
     for name in ["a", "b", "c", "d"] {
         let create = |client, shard| order(client, "create", json!({"name": name, "shard": shard}));

@@ -40,7 +40,7 @@ impl Shards {
 
     /// `default` and `a` on `s1`, `b` on `s2`. Each has a table `m` with its name in it.
     async fn with_mysql() -> Result<Self> {
-        let shards = Self::start(&[3, 3], &[SOCKET]).await?;
+        let shards = Self::start(&[SOCKET]).await?;
         shards.create("a", 0).await?;
         shards.create("b", 1).await?;
         for (node, name) in [("s2a", "tidegate"), ("s2b", "a"), ("s1a", "b")] {
@@ -267,8 +267,8 @@ async fn a_token_has_its_own_rights_on_another_shard_until_it_ends() -> Result<(
     // The owner has no MySQL listener.
     let flags = [SOCKET, "--tokens-file", &file];
     let (first, second) = tokio::try_join!(
-        shards.cluster("s1".into(), 3, &flags),
-        shards.cluster("s2".into(), 3, &flags[1..])
+        shards.cluster("s1".into(), &flags),
+        shards.cluster("s2".into(), &flags[1..])
     )?;
     let url = second.nodes[0].options().peer_url();
     shards.all = vec![first, second];

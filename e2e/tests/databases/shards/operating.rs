@@ -70,8 +70,8 @@ async fn load_outlasts_a_closing_and_a_plain_cluster_shows_no_shard() -> Result<
 
 #[tokio::test]
 async fn a_shard_is_added_used_drained_and_removed_by_commands() -> Result<()> {
-    let shards = Shards::start(&[2], &[]).await?;
-    let second = shards.cluster("s2".to_owned(), 2, &[]).await?;
+    let shards = Shards::of(&["s1"], &[]).await?;
+    let second = shards.cluster("s2".to_owned(), &[]).await?;
     let (first, other) = (shards.primary(0).await?, second.nodes[1].client());
     let (one, two) = (&first.url(), &other.url());
     run(&first, "CREATE TABLE note (a)").await?;
@@ -119,15 +119,12 @@ async fn a_shard_is_added_used_drained_and_removed_by_commands() -> Result<()> {
 
 #[tokio::test]
 async fn a_held_up_move_and_a_silent_shard_are_reported() -> Result<()> {
-    let mut shards = Shards::start(
-        &[2, 3],
-        &[
-            "--transaction-idle=5m",
-            "--transaction-permit-idle=5m",
-            "--transaction-total=5m",
-            "--stream-idle=5m",
-        ],
-    )
+    let mut shards = Shards::start(&[
+        "--transaction-idle=5m",
+        "--transaction-permit-idle=5m",
+        "--transaction-total=5m",
+        "--stream-idle=5m",
+    ])
     .await?;
     let url = &shards.primary(0).await?.url();
     let (shop, source) = (shards.create("shop", 1).await?, shards.primary(1).await?);
