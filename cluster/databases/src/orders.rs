@@ -482,7 +482,7 @@ Ok(vec![row]) }).await?;
     pub(crate) fn check_named(&self, name: &Name) -> Result<()> {
         match self.is_default(name.as_str()) {
             true => Err(refused(format!(
-                "`{name}` is the default database, which cannot be dropped, replaced or limited"
+                "`{name}` is the default database, which cannot be dropped, replaced, limited or moved"
             ))),
             false => Ok(()),
         }

@@ -7,13 +7,17 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use tidegate_backup::clock::utc;
+use tidegate_backup::copy::off_thread;
 use tokio::sync::RwLockReadGuard;
 
 use super::calling::{COMMIT_MAX, Route};
 use super::calls::Call;
 use super::map::{Home, Own};
 use super::rules::{self, Deed};
-use crate::catalog::{ROWS_MAX, Record, State};
+use super::travel::Travel;
+use crate::archived::Archived;
+use crate::catalog::{ROWS_MAX, Record, Row, State};
 use crate::databases::Databases;
 use crate::error::{Result, not_ready, refused};
 use crate::host::{Term, lock};
@@ -69,6 +73,18 @@ impl Databases {
             let view = self.host.view.borrow();
             newest.retain(|_, it| rules::concerns(&view, it, &removed));
         }
+        for shard in &removed {
+            if newest.values().any(|it| it.home.shard == *shard) {
+                for row in self.unknown_rows(term, shard).await {
+                    if let Some(deed) = newest
+                        .get_mut(&row.name)
+                        .filter(|it| it.home.shard == *shard)
+                    {
+                        deed.earlier.push(row);
+                    }
+                }
+            }
+        }
         let mut deeds = newest.into_values().peekable();
         while deeds.peek().is_some() {
             let (part, removed, now) = (page(&mut deeds, ROWS_MAX), removed.clone(), term.now());
@@ -82,6 +98,43 @@ impl Databases {
             .await?;
         }
         Ok(())
+    }
+
+    /// The databases in the archived catalog of a lost shard that this one has never heard of, as dropped by now. Without
+    /// them, a restore by name would find an earlier database.
+    async fn unknown_rows(&self, term: &Term, shard: &Name) -> Vec<Row> {
+        let cluster = self
+            .host
+            .view
+            .borrow()
+            .map
+            .shards
+            .get(shard)
+            .map(|it| it.cluster.value.clone());
+        let Some((config, cluster)) = self.parts().config.backup.clone().zip(cluster) else {
+            return Vec::new();
+        };
+        let host = self.host.clone();
+        let read =
+            off_thread(move || Archived::read(&host.archives.destination(&config)?, &cluster))
+                .await;
+        let read = read.inspect_err(|error| tracing::warn!(%shard, %error, "its archived catalog cannot be read: only `tidegate restore --database` finds the databases that were created there"));
+        let (rows, view) = (
+            read.ok().flatten().map(|it| it.rows).unwrap_or_default(),
+            self.host.view.borrow(),
+        );
+        let unknown = rows.into_iter().filter(|row| {
+            !view.rows.contains_key(&row.id)
+                && (row.dropped_ms.is_some() || row.state == State::Live)
+        });
+        unknown
+            .map(|row| Row {
+                state: State::Left,
+                dropped_ms: row.dropped_ms.or(Some(term.now().ms)),
+                travel: Travel::default(),
+                ..row
+            })
+            .collect()
     }
 
     async fn gather(
@@ -137,7 +190,7 @@ impl Databases {
         let kept = all.into_iter().filter(|it| {
             it.row.state == State::Moved && it.row.dropped_ms.is_none() && it.fault.is_none()
         });
-        let newest = kept.max_by_key(|it| (it.row.created_ms, it.position));
+        let newest = kept.max_by_key(|it| it.row.travel.number);
         newest
             .and_then(|it| it.shard)
             .ok_or_else(|| rules::nothing_kept(name))
@@ -190,15 +243,30 @@ impl Databases {
             ))
         })?;
         let (taken, now) = (name.clone(), term.now());
+        let left_ms = self.row_of(id).and_then(|row| row.travel.left_ms);
+        let mut later = self.unknown_rows(term, &holder).await;
+        later.retain(|row| row.name == name);
+        let later = later.split_off(later.len().saturating_sub(ROWS_MAX));
+        let warning = match later.iter().any(|row| row.created_ms > left_ms) {
+            true => {
+                "; warning: another database has had this name since, which `tidegate db restore --at` brings back"
+            }
+            false => "",
+        };
         self.forget_stay(id);
         let recorded = self
-            .record(term, move |view| rules::reclaim(view, &taken, &newest, now))
+            .record(term, move |view| {
+                let mut records = rules::reclaim(view, &taken, &newest, now)?;
+                records.extend(later.into_iter().map(Record::from));
+                Ok(records)
+            })
             .await;
         // A commit that outlasts its caller's patience is decided before another shard may ask.
         drop(self.changing.lock().await);
         recorded?;
         Ok(format!(
-            "database `{name}` is on shard {own} again, at position {}: what was written on {holder} is lost",
+            "database `{name}` is on shard {own} again, as it left it at {} UTC (position {}): what was written since is lost{warning}",
+            utc(left_ms.unwrap_or_default()),
             mark.seq
         ))
     }

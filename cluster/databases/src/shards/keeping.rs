@@ -103,6 +103,7 @@ impl Databases {
             };
             own.nodes.set(nodes);
             self.merge_shards(term, vec![own]).await.ok();
+            self.continue_drain(term).await.ok();
             // The directory has all news, and the others are asked in turn in case it is lost.
             let due = others
                 .iter()

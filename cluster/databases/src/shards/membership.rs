@@ -6,7 +6,7 @@ use tidegate_engine::clock;
 use tidegate_engine::log::openings;
 use tidegate_node::blocking::blocking;
 
-use super::calling::COMMIT_MAX;
+use super::calling::{COMMIT_MAX, Route};
 use super::calls::{Applicant, Call, Capacity};
 use super::map::{FIRST, Own, SHARDS_MAX, Shard, Standing, Versioned};
 use super::placing::roomiest;
@@ -306,18 +306,11 @@ impl Databases {
                 check_drained(&name, capacity.databases)?;
                 // Afterwards no move to it can commit.
                 self.set_standing(term, &name, Standing::Draining).await?;
-                let mut rest = self.greet_all(term, Some(&name)).await?;
-                rest.push(FIRST.clone());
-                for (other, owes) in self.call_each::<bool>(rest, Call::Owes(name.clone())).await {
-                    if owes? {
-                        return Err(not_ready(format!(
-                            "a database is on its way from shard {other} to {name}"
-                        ))
-                        .into());
-                    }
+                if let Err(error) = self.retire_at(term, route, accepts_loss).await {
+                    self.set_standing(term, &name, shard.standing.value).await?;
+                    self.spread(term).await;
+                    return Err(error);
                 }
-                self.call_at::<()>(route, Call::Retire(accepts_loss), COMMIT_MAX)
-                    .await?;
             }
             None if accepts_loss => {}
             None => {
@@ -335,6 +328,28 @@ impl Databases {
             )
         })?;
         Ok(format!("shard {name} was removed: stop its nodes"))
+    }
+
+    /// Has a shard leave, once all others know that it takes nothing, and owe it nothing.
+    async fn retire_at(
+        self: &Arc<Self>,
+        term: &Term,
+        route: &Route,
+        accepts_loss: bool,
+    ) -> Result<()> {
+        let name = &route.shard;
+        let mut rest = self.greet_all(term, Some(name)).await?;
+        rest.push(FIRST.clone());
+        for (other, owes) in self.call_each::<bool>(rest, Call::Owes(name.clone())).await {
+            if owes? {
+                return Err(not_ready(format!(
+                    "a database is on its way from shard {other} to {name}"
+                ))
+                .into());
+            }
+        }
+        self.call_at::<()>(route, Call::Retire(accepts_loss), COMMIT_MAX)
+            .await
     }
 
     pub(super) async fn retire(self: &Arc<Self>, term: &Term, accepts_loss: bool) -> Result<()> {
@@ -356,8 +371,32 @@ impl Databases {
         Ok(())
     }
 
-    /// On the shard itself. The largest databases choose first.
+    /// On the shard itself.
     pub(super) async fn drain(self: &Arc<Self>, term: &Term, name: Name) -> Result<String> {
+        let _alone = self.host.shards.membership.lock().await;
+        self.plan_drain(term, name).await
+    }
+
+    /// Forks, restores and moves that were under way still arrive on a shard that is drained. They leave it too.
+    pub(super) async fn continue_drain(self: &Arc<Self>, term: &Term) -> Result<()> {
+        let Ok(_alone) = self.host.shards.membership.try_lock() else {
+            return Ok(());
+        };
+        let due = self.read_settled(term, |view| {
+            let own = view.map.name();
+            (view.live.len() > view.leaving.len()
+                && view.check_trusted().is_ok()
+                && rules::check_open(view, own).is_err())
+            .then(|| own.clone())
+        })?;
+        if let Some(own) = due {
+            self.plan_drain(term, own).await?;
+        }
+        Ok(())
+    }
+
+    /// The largest databases choose first.
+    async fn plan_drain(self: &Arc<Self>, term: &Term, name: Name) -> Result<String> {
         self.check_may_pass_on(term)?;
         self.greet(term, &FIRST).await?;
         let mut others = self.open_shards().await?;
@@ -390,6 +429,11 @@ impl Databases {
     }
 
     pub(super) async fn reopen(self: &Arc<Self>, term: &Term, name: Name) -> Result<String> {
+        let _alone = self.host.shards.membership.lock().await;
+        self.greet(term, &FIRST).await.ok();
+        if rules::check_open(&self.host.view.borrow(), &name).is_ok() {
+            return Ok(format!("shard {name} is not being drained"));
+        }
         let plan = self
             .host
             .view
@@ -399,7 +443,6 @@ impl Databases {
             .map(|id| (*id, None))
             .collect();
         self.set_targets(term, plan).await?;
-        self.greet(term, &FIRST).await.ok();
         self.set_standing(term, &name, Standing::Open).await?;
         self.spread(term).await;
         Ok(format!(

@@ -127,7 +127,7 @@ pub fn hand_over(view: &View, id: Id, to: &Name, end: Mark, now: Now) -> Result<
     let row = row.ok_or_else(|| refused("the move was cancelled"))?;
     check_home(view, &row.name)?;
     check_open(view, to)?;
-    let mut moved = given_up(row, now);
+    let mut moved = given_up(view, row, now);
     moved.travel.end = Some(end);
     Ok(vec![moved.into(), pass_on(view, &row.name, to, Some(id))?])
 }
@@ -227,9 +227,11 @@ pub fn learn(view: &View, deed: Deed, now: Now) -> Vec<Record> {
             // A shard that has lost its newer state of a database goes on from the older one.
             State::Live if keeps => outranking(row, now),
             State::Incoming if keeps => continue,
-            State::Live | State::Incoming => given_up(row, now),
+            State::Live | State::Incoming => given_up(view, row, now),
             // Its archive is in use elsewhere, and must not expire.
-            State::Dropped | State::Gone if home.id == Some(row.id) && !keeps => given_up(row, now),
+            State::Dropped | State::Gone if home.id == Some(row.id) && !keeps => {
+                given_up(view, row, now)
+            }
             _ => row.clone(),
         };
         if changed.state.is_elsewhere() {
@@ -350,7 +352,7 @@ pub fn reclaimable<'a>(view: &'a View, name: &Name) -> Result<&'a Row> {
     let last = view
         .rows_named(name)
         .filter(|row| row.state == State::Moved && row.dropped_ms.is_none())
-        .max_by_key(|row| row.travel.left_ms);
+        .max_by_key(|row| row.travel.number);
     last.ok_or_else(|| nothing_kept(name))
 }
 
@@ -414,9 +416,10 @@ pub fn delivered(view: &View, name: &Name, told: &Home) -> Vec<Record> {
     .collect()
 }
 
-fn given_up(row: &Row, now: Now) -> Row {
+fn given_up(view: &View, row: &Row, now: Now) -> Row {
     let travel = Travel {
         left_ms: Some(now.ms),
+        number: (row.state == State::Live).then(|| view.map.home(&row.name).number),
         anchor: row.travel.anchor,
         ..Travel::default()
     };

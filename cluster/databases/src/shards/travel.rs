@@ -18,6 +18,8 @@ pub struct Travel {
     pub end: Option<Mark>,
     /// When it ceased to be this shard's, in milliseconds since 1970.
     pub left_ms: Option<i64>,
+    /// The number of its name until then, if it was live. Of several kept copies, the one with the highest is the latest.
+    pub number: Option<u64>,
     /// How its epochs follow this shard's.
     pub anchor: Option<Anchor>,
 }

@@ -296,6 +296,28 @@ async fn a_database_is_reclaimed_and_its_shard_returns() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_second_reclaim_passes_over_the_copy_that_the_first_gave_up() -> Result<()> {
+    let mut shards = Shards::of(&["s1", "s2", "s3"], &[]).await?;
+    let first = shards.primary(0).await?;
+    let reclaim = || order(&first, "move", json!({"name": "shop", "reclaim": true}));
+    shards.create("shop", 0).await?;
+    let abandoned = shards.relocate("shop", 2).await?;
+    run(
+        &abandoned,
+        "INSERT INTO t SELECT value, 1 FROM generate_series(1, 50)",
+    )
+    .await?;
+    shards.kill_shard(2)?;
+    reclaim().await?;
+    wait_state(&shards.revive(2).await?, "shop", "moved").await?;
+    shards.expect("shop", 0, 0).await?;
+    shards.relocate("shop", 1).await?;
+    shards.kill_shard(1)?;
+    reclaim().await?;
+    shards.expect("shop", 0, 1).await
+}
+
+#[tokio::test]
 async fn a_shard_is_restored_to_before_its_moves() -> Result<()> {
     let (place, old) = (Place::new()?, Place::new()?);
     let (to, flags) = (&place.to, place.flags("--backup-every 1s"));
@@ -468,7 +490,7 @@ async fn a_lost_shard_is_removed() -> Result<()> {
         place.to
     ))
     .await?;
-    command(&format!("db import out {file} --url {}", first.url())).await?;
+    order(&first, "restore", json!({"name": "out"})).await?;
     shards.expect("out", 0, 1).await?;
     place.wait_rows("out", 2).await?;
     command(&format!("backup expire {} --cluster {lost}", place.to)).await?;

@@ -71,6 +71,10 @@ async fn a_name_is_one_database_on_all_shards_and_outlasts_its_shard() -> Result
     );
     shard_order(&first, "drain", json!({"name": "s2"})).await?;
     assert!(shards.create("late", 1).await.is_err());
+    // One that comes back during the drain leaves too.
+    order(&first, "restore", json!({"name": "copy"})).await?;
+    wait_on(&first, "copy", "s1").await?;
+    order(&first, "drop", json!({"name": "copy"})).await?;
     eventually(remove).await?;
     assert_eq!(
         number(&first.in_database("shop"), "SELECT count(*) FROM t").await?,
