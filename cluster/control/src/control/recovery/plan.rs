@@ -60,6 +60,8 @@ pub(super) struct Findings {
     pub archived: Archived,
     /// The latest epoch that the archive names.
     pub archived_epoch: u64,
+    /// Their archives may be ahead where that of `default` is not.
+    pub has_databases: bool,
 }
 
 /// A recovery that can begin.
@@ -107,6 +109,14 @@ impl Findings {
                 );
                 (line, *end, true)
             }
+            Archived::Until { reach: end, .. } if self.has_databases => (
+                format!(
+                    "the archive of `default` ends at position {}, which {best} holds; it catches up from those of the named databases",
+                    end.1
+                ),
+                reach,
+                true,
+            ),
             Archived::Until { reach: end, .. } => (
                 format!("the archive ends at position {}, which {best} holds", end.1),
                 reach,
@@ -273,6 +283,7 @@ mod tests {
                 .collect(),
             archived: archived.map_or(Archived::Nothing, until),
             archived_epoch: 4,
+            has_databases: false,
         }
     }
 

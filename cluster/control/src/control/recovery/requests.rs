@@ -45,6 +45,7 @@ impl Control {
                 group,
                 archived,
                 archived_epoch,
+                has_databases: self.named().is_some(),
             };
             findings.plan()
         };
