@@ -49,9 +49,14 @@ pub fn room(dir: &Path) -> Result<Space> {
     Ok(space)
 }
 
-/// For the directory of a named database, `databases/<id>`: the data directory of its node.
+/// For the directory of a named database, `databases/<id>` or `databases/incoming/<id>`: the data directory of its node.
 pub(crate) fn node_of(dir: &Path) -> Option<&Path> {
     let (id, all) = (dir.file_name()?.to_str()?, dir.parent()?);
+    let all = if all.ends_with("incoming") {
+        all.parent()?
+    } else {
+        all
+    };
     let is_named = all.ends_with("databases")
         && id.len() == 32
         && id.bytes().all(|byte| byte.is_ascii_hexdigit());

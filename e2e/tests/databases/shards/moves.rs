@@ -22,6 +22,11 @@ async fn a_database_moves_back_and_forth_with_its_id_and_its_idempotency_keys() 
             wait_rows(&node.client().in_database("shop"), rows).await?;
         }
         assert_eq!(listed(&first, "shop").await?["id"], id);
+        let dir = crate::dir_of(&shards.all[shard].nodes[0], "shop").await?;
+        assert!(
+            !dir.join("tidegate.db.reserve").exists(),
+            "it has a disk reserve of its own"
+        );
     }
     for node in shards.all.iter().flat_map(|it| &it.nodes) {
         assert!(
