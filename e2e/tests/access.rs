@@ -110,6 +110,7 @@ fn routes() -> Result<BTreeMap<String, bool>> {
         ("cluster/src/databases/admin.rs", "fn router"),
         ("cluster/src/databases/copies.rs", "fn router"),
         ("cluster/src/databases/inspecting.rs", "fn router"),
+        ("cluster/src/databases/shards.rs", "fn router"),
         ("cluster/src/compaction.rs", "pub fn router"),
         ("cluster/feed/src/route.rs", "pub fn router"),
         ("cluster/src/activity.rs", "fn router"),

@@ -355,16 +355,20 @@ fn plan(args: &RestoreArgs, warnings: &mut Vec<String>) -> Result<(Folder, Plan)
         }
         return Ok((folder, plan));
     }
-    let folder = cluster(
-        args,
-        Folder::find_all(&destination).map_err(Failure::usage)?,
-        warnings,
-    )?;
-    within(folder)
+    let mut all = Folder::find_all(&destination).map_err(Failure::usage)?;
+    // The only cluster there may be a later shard, whose `default` is empty.
+    if all.len() == 1 && args.cluster.is_none() && args.shard.is_none() {
+        choose_shard(args, &mut all, warnings)?;
+    }
+    within(cluster(args, all, warnings)?)
 }
 
 /// Leaves only one of the clusters that are or were shards.
-fn choose_shard(args: &RestoreArgs, all: &mut Vec<Folder>) -> Result<(), Failure> {
+fn choose_shard(
+    args: &RestoreArgs,
+    all: &mut Vec<Folder>,
+    warnings: &mut Vec<String>,
+) -> Result<(), Failure> {
     let Some(first) = all.first() else {
         return Ok(());
     };
@@ -390,6 +394,13 @@ fn choose_shard(args: &RestoreArgs, all: &mut Vec<Folder>) -> Result<(), Failure
 
         _ => catalogs.cluster_of(&FIRST, at),
     };
+    if let Some(shard) = args
+        .shard
+        .as_ref()
+        .filter(|it| catalogs.cluster_of(it, None) != chosen)
+    {
+        warnings.push(format!("shard {shard} was replaced after that time: databases that have moved to it since are NOT restored, and need --database"));
+    }
     all.retain(|it| {
         chosen == Some(it.cluster())
             || args.shard.is_none() && catalogs.shard_of(it.cluster()).is_none()
@@ -422,7 +433,7 @@ fn cluster(
         .chain(of_position)
         .collect();
     if args.shard.is_some() || named.is_empty() && all.len() > 1 {
-        choose_shard(args, &mut all)?;
+        choose_shard(args, &mut all, warnings)?;
     }
     all.retain(|folder| named.iter().all(|id| *id == folder.cluster()));
     let why = match (all.len(), named.is_empty()) {

@@ -76,7 +76,10 @@ async fn fetch(node: &Node, lists_databases: bool) -> Result<Value, Failure> {
             }
         };
         let (all, busiest) = tokio::join!(node.get_json("/status?shards"), busiest);
-        status["shards"] = all?["shards"].clone();
+        match all {
+            Ok(all) => status["shards"] = all["shards"].clone(),
+            Err(failure) => eprintln!("the shards cannot be shown: {}", failure.message),
+        }
         status["busiest"] = busiest.into();
     }
     Ok(status)

@@ -195,6 +195,9 @@ async fn subscribers_outlast_closings_and_end_at_a_drop() -> Result<()> {
     let shop = create(&admin, "shop").await?;
     let mut streams = Vec::new();
     for node in &cluster.nodes {
+        // By then it has the table.
+        wait_closed(&admin, "shop").await?;
+        wait_closed(&node.client(), "shop").await?;
         let mut changes = Changes::open(&node.client().in_database("shop"), "tables=t").await?;
         changes.puts(0).await?;
         streams.push(changes);

@@ -108,6 +108,14 @@ impl Catalogs {
         self.require(cluster)?;
         self.shards()
             .try_for_each(|it| self.require(&it.cluster.value))?;
+        if let Some(shard) = self.shards().find(|it| {
+            self.shard_of(cluster).is_some() && !self.all.contains_key(&it.cluster.value)
+        }) {
+            return Err(Error::Failed(format!(
+                "shard {} has not archived its catalog, and may have some of these databases",
+                shard.name
+            )));
+        }
         let Some(archived) = self.all.remove(cluster) else {
             return Ok(0);
         };
@@ -117,6 +125,19 @@ impl Catalogs {
         // A lost shard's catalog still lists what was reclaimed from it.
         for row in self.all.values().flat_map(|it| &it.rows).filter(is_own) {
             own.remove(&row.id);
+        }
+        // The catalog of a database's new shard may not be archived yet.
+        let homes = self.all.values().flat_map(|it| it.map.homes.values());
+        let handed_on = homes
+            .filter(|home| home.shard != *archived.map.name())
+            .filter_map(|home| Some((home.id?, home.number)));
+        for (id, number) in handed_on {
+            if own
+                .get(&id)
+                .is_some_and(|row| archived.map.home(&row.name).number < number)
+            {
+                own.remove(&id);
+            }
         }
         let folders: Vec<Folder> = own.values().map(|row| archived.folder(row)).collect();
         named::remove(cluster, &archived.catalog, &folders, copies)

@@ -186,10 +186,16 @@ impl Databases {
 
     /// The shard that has the newest files of a database that it has moved away.
     pub(super) async fn keeper_of(&self, name: &Name) -> Result<Name> {
-        let (all, _) = self.list_everywhere(Some(name)).await;
-        let kept = all.into_iter().filter(|it| {
-            it.row.state == State::Moved && it.row.dropped_ms.is_none() && it.fault.is_none()
-        });
+        let (all, silent) = self.list_everywhere(Some(name)).await;
+        if let [one, other, ..] = &silent[..] {
+            return Err(not_ready(format!(
+                "neither {one} nor {other} answers, and a reclaim needs all shards but the lost one"
+            ))
+            .into());
+        }
+        let kept = all
+            .into_iter()
+            .filter(|it| it.row.state == State::Moved && it.row.dropped_ms.is_none());
         let newest = kept.max_by_key(|it| it.row.travel.number);
         newest
             .and_then(|it| it.shard)

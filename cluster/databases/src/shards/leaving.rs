@@ -86,6 +86,12 @@ impl Databases {
         let to = self.row(&name).and_then(|row| row.travel.to);
         let row = self
             .change(term, move |view| {
+                let own = view.map.name();
+                if rules::check_open(view, own).is_err() {
+                    return Err(refused(format!(
+                        "shard {own} is being drained: run `tidegate shard drain {own} --cancel`"
+                    )));
+                }
                 let row = view.named(&name).or(view.incoming(&name));
                 match row.filter(|row| row.travel.to.is_some()) {
                     Some(row) => Ok(vec![row.bound_for(None)]),

@@ -43,7 +43,14 @@ impl Chosen {
                 .extend(all.into_iter().map(|dated| dated.folder));
         }
         let catalogs = Catalogs::read(root, place).map_err(Failure::usage)?;
-        if only == one {
+        if only != one {
+            // The `default` of a later shard is empty.
+            chosen.folders.retain(|it| {
+                catalogs
+                    .shard_of(it.cluster())
+                    .is_none_or(|it| *it == *tidegate_databases::shards::map::FIRST)
+            });
+        } else {
             chosen
                 .problems
                 .extend(catalogs.unreadable.values().map(Error::to_string));

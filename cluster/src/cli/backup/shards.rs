@@ -9,11 +9,18 @@ use tidegate_shell::Failure;
 
 use crate::cli::Output;
 use crate::cli::address::Node;
+use crate::cli::figures::{items, word};
 
 /// A node of each shard, by name: the given one for its own. Empty without shards.
 async fn all(node: &Node) -> Result<BTreeMap<String, Node>, Failure> {
-    let list: Value =
-        serde_json::from_str(&node.get("/admin/v1/shards").await?.1).unwrap_or_default();
+    let (status, body) = node.get("/admin/v1/shards").await?;
+    // Earlier releases lack the route, and a witness refuses the backup too.
+    if !matches!(status, 200 | 400 | 404) {
+        return Err(Failure::failed(format!(
+            "the node does not say whether it has shards: {status} {body:.300}"
+        )));
+    }
+    let list: Value = serde_json::from_str(&body).unwrap_or_default();
     let names = list["shards"]
         .as_array()
         .into_iter()
@@ -30,8 +37,17 @@ async fn all(node: &Node) -> Result<BTreeMap<String, Node>, Failure> {
 }
 
 /// The shard of each database; none for one that is between two.
-async fn homes(node: &Node) -> Result<BTreeMap<String, Option<String>>, Failure> {
+/// Notes the shards that do not answer.
+async fn homes(
+    node: &Node,
+    problems: &mut Vec<String>,
+) -> Result<BTreeMap<String, Option<String>>, Failure> {
     let list = node.get_json("/admin/v1/databases").await?;
+    problems.extend(
+        items(&list["silent_shards"])
+            .iter()
+            .map(|it| format!("shard {} did not list its databases", word(it))),
+    );
     let home = |it: &Value| {
         let name = it["name"]
             .as_str()
@@ -56,7 +72,7 @@ async fn homes(node: &Node) -> Result<BTreeMap<String, Option<String>>, Failure>
 pub(super) async fn owner(node: Node, name: Option<&Name>) -> Result<Node, Failure> {
     let mut all = all(&node).await?;
     let shard = match name.filter(|it| it.as_str() != DEFAULT && !all.is_empty()) {
-        Some(name) => homes(&node)
+        Some(name) => homes(&node, &mut Vec::new())
             .await?
             .remove(name.as_str())
             .flatten()
@@ -80,7 +96,8 @@ pub(super) async fn each(
     if all.is_empty() {
         return back_up(node).await;
     }
-    let (before, mut reports, mut problems) = (homes(node).await?, json!({}), Vec::new());
+    let (mut reports, mut problems) = (json!({}), Vec::new());
+    let before = homes(node, &mut problems).await?;
     for (name, shard) in all {
         if output == Output::Text {
             println!("shard {name}:");
@@ -91,7 +108,7 @@ pub(super) async fn each(
         }
     }
     // Its target may have had its turn before the move, and its source after.
-    for (name, home) in homes(node).await? {
+    for (name, home) in homes(node, &mut problems).await? {
         if home.is_none() || before.get(&name).is_some_and(|it| *it != home) {
             problems.push(format!("database `{name}` was changing its shard"));
         }

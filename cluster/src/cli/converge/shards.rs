@@ -10,7 +10,7 @@ use super::{BROKEN_OFF, ConvergeArgs, Found, check, report};
 use crate::cli::address::Node;
 use crate::cli::figures::{items, word};
 use crate::cli::moving::spinner;
-use crate::cli::{Failure, Output};
+use crate::cli::{Exit, Failure, Output};
 
 /// After the deadline, a shard gets so long to say what it has found.
 const GRACE: Duration = Duration::from_secs(5);
@@ -34,8 +34,16 @@ pub(super) async fn chosen(
     let is_member = all
         .iter()
         .any(|it| it["cluster_id"] == status["cluster_id"]);
+    if !is_member {
+        return Err(Failure {
+            exit: Exit::Inconclusive,
+            message: format!(
+                "this cluster is not shard {own} in service: ask a node of a shard, or use --local"
+            ),
+        });
+    }
     all.retain(|it| !is_of_default || it["name"] == FIRST.as_str());
-    Ok(is_member.then_some(all))
+    Ok(Some(all))
 }
 
 /// Checks them at once. One that is not checked completely, or is in doubt, gets an inconclusive verdict.
