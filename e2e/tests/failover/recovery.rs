@@ -248,6 +248,10 @@ async fn the_command_states_the_loss_catches_up_and_takes_an_old_member_back() -
         "{said}"
     );
     std::fs::rename(&unmounted, &disaster.archive)?;
+    disaster
+        .survivor
+        .wait_for("to open its database again", LIMIT, is_open)
+        .await?;
     let (code, said) = order(&disaster.survivor, "recover", &["--accept-loss", "any"]).await?;
     ensure!(
         code == 0 && said.contains("n3 is the primary in epoch"),
