@@ -1,24 +1,28 @@
 """Relays for peer ports, which delay all traffic, or hold back that between some nodes."""
 
+import os
 import socket
+import struct
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
-from pathlib import Path
 
 from harness.ports import HOST
 from harness.servers import Node
 from stalling import Relays
 
 Cut = Callable[[Node | None, Node], bool]
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 
 
 class Network(Relays):
     def __init__(self) -> None:
         super().__init__(HOST)
         self.nodes: dict[int, Node] = {}
+        self.owners: dict[str, Node] = {}
+        self.searching = threading.Lock()
         self.delay = 0.0
         self.is_halted = False
         # Of a caller and the node that it calls.
@@ -53,12 +57,26 @@ class Network(Relays):
 
     def node_behind(self, caller: socket.socket) -> Node | None:
         """The one whose process has the other end."""
-        ends = f":{caller.getpeername()[1]:04X} 0100007F:{caller.getsockname()[1]:04X} "
-        lines = Path("/proc/net/tcp").read_text().splitlines()
-        sockets = {f"socket:[{line.split()[9]}]" for line in lines if ends in line}
-        for node in self.nodes.values():
-            for descriptor in Path(f"/proc/{node.process.pid}/fd").glob("*"):
-                with suppress(OSError):
-                    if str(descriptor.readlink()) in sockets:
-                        return node
-        return None
+        link = f"socket:[{other_inode(caller)}]"
+        with self.searching:
+            if link not in self.owners:
+                self.owners = {it: node for node in self.nodes.values() for it in open_files(node.process.pid)}
+            return self.owners.get(link)
+
+
+def other_inode(end: socket.socket) -> int:
+    """That of a local connection's other end, by sock_diag(7); 0 if it is gone. /proc/net/tcp is too slow to read."""
+    address = socket.inet_aton(HOST)
+    wanted = struct.pack("=BB2xi", socket.AF_INET, socket.IPPROTO_TCP, -1)
+    wanted += struct.pack("!HH16s16s4xq", end.getpeername()[1], end.getsockname()[1], address, address, -1)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(struct.pack("=IHH8x", 16 + len(wanted), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST) + wanted)
+        kind, inode = struct.unpack_from("=4xH78xI", kernel.recv(1024))
+    return int(inode) if kind == SOCK_DIAG_BY_FAMILY else 0
+
+
+def open_files(pid: int) -> Iterator[str]:
+    with suppress(OSError):
+        for descriptor in os.listdir(f"/proc/{pid}/fd"):
+            with suppress(OSError):
+                yield os.readlink(f"/proc/{pid}/fd/{descriptor}")
