@@ -322,7 +322,7 @@ async fn moves_and_switchovers_fail_no_request_and_streams_resume() -> Result<()
         is_done.set(true);
         Ok(())
     };
-    tokio::try_join!(try_join_all(clients.iter().map(|it| write(it))), disturb)
+    tokio::try_join!(try_join_all(clients.iter().map(write)), disturb)
         .with_context(|| shards.logs())?;
     assert_eq!(number(&shop, COUNT).await?, rows.get());
     Ok(())
