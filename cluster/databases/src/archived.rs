@@ -5,6 +5,7 @@ mod past;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 use tidegate_backup::at::At;
 use tidegate_backup::destination::Destination;
@@ -12,10 +13,11 @@ use tidegate_backup::folder::{BASES, Folder};
 use tidegate_backup::plan::{Plan, Point, Target};
 use tidegate_backup::restore::{self, Becomes};
 use tidegate_backup::{Error, catch_up, gaps};
-use tidegate_engine::clock;
+use tidegate_engine::{STACK_BYTES, clock};
 
 use crate::catalog::{self, Record, Row, State};
 use crate::files::{DATABASES_DIR, Files};
+use crate::host::lock;
 use crate::name::{Id, Name};
 use crate::shards::map::{Home, Map};
 use crate::shards::travel::Travel;
@@ -25,6 +27,8 @@ pub use catalogs::Catalogs;
 /// Lies among the named databases until `default` is restored too, so that a second attempt may remove them.
 const UNFINISHED: &str = "restoring";
 
+/// Databases that catch up at once. Most of that is waiting for the destination.
+const CATCHING_UP_MAX: usize = 16;
 /// Databases that one warning names.
 const NAMED_MAX: usize = 5;
 
@@ -268,31 +272,72 @@ impl Archived {
 
     /// Brings a survivor's closed databases up to their archives. Gives the latest epoch that those name.
     pub fn catch_up(&self, data_dir: &Path) -> Result<u64, Error> {
-        let (files, mut epoch) = (Files::of(data_dir), 0);
+        let files = Files::of(data_dir);
         files.create().map_err(Error::failed)?;
         // Not those in the middle of a move, whose archives another shard may have continued.
         let kept = self.rows.iter().filter(|row| {
             matches!(row.state, State::Live | State::Dropped) && row.travel.end.is_none()
         });
-        let kept = kept.map(|row| (row.id, row.name.as_str(), self.folder(row)));
-        for (id, name, folder) in kept.chain([(Id::CATALOG, "(catalog)", self.catalog.clone())]) {
-            if folder.is_unfinished()? {
-                tracing::warn!(database = name, "it has no archive to catch up from");
-                continue;
-            }
-            epoch = epoch.max(catch_up::latest_epoch(&folder)?);
-            let end = catch_up::catch_up(&folder, &files.dir(id))
-                .map_err(|error| error.within(&format!("database `{name}`")))?;
-            if let Some((_, end)) = end {
-                tracing::warn!(
-                    database = name,
-                    position = end.position,
-                    "caught up from the archive"
-                );
-            }
-        }
-        Ok(epoch)
+        let queue = Mutex::new(kept);
+        let work = || {
+            let mut rows = std::iter::from_fn(|| lock(&queue).next());
+            rows.try_fold(0, |epoch: u64, row| {
+                Ok::<_, Error>(epoch.max(catch_up_one(
+                    &self.folder(row),
+                    &files.dir(row.id),
+                    row.name.as_str(),
+                )?))
+            })
+        };
+        let epoch = std::thread::scope(|scope| {
+            let start = |_| {
+                std::thread::Builder::new()
+                    .stack_size(STACK_BYTES)
+                    .spawn_scoped(scope, work)
+            };
+            let threads = (0..CATCHING_UP_MAX)
+                .map(start)
+                .collect::<Result<Vec<_>, _>>()?;
+            threads.into_iter().try_fold(0, |epoch: u64, thread| {
+                Ok::<_, Error>(
+                    epoch.max(
+                        thread
+                            .join()
+                            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?,
+                    ),
+                )
+            })
+        })?;
+        // Last, so that it lists nothing that is not here.
+        Ok(epoch.max(catch_up_one(
+            &self.catalog,
+            &files.dir(Id::CATALOG),
+            "(catalog)",
+        )?))
     }
+}
+
+/// Gives the latest epoch that its archive names.
+fn catch_up_one(folder: &Folder, dir: &Path, name: &str) -> Result<u64, Error> {
+    if folder.is_unfinished()? {
+        tracing::warn!(database = name, "it has no archive to catch up from");
+        return Ok(0);
+    }
+    let epoch = catch_up::latest_epoch(folder)?;
+    match catch_up::catch_up(folder, dir)
+        .map_err(|error| error.within(&format!("database `{name}`")))?
+    {
+        Some((_, end)) => tracing::warn!(
+            database = name,
+            position = end.position,
+            "caught up from the archive"
+        ),
+        None => tracing::info!(
+            database = name,
+            "its archive has nothing that this node lacks"
+        ),
+    }
+    Ok(epoch)
 }
 
 /// For one warning about all of them.
