@@ -70,6 +70,15 @@ test("a WebSocket outlives the closing of its database, but not its drop", patie
   await order("drop", "brief");
 });
 
+test("WebSockets take turns in one place for open databases", patience, async (t) => {
+  const streams = ["shop", "blog"].map((name) => openStream(t, name));
+  for (let turn = 0; turn < 100; turn++) {
+    const first = streams[turn % 2].run("SELECT 1");
+    // The other request meets its database while that is closing.
+    await Promise.all([first, sleep(turn % 5).then(() => streams[1 - (turn % 2)].run("SELECT 1"))]);
+  }
+});
+
 test("open connections lose a database with their token", patience, async (t) => {
   const hash = createHash("sha256").update(base).digest("hex");
   const headers = { authorization: `Bearer ${base}` };

@@ -122,13 +122,27 @@ impl StreamTask {
         }
     }
 
+    /// A database that is closing opens again only when this stream has let go of it.
+    async fn acquire(&mut self) -> Result<impl Send + use<>, WireError> {
+        let mut acquiring = std::pin::pin!(self.engine.acquire());
+        let closed = async { self.engine.clone().closed().await };
+        tokio::select! {
+            biased;
+            in_use = &mut acquiring => Ok(in_use?),
+            () = closed, if self.stream.holds_engine() => match self.stream.let_go() {
+                true => Ok(acquiring.await?),
+                false => Err(crate::closed()),
+            },
+        }
+    }
+
     async fn answer(&mut self, id: i32, kind: Kind, held: Held) -> Bytes {
-        let _in_use = match self.engine.acquire().await {
+        let _in_use = match self.acquire().await {
             Ok(in_use) => in_use,
             Err(error) => {
                 // What is queued behind a refused BEGIN must not run without it.
                 self.is_lost = true;
-                return failed(id, &error.into()).into();
+                return failed(id, &error).into();
             }
         };
         self.stream.take_hold().await;
