@@ -169,7 +169,12 @@ impl Session {
             self.commit_open().await?;
         }
         if !self.is_pinned() || (!is_there && (binds || mentions.catalogue)) {
-            let server = self.server_for(name.as_deref(), &mentions, binds).await?;
+            // A snapshot is taken at once, so it needs the database before any table does.
+            let takes_snapshot =
+                is(&["START"]) && each_word(&statement.shape).any(|it| it.is("SNAPSHOT"));
+            let server = self
+                .server_for(name.as_deref(), &mentions, binds, takes_snapshot)
+                .await?;
             self.move_to(server).await?;
             if self.dropped_locks {
                 self.rows()?;
@@ -206,8 +211,10 @@ impl Session {
         name: Option<&str>,
         mentions: &Mentions,
         binds: bool,
+        takes_snapshot: bool,
     ) -> Result<Arc<MysqlServer>, MysqlError> {
-        let needs_it = binds || mentions.catalogue || !mentions.compared.is_empty();
+        let needs_it =
+            binds || takes_snapshot || mentions.catalogue || !mentions.compared.is_empty();
         // What a client says before it selects a database must not depend on the first shard.
         let stays = !needs_it
             && ((self.database.is_none() && !self.root.has_default())

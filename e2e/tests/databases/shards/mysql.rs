@@ -68,6 +68,27 @@ async fn wait_for_sleep(wire: &mut Connection) -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_consistent_snapshot_is_taken_at_once_on_another_shard() -> Result<()> {
+    let shards = Shards::with_mysql().await?;
+    for (node, selected, rows) in [("s2a", "", 1), ("s2b", "tidegate", 2), ("s1a", "b", 1)] {
+        let mut reader = shards
+            .mysql(
+                node,
+                selected,
+                "START TRANSACTION /*!40100 WITH CONSISTENT SNAPSHOT */",
+            )
+            .await?;
+        shards
+            .mysql(node, selected, "INSERT INTO m (v) VALUES ('later')")
+            .await?;
+        reader
+            .check(&format!("SELECT COUNT(*) FROM m => {rows}"))
+            .await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_session_goes_to_its_shard_with_all_its_state() -> Result<()> {
     let shards = Shards::with_mysql().await?;
     shards.mysql("s2a", "", "SELECT 1 + 1 => 2\nCOMMIT AND CHAIN\nSELECT v FROM m => tidegate\nCOMMIT\nUSE b => !1235\nUSE a").await?;
