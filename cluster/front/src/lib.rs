@@ -45,7 +45,7 @@ use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Response, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::routing::{any, get, post};
 use axum::{Extension, Router};
@@ -71,6 +71,10 @@ pub use reply::{error_reply, json_reply};
 
 /// Name of the header with a position.
 pub const POSITION_HEADER: &str = "tidegate-position";
+
+/// A name that is given as text is parsed at each use, and every request looks for these.
+static POSITION: HeaderName = HeaderName::from_static(POSITION_HEADER);
+static KEY: HeaderName = HeaderName::from_static(KEY_HEADER);
 
 /// Name of the header that says that this node has not applied what the answer stands for.
 pub const APPLIED_HEADER: &str = "tidegate-applied";
@@ -165,7 +169,7 @@ impl Frontend {
         self.wait_position(headers).await?;
         let mut stream = self.stream_of(baton, who).await?;
         stream.list(who, address);
-        if headers.contains_key(POSITION_HEADER) {
+        if headers.contains_key(&POSITION) {
             // The next primary may never have had it.
             stream.pin();
         }
@@ -246,7 +250,7 @@ impl Frontend {
     fn put_position(&self, response: &mut Response<Body>, reply: &Reply) {
         let headers = response.headers_mut();
         let position = reply.made_at.unwrap_or_else(|| self.head());
-        headers.insert(POSITION_HEADER, self.header_of(position));
+        headers.insert(&POSITION, self.header_of(position));
         if !reply.applied {
             headers.insert(APPLIED_HEADER, HeaderValue::from_static("false"));
         }
@@ -257,7 +261,7 @@ impl Frontend {
 
     /// Waits until this node holds the position that the request asks for, if it does.
     pub async fn wait_position(&self, headers: &HeaderMap) -> Result<(), WireError> {
-        let Some(value) = headers.get(POSITION_HEADER) else {
+        let Some(value) = headers.get(&POSITION) else {
             return Ok(());
         };
         let (epoch, asked) = self.parse_position(value)?;
@@ -336,7 +340,7 @@ impl Frontend {
 /// The key of the request's only statement, if it has one. `is_single` tells whether the request
 /// holds just one: an answer to several could not be repeated as it was.
 pub fn key_of(headers: &HeaderMap, is_single: bool) -> Result<Option<String>, WireError> {
-    let Some(value) = headers.get(KEY_HEADER) else {
+    let Some(value) = headers.get(&KEY) else {
         return Ok(None);
     };
     if !is_single {

@@ -1,13 +1,14 @@
 //! Which database a request names: by its path, its `x-namespace` header or its host.
 
 use axum::extract::Request;
-use axum::http::{Uri, header};
+use axum::http::{HeaderName, Uri, header};
 use tidegate_databases::{DEFAULT, Databases, Name};
 
 use crate::front::error::WireError;
 
 /// libSQL's header. Its `x-namespace-bin` is ignored: clients fill that with the first label of any host.
 pub(super) const NAMESPACE: &str = "x-namespace";
+static HEADER: HeaderName = HeaderName::from_static(NAMESPACE);
 
 /// What follows `/db/` when a client has replaced the last segment of its URL.
 const ROUTES: [&str; 4] = ["v1", "v2", "v3", "v3-protobuf"];
@@ -20,7 +21,10 @@ pub(super) fn select(
     is_enabled: bool,
 ) -> Result<Option<Name>, WireError> {
     let in_path = split(request.uri().path())?;
-    let headers = request.headers().get_all(NAMESPACE).into_iter();
+    if in_path.is_none() && !is_enabled {
+        return Ok(None);
+    }
+    let headers = request.headers().get_all(&HEADER).into_iter();
     let headers = headers.map(|value| (NAMESPACE, value.to_str().unwrap_or("?")));
     let host = in_host(request, &databases.parts().extra.databases.host_suffix);
     let others = headers
@@ -55,7 +59,7 @@ pub(super) fn select(
 
 /// True if the header or the host names a database other than `default`.
 pub(super) fn names_another(request: &Request, databases: &Databases) -> bool {
-    let headers = request.headers().get_all(NAMESPACE).into_iter();
+    let headers = request.headers().get_all(&HEADER).into_iter();
     let host = in_host(request, &databases.parts().extra.databases.host_suffix);
     headers
         .map(|value| value.to_str().unwrap_or("?"))
