@@ -10,7 +10,7 @@
 //! nobody does (static roles) the lease is unlimited.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// See the module's head. Clones are the same lease.
@@ -19,6 +19,7 @@ pub struct Lease {
     began: Instant,
     /// Microseconds after `began`.
     until_us: Arc<AtomicU64>,
+    excludes_default: Arc<AtomicBool>,
 }
 
 const UNLIMITED: u64 = u64::MAX;
@@ -54,6 +55,15 @@ impl Lease {
         Some(until.saturating_duration_since(now))
     }
 
+    /// While this is set, only named databases commit changes: `default` is another shard's. It outlasts a change of role.
+    pub fn exclude_default(&self, excludes: bool) {
+        self.excludes_default.store(excludes, Ordering::SeqCst);
+    }
+
+    pub(crate) fn excludes_default(&self) -> bool {
+        self.excludes_default.load(Ordering::SeqCst)
+    }
+
     /// True while it lasts.
     pub fn is_valid(&self) -> bool {
         self.left(Instant::now())
@@ -63,6 +73,7 @@ impl Lease {
     fn of(until_us: u64) -> Self {
         Self {
             began: Instant::now(),
+            excludes_default: Arc::default(),
             until_us: Arc::new(AtomicU64::new(until_us)),
         }
     }

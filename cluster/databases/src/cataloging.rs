@@ -19,6 +19,7 @@ use crate::error::{Result, in_doubt, not_ready};
 use crate::host::{Term, WAIT_MAX, absent};
 use crate::ledger::{Fault, Ledger};
 use crate::name::Id;
+use crate::shards::map::FIRST;
 
 /// Rows with their revisions, and the position at which they were read.
 type Rows = (Vec<(i64, Record)>, u64);
@@ -172,6 +173,11 @@ impl Databases {
                     && term.leading.is_some()
                     && (old.is_new || old.term != view.term);
             }
+            // A join that its term has left undecided keeps `default` closed until here.
+            let is_later = *view.map.name() != *FIRST;
+            if is_later || old.as_ref().is_some_and(|old| old.term != view.term) {
+                self.exclude_default(is_later);
+            }
             view.position = position;
             ids.extend(
                 old.iter()
@@ -294,9 +300,18 @@ impl Databases {
                 return Err(not_ready("the database was written after its fence").into());
             }
         }
+        let is_later = |it: &Record| matches!(it, Record::Own(own) if own.name != *FIRST);
+        let joins = self.shard().is_none() && rows.iter().any(is_later);
+        if joins {
+            let given_up = self.give_up_default().await;
+            given_up.inspect_err(|_| self.exclude_default(false))?;
+        }
         let written = catalog::write(&self.catalog_engine()?, revision, &rows).await;
         settled().await;
         if self.host.view.borrow().revision == revision {
+            if joins {
+                self.exclude_default(false);
+            }
             written?;
         }
         Ok(rows)

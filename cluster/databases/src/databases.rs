@@ -23,6 +23,8 @@ pub struct Databases {
     is_enabled: AtomicBool,
     /// `tidegate db enable` has begun, and may have succeeded.
     pub(crate) is_announced: AtomicBool,
+    /// The attempt that may take the announcement back, because no other has shared it.
+    pub(crate) announcer: tokio::sync::Mutex<Option<u64>>,
     /// This node is shutting down.
     pub(crate) is_leaving: AtomicBool,
     /// Held for one change of the catalog, until that is acknowledged.
@@ -54,6 +56,7 @@ impl Databases {
                 host,
                 resident: Mutex::default(),
                 is_enabled: is_enabled.into(),
+                announcer: tokio::sync::Mutex::default(),
                 is_leaving: false.into(),
                 changing: tokio::sync::Mutex::default(),
                 founding: tokio::sync::Mutex::default(),

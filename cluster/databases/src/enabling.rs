@@ -15,21 +15,43 @@ use crate::wire::{ANSWER_MAX, Question};
 const ASKING_MAX: Duration = Duration::from_secs(1);
 
 impl Databases {
-    /// True once `tidegate db enable` has begun, whether or not it has succeeded.
+    /// True once `tidegate db enable` has begun, unless it is known to have failed.
     pub fn is_announced(&self) -> bool {
         self.is_announced.load(Ordering::Acquire)
     }
 
     /// Records that durably.
-    pub(crate) async fn note_enabling(&self) -> Result<()> {
+    pub(crate) async fn note_enabling(&self, attempt: u64) -> Result<()> {
+        let mut announcer = self.announcer.lock().await;
+        *announcer = (!self.is_announced()).then_some(attempt);
         let files = self.host.files.clone();
         blocking(move || files.announce()).await?;
         self.is_announced.store(true, Ordering::Release);
         Ok(())
     }
 
+    /// Removes the record, unless another attempt may have succeeded.
+    pub(crate) async fn note_withdrawal(&self, attempt: u64) -> Result<()> {
+        let mut announcer = self.announcer.lock().await;
+        if announcer.take_if(|it| *it == attempt).is_some() {
+            // Not on another thread, where it could outlast the lock.
+            std::fs::remove_file(self.host.files.announcement()).map_err(not_ready)?;
+            self.is_announced.store(false, Ordering::Release);
+        }
+        Ok(())
+    }
+
+    /// After an attempt that has left no catalog. A peer that does not hear this goes on asking its primary.
+    pub(crate) async fn withdraw(&self, attempt: u64) {
+        let (all, peers) = (self.peers(), &self.host.peers);
+        let told = all
+            .iter()
+            .map(|(_, url)| peers.ask::<()>(url, Question::NotEnabling(attempt), ANSWER_MAX));
+        futures_util::future::join_all(told).await;
+    }
+
     /// Has every peer record it. Other replicas must be attached.
-    pub(crate) async fn announce(&self) -> Result<()> {
+    pub(crate) async fn announce(&self, attempt: u64) -> Result<()> {
         let followers = self.parts().followers.status().borrow().clone();
         let is_attached = |node: &str| {
             followers
@@ -45,9 +67,9 @@ impl Databases {
             let told = self
                 .host
                 .peers
-                .ask::<()>(&url, Question::Enabling, ANSWER_MAX)
+                .ask::<()>(&url, Question::Enabling(attempt), ANSWER_MAX)
                 .await;
-            told.map_err(|error| refused(format!("the enabling has begun, and {node} could not be told ({}). Run the command again", error.message)))?;
+            told.map_err(|error| refused(format!("nothing was enabled, because {node} could not be told ({}). Run the command again", error.message)))?;
         }
         Ok(())
     }

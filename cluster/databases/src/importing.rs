@@ -29,6 +29,8 @@ impl Databases {
     pub async fn import(self: &Arc<Self>, name: Name, body: Body) -> Result<Done> {
         let malformed =
             |why: &str| WireError::new("TIDEGATE_MALFORMED", format!("{why}. Nothing was changed"));
+        self.await_primary(&mut crate::patience::Patience::default())
+            .await?;
         if self.shard().is_some() || self.parts().config.cluster.is_witness {
             self.order(Order::Shards(crate::shards::calls::ShardOrder::Place(
                 name.clone(),

@@ -46,6 +46,7 @@ pub mod load;
 mod name;
 mod on_demand;
 mod orders;
+mod patience;
 mod places;
 pub mod report;
 mod service;

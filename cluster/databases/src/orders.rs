@@ -10,10 +10,14 @@ use tidegate_node::blocking::blocking;
 
 use crate::catalog::{self, Row, State, View};
 use crate::databases::Databases;
-use crate::error::{Result, exists, in_doubt, not_enabled, not_ready, refused, unknown};
+use crate::error::{
+    NOT_LEADING, Result, exists, in_doubt, not_enabled, not_ready, refused, unknown,
+};
 use crate::host::{Term, WAIT_MAX, lock};
-use crate::ledger::{Ledger, Page};
+use crate::ledger::Ledger;
 use crate::name::{Id, Name};
+use crate::patience::Patience;
+use crate::shards::calls::{Call, ShardOrder};
 use crate::shards::rules::check_home;
 use crate::shards::travel::Travel;
 use crate::wire::{ANSWER_MAX, Done, ORDER_MAX, Order, Question};
@@ -39,18 +43,41 @@ pub(crate) struct Building<'a>(&'a Databases, Id);
 impl Databases {
     /// Has the primary carry out an order, and waits until this node's catalog shows it. Check the caller's rights first.
     pub async fn order(self: &Arc<Self>, order: Order) -> Result<Done> {
-        if self.leading_term().await.is_some() {
-            return self.carry_out(order, false).await;
+        let mut patience = Patience::default();
+        loop {
+            let outcome = match self.await_primary(&mut patience).await? {
+                None => self.carry_out(order.clone(), false).await,
+                Some(url) => self.forward_order(&url, order.clone()).await,
+            };
+            match outcome {
+                Err(error) if error.code == NOT_LEADING => patience.bear(error).await?,
+                outcome => return outcome,
+            }
         }
-        let (url, peers) = (self.primary_url()?, &self.host.peers);
-        // Tells a primary that was not reached from one that may have acted.
-        peers
-            .ask::<Page>(&url, Question::Inventory(u64::MAX), ANSWER_MAX)
-            .await?;
-        let done = peers
-            .call(&url, Question::Order(order), ORDER_MAX)
-            .await
-            .map_err(in_doubt)??;
+    }
+
+    /// The address of a primary that answers; `None` for this node. So one that is gone leaves no order in doubt.
+    pub(crate) async fn await_primary(&self, patience: &mut Patience) -> Result<Option<String>> {
+        while self.leading_term().await.is_none() {
+            let asking = async {
+                let (url, question) = (self.primary_url()?, Question::Shards(Call::Leads));
+                self.host
+                    .peers
+                    .ask(&url, question, ANSWER_MAX)
+                    .await
+                    .map(|()| url)
+            };
+            match asking.await {
+                Ok(url) => return Ok(Some(url)),
+                Err(error) => patience.bear(error).await?,
+            }
+        }
+        Ok(None)
+    }
+
+    async fn forward_order(&self, url: &str, order: Order) -> Result<Done> {
+        let answer = self.host.peers.call(url, Question::Order(order), ORDER_MAX);
+        let done = answer.await.map_err(in_doubt)??;
         if !self.parts().config.cluster.is_witness {
             self.refresh().await.ok();
         }
@@ -80,7 +107,7 @@ impl Databases {
     }
 
     /// On the primary. It goes on if the caller goes away.
-    /// Unless it `is_dispatched`, it may be for another shard.
+    /// Unless it `is_dispatched`, it may be for another shard. [`NOT_LEADING`] means that it has not begun.
     pub(crate) async fn carry_out(
         self: &Arc<Self>,
         order: Order,
@@ -89,7 +116,8 @@ impl Databases {
         let term = self
             .leading_term()
             .await
-            .ok_or_else(|| not_ready("this node is not the primary"))?;
+            .filter(|term| self.leads() && term.leading.iter().all(|it| it.fence.check().is_ok()))
+            .ok_or_else(|| WireError::new(NOT_LEADING, "no primary takes changes at the moment"))?;
         if !self.is_enabled() && !matches!(order, Order::Enable) {
             return Err(not_enabled());
         }
@@ -100,9 +128,6 @@ impl Databases {
             } else {
                 this.dispatch_order(&term, order).await
             };
-            if let Ok(done) = &done {
-                tracing::info!("{}", done.message);
-            }
             answer.send(done).ok();
         });
         answered
@@ -138,7 +163,17 @@ impl Databases {
         })
     }
 
+    /// On the shard that the order concerns, which alone logs it.
     pub(crate) async fn obey(self: &Arc<Self>, term: &Term, order: Order) -> Result<Done> {
+        let is_step = matches!(order, Order::Shards(ShardOrder::Place(_)));
+        let done = self.perform(term, order).await?;
+        if !is_step {
+            tracing::info!("{}", done.message);
+        }
+        Ok(done)
+    }
+
+    async fn perform(self: &Arc<Self>, term: &Term, order: Order) -> Result<Done> {
         // Each order that needs this checks it when it commits.
         self.await_trust().await.ok();
         let (row, what) = match order {
@@ -372,14 +407,12 @@ Ok(vec![row]) }).await?;
         let has_catalog = self.host.ledger().own.get(Id::CATALOG).mark.is_some();
         if !has_catalog {
             self.check_peers().await?;
-            self.announce().await?;
-            let catalog = self.get(Id::CATALOG);
-            let _files = catalog.files.lock().await;
-            if self.host.files.dir(Id::CATALOG).exists() {
-                self.host.files.quarantine(Id::CATALOG)?;
+            let attempt = crate::host::random();
+            let founded = self.found_catalog(attempt).await;
+            if founded.is_err() && !self.host.files.dir(Id::CATALOG).exists() {
+                self.withdraw(attempt).await;
             }
-            catalog::found(&self.parts().config.node.data_dir, &[]).await?;
-            catalog.survey().await;
+            founded?;
         }
         let engine = self
             .parts()
@@ -419,6 +452,18 @@ Ok(vec![row]) }).await?;
             message: message.to_owned(),
             database: None,
         })
+    }
+
+    async fn found_catalog(&self, attempt: u64) -> Result<()> {
+        self.announce(attempt).await?;
+        let catalog = self.get(Id::CATALOG);
+        let _files = catalog.files.lock().await;
+        if self.host.files.dir(Id::CATALOG).exists() {
+            self.host.files.quarantine(Id::CATALOG)?;
+        }
+        catalog::found(&self.parts().config.node.data_dir, &[]).await?;
+        catalog.survey().await;
+        Ok(())
     }
 
     /// Every node must be able to hold named databases, and none may have a catalog that a new one would contradict.

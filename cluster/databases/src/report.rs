@@ -39,6 +39,9 @@ pub struct Listed {
     /// Of its move, on the primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
+    /// It has moved, and its new shard may not list it yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub in_transit: bool,
 }
 
 impl Listed {
@@ -179,6 +182,9 @@ impl Databases {
                 fault: entry.fault.clone(),
                 shard: shard.clone(),
                 progress: progress.get(&row.id).cloned(),
+                in_transit: row.state.is_elsewhere()
+                    && view.map.pending.contains(&row.name)
+                    && view.map.home(&row.name).id == Some(row.id),
             }
         };
         let mut all: Vec<Listed> = choose(&view).into_iter().map(list).collect();

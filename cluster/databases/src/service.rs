@@ -138,7 +138,8 @@ impl Databases {
                 let page = self.host.ledger().own.page(after);
                 encode(page)
             }
-            Question::Enabling => self.note_enabling().await.map(encode)?,
+            Question::Enabling(attempt) => self.note_enabling(attempt).await.map(encode)?,
+            Question::NotEnabling(attempt) => self.note_withdrawal(attempt).await.map(encode)?,
             Question::Watch { term, after } => encode(self.bulletin(node, term, after).await?),
             Question::Report {
                 term,

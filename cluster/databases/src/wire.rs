@@ -85,8 +85,10 @@ pub(crate) struct Envelope {
 pub(crate) enum Question {
     /// For any node: the [`Page`] of its inventory after this version.
     Inventory(u64),
-    /// For any node: named databases may be enabled from now on.
-    Enabling,
+    /// For any node: named databases may be enabled from now on, by the attempt of this number.
+    Enabling(u64),
+    /// For any node: that attempt has failed, and enabled nothing.
+    NotEnabling(u64),
     /// The same from the primary, as a [`Bulletin`], when there is news or a second has passed.
     Watch {
         term: u64,

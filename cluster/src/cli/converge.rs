@@ -7,6 +7,7 @@
 //! A pass always compares everything, because only a whole one is a proof. `--table` asks what it
 //! found in one table: the exit code is then that table's.
 
+mod moves;
 mod named;
 mod shards;
 
@@ -65,7 +66,16 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
     let deadline = Instant::now() + Duration::from_secs(args.timeout);
     let status = node.get_json("/status").await?;
     let entry = args.address.entry()?;
-    let found = match shards::chosen(&entry, &status, &args).await? {
+    let chosen = shards::chosen(&entry, &status, &args).await?;
+    let is_local = chosen.is_none();
+    let may_miss = status["databases"]["shard"].is_object()
+        && args.table.is_none()
+        && args.address.database().is_none();
+    let before = match may_miss {
+        true => Some(moves::list(&entry, is_local).await),
+        false => None,
+    };
+    let mut found = match chosen {
         Some(all) => shards::check_each(&entry, &all, &args, deadline, output).await,
         None => {
             check(&node, &status, &args, deadline, output, |found| {
@@ -74,6 +84,11 @@ pub async fn run(args: ConvergeArgs, output: Output) -> Result<Exit, Failure> {
             .await?
         }
     };
+    if let Some(before) = before.filter(|_| found.note.is_empty()) {
+        let missed = moves::missed(&before, &moves::list(&entry, is_local).await);
+        found.expected += missed.len();
+        found.verdicts.extend(missed);
+    }
     if args.dry_run && found.note.is_empty() {
         eprintln!("{}", repairs(&found.verdicts));
     }

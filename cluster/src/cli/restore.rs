@@ -383,7 +383,7 @@ fn choose_shard(
         (Some(shard), _) => catalogs.cluster_of(shard, at),
         (_, Some(name)) => catalogs
             .owner(name, at)
-            .map_err(|why| Failure::failed(format!("{why}. Choose a cluster with --cluster")))?
+            .map_err(Failure::failed)?
             .or(catalogs.cluster_of(&FIRST, at)),
         _ if is_whole && names.len() > 1 => {
             return Err(Failure::usage(format!(

@@ -6,6 +6,7 @@ mod losses;
 mod moves;
 mod mysql;
 mod operating;
+mod orders;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

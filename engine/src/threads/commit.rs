@@ -66,6 +66,10 @@ pub(crate) fn commit(
         .seal(connection)
         .and_then(|sealed| admit(connection, sealed, shared))
         .map_err(|error| sort_seal_failure(error, shared))?;
+    if sealed.moved() && shared.tenant.is_none() && shared.options.lease.excludes_default() {
+        let why = "this cluster is becoming a shard, and `default` is on shard s1. Nothing was changed; connect again";
+        return Err(CommitFailure::NotTried(Error::Fenced(why.to_owned())));
+    }
     let started = Instant::now();
     let committed = {
         let _running = Running::begin(shared);

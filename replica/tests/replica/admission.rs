@@ -72,6 +72,34 @@ async fn a_follower_that_has_promised_acknowledges_nothing_to_an_older_primary()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn promises_go_by_the_epoch_of_the_shard_and_not_of_a_moved_database() {
+    // The database is in epoch 2.
+    for of_shard in [1, 7] {
+        let dir = tempfile::tempdir().unwrap();
+        Primary::start(&dir.path().join("n1")).await.stop().await;
+        let primary = Primary::promoted(&dir.path().join("n1")).await;
+        assert_eq!(primary.engine.epoch(), 2);
+        primary.followers.serve_in(of_shard);
+        let promise = Promise::default();
+        promise.raise(Epoch::new(of_shard));
+        let source = fixed_source(primary.url());
+        let replica = Replica::promising(&dir.path().join("n2"), source, promise.clone());
+        replica.until_level(&primary).await;
+        primary.run(&["CREATE TABLE t (v)"]).await;
+        let held = primary.head();
+        primary.until("acknowledged", |s| s.applied >= held).await;
+
+        promise.raise(Epoch::new(of_shard + 1));
+        primary.run(&["INSERT INTO t VALUES (1)"]).await;
+        let fenced = Phase::Refused(Refusal::Fenced);
+        replica.until("refused", |s| s.phase == fenced).await;
+        assert!(primary.followers.status().borrow()[&node_id("n2")].applied < primary.head());
+        replica.stop().await;
+        primary.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_dials_its_own_name_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let primary = Primary::start(&dir.path().join("n1")).await;

@@ -9,7 +9,7 @@ use tidegate_backup::plan::Target;
 use tidegate_backup::{Error, named};
 
 use super::{Archived, resolve};
-use crate::catalog::Row;
+use crate::catalog::{Row, State};
 use crate::name::Name;
 use crate::shards::map::{Map, Shard};
 
@@ -64,6 +64,11 @@ impl Catalogs {
     pub fn shard_of(&self, cluster: &str) -> Option<&Name> {
         self.serving(cluster)
             .or_else(|| Some(&self.all.get(cluster)?.map.own.as_ref()?.name))
+            .or_else(|| {
+                self.unreadable.get(cluster)?;
+                let mut records = self.all.values().flat_map(|it| it.map.shards.values());
+                Some(&records.find(|it| it.cluster.value == cluster)?.name)
+            })
     }
 
     /// The cluster that was a shard at the target; the last one, unless that is a time.
@@ -80,14 +85,12 @@ impl Catalogs {
 
     /// The cluster of the shard that knows best which database had a name at the target.
     pub fn owner(&self, name: &Name, at: Option<&At>) -> Result<Option<&str>, Error> {
-        let mut rows = Vec::new();
-        for cluster in self
-            .map
-            .shards
-            .keys()
-            .filter_map(|it| self.cluster_of(it, at))
-        {
-            self.require(cluster)?;
+        let (mut rows, mut unread) = (Vec::new(), Vec::new());
+        for shard in self.map.shards.keys() {
+            let Some(cluster) = self.cluster_of(shard, at) else {
+                continue;
+            };
+            unread.extend(self.require(cluster).err().map(|error| (shard, error)));
             if let Some(catalog) = self.all.get(cluster) {
                 let named = catalog.rows.iter().filter(|row| row.name == *name);
                 rows.extend(named.map(|row| (cluster, catalog.map.home(name).number, row)));
@@ -97,10 +100,29 @@ impl Catalogs {
         rows.sort_by_key(|(_, number, row)| (!row.state.is_elsewhere(), *number));
         let best = BTreeMap::from_iter(rows.iter().map(|it| (it.2.id, it)));
         let found = resolve(best.values().map(|it| it.2), name, at);
-        Ok(found
-            .map(|row| best[&row.id])
-            .or(rows.last())
-            .map(|it| it.0))
+        let found = found.map(|row| best[&row.id]);
+        // A shard that has it live after another's removal cannot have passed it to that one.
+        let outlives = |shard: &Name| {
+            found.is_some_and(|(cluster, _, row)| {
+                let map = &self.all[*cluster].map;
+                let is_removed = |map: &Map| map.shards.get(shard).is_some_and(Shard::is_removed);
+                at.is_none()
+                    && row.state == State::Live
+                    && self.serving(cluster).is_some()
+                    && is_removed(map)
+                    && is_removed(&self.map)
+            })
+        };
+        let Some((shard, error)) = unread.iter().find(|(shard, _)| !outlives(shard)) else {
+            return Ok(found.or(rows.last()).map(|it| it.0));
+        };
+        let advice = match found {
+Some((cluster, ..)) => format!("If it did not, add `--cluster {cluster}`; otherwise repair that catalog from a copy of the backup"),
+None => "No other shard lists it: check the name, or repair that catalog from a copy of the backup".to_owned(),
+};
+        Err(Error::Failed(format!(
+            "{error}. That is the catalog of shard {shard}, which may have had another database named `{name}`. {advice}"
+        )))
     }
 
     /// Removes the archives of a cluster's catalog, and of the databases that no other cluster has. Counts the objects.

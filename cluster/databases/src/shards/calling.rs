@@ -12,6 +12,7 @@ use crate::databases::Databases;
 use crate::error::{NOT_LEADING, Result, in_doubt, not_ready};
 use crate::host::lock;
 use crate::name::Name;
+use crate::patience::Patience;
 use crate::wire::{ANSWER_MAX, Done, ORDER_MAX, Order, Question};
 
 /// A node says within this time whether it leads.
@@ -131,13 +132,26 @@ impl Databases {
             .map_err(not_ready)?
     }
 
-    /// Has a shard carry out an order itself. It is sent once.
+    /// Has a shard carry out an order itself. It is sent again only after the answer that it has not begun.
     pub(super) async fn order_at(&self, shard: &Name, order: Order) -> Result<Done> {
-        self.call::<()>(shard, Call::Leads, PROBE_MAX).await?;
-        let route = self.route_to(shard).await?;
-        self.send(&route, Question::Obey(order), ORDER_MAX)
-            .await
-            .map_err(in_doubt)?
+        let mut patience = Patience::default();
+        loop {
+            while let Err(error) = self.call::<()>(shard, Call::Leads, PROBE_MAX).await {
+                patience.bear(error).await?;
+            }
+            let Route { cluster, url, .. } = self.route_to(shard).await?;
+            let answer =
+                self.host
+                    .peers
+                    .call_in(cluster, &url, Question::Obey(order.clone()), ORDER_MAX);
+            match answer
+                .await
+                .map_err(|why| in_doubt(format!("shard {shard}: {why}")))?
+            {
+                Err(error) if error.code == NOT_LEADING => patience.bear(error).await?,
+                outcome => return outcome,
+            }
+        }
     }
 
     /// The outer error says why no answer came.

@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use super::calls::{Call, Greeting};
 use super::map::{FIRST, Shard};
 use super::rules::Sender;
-use crate::catalog::{Record, View};
+use crate::catalog::{ROWS_MAX, Record, Row, View};
 use crate::databases::Databases;
 use crate::error::{Result, TRY_AGAIN, refused};
 use crate::host::{Term, lock};
@@ -74,7 +74,7 @@ impl Databases {
         while has_lost && self.doubt_self(term).await.is_err() {
             sleep(GREET_EVERY).await;
         }
-        while self.settled().await.is_err() {
+        while self.settled().await.is_err() || self.renew_anchors(term).await.is_err() {
             sleep(RETRY_MIN).await;
         }
         drop(timeout(FIRST_GREETINGS_MAX, self.greet_all(term, None)).await);
@@ -112,6 +112,24 @@ impl Databases {
             let due: Vec<&Name> = due.map(|(_, it)| it).collect();
             join_all(due.into_iter().map(|it| self.greet(term, it))).await;
         }
+    }
+
+    /// Keeps the epochs of moved databases rising through the next recovery.
+    async fn renew_anchors(self: &Arc<Self>, term: &Term) -> Result<()> {
+        let epoch = term.now().epoch;
+        let due = move |view: &View| {
+            let renewed = |row: &Row| {
+                Some(Record::from(Row {
+                    travel: row.travel.renewed(epoch)?,
+                    ..row.clone()
+                }))
+            };
+            Vec::from_iter(view.rows.values().filter_map(renewed).take(ROWS_MAX))
+        };
+        while !self.read_settled(term, due)?.is_empty() {
+            self.record(term, move |view| Ok(due(view))).await?;
+        }
+        Ok(())
     }
 
     async fn keep_working(self: &Arc<Self>, term: &Term) {

@@ -279,6 +279,22 @@ impl Databases {
         Ok(())
     }
 
+    /// The last step before a join commits. A write to this cluster's `default` is either found here, or refused.
+    pub(crate) async fn give_up_default(&self) -> Result<()> {
+        let engine = self.parts().frontend.engine.get();
+        let engine = engine.ok_or_else(|| not_ready("this node is no longer the primary"))?;
+        self.exclude_default(true);
+        // The write lock waits for a commit that has begun.
+        match blocking(move || engine.with_permit(openings::has_user_objects)).await? {
+            true => Err(not_empty()),
+            false => Ok(()),
+        }
+    }
+
+    pub(crate) fn exclude_default(&self, excludes: bool) {
+        self.parts().mount.options().lease.exclude_default(excludes);
+    }
+
     /// On the first shard, which becomes the home of the names that were there.
     pub(super) async fn remove_shard(
         self: &Arc<Self>,

@@ -12,6 +12,7 @@ use crate::databases::Databases;
 use crate::error::{Result, exists, not_ready, refused, unknown};
 use crate::host::{Term, WAIT_MAX};
 use crate::name::Name;
+use crate::patience::Patience;
 use crate::wire::{ANSWER_MAX, Done, Order};
 
 /// Free space that differs by less than one part in so many counts as equal. The number of databases decides then.
@@ -204,8 +205,18 @@ impl Databases {
         }
     }
 
-    /// An error unless a shard could take a database now.
+    /// An error unless a shard could take a database. Waits through an election there.
     pub(super) async fn check_takes(&self, shard: &Name) -> Result<Capacity> {
+        let mut patience = Patience::default();
+        loop {
+            match self.check_takes_now(shard).await {
+                Err(error) => patience.bear(error).await?,
+                capacity => return capacity,
+            }
+        }
+    }
+
+    async fn check_takes_now(&self, shard: &Name) -> Result<Capacity> {
         rules::check_open(&self.host.view.borrow(), shard)?;
         let capacity: Capacity = self.call(shard, Call::Capacity, ANSWER_MAX).await?;
         match &capacity.problem {

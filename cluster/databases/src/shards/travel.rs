@@ -27,7 +27,7 @@ pub struct Travel {
 /// A database's epochs must rise, and those of two shards are unrelated. So one that has moved counts on from its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Anchor {
-    /// The shard's epoch at its arrival.
+    /// The shard's epoch at its arrival, or at [`Travel::renewed`].
     pub shard: u64,
     /// Its own in that one.
     pub database: u64,
@@ -48,6 +48,19 @@ impl Travel {
         }
     }
 
+    /// What must replace this after a recovery whose clock was behind the database's epochs. All such generations map to
+    /// the same epochs, so the next one has to count on from this one.
+    pub(crate) fn renewed(&self, of_shard: u64) -> Option<Self> {
+        let database = self.epoch(of_shard);
+        (generation(of_shard) > self.anchor?.shard && database != of_shard).then(|| Self {
+            anchor: Some(Anchor {
+                shard: of_shard,
+                database,
+            }),
+            ..self.clone()
+        })
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -56,6 +69,32 @@ impl Travel {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn epochs_rise_through_recoveries_with_a_clock_far_behind() {
+        let now = 1_800_000_000;
+        let mut last = now * GENERATION + 7;
+        let mut travel = Travel {
+            anchor: Some(Anchor {
+                shard: 5,
+                database: last,
+            }),
+            ..Travel::default()
+        };
+        for second in [1, 2, 900, now, now + 1, now + 99] {
+            for of_shard in [0, 1, 5000].map(|it| second * GENERATION + it) {
+                let epoch = travel.epoch(of_shard);
+                assert!(epoch > last, "{epoch} after {last}");
+                travel = travel.renewed(of_shard).unwrap_or(travel);
+                assert_eq!(
+                    (travel.epoch(of_shard), travel.renewed(of_shard)),
+                    (epoch, None)
+                );
+                last = epoch;
+            }
+        }
+        assert_eq!(generation(last), (now + 99) * GENERATION);
+    }
 
     #[test]
     fn epochs_rise_through_recoveries_and_stay_exact_in_json() {

@@ -8,6 +8,7 @@ use tidegate_e2e::client::Client;
 use tidegate_e2e::node::Node;
 use tidegate_e2e::stream::Stream;
 
+use super::operating::says;
 use super::{Shards, wait_on};
 use crate::{dir_of, eventually, listed, number, order, run, wait_rows};
 
@@ -361,4 +362,17 @@ async fn a_replica_is_away_during_a_move_there_and_back() -> Result<()> {
     })
     .await?;
     shards.expect("shop", 0, 3).await
+}
+
+#[tokio::test]
+async fn converge_names_a_database_between_two_shards() -> Result<()> {
+    let shards = with_shop().await?;
+    let obstacles = shards.hold_after_commit(1).await?;
+    let url = &shards.primary(1).await?.url();
+    for command in ["converge", "converge --local"] {
+        says(url, command, 2, &["shop inconclusive", "not checked"]).await?;
+    }
+    obstacles.iter().try_for_each(std::fs::remove_dir)?;
+    shards.expect("shop", 1, 1).await?;
+    eventually(async || says(url, "converge", 0, &[]).await.map(drop)).await
 }

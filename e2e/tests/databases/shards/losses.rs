@@ -497,3 +497,40 @@ async fn a_lost_shard_is_removed() -> Result<()> {
     place.wait_rows("in", 2).await?;
     unavailable(&shards.revive(1).await?, "out").await
 }
+
+#[tokio::test]
+async fn the_unreadable_catalog_of_a_removed_shard_stops_only_doubtful_restores() -> Result<()> {
+    let place = Place::new()?;
+    let mut shards = Shards::before_swap(&place.flags("--backup-every 1s")).await?;
+    let (kept, lost) = (shards.cluster_id(0).await?, shards.cluster_id(1).await?);
+    place.wait_rows("out", 1).await?;
+    shards.kill_shard(1)?;
+    let body = json!({"name": "s2", "accept_loss": true});
+    shard_order(&shards.primary(0).await?, "remove", body).await?;
+    let catalog = tidegate_databases::Id::CATALOG.cluster_id(&lost);
+    let mut paths = vec![std::path::PathBuf::from(format!(
+        "{}/databases/{catalog}",
+        place.to
+    ))];
+    while let Some(path) = paths.pop() {
+        match path.read_dir() {
+            Ok(entries) => paths.extend(entries.flatten().map(|it| it.path())),
+            Err(_) => std::fs::write(path, "damaged")?,
+        }
+    }
+    place.wait_rows("in", 1).await?;
+    let restore = format!(
+        "restore {} --file {} --database",
+        place.to,
+        place.path("a.db")
+    );
+    refused(
+        command(&format!("{restore} out")).await,
+        "catalog of shard s2",
+    )?;
+    let advice = format!("--cluster {kept}");
+    refused(command(&format!("{restore} in --at now")).await, &advice)?;
+    command(&format!("{restore} in --at now {advice}"))
+        .await
+        .map(drop)
+}

@@ -9,7 +9,7 @@ use super::Shards;
 use crate::{LIMIT, create, eventually, listed, lone, run, wait_closed};
 
 /// Runs a command, and checks its exit code and that it prints these parts, however they are spaced.
-async fn says(url: &str, command: &str, exit: i32, parts: &[&str]) -> Result<String> {
+pub(super) async fn says(url: &str, command: &str, exit: i32, parts: &[&str]) -> Result<String> {
     let words: Vec<&str> = command.split(' ').chain(["--url", url]).collect();
     let (code, text) = tidegate(&words, LIMIT).await?;
     let flat = Vec::from_iter(text.split_whitespace()).join(" ");
