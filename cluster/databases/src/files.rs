@@ -231,6 +231,17 @@ impl Files {
         unless_absent(std::fs::remove_dir_all(staged))
     }
 
+    /// Frees the place of a directory, which is deleted when the result is dropped.
+    pub(crate) fn set_aside(&self, id: Id) -> Result<Staged> {
+        let dir = self.dir(Id::random()?).with_extension("staged");
+        self.move_away(id, &dir)?;
+        Ok(Staged {
+            files: self.clone(),
+            id,
+            dir,
+        })
+    }
+
     /// Where a database is copied from another shard.
     pub(crate) fn incoming(&self, id: Id) -> PathBuf {
         self.root.join(INCOMING_DIR).join(id.to_string())

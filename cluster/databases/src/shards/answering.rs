@@ -28,7 +28,7 @@ impl Databases {
         match call {
             Call::Introduce => self.introduce().await.map(encode),
             Call::TakeIn(offer) => self.take_in(offer).await.map(encode),
-            Call::Install(id, end) => self.install(id, end).await.map(encode),
+            Call::Install(id, end) => self.install(id, end, async {}).await.map(encode),
             Call::Discard(id) => self.discard(id).await.map(encode),
             Call::Pause(id, pauses) => {
                 self.pause_requests(id, pauses).await;

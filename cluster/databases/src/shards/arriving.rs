@@ -138,11 +138,8 @@ impl Databases {
         }
         self.note_step(id, "opening".to_owned());
         // The replicas first: otherwise they would begin to copy it from here.
-        tokio::join!(
-            self.tell_replicas(Call::Install(id, end), INSTALL_MAX),
-            self.stop_copying(id)
-        );
-        self.install(id, end).await?;
+        let replicas = self.tell_replicas(Call::Install(id, end), INSTALL_MAX);
+        self.install(id, end, replicas).await?;
         let (_building, database) = (Building::begin(self, id)?, self.get(id));
         let _open = database.stream().await?;
         self.wait_for_copies(term, id).await?;

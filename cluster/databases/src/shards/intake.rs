@@ -166,8 +166,9 @@ impl Databases {
         }
     }
 
-    pub(super) async fn stop_copying(&self, id: Id) {
-        stop(&mut *self.host.shards.copies.lock().await, id).await;
+    /// Gives the position at which a sound copy was closed.
+    pub(super) async fn stop_copying(&self, id: Id) -> Option<u64> {
+        stop(&mut *self.host.shards.copies.lock().await, id).await
     }
 
     /// True if [`Self::install`] needs nothing more of the source.
@@ -179,7 +180,13 @@ impl Databases {
     }
 
     /// Makes the copy this node's directory of the database, unless that has the same history already.
-    pub(super) async fn install(&self, id: Id, end: Mark) -> Result<()> {
+    /// `before` runs while the copy closes.
+    pub(super) async fn install(
+        &self,
+        id: Id,
+        end: Mark,
+        before: impl Future<Output = ()>,
+    ) -> Result<()> {
         // A directory that the catalog here does not list yet would be cleared away.
         let mut view = self.host.view.subscribe();
         let listed = view.wait_for(|view| {
@@ -190,7 +197,7 @@ impl Databases {
         if timeout(WAIT_MAX, listed).await.is_err() {
             return Err(not_ready("this database is not arriving").into());
         }
-        self.stop_copying(id).await;
+        let (closed_at, ()) = tokio::join!(self.stop_copying(id), before);
         self.forget_stay(id);
         let is_there = self.with_files(id, move |host| {
             let (copies, dir) = (host.shards.copies.blocking_lock(), host.files.incoming(id));
@@ -203,12 +210,17 @@ impl Databases {
             if !is_proven_at(&dir, end) {
                 return Ok(false);
             }
-            host.files.delete(id)?;
+            let earlier = host.files.set_aside(id)?;
             host.update(id, |entry| *entry = Entry::default());
             host.ledger().checks.keep(id, &Default::default());
             host.files.install_incoming(id)?;
             std::fs::remove_file(host.files.dir(id).join(PROVEN_FILE))?;
+            // Clients are waiting, so it is not opened to find its mark, and the files of an earlier stay go later.
+            if closed_at == Some(end.seq) {
+                host.files.note(id, end);
+            }
             host.survey(id);
+            tokio::task::spawn_blocking(move || drop(earlier));
             Ok(true)
         });
         match is_there.await? {
@@ -284,7 +296,7 @@ impl Databases {
                     KEPT_MAX
                 };
                 match offered {
-                    Some(at) if at.elapsed() > FOLLOWS_MAX => self.stop_copying(id).await,
+                    Some(at) if at.elapsed() > FOLLOWS_MAX => drop(self.stop_copying(id).await),
                     None if age > kept => drop(self.discard(id).await),
                     _ => {}
                 }
@@ -294,12 +306,13 @@ impl Databases {
 }
 
 /// It stays listed until its files are closed, also if the caller gives up.
-async fn stop(copies: &mut std::collections::HashMap<Id, Copying>, id: Id) {
+async fn stop(copies: &mut std::collections::HashMap<Id, Copying>, id: Id) -> Option<u64> {
     if let Some(copy) = copies.get(&id) {
         copy.tasks.stop();
         copy.tasks.wait(Duration::MAX).await;
     }
-    copies.remove(&id);
+    let state = copies.remove(&id)?.follower.state.borrow().clone();
+    fault(&state).is_none().then(|| state.applied.get())
 }
 
 fn is_proven_at(dir: &Path, end: Mark) -> bool {
