@@ -250,6 +250,15 @@ impl Archived {
             }));
         }
         if !self.map.others().is_empty() {
+            // Without them, an older database that another shard has kept would pass for the last of its name.
+            let dropped = self.rows.iter().filter(|row| row.dropped_ms.is_some());
+            rows.extend(dropped.map(|row| {
+                Record::Database(Row {
+                    state: State::Left,
+                    travel: Travel::default(),
+                    ..row.clone()
+                })
+            }));
             let (map, name) = (self.map.clone(), self.map.name());
             rows.extend(
                 map.own

@@ -375,7 +375,13 @@ Ok(vec![row]) }).await?;
                 .iter()
                 .rev()
                 .map(|(_, id)| &view.rows[id])
-                .find(|row| row.name == name);
+                .find(|row| row.name == name)
+                // A later one may have been dropped on another shard.
+                .filter(|row| {
+                    !view
+                        .rows_named(&name)
+                        .any(|it| it.state.is_elsewhere() && it.dropped_ms > row.dropped_ms)
+                });
             let gone = || {
                 WireError::new(
                     "TIDEGATE_UNKNOWN_DATABASE",

@@ -133,7 +133,7 @@ impl Databases {
 
     /// A creation that failed may have taken a name away from the files of its last database. It goes back to them.
     async fn keeper_of_dropped(&self, name: &Name) -> Result<Name> {
-        let (found, (all, _)) = (
+        let (found, (all, silent)) = (
             self.home_of(name).await?,
             self.list_everywhere(Some(name)).await,
         );
@@ -141,6 +141,8 @@ impl Databases {
         let last = served.max_by_key(|it| (it.row.dropped_ms, it.row.state == State::Dropped));
         match last
             .filter(|it| it.row.state == State::Dropped && !found.exists)
+            // Only the home is sure to know which one was the last.
+            .filter(|_| !silent.contains(&found.home.shard))
             .and_then(|it| it.shard)
         {
             Some(shard) => self.place(name, Some(&shard)).await,

@@ -367,6 +367,29 @@ async fn a_shard_is_restored_to_before_its_moves() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_restored_shard_remembers_the_last_dropped_database_of_a_name() -> Result<()> {
+    let place = Place::new()?;
+    let (to, flags) = (&place.to, place.flags("--backup-every 1s"));
+    let mut shards = Shards::start(&flags).await?;
+    let (first, shop) = (shards.primary(0).await?, json!({"name": "shop"}));
+    shards.create("shop", 0).await?;
+    order(&first, "drop", shop.clone()).await?;
+    put(&shards.create("shop", 1).await?, 1).await?;
+    place.wait_rows("shop", 1).await?;
+    order(&first, "drop", shop.clone()).await?;
+    // Once this one is in the archived catalog, so is the drop.
+    put(&shards.create("later", 1).await?, 1).await?;
+    place.wait_rows("later", 1).await?;
+    eventually(async || command(&format!("backup verify {to}")).await).await?;
+
+    shards.all[1] = shards.restored(&format!("{to} --shard s2"), &flags).await?;
+    shards.replace(1).await?;
+    shards.expect("later", 1, 1).await?;
+    order(&first, "restore", shop).await?;
+    shards.expect("shop", 1, 1).await
+}
+
+#[tokio::test]
 async fn the_first_shard_is_replaced() -> Result<()> {
     let place = Place::new()?;
     let flags = place.flags("--backup-every 1s");
