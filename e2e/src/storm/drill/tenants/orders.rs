@@ -97,7 +97,11 @@ impl Visit {
                     .count("copies with a warning", act.has_warned.into());
                 Outcome::Acknowledged(Vec::new())
             }
-            Err(outcome) => outcome,
+            Err(outcome) => {
+                // A warning is lost with its answer.
+                act.has_warned = matches!(outcome, Outcome::Indeterminate(_));
+                outcome
+            }
         };
         self.note(what, act, &outcome, started);
         if kind == Kind::Create && outcome.is_acknowledged() {
