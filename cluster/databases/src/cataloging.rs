@@ -194,6 +194,8 @@ impl Databases {
                             view.state(id),
                             None | Some(State::Live | State::Creating | State::Incoming)
                         );
+                    entry.is_incoming =
+                        entry.mark.is_some() && view.state(id) == Some(State::Incoming);
                     if is_live && entry.mark.is_none() {
                         entry.fault.get_or_insert_with(absent);
                     } else {

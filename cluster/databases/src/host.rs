@@ -186,7 +186,9 @@ impl Host {
         if !found.is_untouched {
             self.ledger().checks.note(id, None);
         }
-        let is_live = self.view.borrow().state(id) == Some(State::Live);
+        // Held until the entry is written, which a later state of the catalog then corrects.
+        let view = self.view.borrow();
+        let is_live = view.state(id) == Some(State::Live);
         let fault = found
             .fault
             .or_else(|| (is_live && found.mark.is_none()).then(absent));
@@ -195,6 +197,7 @@ impl Host {
             let was_unread = entry.mark.is_none() && found.mark.is_some();
             entry.fault = fault.or(entry.fault.take().filter(|_| !was_unread));
             (entry.mark, entry.bytes) = (found.mark, found.bytes);
+            entry.is_incoming = found.mark.is_some() && view.state(id) == Some(State::Incoming);
         });
     }
 

@@ -221,3 +221,21 @@ async fn a_pair_that_goes_on_alone_takes_its_replica_back() -> Result<()> {
     cluster.successor(Some(primary)).await?;
     wait_rows(&cluster.nodes[replica].client().in_database("shop"), 1).await
 }
+
+#[tokio::test]
+async fn a_recovery_passes_over_a_survivor_that_lacks_a_database() -> Result<()> {
+    let (mut cluster, _dir) = trio(&["--ack", "1"]).await?;
+    let shop = create(&cluster.nodes[0].client(), "shop").await?;
+    run(&shop, INSERT).await?;
+    let lost = dir_of(&cluster.nodes[0], "shop").await?;
+    cluster.nodes.iter_mut().try_for_each(Node::kill)?;
+    std::fs::remove_dir_all(lost)?;
+    for node in &mut cluster.nodes {
+        std::fs::remove_dir_all(node.options().data_dir.join("control"))?;
+        node.spawn()?;
+    }
+    cluster.wait_ready().await?;
+    assert_ne!(cluster.primary().await?, 0);
+    assert_eq!(eventually(async || number(&shop, COUNT).await).await?, 1);
+    Ok(())
+}

@@ -40,6 +40,9 @@ impl Control {
                 .unwrap_or(grant.primary);
             return Ok(Grant { primary, ..grant });
         }
+        if !ballot.accepts_loss && extents.values().all(|it| *it == Extent::default()) {
+            return Err("no member has the catalog of named databases: put the directory `databases` back, or give them up with `tidegate promote --accept-loss any`".to_owned());
+        }
         let spoken = ballot.answers.iter().filter(|(_, it)| it.holding.is_some());
         let nodes = spoken.filter_map(|(id, _)| members.all.get(id));
         let shortfalls = named

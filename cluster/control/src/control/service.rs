@@ -279,10 +279,12 @@ impl Control {
                 .holders()
                 .iter()
                 .all(|it| it.members.iter().eq([&self.id]));
+            // The first election needs every member, and compares each database itself.
+            let is_compared = self.agreed().epoch == 0;
             if let Some(why) = self
                 .named()
                 .and_then(|it| it.unsound())
-                .filter(|_| !accepts_loss && !is_alone)
+                .filter(|_| !accepts_loss && !is_alone && !is_compared)
             {
                 tracing::warn!("this member cannot be elected: {why}");
                 holding.is_sound = false;

@@ -17,6 +17,7 @@ static ABSENT: Entry = Entry {
     is_active: false,
     is_building: false,
     is_dropped: false,
+    is_incoming: false,
     fault: None,
 };
 
@@ -46,6 +47,9 @@ pub struct Entry {
     /// By the catalog.
     #[serde(skip)]
     pub is_dropped: bool,
+    /// By the catalog.
+    #[serde(skip)]
+    pub is_incoming: bool,
     /// Why this copy does not count.
     pub fault: Option<Fault>,
 }

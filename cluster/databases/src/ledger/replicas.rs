@@ -264,7 +264,12 @@ impl Replica {
     fn compare(&mut self, id: Id, own: &Entry, now: Instant) {
         // Dropping a database is one way to deal with its fault.
         let is_given_up = own.is_dropped && self.mirror.get(id).fault.is_some();
-        let (at, head) = (self.mark(id), own.sound_mark().filter(|_| !is_given_up));
+        // Nobody can copy it before its arrival opens it, which needs an in-sync set and then waits for all of that.
+        let is_withheld = own.is_incoming && !own.is_active;
+        let (at, head) = (
+            self.mark(id),
+            own.sound_mark().filter(|_| !is_given_up && !is_withheld),
+        );
         let is_written = own.is_active || self.delaying.since(id).is_some();
         let has =
             |goal: &Mark| head.is_none_or(|head| at.is_some_and(|at| at.has_reached(*goal, head)));

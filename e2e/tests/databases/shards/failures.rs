@@ -376,3 +376,37 @@ async fn converge_names_a_database_between_two_shards() -> Result<()> {
     shards.expect("shop", 1, 1).await?;
     eventually(async || says(url, "converge", 0, &[]).await.map(drop)).await
 }
+
+#[tokio::test]
+async fn a_replica_joins_while_a_database_cannot_arrive() -> Result<()> {
+    let mut shards = with_shop().await?;
+    shards.relocate("shop", 1).await?;
+    // So `s1` has files of it, which it must not serve.
+    for node in &shards.all[0].nodes {
+        eventually(async || {
+            let own = entries(&node.client(), "name=shop&local").await?;
+            ensure!(own.iter().all(|it| it["open"] != true));
+            Ok(())
+        })
+        .await?;
+    }
+    shards
+        .paths(0, "ID.mark")
+        .await?
+        .iter()
+        .try_for_each(std::fs::remove_file)?;
+    let obstacles = shards.hold_after_commit(0).await?;
+    let target = &mut shards.all[0];
+    let primary = target.primary().await?;
+    let new = (primary + 1) % 3;
+    target.nodes[new].kill()?;
+    target.wait_in_sync(primary, 2).await?;
+    std::fs::remove_dir_all(&target.nodes[new].options().data_dir)?;
+    target.nodes[new].spawn()?;
+    target.wait_in_sync(primary, 3).await?;
+    obstacles
+        .iter()
+        .filter(|it| it.is_dir())
+        .try_for_each(std::fs::remove_dir)?;
+    shards.expect("shop", 0, 1).await
+}
