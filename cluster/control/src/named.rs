@@ -15,7 +15,7 @@ pub type Later<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 pub type Shortfalls = BTreeMap<String, Vec<String>>;
 
 /// How far a node's databases have come, all together. A node that is nowhere ahead of another has no greater one.
-pub type Extent = [u64; 4];
+pub type Extent = [u64; 5];
 
 /// See the module's head.
 pub trait NamedDatabases: Send + Sync {

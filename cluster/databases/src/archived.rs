@@ -3,7 +3,7 @@
 mod catalogs;
 mod past;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
@@ -250,15 +250,7 @@ impl Archived {
             }));
         }
         if !self.map.others().is_empty() {
-            // Without them, an older database that another shard has kept would pass for the last of its name.
-            let dropped = self.rows.iter().filter(|row| row.dropped_ms.is_some());
-            rows.extend(dropped.map(|row| {
-                Record::Database(Row {
-                    state: State::Left,
-                    travel: Travel::default(),
-                    ..row.clone()
-                })
-            }));
+            rows.extend(self.left_out(planned).map(Record::Database));
             let (map, name) = (self.map.clone(), self.map.name());
             rows.extend(
                 map.own
@@ -277,6 +269,26 @@ impl Archived {
             .await
             .map_err(Error::failed)?;
         Ok(restored)
+    }
+
+    /// The databases that a restored shard only remembers. Otherwise an older one that another shard has kept would pass for
+    /// the last of its name.
+    fn left_out(&self, planned: &[Planned]) -> impl Iterator<Item = Row> {
+        let restored: BTreeSet<Id> = planned.iter().map(|it| it.row.id).collect();
+        // One that has moved here can still be reclaimed from its source.
+        let is_given_up = move |row: &Row| {
+            row.state == State::Live && row.travel.is_empty() && !restored.contains(&row.id)
+        };
+        let rows = self
+            .rows
+            .iter()
+            .filter(move |row| row.dropped_ms.is_some() || is_given_up(row));
+        rows.map(|row| Row {
+            state: State::Left,
+            dropped_ms: row.dropped_ms.or(Some(clock::now_ms())),
+            travel: Travel::default(),
+            ..row.clone()
+        })
     }
 
     /// Brings a survivor's closed databases up to their archives. Gives the latest epoch that those name.

@@ -13,7 +13,7 @@ use tidegate_engine::Engine;
 use crate::catalog::State;
 use crate::databases::Databases;
 use crate::host::{Leading, absent};
-use crate::ledger::{Entry, Fault, Mark};
+use crate::ledger::{Entry, Fault, Ledger, Mark};
 use crate::name::Id;
 
 const STATIC_PERIOD: Duration = Duration::from_millis(250);
@@ -35,11 +35,19 @@ impl NamedDatabases for Databases {
     }
 
     fn replicas(&self) -> Vec<Seen> {
-        let has_fault = self.first_fault().is_some();
-        let replicas = &self.host.ledger().replicas;
-        let mut seen = replicas.seen(Instant::now());
-        // Only the members have the head of what the primary has lost, so nobody may take their place.
-        if has_fault && !replicas.awaited.members.is_empty() {
+        // Only members can have the head of what the primary has lost, so nobody may take their place.
+        let held_by_member = self.find_fault(|Ledger { replicas, .. }, id, _| {
+            let mut members = replicas
+                .awaited
+                .members
+                .iter()
+                .map(|it| replicas.all.get(it));
+            members.any(|it| {
+                it.is_none_or(|it| !it.mirror.is_complete || it.mirror.get(id).mark.is_some())
+            })
+        });
+        let mut seen = self.host.ledger().replicas.seen(Instant::now());
+        if held_by_member.is_some() {
             for it in &mut seen {
                 it.has_heads = false;
             }
@@ -52,13 +60,24 @@ impl NamedDatabases for Databases {
         let mark = |id: &Id| ledger.own.get(*id).sound_mark().unwrap_or_default();
         let (catalog, live) = (mark(&Id::CATALOG), view.live.values().map(mark));
         let (epochs, positions) = live.fold((0, 0), |(epochs, positions), it| {
-            (epochs + it.epoch, positions + it.seq)
+            (epochs + u128::from(it.epoch), positions + it.seq)
         });
-        [catalog.epoch, catalog.seq, epochs, positions]
+        [
+            catalog.epoch,
+            catalog.seq,
+            (epochs >> 64) as u64,
+            epochs as u64,
+            positions,
+        ]
     }
 
     fn unsound(&self) -> Option<String> {
-        let (id, fault) = self.first_fault()?;
+        // One that the primary had lost too must not stop every election. A member that has it keeps it.
+        let (id, fault) = self.find_fault(|ledger, id, fault| {
+            id == Id::CATALOG
+                || !matches!(fault, Fault::Missing(_))
+                || !ledger.upstream.faulty.contains(&id)
+        })?;
         Some(format!(
             "database {} is {fault}",
             self.host.view.borrow().label(id)
@@ -187,21 +206,25 @@ impl NamedDatabases for Databases {
 impl Databases {
     /// Of the catalog, or of a live database.
     pub(crate) fn first_fault(&self) -> Option<(Id, Fault)> {
+        self.find_fault(|_, _, _| true)
+    }
+
+    /// The first of those that `counts`.
+    fn find_fault(&self, counts: impl Fn(&Ledger, Id, &Fault) -> bool) -> Option<(Id, Fault)> {
         let (view, ledger) = (self.host.view.borrow(), self.host.ledger());
         let live = ledger
             .faults
             .iter()
-            .find(|(id, _)| view.state(**id) == Some(State::Live));
-        let no_catalog = || {
-            ledger
-                .own
-                .get(Id::CATALOG)
-                .mark
-                .is_none()
-                .then(|| (Id::CATALOG, absent()))
-        };
+            .filter(|(id, _)| view.state(**id) == Some(State::Live));
+        let no_catalog = ledger
+            .own
+            .get(Id::CATALOG)
+            .mark
+            .is_none()
+            .then(|| (Id::CATALOG, absent()));
         live.map(|(id, fault)| (*id, fault.clone()))
-            .or_else(no_catalog)
+            .chain(no_catalog)
+            .find(|(id, fault)| counts(&ledger, *id, fault))
     }
 
     /// A line for each database in which another node is ahead.

@@ -239,3 +239,25 @@ async fn a_recovery_passes_over_a_survivor_that_lacks_a_database() -> Result<()>
     assert_eq!(eventually(async || number(&shop, COUNT).await).await?, 1);
     Ok(())
 }
+
+#[tokio::test]
+async fn a_database_that_every_survivor_lacks_stops_no_join_and_no_election() -> Result<()> {
+    let (mut cluster, _dir) = trio(&["--ack", "1"]).await?;
+    create(&cluster.nodes[0].client(), "shop").await?;
+    create(&cluster.nodes[0].client(), "lost").await?;
+    let id = listed(&cluster.nodes[0].client(), "lost").await?["id"].clone();
+    cluster.nodes.iter_mut().try_for_each(Node::kill)?;
+    for node in &mut cluster.nodes {
+        let dir = &node.options().data_dir;
+        std::fs::remove_dir_all(dir.join("databases").join(id.as_str().context("an id")?))?;
+        std::fs::remove_dir_all(dir.join("control"))?;
+        node.spawn()?;
+    }
+    let first = cluster.primary().await?;
+    cluster.wait_in_sync(first, 3).await?;
+    cluster.nodes[first].kill()?;
+    let next = cluster.nodes[cluster.successor(Some(first)).await?].client();
+    eventually(async || run(&next.in_database("shop"), INSERT).await).await?;
+    assert!(run(&next.in_database("lost"), "SELECT 1").await.is_err());
+    Ok(())
+}

@@ -113,7 +113,8 @@ impl Databases {
             .get(&id)
             .is_some_and(|it| {
                 let state = it.follower.state.borrow();
-                state.is_attached() || state.transfer.is_some()
+                // The source may have lost the end itself.
+                state.is_attached() && state.head.get() >= end.seq || state.transfer.is_some()
             });
         Ok((!is_fed && !self.has_copy(id, end).await?).then_some(id))
     }
