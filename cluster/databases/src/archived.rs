@@ -68,11 +68,21 @@ pub fn resolve<'a>(
         row.name == *name && row.created_ms.is_some() && id.is_none_or(|id| id == row.id)
     });
     match at.map(|at| at.target) {
-        Some(Target::Second(second)) => rows
-            .filter(|row| {
-                is_created(row, second) && row.dropped_ms.is_none_or(|ms| ms / 1000 >= second)
-            })
-            .max_by_key(|row| precedence(row)),
+        Some(Target::Second(second)) => {
+            let (open, ended): (Vec<_>, Vec<_>) = rows
+                .filter(|row| is_created(row, second))
+                .partition(|row| row.dropped_ms.is_none_or(|ms| ms / 1000 >= second));
+            // A shard may never hear of the end of a database that has left it. A later drop of its name proves that end.
+            let last_drop = ended.iter().filter_map(|row| row.dropped_ms).max();
+            let is_over = |row: &Row| {
+                row.state.is_elsewhere()
+                    && row.dropped_ms.is_none()
+                    && row.travel.left_ms.or(row.created_ms) < last_drop
+            };
+            open.into_iter()
+                .filter(|row| !is_over(row))
+                .max_by_key(|row| precedence(row))
+        }
         _ => rows.max_by_key(|row| {
             (
                 row.dropped_ms.or(row.travel.left_ms).unwrap_or(i64::MAX),

@@ -390,6 +390,34 @@ async fn a_restored_shard_remembers_the_last_dropped_database_of_a_name() -> Res
 }
 
 #[tokio::test]
+async fn a_database_that_has_left_is_not_taken_for_its_dropped_successor() -> Result<()> {
+    let place = Place::new()?;
+    let (to, flags) = (&place.to, place.flags("--backup-every 1s"));
+    let mut shards = Shards::start(&flags).await?;
+    let first = shards.primary(0).await?;
+    shards.create("shop", 0).await?;
+    put(&shards.relocate("shop", 1).await?, 1).await?;
+    // Once this one is in the archived catalog, so is the arrival.
+    put(&shards.create("later", 1).await?, 1).await?;
+    place.wait_rows("later", 1).await?;
+    place.wait_rows("shop", 1).await?;
+    eventually(async || command(&format!("backup verify {to}")).await).await?;
+
+    // It gets a new id, so `s1` never hears of the end of the old one.
+    shards.all[1] = shards.restored(&format!("{to} --shard s2"), &flags).await?;
+    shards.replace(1).await?;
+    shards.expect("shop", 1, 1).await?;
+    shards.relocate("shop", 0).await?;
+    order(&first, "drop", json!({"name": "shop"})).await?;
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    let body = json!({"name": "shop", "at": format!("@{}", past_second().await)});
+    refused(
+        order(&first, "restore", body).await,
+        "no database was named",
+    )
+}
+
+#[tokio::test]
 async fn the_first_shard_is_replaced() -> Result<()> {
     let place = Place::new()?;
     let flags = place.flags("--backup-every 1s");
