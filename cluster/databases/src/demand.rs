@@ -25,10 +25,12 @@ pub(crate) enum Purpose {
     Open,
     /// The same, with replication streams.
     Stream,
+    /// Beside a `Client`: it is a change feed, which does not end by itself.
+    Subscriber,
 }
 
 pub(crate) struct Wants {
-    holds: [usize; 3],
+    holds: [usize; 4],
     /// Its place among those that are open for clients.
     pub place: Option<OwnedSemaphorePermit>,
     /// The place that it gives up by closing, and since when.
@@ -54,7 +56,7 @@ pub struct Hold {
 impl Demand {
     pub fn new(engine: EngineSlot) -> Self {
         let wants = Wants {
-            holds: [0; 3],
+            holds: [0; 4],
             place: None,
             parting: None,
             used: Instant::now(),
@@ -113,6 +115,10 @@ impl Wants {
         self.holds[purpose as usize] > 0
     }
 
+    pub fn has_requests(&self) -> bool {
+        self.holds[Purpose::Client as usize] > self.holds[Purpose::Subscriber as usize]
+    }
+
     pub fn is_wanted(&self) -> bool {
         self.place.is_some() || self.has(Purpose::Open) || self.has(Purpose::Stream)
     }
@@ -125,6 +131,7 @@ impl Drop for Hold {
         match self.purpose {
             Purpose::Client => wants.used = Instant::now(),
             Purpose::Open | Purpose::Stream => self.demand.wake.notify_one(),
+            Purpose::Subscriber => {}
         }
     }
 }

@@ -11,6 +11,9 @@ pub trait Named: Send + Sync {
     /// That of `default`, with the node's status.
     fn node(&self) -> &Frontend;
 
+    /// Opens it for a subscriber.
+    fn acquire(&self) -> BoxFuture<'_, Result<InUse, WireError>>;
+
     /// An error once it was dropped or replaced.
     fn check(&self) -> Result<(), WireError>;
 

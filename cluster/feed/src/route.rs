@@ -167,7 +167,10 @@ impl Feed {
     }
 
     async fn acquire(&self) -> Result<Option<InUse>, WireError> {
-        Ok(self.parts.engine.acquire().await?)
+        match &self.named {
+            Some(named) => named.acquire().await.map(Some),
+            None => Ok(None),
+        }
     }
 
     async fn begin(

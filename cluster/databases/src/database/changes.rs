@@ -13,6 +13,7 @@ use tidegate_node::options::to_usize;
 use tidegate_node::tasks::Tasks;
 
 use super::Database;
+use crate::demand::Purpose;
 use crate::error::Result;
 
 /// An idle subscriber looks at the ledger this often. Watching it would wake each for every commit on the node.
@@ -80,6 +81,13 @@ impl Named for Subscribed {
             .borrow()
             .refusal(self.0.id)
             .map_or(Ok(()), |it| Err(it.into()))
+    }
+
+    fn acquire(&self) -> BoxFuture<'_, Result<InUse>> {
+        Box::pin(async move {
+            let client = self.0.acquire().await?;
+            Ok(Box::new((self.0.demand.hold(Purpose::Subscriber), client)) as InUse)
+        })
     }
 
     fn open_when_moved(&self, epoch: u64, seq: Seq) -> BoxFuture<'_, Result<InUse>> {

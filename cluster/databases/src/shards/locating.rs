@@ -259,10 +259,7 @@ impl Databases {
             paused.extend(pauses.then_some((id, began + PAUSE_MAX)));
         }
         let database = self.get(id);
-        while pauses
-            && database.demand.lock().has(Purpose::Client)
-            && began.elapsed() < REQUESTS_MAX
-        {
+        while pauses && database.demand.lock().has_requests() && began.elapsed() < REQUESTS_MAX {
             sleep(Duration::from_millis(1)).await;
         }
     }
