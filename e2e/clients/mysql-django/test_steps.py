@@ -169,7 +169,8 @@ class Steps(unittest.TestCase):
             self.assertIn("Installed 6 object(s)", manage("loaddata", str(fixture)))
             with self.assertRaises(IntegrityError), transaction.atomic():
                 Ship.objects.update(port_id=99)
-        self.assertEqual(manage("dumpdata", "harbour"), dump)
+        # Django cuts times to milliseconds, and prints no fraction once that is zero.
+        self.assertEqual(manage("dumpdata", "harbour"), dump.replace(".000Z", "Z"))
         fixture.write_text(json.dumps([{"model": "harbour.port", "pk": 9, "fields": {"name": "x", "flagship": 99}}]))
         with self.assertRaises(IntegrityError):
             manage("loaddata", str(fixture))
