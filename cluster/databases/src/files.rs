@@ -18,6 +18,7 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use tidegate_engine::disk::{DATABASE_FILE, create_dir, sync_dir};
@@ -31,6 +32,7 @@ use crate::name::Id;
 /// Name of the directory inside a data directory.
 pub const DATABASES_DIR: &str = "databases";
 const INCOMING_DIR: &str = "incoming";
+const RELEASE_MAX: Duration = Duration::from_secs(2);
 
 /// The file of a database with nothing but empty internal tables, once this process has made one.
 static BLANK: OnceLock<Vec<u8>> = OnceLock::new();
@@ -167,6 +169,7 @@ impl Files {
     fn inspect(&self, id: Id, known: Option<Mark>) -> Result<(Option<Mark>, Option<Fault>)> {
         let (mut mark, mut owner) = (None, None);
         if !self.is_blank(id) {
+            self.await_release(id);
             let store = Store::open(&self.dir(id))?;
             mark = read_mark(&store)?;
             owner = meta::cluster_id(&mut *store.kept_reader()?)?;
@@ -188,6 +191,15 @@ impl Files {
             is_rolled_back
                 .then(|| Fault::Missing(format!("its files were rolled back, to position {seq}"))),
         ))
+    }
+
+    /// An engine keeps its lock until its last user has let go, which may be a moment after it has closed.
+    fn await_release(&self, id: Id) {
+        let (path, began) = (self.dir(id).join("LOCK"), Instant::now());
+        let is_held = || std::fs::File::open(&path).is_ok_and(|it| it.try_lock_shared().is_err());
+        while is_held() && began.elapsed() < RELEASE_MAX {
+            std::thread::sleep(RELEASE_MAX / 200);
+        }
     }
 
     fn is_blank(&self, id: Id) -> bool {
@@ -248,7 +260,7 @@ impl Files {
     }
 
     /// With the time since each last changed.
-    pub(crate) fn list_incoming(&self) -> Result<Vec<(Id, std::time::Duration)>> {
+    pub(crate) fn list_incoming(&self) -> Result<Vec<(Id, Duration)>> {
         let found = |entry: std::fs::DirEntry| {
             let file = entry
                 .path()
