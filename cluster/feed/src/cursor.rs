@@ -11,13 +11,17 @@
 //!
 //! Keys are logged under the name that their table had then. They need no mapping across renames, because both names
 //! of a rename are sent anew, and an event for any key of an existing table is true.
+//!
+//! A consumer by primary key also has the former keys that were recorded after `former_at`. They are sent before the
+//! log of their transactions is read, so a key that a row has again gets its `put` after its `gone`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tidegate_engine::ddl::fold;
+use tidegate_engine::log::former_keys::{self, Coverage};
 use tidegate_engine::log::meta;
-use tidegate_engine::{ReadView, Result, Seq};
+use tidegate_engine::{Error, ReadView, Result, Seq};
 
 use crate::blocks::Blocks;
 use crate::events::Reset;
@@ -28,12 +32,15 @@ use crate::rows::{Rows, Section};
 const STEP_BYTES: usize = 256 << 10;
 /// Most positions of the log that a step reads, and most keys that a cursor holds.
 const PAGE: usize = 16_384;
+/// A step reads about so many bytes of former keys. Their events are several times as large.
+const FORMER_BYTES: usize = 16 << 10;
 
 /// See the module's head.
 #[derive(Clone, Default)]
 pub(crate) struct Cursor {
     reset: Option<Reset>,
     schema_at: Seq,
+    former_at: Seq,
     log_at: Seq,
     /// The page after `log_at`, if it has more keys than a cursor holds.
     long_page: Option<LongPage>,
@@ -68,6 +75,7 @@ impl Cursor {
     pub(crate) fn after(at: Seq) -> Self {
         Self {
             schema_at: at,
+            former_at: at,
             log_at: at,
             ..Self::default()
         }
@@ -98,6 +106,7 @@ impl Cursor {
     ) -> Result<Step> {
         let is_trimmed = self.log_at < meta::floor(view)?;
         let reset = self.reset.or(is_trimmed.then_some(Reset::Trimmed));
+        let reset = reset.or(lacks_keys(view, filter, self.former_at)?.then_some(Reset::Keys));
         let mut step = Step {
             cursor: match reset {
                 Some(_) => Self::everything(view, filter)?,
@@ -109,6 +118,10 @@ impl Cursor {
             bytes_left: STEP_BYTES,
         };
         step.cursor.note_schema_changes(view, filter)?;
+        step.send_former_keys(view, filter)?;
+        if step.cursor.former_at < view.head() {
+            return Ok(step);
+        }
         step.send_keys(view, filter)?;
         if !step.cursor.has_keys() && step.cursor.log_at < view.head() {
             step.cursor.read_page(view, blocks, filter)?;
@@ -187,7 +200,49 @@ impl Cursor {
     }
 }
 
+/// True if the filter wants former keys, and some after `from` are unknown. An error if the next ones will be too.
+pub(crate) fn lacks_keys(view: &mut ReadView<'_>, filter: &Filter, from: Seq) -> Result<bool> {
+    if !filter.wants_keys() {
+        return Ok(false);
+    }
+    let why = match former_keys::coverage(view, from)? {
+        Coverage::Complete => return Ok(false),
+        Coverage::Partial => return Ok(true),
+        Coverage::Off => {
+            "this database does not record the keys of deleted rows: run `PRAGMA change_feed_keys = ON`"
+        }
+        Coverage::OlderPrimary => {
+            "the primary runs a version that does not record the keys of deleted rows: upgrade it"
+        }
+    };
+    Err(Error::refused("change_feed_keys", why))
+}
+
 impl Step {
+    fn send_former_keys(&mut self, view: &mut ReadView<'_>, filter: &Filter) -> Result<()> {
+        let from = std::mem::replace(&mut self.cursor.former_at, view.head());
+        if from == view.head() || !filter.wants_keys() {
+            return Ok(());
+        }
+        let (mut records, are_all) = former_keys::read(view, from, FORMER_BYTES)?;
+        if let Some(last) = records.last().filter(|_| !are_all) {
+            self.cursor.former_at = last.seq;
+        }
+        records.sort_by(|a, b| a.table.cmp(&b.table));
+        for records in records.chunk_by(|a, b| a.table == b.table) {
+            let table = &records[0].table;
+            // Before a `schema` event, the keys may be those of another table of this name.
+            if filter.has(table)
+                && self.cursor.copies.get(table) != Some(&None)
+                && let Some(mut rows) = Rows::open(view, table, filter, self.bytes_left)?
+            {
+                records.iter().try_for_each(|record| rows.remove(record))?;
+                self.add(rows.finish()?);
+            }
+        }
+        Ok(())
+    }
+
     fn send_keys(&mut self, view: &mut ReadView<'_>, filter: &Filter) -> Result<()> {
         let all = self.cursor.keys.clone();
         while self.cursor.has_keys() && self.bytes_left > 0 {
@@ -219,7 +274,7 @@ impl Step {
             && let Some((table, next)) = self.cursor.copies.pop_first()
         {
             let Some(mut rows) = Rows::open(view, &table, filter, self.bytes_left)? else {
-                self.add(Section::absent(&table));
+                self.add(Section::absent(&table, filter));
                 continue;
             };
             if next.is_none() {

@@ -3,10 +3,13 @@
 use axum::body::Bytes;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use tidegate_engine::ValueRef;
+use tidegate_engine::log::former_keys::is_recorded;
 use tidegate_engine::schema::TableShape;
+use tidegate_engine::{ValueRef, names};
 use tidegate_front::error::WireError;
 
+use crate::columns::{Column, Numbers};
+use crate::filter::Form;
 use crate::position::START;
 
 /// A comment. No empty line follows, because some libraries would report an empty event.
@@ -27,24 +30,34 @@ pub(crate) enum Reset {
     Cluster,
     /// This node's rows were found to differ from the primary's.
     Diverged,
+    /// It wants keys, which were not recorded for all changes since its position.
+    Keys,
 }
 
-/// Writes the events of one table's rows.
+/// Writes the events of one table's rows, in one form.
 pub(crate) struct RowEvents {
+    pub(crate) form: Form,
+    pub(crate) out: String,
     /// `put` and `gone`, up to the rowid.
     put: String,
     gone: String,
-    /// `"name":` for each column.
-    columns: Vec<String>,
+    /// `"name":` for each column of `row`.
+    row: Vec<(String, Field)>,
+    /// Empty where the rowid is the key, or stands for it.
+    key: Vec<Field>,
 }
 
+/// A value's place among the columns that are read, and how it is sent.
+type Field = (usize, Numbers);
+
 impl Reset {
-    pub(crate) const ALL: [Self; 5] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::Start,
         Self::Trimmed,
         Self::Failover,
         Self::Cluster,
         Self::Diverged,
+        Self::Keys,
     ];
 
     pub(crate) fn word(self) -> &'static str {
@@ -54,6 +67,7 @@ impl Reset {
             Self::Failover => "failover",
             Self::Cluster => "cluster",
             Self::Diverged => "diverged",
+            Self::Keys => "keys",
         }
     }
 
@@ -65,65 +79,107 @@ impl Reset {
 }
 
 impl RowEvents {
-    pub(crate) fn of(shape: &TableShape) -> Self {
+    /// `columns` are those that are read, for this form or another.
+    pub(crate) fn of(shape: &TableShape, columns: &[Column], form: Form) -> Self {
         let table = quoted(&shape.name);
         let head = |kind| format!("{},\"table\":{table},\"rowid\":", begin(kind));
+        let field = |at: usize| match form.decimals {
+            true => (at, columns[at].numbers()),
+            false => (at, Numbers::Stored),
+        };
+        let row = (0..columns.len()).filter(|at| form.generated || !columns[*at].is_generated);
+        let key = (shape.primary_key.iter())
+            .filter(|_| form.keys && is_recorded(shape))
+            .filter_map(|name| columns.iter().position(|it| names::same(&it.name, name)));
         Self {
+            form,
+            out: String::new(),
             put: head("put"),
             gone: head("gone"),
-            columns: shape.columns.iter().map(|c| quoted(c) + ":").collect(),
+            row: row
+                .map(|at| (quoted(&columns[at].name) + ":", field(at)))
+                .collect(),
+            key: key.map(field).collect(),
         }
     }
 
-    pub(crate) fn gone(&self, out: &mut String, rowid: i64) {
+    /// The table is as these define it, and has no rows but those that follow.
+    pub(crate) fn schema(&mut self, shape: &TableShape, columns: &[Column], sql: &str) {
+        fn list<'a>(texts: impl Iterator<Item = &'a String>) -> String {
+            Vec::from_iter(texts.map(|text| quoted(text))).join(",")
+        }
+        let generated = self.form.generated;
+        let columns = columns.iter().filter(|it| generated || !it.is_generated);
+        self.out += &format!(
+            "{},\"table\":{},\"columns\":[{}],\"key\":[{}],\"sql\":{},\"types\":[{}],\"key_is_rowid\":{}}}\n\n",
+            begin("schema"),
+            quoted(&shape.name),
+            list(columns.clone().map(|it| &it.name)),
+            list(shape.primary_key.iter()),
+            quoted(sql),
+            list(columns.map(|it| &it.declared)),
+            shape.integer_primary_key.is_some(),
+        );
+    }
+
+    /// No row has this rowid.
+    pub(crate) fn rowid_gone(&mut self, rowid: i64) {
+        if self.key.is_empty() {
+            self.gone(rowid, &[]);
+        }
+    }
+
+    /// A row has lost this key.
+    pub(crate) fn key_gone(&mut self, rowid: i64, key: &[ValueRef<'_>]) {
+        if !self.key.is_empty() {
+            self.gone(rowid, key);
+        }
+    }
+
+    /// `value` gives a column that was read, by its place.
+    pub(crate) fn put<'v>(&mut self, rowid: i64, value: impl Fn(usize) -> ValueRef<'v>) {
+        let out = &mut self.out;
+        out.push_str(&self.put);
+        push_rowid(out, rowid);
+        if self.form.keys {
+            push_key(
+                out,
+                rowid,
+                self.key.iter().map(|&(at, numbers)| (value(at), numbers)),
+            );
+        }
+        if self.form.rows {
+            out.push_str(",\"row\":{");
+            for (index, (name, (at, numbers))) in self.row.iter().enumerate() {
+                if index > 0 {
+                    out.push(',');
+                }
+                out.push_str(name);
+                push_value(out, value(*at), *numbers);
+            }
+            out.push('}');
+        }
+        out.push_str("}\n\n");
+    }
+
+    fn gone(&mut self, rowid: i64, key: &[ValueRef<'_>]) {
+        let out = &mut self.out;
         out.push_str(&self.gone);
         push_rowid(out, rowid);
-        out.push_str("}\n\n");
-    }
-
-    pub(crate) fn put(&self, out: &mut String, rowid: i64) {
-        out.push_str(&self.put);
-        push_rowid(out, rowid);
-        out.push_str("}\n\n");
-    }
-
-    pub(crate) fn put_row<'v>(
-        &self,
-        out: &mut String,
-        rowid: i64,
-        values: impl Iterator<Item = ValueRef<'v>>,
-    ) {
-        out.push_str(&self.put);
-        push_rowid(out, rowid);
-        out.push_str(",\"row\":{");
-        for (index, (column, value)) in self.columns.iter().zip(values).enumerate() {
-            if index > 0 {
-                out.push(',');
-            }
-            out.push_str(column);
-            push_value(out, value);
+        if self.form.keys {
+            let numbers = self.key.iter().map(|(_, numbers)| *numbers);
+            push_key(out, rowid, key.iter().copied().zip(numbers));
         }
-        out.push_str("}}\n\n");
+        out.push_str("}\n\n");
     }
-}
-
-/// The table is as `shape` and `sql` define it, and has no rows but those that follow.
-pub(crate) fn schema(shape: &TableShape, sql: &str) -> String {
-    let list = |names: &[String]| Vec::from_iter(names.iter().map(|name| quoted(name))).join(",");
-    format!(
-        "{},\"table\":{},\"columns\":[{}],\"key\":[{}],\"sql\":{}}}\n\n",
-        begin("schema"),
-        quoted(&shape.name),
-        list(&shape.columns),
-        list(&shape.primary_key),
-        quoted(sql),
-    )
 }
 
 /// There is no table of this name.
 pub(crate) fn no_schema(table: &str) -> String {
     let (begin, table) = (begin("schema"), quoted(table));
-    format!("{begin},\"table\":{table},\"columns\":[],\"key\":[],\"sql\":null}}\n\n")
+    format!(
+        "{begin},\"table\":{table},\"columns\":[],\"key\":[],\"sql\":null,\"types\":[],\"key_is_rowid\":false}}\n\n"
+    )
 }
 
 pub(crate) fn position(position: &str) -> Bytes {
@@ -159,7 +215,31 @@ fn push_rowid(out: &mut String, rowid: i64) {
     out.extend([quote, itoa::Buffer::new().format(rowid), quote]);
 }
 
-fn push_value(out: &mut String, value: ValueRef<'_>) {
+/// The rowid ends a key that would not be unique: one without columns, or with a NULL.
+fn push_key<'v>(
+    out: &mut String,
+    rowid: i64,
+    key: impl ExactSizeIterator<Item = (ValueRef<'v>, Numbers)>,
+) {
+    let mut is_unique = key.len() > 0;
+    out.push_str(",\"key\":[");
+    for (value, numbers) in key {
+        is_unique &= !value.is_null();
+        push_value(out, value, numbers);
+        out.push(',');
+    }
+    if is_unique {
+        out.pop();
+    } else {
+        push_value(out, ValueRef::Integer(rowid), Numbers::Stored);
+    }
+    out.push(']');
+}
+
+fn push_value(out: &mut String, value: ValueRef<'_>, numbers: Numbers) {
+    if let Some(json) = numbers.json(value) {
+        return out.push_str(&json);
+    }
     match value {
         ValueRef::Null => out.push_str("null"),
         ValueRef::Integer(number) if number.unsigned_abs() <= EXACT_MAX => {

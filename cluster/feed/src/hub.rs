@@ -9,13 +9,14 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidegate_engine::{Error, ReadView, Result, Seq};
+use tidegate_engine::{ReadView, Result, Seq};
 use tidegate_front::error::WireError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::blocks::Blocks;
 use crate::cursor::{Cursor, Step};
+use crate::events::Reset;
 use crate::filter::Filter;
 use crate::health::{self, Ending};
 use crate::held::Held;
@@ -248,12 +249,13 @@ impl Shared {
         let read = self
             .reader
             .read(move |view, _| read_steps(view, &blocks, own.as_ref(), &joining));
-        let outcome = read.await;
-        if matches!(outcome, Err(Error::Overloaded(_))) {
+        let is_for_some = |step: &Step| step.reset == Some(Reset::Keys);
+        let outcome = read.await.ok();
+        let outcome = outcome.filter(|((own, _), _)| !own.as_ref().is_some_and(is_for_some));
+        let Some(((own, joining), position)) = outcome else {
             self.dismiss_all();
             return Ok(Some(GATHER));
-        }
-        let ((own, joining), position) = outcome?;
+        };
         self.held.wait(&self.reader.engine, position.seq).await?;
         let reached = Reached::new(position);
         let mut receivers = 0;
@@ -319,7 +321,8 @@ impl Shared {
         }
     }
 
-    /// A row does not fit into memory. Those that want it wait alone, and the others join again at once.
+    /// A step has failed or lacks keys, which may concern only some: a row does not fit into memory, or a generated
+    /// column has no value. Those meet it alone, and the others join again at once.
     fn dismiss_all(&mut self) {
         for member in self.members.drain(..) {
             member.leave(self.cursor.clone());

@@ -9,7 +9,7 @@
 //! |---|---|
 //! | `route`, `request`, `filter` | the HTTP route, its parameters, and the tables that a subscriber wants |
 //! | `position`, `start` | positions, and where a stream begins on this node's history |
-//! | `cursor`, `blocks`, `rows`, `events` | one step: from the log to rows, and from rows to events |
+//! | `cursor`, `blocks`, `rows`, `columns`, `events` | one step: from the log to rows, and from rows to events |
 //! | `reader`, `held`, `health` | read views; when a state may be sent; when this node may send at all |
 //! | `subscriber`, `outbox`, `hub` | one stream, its buffer, and the shared reader of streams that are caught up |
 //! | `named` | a named database, which a subscriber lets go of while it has nothing to read |
@@ -19,6 +19,7 @@
 //! Internal to Tidegate.
 
 mod blocks;
+mod columns;
 pub mod counts;
 mod cursor;
 mod events;

@@ -7,12 +7,20 @@ use axum::http::{HeaderMap, HeaderValue, Uri};
 use tidegate_engine::ddl::fold;
 use tidegate_front::error::WireError;
 
-use crate::filter::{Filter, Tables, is_public};
+use crate::filter::{Filter, Form, Tables, is_public};
 use crate::position::{Position, START};
 
 /// Most names in `tables`.
 const TABLES_MAX: usize = 1_000;
-const PARAMETERS: [&str; 4] = ["tables", "rows", "since", "seen"];
+const PARAMETERS: [&str; 7] = [
+    "tables",
+    "rows",
+    "since",
+    "seen",
+    "keys",
+    "generated",
+    "decimals",
+];
 
 /// A checked request.
 pub(crate) struct Request {
@@ -39,17 +47,29 @@ impl Request {
             all: get("tables").is_none(),
             named: get("tables").map(names).transpose()?.unwrap_or_default(),
         };
-        let (rows, rowids) = match get("rows") {
-            Some("true") => (tables, Tables::default()),
-            Some("false") | None => (Tables::default(), tables),
-            Some(_) => return Err(malformed("`rows` must be true or false")),
+        let flag = |name: &str| match get(name) {
+            Some("true") => Ok(true),
+            Some("false") | None => Ok(false),
+            Some(_) => Err(malformed(format!("`{name}` must be true or false"))),
         };
+        let form = Form {
+            rows: flag("rows")?,
+            keys: flag("keys")?,
+            generated: flag("generated")?,
+            decimals: flag("decimals")?,
+        };
+        if form.generated && !form.rows {
+            return Err(malformed("`generated` requires `rows`"));
+        }
+        if form.decimals && !form.rows && !form.keys {
+            return Err(malformed("`decimals` requires `rows` or `keys`"));
+        }
         // An EventSource reconnects to its first URL, so the header is the newer of the two.
         let since = match last_event_id(headers) {
             Some(id) => since(Some(id.to_str().unwrap_or_default()), None)?,
             None => since(get("since"), get("seen"))?,
         };
-        let filter = Filter { rowids, rows };
+        let filter = Filter::new(form, tables);
         Ok(Self { filter, since })
     }
 }

@@ -3,23 +3,25 @@
 use std::ops::ControlFlow;
 
 use axum::body::Bytes;
+use tidegate_engine::adapter::Row;
+use tidegate_engine::log::former_keys::Record;
 use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES};
 use tidegate_engine::schema::TableShape;
 use tidegate_engine::statement_gate::search::SearchTable;
 use tidegate_engine::{Error, ReadView, Result, names};
 
+use crate::columns;
 use crate::events::{self, RowEvents};
-use crate::filter::Filter;
+use crate::filter::{Filter, Form};
 
 /// Keys at most so far apart are read by one query, with the rows between them.
 const GAP_MAX: u64 = 8;
 
-/// Events of one table, in the two forms. A form that no subscriber wants is empty.
+/// Events of one table, in each form that a subscriber wants.
 pub(crate) struct Section {
     /// The folded name.
     pub(crate) table: String,
-    pub(crate) rowids: Bytes,
-    pub(crate) rows: Bytes,
+    forms: Vec<(Form, Bytes)>,
 }
 
 /// Reads rows into a [`Section`], until it has passed a size.
@@ -27,25 +29,31 @@ pub(crate) struct Rows {
     table: String,
     shape: TableShape,
     query: String,
-    events: RowEvents,
-    rowids: Option<String>,
-    rows: Option<String>,
+    forms: Vec<RowEvents>,
     bytes_max: usize,
 }
 
 impl Section {
     /// Says that the table does not exist.
-    pub(crate) fn absent(table: &str) -> Self {
+    pub(crate) fn absent(table: &str, filter: &Filter) -> Self {
         let event = Bytes::from(events::no_schema(table));
         Self {
             table: table.to_owned(),
-            rowids: event.clone(),
-            rows: event,
+            forms: filter
+                .forms(table)
+                .map(|form| (form, event.clone()))
+                .collect(),
         }
     }
 
+    /// `None` if this form has none.
+    pub(crate) fn events(&self, form: Form) -> Option<Bytes> {
+        let (_, events) = self.forms.iter().find(|(own, _)| *own == form)?;
+        (!events.is_empty()).then(|| events.clone())
+    }
+
     pub(crate) fn bytes(&self) -> usize {
-        self.rowids.len() + self.rows.len()
+        self.forms.iter().map(|(_, events)| events.len()).sum()
     }
 }
 
@@ -61,10 +69,18 @@ impl Rows {
             return Ok(None);
         };
         let rowid = names::quote(&shape.rowid_alias);
-        let columns = match filter.rows.has(table) {
-            true => format!("{rowid}, {}", shape.column_list()),
-            false => rowid.clone(),
+        let wants = |part: fn(Form) -> bool| filter.forms(table).any(part);
+        let mut read = match wants(|form| form.generated || form.decimals) {
+            true => columns::declared(view, table, &shape)?,
+            false => columns::stored(&shape),
         };
+        let is_key = |name: &str| shape.primary_key.iter().any(|it| names::same(it, name));
+        read.retain(|column| match column.is_generated {
+            true => wants(|form| form.generated),
+            false => wants(|form| form.rows) || wants(|form| form.keys) && is_key(&column.name),
+        });
+        let quoted = read.iter().map(|column| names::quote(&column.name));
+        let columns = Vec::from_iter([rowid.clone()].into_iter().chain(quoted)).join(", ");
         // It walks the rowids in ascending order; ORDER BY would make the engine sort whole rows.
         let query = format!(
             "SELECT {columns} FROM {} NOT INDEXED WHERE {rowid} BETWEEN ? AND ?",
@@ -72,11 +88,12 @@ impl Rows {
         );
         Ok(Some(Self {
             table: table.to_owned(),
-            events: RowEvents::of(&shape),
+            forms: filter
+                .forms(table)
+                .map(|form| RowEvents::of(&shape, &read, form))
+                .collect(),
             shape,
             query,
-            rowids: filter.rowids.has(table).then(String::new),
-            rows: filter.rows.has(table).then(String::new),
             bytes_max,
         }))
     }
@@ -85,11 +102,20 @@ impl Rows {
     pub(crate) fn define(&mut self, view: &mut ReadView<'_>) -> Result<()> {
         let sql = view.declared_text(&self.table)?.unwrap_or_default();
         let sql = SearchTable::declared(&sql).unwrap_or(sql);
-        let event = events::schema(&self.shape, &sql);
-        for out in [&mut self.rowids, &mut self.rows].into_iter().flatten() {
-            out.push_str(&event);
+        let columns = columns::typed(view, &self.table, &self.shape)?;
+        for events in &mut self.forms {
+            events.schema(&self.shape, &columns, &sql);
         }
         Ok(())
+    }
+
+    /// Writes `gone` for former keys, in the forms with keys.
+    pub(crate) fn remove(&mut self, record: &Record) -> Result<()> {
+        record.for_each(|rowid, key| {
+            for events in &mut self.forms {
+                events.key_gone(rowid, key);
+            }
+        })
     }
 
     /// Writes `put` or `gone` for ascending keys. Returns how many of them are done.
@@ -106,7 +132,7 @@ impl Rows {
                         return Ok(ControlFlow::Break(()));
                     }
                     match keys[done] == rowid {
-                        true => self.put(rowid, row.values().skip(1)),
+                        true => self.put(rowid, row),
                         false => self.gone(keys[done]),
                     }
                     done += 1;
@@ -134,37 +160,34 @@ impl Rows {
                 next = Some(rowid);
                 return Ok(ControlFlow::Break(()));
             }
-            self.put(rowid, row.values().skip(1));
+            self.put(rowid, row);
             Ok(ControlFlow::Continue(()))
         })?;
         Ok(next)
     }
 
     pub(crate) fn finish(self) -> Result<Section> {
+        let forms = self.forms.into_iter();
+        let forms = forms.map(|events| Ok((events.form, counted(events.out)?)));
         Ok(Section {
             table: self.table,
-            rowids: counted(self.rowids.unwrap_or_default())?,
-            rows: counted(self.rows.unwrap_or_default())?,
+            forms: forms.collect::<Result<_>>()?,
         })
     }
 
     fn is_full(&self) -> bool {
-        let forms = [&self.rowids, &self.rows].into_iter().flatten();
-        forms.map(String::len).sum::<usize>() >= self.bytes_max
+        self.forms.iter().map(|it| it.out.len()).sum::<usize>() >= self.bytes_max
     }
 
-    fn put<'v>(&mut self, rowid: i64, values: impl Iterator<Item = tidegate_engine::ValueRef<'v>>) {
-        if let Some(out) = &mut self.rowids {
-            self.events.put(out, rowid);
-        }
-        if let Some(out) = &mut self.rows {
-            self.events.put_row(out, rowid, values);
+    fn put(&mut self, rowid: i64, row: &Row<'_>) {
+        for events in &mut self.forms {
+            events.put(rowid, |at| row.get(at + 1));
         }
     }
 
     fn gone(&mut self, rowid: i64) {
-        for out in [&mut self.rowids, &mut self.rows].into_iter().flatten() {
-            self.events.gone(out, rowid);
+        for events in &mut self.forms {
+            events.rowid_gone(rowid);
         }
     }
 }

@@ -12,7 +12,7 @@ use tidegate_front::error::WireError;
 use tidegate_node::status::StatusReceiver;
 use tokio::time::{Instant, sleep};
 
-use crate::cursor::Cursor;
+use crate::cursor::{Cursor, lacks_keys};
 use crate::events::Reset;
 use crate::filter::Filter;
 use crate::health;
@@ -35,7 +35,14 @@ pub(crate) async fn cursor(
     loop {
         let is_primary = reader.engine.role() == Role::Primary;
         let filter = filter.clone();
-        let read = reader.read_in_turn(move |view, head| locate(view, head, &filter, since));
+        let read = reader.read_in_turn(move |view, head| {
+            let cursor = locate(view, head, &filter, since)?;
+            if cursor.is_some() {
+                // So that a refusal is the response's status.
+                lacks_keys(view, &filter, head.seq)?;
+            }
+            Ok(cursor)
+        });
         if let (Some(cursor), _) = read.await? {
             return Ok(cursor);
         }

@@ -70,11 +70,8 @@ impl Subscriber {
             pieces.push(reset.event());
         }
         for section in &step.sections {
-            if self.filter.rows.has(&section.table) {
-                pieces.push(section.rows.clone());
-            } else if self.filter.rowids.has(&section.table) {
-                pieces.push(section.rowids.clone());
-            }
+            let forms = self.filter.forms(&section.table);
+            pieces.extend(forms.filter_map(|form| section.events(form)));
         }
         if !pieces.is_empty() {
             self.sent = None;

@@ -17,7 +17,7 @@ use tidegate_shell::database::Selection;
 use tidegate_shell::{Failure, terminal, write_out};
 
 use super::Exit;
-use checkpoint::Checkpoint;
+use checkpoint::{Checkpoint, Form};
 use stream::{Batch, Broken, Stream};
 use webhook::{Webhook, WebhookArgs};
 
@@ -39,9 +39,8 @@ pub struct ChangesArgs {
     /// Tables to follow, separated by commas. Default: all
     #[arg(long, value_name = "NAMES")]
     tables: Option<String>,
-    /// Include the values of each row, not only its rowid
-    #[arg(long)]
-    rows: bool,
+    #[command(flatten)]
+    form: Form,
     /// Position to begin after, or `start` to begin with the current rows. Default: the next change. A position in
     /// --position-file takes precedence
     #[arg(long, value_name = "POSITION")]
@@ -76,7 +75,7 @@ pub async fn run(args: ChangesArgs) -> Result<Exit, Failure> {
     let is_service = args.position_file.is_some() && !args.once;
     let mut consumer = Consumer {
         webhook: Webhook::open(&args.webhook)?,
-        checkpoint: Checkpoint::open(args.position_file, args.tables, args.rows, args.since)?,
+        checkpoint: Checkpoint::open(args.position_file, args.tables, args.form, args.since)?,
         once: args.once,
         is_service,
         batches: 0,

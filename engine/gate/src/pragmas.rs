@@ -13,7 +13,7 @@ use super::refusals::{self, Refusal};
 use super::schema_facts::SchemaFacts;
 use super::syntax::sql_error;
 use super::unsupported::WRITABLE_SCHEMA;
-use super::{HeaderField, Kind, foreign_keys, settings};
+use super::{DdlInfo, HeaderField, Kind, foreign_keys, settings};
 use crate::builtins::COMPILE_OPTIONS;
 use crate::error::Result;
 use crate::names;
@@ -53,6 +53,8 @@ enum Rule {
     Nothing,
     /// Stored in the file's header and replicated.
     Header(HeaderField),
+    /// Whether [`names::FORMER_KEYS_TABLE`] exists.
+    FeedKeys,
     /// Has an effect within a transaction only, see `rebuilds`: here it is off, and stays so.
     Transaction,
     /// Of the session.
@@ -84,6 +86,7 @@ const JOURNAL_MODES: [&str; 6] = ["delete", "truncate", "persist", "memory", "wa
 const RULES: &[(&str, Rule)] = &[
     ("application_id", Rule::Header(HeaderField::ApplicationId)),
     ("user_version", Rule::Header(HeaderField::UserVersion)),
+    ("change_feed_keys", Rule::FeedKeys),
     ("foreign_keys", Rule::ForeignKeys),
     ("defer_foreign_keys", Rule::Transaction),
     ("table_info", Rule::Listed),
@@ -203,6 +206,7 @@ pub(super) fn rule(
         (Rule::Fixed(fixed, refusal), Some(value)) => set_fixed(&pragma, fixed, refusal, value),
         (Rule::Transaction, None) => Ok(read(Some(constant(&pragma, "0")))),
         (Rule::Hint(_) | Rule::OfNode | Rule::Nothing | Rule::Transaction, _) => Ok(nothing()),
+        (Rule::FeedKeys, value) => feed_keys(&pragma, value, facts),
         (Rule::Header(_), None) => Ok(read(None)),
         (Rule::Header(field), Some(value)) => set_header(&pragma, *field, value),
         (Rule::ForeignKeys, value) => Ok(Ruling {
@@ -271,7 +275,7 @@ pub(super) fn documented() -> [(&'static str, Vec<String>); 4] {
         (
             "Read and set",
             named(|rule| match rule {
-                Rule::Header(_) | Rule::ForeignKeys => Some(String::new()),
+                Rule::Header(_) | Rule::FeedKeys | Rule::ForeignKeys => Some(String::new()),
                 Rule::Transaction => Some(" (within a transaction)".to_owned()),
                 _ => None,
             }),
@@ -389,6 +393,26 @@ fn set_header(pragma: &str, field: HeaderField, value: &Expr) -> Result<Ruling> 
     Ok(Ruling {
         kind: Kind::HeaderPragma { field, value },
         sql: Some(format!("PRAGMA {pragma} = {value}")),
+    })
+}
+
+fn feed_keys(pragma: &str, value: Option<&Expr>, facts: &SchemaFacts) -> Result<Ruling> {
+    let table = names::FORMER_KEYS_TABLE;
+    let Some(value) = value else {
+        let is_on = u8::from(facts.table(table).is_some());
+        return Ok(read(Some(constant(pragma, &is_on.to_string()))));
+    };
+    let wanted = word(value).unwrap_or_default().to_ascii_lowercase();
+    let sql = match wanted.as_str() {
+        "1" | "on" | "yes" | "true" => format!(
+            "CREATE TABLE IF NOT EXISTS {table} (id INTEGER PRIMARY KEY, name TEXT NOT NULL, keys BLOB NOT NULL)"
+        ),
+        "0" | "off" | "no" | "false" => format!("DROP TABLE IF EXISTS {table}"),
+        _ => return Err(sql_error(format!("{pragma} takes ON or OFF"))),
+    };
+    Ok(Ruling {
+        kind: Kind::Ddl(DdlInfo::Logged),
+        sql: Some(sql),
     })
 }
 

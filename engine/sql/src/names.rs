@@ -38,6 +38,9 @@ pub const COMPANION: &str = "_tidegate_aux_key";
 /// An empty table, which says that indexes and generated columns are computed with the corrected functions.
 pub const CORRECTED_TABLE: &str = "_tidegate_aux_functions_2";
 
+/// The primary keys that rows have lost. It exists while `PRAGMA change_feed_keys` is on.
+pub const FORMER_KEYS_TABLE: &str = "_tidegate_aux_former_keys";
+
 /// The prefix of a session's TEMP tables and their indexes. A mark of the session follows, and then the declared name.
 /// They are ordinary objects that the catalog does not list.
 pub const TEMPORARY: &str = "tidegate_temp_";

@@ -75,7 +75,13 @@ impl Sealed {
         let mut added = 0_i64;
         connection.query(sql, &[self.before.to_sql().into()], |row| {
             let table = row.text(1)?;
-            if table != names::DDL_TABLE && table != names::ANSWERS_TABLE {
+            if ![
+                names::DDL_TABLE,
+                names::ANSWERS_TABLE,
+                names::FORMER_KEYS_TABLE,
+            ]
+            .contains(&table)
+            {
                 let kind = row.integer(0)?;
                 added += i64::from(kind == INSERT_RECORD) - i64::from(kind == DELETE_RECORD);
             }

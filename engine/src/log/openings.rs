@@ -10,6 +10,7 @@
 use crate::adapter::{Connection, Reads};
 use crate::change::Seq;
 use crate::error::{Error, Result};
+use crate::log::former_keys;
 use crate::log::logged::{self, Ledger};
 use crate::log::meta::{self, ClusterId};
 use crate::names;
@@ -108,6 +109,7 @@ fn open_inside(
     let present = openings(connection)?;
     let mut nonce = [0; 16];
     meta::fill_random(&mut nonce)?;
+    former_keys::mark(connection, &mut nonce);
     let opening = Opening {
         epoch: choose_epoch(present.last(), epoch)?,
         nonce,

@@ -214,7 +214,7 @@ fn write_items(connection: &mut Connection, file: &mut Writing, items: &[LogItem
         }
     }
     for (table, keys) in plan::plan(items)?.puts {
-        if names::is_user(&table) {
+        if names::is_user(&table) && table != names::FORMER_KEYS_TABLE {
             let shape = table_shape(connection, &table)?.ok_or_else(|| {
                 Error::Corrupt(format!("the log names table {table}, which does not exist"))
             })?;

@@ -12,6 +12,7 @@ use std::time::Instant;
 use crate::adapter::Connection;
 use crate::change::Seq;
 use crate::error::{Error, Result};
+use crate::log::former_keys;
 use crate::log::logged::{self, Ledger, Sealed};
 use crate::reserve::Claim;
 use crate::threads::shared::Shared;
@@ -63,7 +64,15 @@ pub(crate) fn commit(
         .check_size(connection, bytes_max)
         .map_err(CommitFailure::NotTried)?;
     let sealed = ledger
+        .clone()
         .seal(connection)
+        .and_then(|sealed| {
+            if sealed.moved() && former_keys::is_on(connection) {
+                former_keys::record(connection, sealed, &shared.store)?;
+                ledger.check_size(connection, bytes_max)?;
+            }
+            Ok(sealed)
+        })
         .and_then(|sealed| admit(connection, sealed, shared))
         .map_err(|error| sort_seal_failure(error, shared))?;
     if sealed.moved() && shared.tenant.is_none() && shared.options.lease.excludes_default() {
@@ -71,11 +80,9 @@ pub(crate) fn commit(
         return Err(CommitFailure::NotTried(Error::Fenced(why.to_owned())));
     }
     let started = Instant::now();
-    let committed = {
-        let _running = Running::begin(shared);
-        connection.execute("COMMIT", &[])
-    };
-    if let Err(error) = committed {
+    // Until the head has moved: a linearizable read waits for that.
+    let _running = Running::begin(shared);
+    if let Err(error) = connection.execute("COMMIT", &[]) {
         return Err(sort_failure(connection, error, sealed.before, shared));
     }
     shared

@@ -10,6 +10,7 @@ use crate::error::Result;
 use crate::log::logged;
 use crate::log::meta::{self, Level};
 use crate::log::slots::{self, SlotState};
+use crate::names::FORMER_KEYS_TABLE;
 use crate::schema::texts;
 use crate::search::words::Making;
 use crate::statement_gate::search::SearchTable;
@@ -70,10 +71,27 @@ pub(crate) fn check_statement(
     statement: &Stmt,
 ) -> Result<()> {
     check_collations(connection, statement)?;
+    check_former_keys(connection, facts, statement)?;
     if facts.new_form().is_some() || older(connection)?.is_empty() {
         return Ok(());
     }
     (facts.new_form_after(statement)).map_or(Ok(()), |feature| check(connection, feature))
+}
+
+/// Refuses to begin recording former keys while a replica may run version 0.2.0, which records none as a primary.
+fn check_former_keys(
+    connection: &mut Connection,
+    facts: &SchemaFacts,
+    statement: &Stmt,
+) -> Result<()> {
+    let creates = matches!(statement, Stmt::CreateTable { tbl_name, .. } if tbl_name.name.as_str() == FORMER_KEYS_TABLE);
+    if !creates || facts.table(FORMER_KEYS_TABLE).is_some() {
+        return Ok(());
+    }
+    match below(connection, Level::CorrectedFunctions)?.as_slice() {
+        [] => Ok(()),
+        older => Err(unsupported_by("change_feed_keys", older)),
+    }
 }
 
 /// Refuses the first column with an exact collation while a replica may run version 0.2.0.

@@ -7,7 +7,9 @@ use crate::adapter::Connection;
 use crate::error::{Error, Result};
 use crate::log::logged::Sealed;
 use crate::log::view::begin_snapshot;
-use crate::names::{ANSWERS_TABLE, CAPTURE_TABLE, DDL_TABLE, HISTORY_TABLE, KEYS_TABLE};
+use crate::names::{
+    ANSWERS_TABLE, CAPTURE_TABLE, DDL_TABLE, FORMER_KEYS_TABLE, HISTORY_TABLE, KEYS_TABLE,
+};
 use crate::sqlite_file::malformed;
 use crate::sqlite_file::tree::{DEPTH_MAX, Page};
 use crate::store::Store;
@@ -61,13 +63,14 @@ fn committed_data_bytes(store: &Store) -> Result<u64> {
 /// The used pages, without the b-trees of the log.
 fn data_bytes(connection: &mut Connection) -> Result<u64> {
     let sql =
-        "SELECT rootpage FROM sqlite_schema WHERE rootpage > 0 AND tbl_name IN (?, ?, ?, ?, ?)";
+        "SELECT rootpage FROM sqlite_schema WHERE rootpage > 0 AND tbl_name IN (?, ?, ?, ?, ?, ?)";
     let tables = [
         CAPTURE_TABLE,
         KEYS_TABLE,
         DDL_TABLE,
         HISTORY_TABLE,
         ANSWERS_TABLE,
+        FORMER_KEYS_TABLE,
     ];
     let mut bytes = connection.used_bytes()?;
     for row in connection.query_all(sql, &tables.map(Into::into))? {
@@ -103,7 +106,11 @@ fn log_overflow_bytes(connection: &mut Connection) -> Result<u64> {
         (KEYS_TABLE, "keys"),
         (DDL_TABLE, "sql"),
         (ANSWERS_TABLE, "answer"),
+        (FORMER_KEYS_TABLE, "keys"),
     ] {
+        if !connection.has_column(table, column) {
+            continue;
+        }
         let sql =
             format!("SELECT sum(length({column})) FROM {table} WHERE length({column}) >= {page}");
         bytes += connection

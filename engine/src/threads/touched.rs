@@ -153,7 +153,10 @@ impl Touched {
         for rows in self.rows.chunk_by(|a, b| a.0 == b.0) {
             let name = &rows[0].0;
             let shadow = facts.of_gate().shadow_table(name);
-            if shadow.is_some_and(|(_, shadow)| shadow != Shadow::Content) {
+            // A refused COMMIT leaves former keys, which a replay does not repeat.
+            if shadow.is_some_and(|(_, shadow)| shadow != Shadow::Content)
+                || names::same(name, names::FORMER_KEYS_TABLE)
+            {
                 continue;
             }
             let Some(table) = Table::named(connection, facts, name)? else {

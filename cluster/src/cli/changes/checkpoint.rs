@@ -5,8 +5,10 @@
 
 use std::fs::File;
 use std::io::ErrorKind;
+use std::ops::Not;
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use serde::{Deserialize, Serialize};
 use tidegate_access::files;
 use tidegate_engine::clock;
@@ -26,11 +28,31 @@ pub(super) struct Checkpoint {
     file: Option<(PathBuf, File)>,
 }
 
+#[derive(Args, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub(super) struct Form {
+    /// Include the values of each row, not only its rowid
+    #[arg(long)]
+    rows: bool,
+    /// Include the primary key of each row, also of a deleted one. Requires PRAGMA change_feed_keys = ON
+    #[arg(long)]
+    #[serde(default, skip_serializing_if = "Not::not")]
+    keys: bool,
+    /// Include generated columns in each row
+    #[arg(long, requires = "rows")]
+    #[serde(default, skip_serializing_if = "Not::not")]
+    generated: bool,
+    /// Send each DECIMAL as a string of its exact digits
+    #[arg(long)]
+    #[serde(default, skip_serializing_if = "Not::not")]
+    decimals: bool,
+}
+
 /// The contents of the position file.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 struct State {
     tables: Option<String>,
-    rows: bool,
+    #[serde(flatten)]
+    form: Form,
     /// Everything up to here was delivered.
     since: Option<String>,
     /// Events up to here may have been.
@@ -44,12 +66,12 @@ impl Checkpoint {
     pub(super) fn open(
         path: Option<PathBuf>,
         tables: Option<String>,
-        rows: bool,
+        form: Form,
         since: Option<String>,
     ) -> Result<Self, Failure> {
         let state = State {
             tables,
-            rows,
+            form,
             since,
             seen: None,
             sequence: None,
@@ -65,8 +87,8 @@ impl Checkpoint {
         };
         let lock = lock(&path)?;
         let kept = read(&path)?.unwrap_or_else(|| state.clone());
-        if (&kept.tables, kept.rows) != (&state.tables, state.rows) {
-            let why = "it was written for other --tables or --rows. Use the same, or remove the file to begin again";
+        if (&kept.tables, kept.form) != (&state.tables, state.form) {
+            let why = "it was written for other --tables or --rows, --keys, --generated or --decimals. Use the same, or remove the file to begin again";
             return Err(wrong(&path, why));
         }
         Ok(Self {
@@ -79,7 +101,17 @@ impl Checkpoint {
     /// The request that continues from here.
     pub(super) fn path(&self) -> String {
         let state = &self.state;
-        let mut path = format!("/v1/changes?rows={}", state.rows);
+        let mut path = format!("/v1/changes?rows={}", state.form.rows);
+        for (name, is_on) in [
+            ("keys", state.form.keys),
+            ("generated", state.form.generated),
+            ("decimals", state.form.decimals),
+        ] {
+            // Earlier releases reject these parameters.
+            if is_on {
+                path += &format!("&{name}=true");
+            }
+        }
         for (name, value) in [
             ("tables", &state.tables),
             ("since", &state.since),

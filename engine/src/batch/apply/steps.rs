@@ -67,12 +67,15 @@ pub(super) struct Counts {
     pub rows: u64,
     /// Rows that it names: those that were put, and those that are gone.
     keys: u64,
+    /// Those of `rows` that hold former keys. They belong to the log, and are not among `keys`.
+    former: u64,
 }
 
 impl Counts {
     /// True when it deletes more rows than it puts, or puts none, as a DROP.
     pub(super) fn is_deletion(&self) -> bool {
-        self.rows == 0 || self.keys > 2 * self.rows
+        let rows = self.rows.saturating_sub(self.former);
+        rows == 0 || self.keys > 2 * rows
     }
 }
 
@@ -109,6 +112,7 @@ impl<'c> Apply<'c> {
     pub(super) fn run(mut self, reader: &mut BatchReader<'_>) -> Result<Counts> {
         let mut last = Final::default();
         let (mut in_log, mut keys) = (true, 0);
+        let (mut is_former, mut former) = (false, 0);
         let batch = reader.spool();
         loop {
             let record = reader.read()?;
@@ -118,17 +122,21 @@ impl<'c> Apply<'c> {
             }
             match record {
                 Record::Item(item) => self.items.push(item),
-                Record::Table { name, columns } => self.begin_table(name, &columns)?,
+                Record::Table { name, columns } => {
+                    is_former = name == names::FORMER_KEYS_TABLE;
+                    self.begin_table(name, &columns)?;
+                }
                 Record::Row { rowid, values } => {
                     let puts = self.puts.as_mut().expect("a row follows its table");
                     puts.put(self.connection, rowid, &values)?;
+                    former += u64::from(is_former);
                 }
                 Record::Sequences(sequences) => last.sequences = Some(sequences),
                 Record::Pragmas(header) => last.header = Some(header),
                 Record::Triggers(triggers) => last.triggers = Some(triggers),
                 Record::End { rows } => {
                     self.end(last)?;
-                    return Ok(Counts { rows, keys });
+                    return Ok(Counts { rows, keys, former });
                 }
             }
         }
@@ -162,7 +170,9 @@ impl<'c> Apply<'c> {
         }
         let mut touched = 0;
         for (table, mut keys) in std::mem::take(&mut self.plan.deletes) {
-            touched += keys.len() as u64;
+            if table != names::FORMER_KEYS_TABLE {
+                touched += keys.len() as u64;
+            }
             if let Some(settled) = self.settled.get(&table) {
                 keys.retain(|key| settled.binary_search(key).is_err());
             }
