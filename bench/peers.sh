@@ -52,7 +52,7 @@ tidegate_figures() {
 }
 
 hiqlite_figures() {
-    "$target/hiqlite/x86_64-unknown-linux-gnu/release/hiqlite-lane" "$work/hiqlite-$round" "$seconds"
+    "$target/hiqlite/$(uname -m)-unknown-linux-gnu/release/hiqlite-lane" "$work/hiqlite-$round" "$seconds"
 }
 
 # Each run is a cluster of its own: that is how its benchmark works.

@@ -28,7 +28,8 @@ from harness.servers import PATIENT, Node
 from harness.waiting import wait_for
 
 DAEMON = os.environ["TIDEGATE_BIN"]
-CALLS = ("fsync", "fdatasync", "ftruncate", "rename", "unlinkat")
+# A pattern, because ARM64 has only renameat.
+CALLS = ("fsync", "fdatasync", "ftruncate", "/^rename", "unlinkat")
 # Neither ordered data nor a timer makes up for a missing sync.
 MOUNT = "loop,data=writeback,noauto_da_alloc,commit=600"
 WRITERS = 2
