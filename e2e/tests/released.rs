@@ -15,6 +15,8 @@ use tidegate_e2e::pair::READY_LIMIT;
 use tidegate_e2e::released::{FIRST, Release, SECOND, THIRD};
 use tidegate_e2e::{Node, NodeOptions};
 
+#[path = "released/feed_keys.rs"]
+mod feed_keys;
 #[path = "released/functions.rs"]
 mod functions;
 #[path = "released/keys.rs"]

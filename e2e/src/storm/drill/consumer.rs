@@ -20,12 +20,21 @@ pub(super) struct Consumer(Arc<Mutex<Copy>>);
 
 #[derive(Default)]
 struct Copy {
+    /// It keeps the first value of each primary key, and ignores rowids.
+    is_keyed: bool,
     keys: Keys,
     position: Option<String>,
     resets: Vec<String>,
 }
 
 impl Consumer {
+    /// One that subscribes with `keys=true`.
+    pub fn keyed() -> Self {
+        let this = Self::default();
+        this.lock().is_keyed = true;
+        this
+    }
+
     /// The table as of the last position.
     pub fn keys(&self) -> Keys {
         self.lock().keys.clone()
@@ -60,7 +69,14 @@ impl Consumer {
 
     async fn read(&self, http: &reqwest::Client, url: &str, table: &str) -> Result<()> {
         let since = self.lock().position.clone().unwrap_or("start".to_owned());
-        let request = http.get(format!("{url}/v1/changes?tables={table}&since={since}"));
+        let keys = if self.lock().is_keyed {
+            "&keys=true"
+        } else {
+            ""
+        };
+        let request = http.get(format!(
+            "{url}/v1/changes?tables={table}&since={since}{keys}"
+        ));
         let mut response = request.send().await?.error_for_status()?;
         let (mut text, mut unit) = (String::new(), Vec::new());
         while let Some(chunk) = response.chunk().await? {
@@ -87,10 +103,15 @@ impl Consumer {
                 let reset = format!("{event} from {:?} to {position}", copy.position);
                 copy.resets.push(reset);
             }
-            let rowid = || event["rowid"].as_i64().context("a rowid");
+            let id = if copy.is_keyed {
+                &event["key"][0]
+            } else {
+                &event["rowid"]
+            };
+            let id = || id.as_i64().context("a rowid or key");
             match event["type"].as_str() {
-                Some("put") => drop(copy.keys.insert(rowid()?)),
-                Some("gone") => drop(copy.keys.remove(&rowid()?)),
+                Some("put") => drop(copy.keys.insert(id()?)),
+                Some("gone") => drop(copy.keys.remove(&id()?)),
                 Some("schema" | "reset") => copy.keys.clear(),
                 _ => {}
             }
