@@ -188,12 +188,12 @@ async fn promote(State(admin): State<Arc<Admin>>, body: String) -> Response<Body
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Switchover {
-    to: String,
+    to: Option<String>,
     #[serde(default)]
     accept_loss: bool,
 }
 
-/// Has another node lead, without loss: `{"to": "n2"}`. In a managed cluster any member takes it,
+/// Has another node lead, without loss: `{"to": "n2"}`, or `{}`. In a managed cluster any member takes it,
 /// in a static one the primary. 409 when it was not done, with the reason.
 async fn switchover(State(admin): State<Arc<Admin>>, body: String) -> Response<Body> {
     let Switchover { to, accept_loss } = match serde_json::from_str(&body) {
@@ -205,9 +205,14 @@ async fn switchover(State(admin): State<Arc<Admin>>, body: String) -> Response<B
             );
         }
     };
-    match &admin.control {
-        Some(control) => moved(control.move_to(&to, accept_loss).await),
-        None => admin.order(AdminCommand::SwitchOver { to }).await,
+    match (&admin.control, to) {
+        (_, None) if accept_loss => told(StatusCode::BAD_REQUEST, "accept_loss needs `to`".into()),
+        (Some(control), Some(to)) => moved(control.move_to(&to, accept_loss).await),
+        (Some(control), None) => moved(control.move_to_any().await),
+        (None, to) => match to.map_or_else(|| orders::successor(&admin.status.borrow()), Ok) {
+            Ok(to) => admin.order(AdminCommand::SwitchOver { to }).await,
+            Err(why) => moved(Err(why)),
+        },
     }
 }
 
@@ -223,12 +228,23 @@ async fn demote(State(admin): State<Arc<Admin>>) -> Response<Body> {
     admin.order(AdminCommand::Demote).await
 }
 
-/// Makes this node unready while it goes on serving; `{"off": true}` ends that.
+/// Makes this node unready while it goes on serving; `{"off": true}` ends that. A managed primary also hands over.
 async fn drain(State(admin): State<Arc<Admin>>, body: String) -> Response<Body> {
-    match read_body::<Drain>(&body) {
-        Err(bad) => *bad,
-        Ok(Drain { off }) => admin.order(AdminCommand::Drain { off }).await,
+    let off = match read_body::<Drain>(&body) {
+        Err(bad) => return *bad,
+        Ok(drain) => drain.off,
+    };
+    let drained = admin.order(AdminCommand::Drain { off }).await;
+    if let Some(control) = &admin.control
+        && !off
+        && drained.status().is_success()
+        && let Some(handed) = control.step_aside().await
+    {
+        let text = handed.unwrap_or_else(|why| format!("It has not handed over: {why}"));
+        let node = admin.status.borrow().node.clone();
+        return moved(Ok(format!("{node} is drained, and still serves. {text}")));
     }
+    drained
 }
 
 /// The openings that this node has seen, and its epochs.

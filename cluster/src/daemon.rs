@@ -3,7 +3,8 @@
 //! Start: listeners are bound (a port in use is reported before anything is touched), the health
 //! listener answers, the engine opens and recovers, the node takes its role, clients are let in.
 //!
-//! Stop, within one budget: the node becomes unready and takes no new connections, requests finish,
+//! Stop, within one budget: the node becomes unready, hands over if it is a managed primary, and takes no new
+//! connections; requests finish,
 //! also forwarded ones, replicas catch up and are fed no more, streams are rolled back, the engine
 //! empties its log and closes, and the health listener goes last. A second signal exits at once; the
 //! database is safe then too, it only has to recover at the next start.
@@ -141,6 +142,7 @@ async fn serve(
     let control = node.control(charges, outset).await?;
     let (mut keeper, role) = node.role_keeper(charged, control.as_ref());
     if let Some(control) = &control {
+        control.prefer(extra);
         keeper.record_losses(control.loss_accepted());
         node.watch_recoveries(control);
     }
@@ -155,9 +157,8 @@ async fn serve(
         .open_databases(&role, control.as_deref(), extra)
         .await?;
     keeper.answer_for(databases.clone());
-    let services = node
-        .tunnels
-        .serve_peers(databases.clone(), service.routes());
+    let routes = service.routes_with(node.compact_in_turn(&databases));
+    let services = node.tunnels.serve_peers(databases.clone(), routes);
     let met = node.serve_peers(peer, databases.serve_peers(services));
     node.watch_peers(met);
     if !node.config.cluster.is_witness {

@@ -5,10 +5,12 @@
 //! | [`roles`] | entering and leaving a role; promotion, switchover and split brain detection |
 //! | [`orders`] | the admin commands that change a role |
 //! | [`named`] | what both need to know of named databases |
+//! | [`compaction`] | automatic compaction, for which the primary gives out turns |
 //! | [`control`] | managed clusters: membership, elections and leases, on Raft |
 //!
 //! Internal to Tidegate: programs use the paths that the crate `tidegate` re-exports.
 
+pub mod compaction;
 pub mod control;
 pub mod named;
 pub mod orders;

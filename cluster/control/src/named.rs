@@ -22,6 +22,9 @@ pub trait NamedDatabases: Send + Sync {
     /// False until `tidegate db enable`.
     fn is_enabled(&self) -> bool;
 
+    /// They pass their readiness check.
+    fn is_ready(&self) -> bool;
+
     /// From now on, writes of this epoch wait for these. Notes the heads that each new candidate must reach.
     fn wait_for(&self, epoch: u64, awaited: Awaited);
 

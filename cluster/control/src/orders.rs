@@ -3,6 +3,7 @@
 //! Who asks needs this page only. The keeper of the node's role carries orders out, one after the other.
 
 use serde_json::{Value, json};
+use tidegate_node::status::{NodeStatus, State};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::roles::promotion::{Accept, Loss};
@@ -23,6 +24,27 @@ pub async fn ask(keeper: &mpsc::Sender<Asked>, order: AdminCommand) -> Result<To
         .try_send(Asked { order, answer })
         .map_err(|_| "other admin commands are waiting, or this node is stopping; try again")?;
     answered.await.map_err(|_| "this node is stopping")
+}
+
+/// The target of a static primary's switchover that names none: the farthest replica that is ready and not drained.
+pub fn successor(status: &NodeStatus) -> Result<String, String> {
+    let says_ready = |name: &String| {
+        status.peers.iter().any(|peer| {
+            peer.node.as_ref() == Some(name) && peer.state.as_deref() == Some(State::Ready.as_str())
+        })
+    };
+    let ready = status
+        .replicas
+        .iter()
+        .filter(|it| it.ready && says_ready(&it.node));
+    let farthest = ready.max_by_key(|it| it.applied_seq);
+    farthest.map(|it| it.node.clone()).ok_or_else(|| {
+        let hint = "send the command to the primary, or name a node with --to";
+        format!(
+            "{} has no ready replica among its peers: {hint}",
+            status.node
+        )
+    })
 }
 
 /// What may be ordered.

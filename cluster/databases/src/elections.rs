@@ -19,6 +19,10 @@ use crate::name::Id;
 const STATIC_PERIOD: Duration = Duration::from_millis(250);
 
 impl NamedDatabases for Databases {
+    fn is_ready(&self) -> bool {
+        !matches!(self.readiness(), Some(Err(_)))
+    }
+
     fn is_enabled(&self) -> bool {
         Self::is_enabled(self)
     }

@@ -15,7 +15,7 @@
 //! | `chores`, `upkeep` | a replica's queue of databases to copy and verify; roles and clean-up |
 //! | `archiving`, `archive_book`, [`archived`] | writing the archives; how far they are; restoring them offline |
 //! | `copies`, `importing`, `uploads`, `on_demand` | forks, restores, imports and backups in a running cluster |
-//! | `elections`, [`report`] | answers for the control plane, and for operators |
+//! | `elections`, `compacting`, [`report`] | answers for the control plane, and for operators |
 //! | [`shards`] | several clusters behind one set of names, and moves between them |
 //! | `inspecting` | the checks and repairs that operators ask for |
 //! | [`standing`], [`tally`], [`load`] | the replicas' states and lags; counters and rates that outlast an opening |
@@ -28,6 +28,7 @@ mod archiving;
 pub mod catalog;
 mod cataloging;
 mod chores;
+mod compacting;
 mod copies;
 mod database;
 mod databases;

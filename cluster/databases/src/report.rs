@@ -226,6 +226,12 @@ impl Databases {
         }
     }
 
+    /// On a replica: [`Self::readiness`] as of the last word of its primary.
+    pub fn readiness_when_heard(&self) -> Option<Result<String, String>> {
+        let heard = self.host.ledger().upstream.heard;
+        heard.map(|at| self.judge(at))
+    }
+
     fn judge(&self, now: Instant) -> Result<String, String> {
         let term = self.host.term();
         let (view, mut ledger) = (self.host.view.borrow(), self.host.ledger());

@@ -30,7 +30,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::eager::eagerly;
 use super::error::WireError;
-use super::reply::error_reply;
+use super::reply::{Continued, error_reply};
 use super::results::Watched;
 use super::seats::Seat;
 use super::shares::Share;
@@ -405,10 +405,19 @@ where
         used.store(true, Ordering::Relaxed);
         let (request, unread) = Unread::lend(request);
         let answer = routes.answer(request, &place);
+        let is_drained = routes
+            .frontend
+            .as_ref()
+            .is_some_and(|it| it.status.borrow().draining);
         let endless = endless.clone();
         endless.store(false, Ordering::Relaxed);
         async move {
-            let Ok(reply) = answer.await;
+            let Ok(mut reply) = answer.await;
+            // The client moves now. At the stop, its next request could cross the closing of the connection.
+            if is_drained && reply.extensions().get::<Continued>().is_none() {
+                let said = reply.headers_mut().entry(header::CONNECTION);
+                said.or_insert(HeaderValue::from_static("close"));
+            }
             if reply.extensions().get::<Endless>().is_some() {
                 endless.store(true, Ordering::Relaxed);
             }

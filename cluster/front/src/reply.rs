@@ -38,3 +38,7 @@ pub fn error_reply(error: &WireError) -> Response<Body> {
     }
     response
 }
+
+/// Marks a response whose client must come back to this node, so that a drain leaves its connection open.
+#[derive(Clone, Copy)]
+pub(crate) struct Continued;

@@ -69,7 +69,7 @@ fn with_reachable(status: &Value) -> Value {
     control
 }
 
-/// Who is down, why there is no primary, and what an operator has turned off. Empty in a static cluster.
+/// Who is down, why there is no primary, and what an operator has set. Empty in a static cluster.
 pub(super) fn outages(status: &Value) -> Vec<String> {
     let control = with_reachable(status);
     let asked = status["node"].as_str().unwrap_or("this node");
@@ -86,6 +86,14 @@ pub(super) fn outages(status: &Value) -> Vec<String> {
     }
     let mut lines = unreachable(&control, asked);
     lines.extend(control["unreachable"].as_str().map(str::to_owned));
+    let members = control["members"].as_array().into_iter().flatten();
+    let priorities: Vec<_> = members
+        .filter(|it| it["priority"].as_u64() > Some(0))
+        .filter_map(|it| Some(format!("{}={}", it["node"].as_str()?, it["priority"])))
+        .collect();
+    if !priorities.is_empty() {
+        lines.push(format!("priorities: {}", priorities.join(", ")));
+    }
     if let Some(why) = control["no_primary"].as_str() {
         lines.push(format!("no primary: {why}"));
     } else if control["failover_paused"] == true {

@@ -38,9 +38,9 @@ pub struct PromoteArgs {
 pub struct SwitchoverArgs {
     #[command(flatten)]
     address: Address,
-    /// Name of the node that becomes the primary
+    /// Name of the node that becomes the primary; by default the best replica
     #[arg(long, value_name = "NODE")]
-    to: String,
+    to: Option<String>,
 }
 
 /// Which node, and whether it begins or ends.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use tidegate_control::compaction::Compactor;
+use tidegate_control::compaction::turns::Turns;
 use tidegate_databases::{Databases, Parts};
 
 use super::{Error, Node};
@@ -10,6 +12,25 @@ use crate::control::Control;
 use crate::roles::RoleHandle;
 
 impl Node {
+    /// Starts automatic compaction, if it is on. A primary gives out turns in either case.
+    pub(super) fn compact_in_turn(&self, databases: &Arc<Databases>) -> Arc<Turns> {
+        let turns = Arc::new(Turns::new(self.status.subscribe()));
+        if let Some(config) = databases.parts().extra.compaction {
+            let compactor = Compactor {
+                config,
+                databases: databases.clone(),
+                engine: self.slot.clone(),
+                status: self.status.subscribe(),
+                primary: databases.parts().primary.clone(),
+                links: self.links.clone(),
+                turns: turns.clone(),
+            };
+            let compacting = compactor.run(self.tasks.stopping());
+            self.tasks.spawn("automatic compaction", compacting);
+        }
+        turns
+    }
+
     /// Before the node has a role, and before it answers its peers.
     pub(super) async fn open_databases(
         &self,

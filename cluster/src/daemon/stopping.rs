@@ -30,7 +30,7 @@ impl Node {
             }
             Err(error) => tracing::error!(%error, "stopping"),
         }
-        let mut stop = std::pin::pin!(self.stop());
+        let mut stop = std::pin::pin!(self.stop(matches!(outcome, Ok(Ended::BySignal))));
         loop {
             tokio::select! {
                 () = &mut stop => return outcome,
@@ -46,7 +46,7 @@ impl Node {
     }
 
     /// Takes the parts apart. What is not done in time is dropped; the next start recovers.
-    async fn stop(&self) {
+    async fn stop(&self, hands_over: bool) {
         let deadline = Instant::now() + self.config.node.shutdown_budget;
         let left = || deadline.saturating_duration_since(Instant::now());
         self.status.send_modify(|status| {
@@ -54,6 +54,14 @@ impl Node {
             status.state = State::Draining;
             status.detail = "shutting down".to_owned();
         });
+        if let Some(control) = self.members.0.get().filter(|_| hands_over) {
+            match timeout(left() / 4, control.step_aside()).await {
+                Ok(None) => {}
+                Ok(Some(Ok(text))) => tracing::info!("handed over: {text}"),
+                Ok(Some(Err(why))) => tracing::warn!("stopping without a switchover: {why}"),
+                Err(_) => tracing::warn!("stopping before the switchover has ended"),
+            }
+        }
         if self
             .slot
             .get()

@@ -6,11 +6,15 @@ use serde_json::Value;
 
 use crate::control::Control;
 
-/// A request extension of the routes that serve `/status`. Empty in a static cluster, and while the node starts.
+/// A request extension of the routes of probes and `/status`. Empty in a static cluster, and while the node starts.
 #[derive(Clone, Default)]
 pub(crate) struct MemberDetails(pub(crate) Arc<OnceLock<Arc<Control>>>);
 
 impl MemberDetails {
+    pub(super) fn unreached(&self) -> Option<String> {
+        self.0.get()?.require_reached().err()
+    }
+
     pub(super) fn add_to(&self, control: &mut Value) {
         if let Some(details) = self.0.get() {
             details.add_to_status(control);

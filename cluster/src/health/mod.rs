@@ -232,7 +232,7 @@ impl View {
         status
     }
 
-    fn checks(&self, query: &Query) -> Result<Vec<Check>, Rejection> {
+    fn checks(&self, query: &Query, extensions: &Extensions) -> Result<Vec<Check>, Rejection> {
         let status = self.default_status();
         let mut checks = self.health.checks(&status);
         let disk = checks.iter_mut().find(|check| check.name == "disk");
@@ -247,6 +247,18 @@ impl View {
             let check = checks.iter_mut().find(|check| check.name == name);
             if let Some(Ok(detail)) = check.map(|check| &mut check.outcome) {
                 *detail = format!("warning: {warning}");
+            }
+        }
+        if query.has("service") {
+            if readiness::excuse_absent_primary(&mut checks, &status, Instant::now())
+                && let Some(all) = self.health.metrics.databases()
+                && let Some(outcome) = all.readiness_when_heard()
+            {
+                let name = readiness::DATABASES_CHECK;
+                replace(&mut checks, Check { name, outcome });
+            }
+            if let Some(why) = extensions.get().and_then(MemberDetails::unreached) {
+                replace(&mut checks, failed("role", why));
             }
         }
         if let Some(bound) = query.lag_bound("maxlag")? {
@@ -349,16 +361,21 @@ async fn livez(State(view): Shared, uri: Uri) -> Response<Body> {
     answer(&[check], "livez", Query::of(&uri).has("verbose"))
 }
 
-async fn readyz(State(mut view): Shared, uri: Uri) -> Answer {
+async fn readyz(State(mut view): Shared, uri: Uri, extensions: Extensions) -> Answer {
     // Balancers ask it, on the clients' port too, and say not who they are.
     view.tells_keys &= view.health.guards.desk.is_none();
     let query = Query::of(&uri);
-    let checks = view.checks(&query)?;
+    let checks = view.checks(&query, &extensions)?;
     Ok(answer(&checks, "readyz", query.has("verbose")))
 }
 
-async fn readyz_one(State(view): Shared, Path(name): Path<String>, uri: Uri) -> Answer {
-    let checks = view.checks(&Query::of(&uri))?;
+async fn readyz_one(
+    State(view): Shared,
+    Path(name): Path<String>,
+    uri: Uri,
+    extensions: Extensions,
+) -> Answer {
+    let checks = view.checks(&Query::of(&uri), &extensions)?;
     match checks.into_iter().find(|check| check.name == name) {
         // Asked for by name, an alarm is as good a reason as any.
         Some(check) => {
@@ -388,16 +405,16 @@ async fn startupz(State(view): Shared, uri: Uri) -> Response<Body> {
     answer(&[check], "startupz", Query::of(&uri).has("verbose"))
 }
 
-async fn primary(State(view): Shared, uri: Uri) -> Answer {
-    role_answer(&view, &Query::of(&uri), Role::Primary)
+async fn primary(State(view): Shared, uri: Uri, extensions: Extensions) -> Answer {
+    role_answer(&view, &Query::of(&uri), Role::Primary, &extensions)
 }
 
-async fn replica(State(view): Shared, uri: Uri) -> Answer {
-    role_answer(&view, &Query::of(&uri), Role::Replica)
+async fn replica(State(view): Shared, uri: Uri, extensions: Extensions) -> Answer {
+    role_answer(&view, &Query::of(&uri), Role::Replica, &extensions)
 }
 
-fn role_answer(view: &View, query: &Query, role: Role) -> Answer {
-    let mut checks = view.checks(query)?;
+fn role_answer(view: &View, query: &Query, role: Role, extensions: &Extensions) -> Answer {
+    let mut checks = view.checks(query, extensions)?;
     let status = view.status();
     if status.role != role {
         replace(

@@ -98,7 +98,9 @@ async function drain(app, member) {
     left.length === 0 &&
       callout("bad", "No other node is ready", h("p", null, "A load balancer will have nowhere to send clients.")),
     role === "primary" &&
-      callout("warn", `${name} stays the primary`, h("p", null, "Switch over first if you mean to stop it.")),
+      (member.report?.status.control
+        ? callout("warn", `${name} hands over`, h("p", null, "If a replica can take over, writes pause briefly."))
+        : callout("warn", `${name} stays the primary`, h("p", null, "Switch over first if you mean to stop it."))),
   ];
   if (await ask(`Drain ${name}?`, body, "Drain")) await command(app, "The drain failed", name, "drain", { off: false });
 }

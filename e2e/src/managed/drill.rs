@@ -205,8 +205,10 @@ impl Stage {
         let leader = self.cluster.primary().await?;
         scenario::all_equal(&self.cluster.nodes[leader]).await?;
         let epochs = self.cluster.check_history().await?;
-        for node in &mut self.cluster.nodes {
-            node.stop_in_order()?;
+        // The primary is last, or it would hand over and begin another epoch.
+        let others = (0..self.cluster.nodes.len()).filter(|node| *node != leader);
+        for node in others.chain([leader]) {
+            self.cluster.nodes[node].stop_in_order()?;
         }
         let with_rows = &self.cluster.nodes[..self.cluster.with_rows];
         if let Some(losses) = &self.losses {

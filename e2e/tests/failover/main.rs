@@ -1,6 +1,7 @@
 //! Which node is the primary: promotion, automatic failover and forwarded writes.
 
 mod forward;
+mod maintenance;
 mod managed;
 mod reach;
 mod recovery;

@@ -21,6 +21,7 @@ use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
+use super::preference::Candidacy;
 use super::quorum::{MemberId, Quorum};
 use super::state::{Grant, Holders, State};
 
@@ -94,6 +95,14 @@ impl Ballot {
 
     /// Who leads next, or what is missing.
     pub fn choose(&self) -> Result<Choice, String> {
+        self.choose_by(&BTreeMap::new())
+    }
+
+    /// The same, where these decide among the members that are equally far.
+    pub(super) fn choose_by(
+        &self,
+        candidacies: &BTreeMap<MemberId, Candidacy>,
+    ) -> Result<Choice, String> {
         if !self.is_promised() {
             return Err(format!(
                 "no majority answers: only {} did",
@@ -118,7 +127,7 @@ impl Ballot {
             .filter(|(_, holding)| extent(holding) == farthest)
             .map(|(member, _)| *member)
             .collect();
-        let primary = self.prefer(&level);
+        let primary = self.prefer(&level, candidacies);
         let (asked, goes_on) = (able[&primary].ack, able[&primary].goes_on);
         let stays = self.state.primary == Some(primary);
         let (there, in_sync) = match self.company.as_ref().filter(|_| stays) {
@@ -211,11 +220,19 @@ impl Ballot {
         Ok(able)
     }
 
-    /// The one that is wanted, else the old primary, else the first by name.
-    fn prefer(&self, level: &BTreeSet<MemberId>) -> MemberId {
+    /// The one that is wanted, else the old primary, else the first by rank and name.
+    fn prefer(
+        &self,
+        level: &BTreeSet<MemberId>,
+        candidacies: &BTreeMap<MemberId, Candidacy>,
+    ) -> MemberId {
+        let rank = |member: &MemberId| Reverse(candidacies.get(member).map(Candidacy::rank));
         let is_level = |member: &MemberId| level.contains(member);
         let by_name = || {
-            let mut names: Vec<_> = level.iter().map(|m| (self.candidates.get(m), *m)).collect();
+            let mut names: Vec<_> = level
+                .iter()
+                .map(|m| ((rank(m), self.candidates.get(m)), *m))
+                .collect();
             names.sort_unstable();
             names[0].1
         };

@@ -186,12 +186,8 @@ impl Control {
 
     /// Says so if the last probes have reached no majority.
     pub(super) fn lost_quorum(&self) -> Option<String> {
-        let probes = self.probes.borrow().clone();
-        let answers = probes
-            .into_iter()
-            .filter_map(|(id, looked)| Some((id, looked?)));
         self.outranked()
-            .or_else(|| self.missing_quorum(&answers.collect()))
+            .or_else(|| self.missing_quorum(&self.last_answers()))
     }
 
     pub(super) fn missing_quorum(&self, looked: &BTreeMap<MemberId, Looked>) -> Option<String> {

@@ -330,7 +330,7 @@ impl Coordinator {
         let patience = self.control.terms.hold() * 2;
         let deadline = Instant::now() + patience;
         let (accepts_loss, mut recovers_in) = (ballot.accepts_loss, None);
-        let mut extents = BTreeMap::new();
+        let (mut extents, mut candidacies) = (BTreeMap::new(), BTreeMap::new());
         let seal = WordCall::Seal {
             epoch,
             accepts_loss,
@@ -341,10 +341,12 @@ impl Coordinator {
         let (mut own_is_over, mut others_are_over, mut possible_since) = (false, false, None);
         loop {
             let is_over = own_is_over && others_are_over;
-            let choice = ballot.choose().and_then(|choice| match only {
-                Some(only) if only != choice.grant.primary => Err(paused(members, only)),
-                _ => Ok(choice),
-            });
+            let choice = ballot
+                .choose_by(&candidacies)
+                .and_then(|choice| match only {
+                    Some(only) if only != choice.grant.primary => Err(paused(members, only)),
+                    _ => Ok(choice),
+                });
             let wait_until = match &choice {
                 Ok(choice) if is_over || ballot.is_complete() => due(choice, None),
                 Ok(choice) => {
@@ -367,7 +369,7 @@ impl Coordinator {
                 self.note_reach(&ballot, recovers_in)?;
                 let grant = self
                     .control
-                    .with_all_databases(&ballot, members, choice?.grant, &extents)
+                    .with_all_databases(&ballot, members, choice?.grant, &extents, &candidacies)
                     .await?;
                 return match only {
                     Some(only) if only != grant.primary => Err(paused(members, only)),
@@ -381,6 +383,7 @@ impl Coordinator {
                         Ok(own) => {
                             recovers_in = recovers_in.max(own.recovers_in);
                             extents.extend(own.extent.map(|it| (self.control.id, it)));
+                            candidacies.insert(self.control.id, own.candidacy);
                             note(&mut ballot, self.control.id, own);
                         }
                         // The others may be enough.
@@ -392,6 +395,7 @@ impl Coordinator {
                         self.highest = self.highest.max(answer.promised);
                         recovers_in = recovers_in.max(answer.recovers_in);
                         extents.extend(answer.extent.map(|it| (member, it)));
+                        candidacies.insert(member, answer.candidacy);
                         note(&mut ballot, member, answer);
                     }
                     None => others_are_over = true,

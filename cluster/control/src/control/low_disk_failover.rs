@@ -11,7 +11,7 @@ use super::quorum::MemberId;
 use super::state::State;
 
 /// Another member must have more disk space than is just enough, or the two take turns.
-const ENOUGH: u64 = 2 * DISK_FREE_MIN;
+pub(super) const ENOUGH: u64 = 2 * DISK_FREE_MIN;
 
 /// The one with the most free space of those in sync, if the primary has none. `free` is in bytes; who is not
 /// in it has not said.

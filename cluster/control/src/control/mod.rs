@@ -19,7 +19,7 @@
 //! chosen: see [`ballot`] and [`in_sync`].
 //!
 //! Pure: `quorum`, `state`, `lease`, `ballot`, `in_sync`, `ack_quorum`, `low_disk_failover`, `founding`, `membership`,
-//! `reach`, `full_set`.
+//! `reach`, `full_set`, `preference`.
 //! They take the time and what was heard, and give back decisions; the rest asks, stores and obeys.
 
 pub mod ack_quorum;
@@ -43,15 +43,18 @@ pub mod membership;
 mod named_election;
 mod network;
 mod operator;
+mod preference;
 mod probes;
 pub mod quorum;
 mod reach;
 pub mod recovery;
 mod replica;
 mod reporting;
+mod returning;
 pub mod service;
 pub mod state;
 mod store;
+mod succession;
 mod tenure;
 mod voter;
 pub(crate) mod wire;
@@ -64,6 +67,7 @@ pub use assignment as charge;
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::atomic::AtomicU16;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -167,6 +171,11 @@ pub struct Control {
     loss_accepted: watch::Sender<u64>,
     /// On the coordinator: why its last attempt to replace a missing primary failed.
     no_primary: watch::Sender<Option<String>>,
+    /// A committed epoch and its primary, from the answer to a probe.
+    heard: watch::Sender<Option<(u64, MemberId)>>,
+    callers: Mutex<returning::Callers>,
+    priority: AtomicU16,
+    started_ms: i64,
     named: OnceLock<Arc<dyn NamedDatabases>>,
     parts: Parts,
 }
@@ -270,6 +279,10 @@ impl Control {
             leaving: tokio::sync::Mutex::default(),
             loss_accepted: watch::Sender::new(0),
             no_primary: watch::Sender::new(None),
+            heard: watch::Sender::new(None),
+            callers: Mutex::default(),
+            priority: AtomicU16::new(0),
+            started_ms: tidegate_engine::clock::now_ms(),
             named: OnceLock::new(),
             parts,
         });

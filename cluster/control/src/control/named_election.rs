@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::ballot::Ballot;
+use super::preference::Candidacy;
 use super::quorum::MemberId;
 use super::state::Grant;
 use super::{Control, Members};
@@ -20,6 +21,7 @@ impl Control {
         members: &Members,
         grant: Grant,
         extents: &BTreeMap<MemberId, Extent>,
+        candidacies: &BTreeMap<MemberId, Candidacy>,
     ) -> Result<Grant, String> {
         let Some(named) = self.named.get().filter(|_| !extents.is_empty()) else {
             return Ok(grant);
@@ -30,6 +32,7 @@ impl Control {
                     ballot.wanted == Some(*id),
                     extents.get(id),
                     *id == grant.primary,
+                    candidacies.get(id).map(Candidacy::rank),
                 )
             };
             let primary = grant

@@ -33,6 +33,7 @@ impl Control {
                 let members = self.records().into_keys();
                 let mut looked = self.probe().await;
                 self.note_removal(&looked);
+                self.note_primary(&looked);
                 if let Some(epoch) = looked
                     .values()
                     .filter_map(|looked| looked.outranked_by)
@@ -97,6 +98,15 @@ impl Control {
             }
             None
         }
+    }
+
+    /// The members that answered the last probe.
+    pub(super) fn last_answers(&self) -> BTreeMap<MemberId, Looked> {
+        let probes = self.probes.borrow().clone();
+        probes
+            .into_iter()
+            .filter_map(|(id, looked)| Some((id, looked?)))
+            .collect()
     }
 
     /// The members that the last probe did not reach.
@@ -206,9 +216,13 @@ impl Control {
                 .iter()
                 .filter(|(_, r)| member["node"] == r.member.name);
             let never_primary = named.clone().any(|(_, record)| record.never_primary);
+            let priority = named
+                .clone()
+                .find_map(|(id, _)| Some(probes.get(id)?.as_ref()?.candidacy?.priority));
             let answers = named.filter_map(|(id, _)| probes.get(id).map(Option::is_some));
             member["reachable"] = json!(answers.max());
             member["never_primary"] = json!(never_primary);
+            member["priority"] = json!(priority);
         }
         let mut answers = probes.values().flatten();
         control["no_primary"] = json!(answers.find_map(|looked| looked.no_primary.as_ref()));

@@ -30,7 +30,7 @@ impl Control {
         let Ok(members) = self.members().await else {
             return;
         };
-        let (agreed, is_removed) = (self.agreed(), *self.removed.borrow());
+        let (agreed, is_removed) = (self.latest(), *self.removed.borrow());
         let leader = self.raft.metrics().borrow().current_leader;
         let leader = leader.filter(|leader| *leader != self.id || self.coordinates());
         let named = |id| members.all.get(&id).map(|member| member.name.clone());

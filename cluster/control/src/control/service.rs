@@ -1,7 +1,7 @@
 //! What other nodes may ask of this one.
 //!
-//! Served on the peer address beside replication. A node of a static cluster answers too: one
-//! question, to lead in the place of a primary that steps down for it.
+//! Served on the peer address beside replication. A node of a static cluster answers too: whether
+//! it leads in the place of a primary that steps down for it, and whose turn it is to compact.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use tidegate_proto::peer::v1::control_server::{Control as Served, ControlServer}
 use tidegate_replica::source::caller::Caller;
 use tokio::sync::{mpsc, oneshot};
 use tonic::service::Routes;
+use tonic::service::interceptor::InterceptedService;
 use tonic::{Request, Response, Status};
 
 use super::assignment::Assignment;
@@ -27,6 +28,7 @@ use super::wire::{
     Word, WordCall,
 };
 use super::{Control, MOVE_MAX, Wish};
+use crate::compaction::turns::Turns;
 use crate::orders::{self, AdminCommand, Asked, Outcome};
 
 /// See the module's head.
@@ -43,10 +45,22 @@ type Reply = Result<Response<pb::ControlMessage>, Status>;
 impl Service {
     /// What is served on the peer address.
     pub fn routes(self) -> Routes {
-        let server = ControlServer::new(self)
+        Routes::new(self.server())
+    }
+
+    /// The same on a node that gives out turns to compact.
+    pub fn routes_with(self, turns: Arc<Turns>) -> Routes {
+        let add = move |mut request: Request<()>| {
+            request.extensions_mut().insert(turns.clone());
+            Ok::<_, Status>(request)
+        };
+        Routes::new(InterceptedService::new(self.server(), add))
+    }
+
+    fn server(self) -> ControlServer<Self> {
+        ControlServer::new(self)
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
-            .max_encoding_message_size(MESSAGE_BYTES_MAX);
-        Routes::new(server)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX)
     }
 
     fn control(&self) -> Result<&Arc<Control>, Status> {
@@ -107,6 +121,7 @@ impl Served for Service {
     }
 
     async fn lease(&self, request: Request<pb::ControlMessage>) -> Reply {
+        let name = request.get_ref().node.clone();
         let (caller, Word { to, call }) = hear(request)?;
         let control = match call {
             WordCall::Look { .. } => self.addressed(to)?,
@@ -132,6 +147,7 @@ impl Served for Service {
                     }
                     control.note_cut_off(member);
                 }
+                control.note_caller(name);
                 encode(&control.looked(epoch))
             }
             WordCall::Seal {
@@ -145,9 +161,13 @@ impl Served for Service {
     }
 
     async fn ask(&self, request: Request<pb::ControlMessage>) -> Reply {
+        let turns = request.extensions().get::<Arc<Turns>>().cloned();
         let (caller, question) = hear(request)?;
         if let Some(speaker) = speaker_of(&question) {
             caller.check(speaker)?;
+        }
+        if let Question::Turn { node, need } = question {
+            return encode(&turns.is_some_and(|it| it.ask(&node, need)));
         }
         if let Question::TakeOver { from, seq } = question {
             return encode(&self.take_over(from, seq).await);
@@ -188,7 +208,9 @@ impl Served for Service {
             }
             Question::HandOver { to } => encode(&control.hand_over(to).await),
             Question::Lead { epoch } => encode(&control.wait_to_lead(epoch).await),
-            Question::TakeOver { .. } => Err(Status::internal("answered above")),
+            Question::TakeOver { .. } | Question::Turn { .. } => {
+                Err(Status::internal("answered above"))
+            }
         }
     }
 }
@@ -209,6 +231,7 @@ fn speaker_of(question: &Question) -> Option<&str> {
         Question::Meet { name } => Some(name),
         Question::Admit(newcomer) => Some(&newcomer.name),
         Question::TakeOver { from, .. } => Some(from),
+        Question::Turn { node, .. } => Some(node),
         _ => None,
     }
 }
@@ -235,7 +258,10 @@ impl Control {
         let silence = self.local_voter.silence(epoch);
         let disk = self.parts.status.borrow().disk;
         let no_primary = self.no_primary.borrow().clone();
+        let (agreed, candidacy) = (self.agreed(), self.candidacy());
         Looked {
+            primary: agreed.primary.map(|id| (agreed.epoch, id)),
+            candidacy: Some(candidacy),
             level: LEVEL,
             lease: self.terms.lease,
             members: self.committed_list(),
@@ -291,6 +317,7 @@ impl Control {
             }
         }
         Ok(SealedWord {
+            candidacy: self.candidacy(),
             extent: self.named().map(|it| it.extent()),
             recovers_in: self.outset.first_epoch.filter(|_| self.agreed().epoch == 0),
             promised: promised.epoch,

@@ -48,16 +48,19 @@ pub(super) async fn obey(control: Arc<Control>, stop: CancellationToken) -> Resu
     let mut state = control.state.clone();
     let mut removed = control.removed.subscribe();
     let mut moved = control.addresses.changes();
+    let mut heard = control.heard.subscribe();
     let mut done = (0, None, false);
     loop {
-        let agreed = state.borrow_and_update().clone();
+        heard.mark_unchanged();
+        let agreed = control.latest();
         let is_removed = *removed.borrow_and_update();
         let duty = (agreed.epoch, agreed.primary, is_removed);
-        let other = |state: &State| (state.epoch, state.primary, is_removed) != duty;
+        let other = |state: &State| state.epoch > agreed.epoch;
         let moved_on = async { state.wait_for(other).await.is_ok() };
         tokio::select! {
             () = control.obey_once(&agreed, is_removed), if duty != done => done = duty,
             _ = removed.changed() => {}
+            _ = heard.changed() => {}
             // The primary may be found at another address.
             _ = moved.changed(), if agreed.primary != Some(control.id) => done = (0, None, is_removed),
             is_open = moved_on => if !is_open { stop.cancelled().await },

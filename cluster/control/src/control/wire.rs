@@ -9,11 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::ballot::Holding;
 use super::founding::{Introduction, Member};
 use super::membership::{Change, Record, Running};
+use super::preference::Candidacy;
 use super::quorum::MemberId;
 use super::recovery::Intention;
 use super::state::Command;
 use super::store::Types;
 use super::voter::Listed;
+use crate::compaction::turns::Need;
 
 /// Of the consensus. A node that is not `to` refuses: an address may have a new tenant.
 #[derive(Serialize, Deserialize)]
@@ -101,6 +103,12 @@ pub struct Looked {
     /// The epoch of a recovery that has left this Raft group behind.
     #[serde(default)]
     pub outranked_by: Option<u64>,
+    /// The latest epoch that it knows to be committed, and its primary.
+    #[serde(default)]
+    pub primary: Option<(u64, MemberId)>,
+    /// How well it would do as the primary.
+    #[serde(default)]
+    pub candidacy: Option<Candidacy>,
 }
 
 impl Looked {
@@ -188,6 +196,9 @@ pub struct SealedWord {
     /// Of its named databases, if it has any.
     #[serde(default)]
     pub extent: Option<crate::named::Extent>,
+    /// How well it would do as the primary.
+    #[serde(default)]
+    pub candidacy: Candidacy,
 }
 
 /// Everything else.
@@ -227,6 +238,13 @@ pub enum Question {
     Survey,
     /// Leave the Raft group, and form a new one with these nodes.
     Recover(Intention),
+    /// In either mode, for the primary. Answered with whether the node may compact.
+    Turn {
+        /// Who asks.
+        node: String,
+        /// What for.
+        need: Need,
+    },
     /// In static mode: the primary has stepped down for this node, which shall lead.
     TakeOver {
         /// Who has.

@@ -21,6 +21,8 @@ use tidegate_node::status::Role;
 /// From the first refusal on, statements wait for so long.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 const AGAIN_AFTER: Duration = Duration::from_millis(25);
+/// Statements that were waiting have been served, if none is refused for so long.
+const SERVED_AFTER: Duration = Duration::from_secs(1);
 /// Values are copied for each try. A statement with more has one try.
 const PARAMS_BYTES_MAX: usize = 1 << 20;
 
@@ -35,9 +37,17 @@ pub(super) struct Gap {
 impl Gap {
     /// With one more, or the gap that begins with it.
     fn noting(before: Option<Self>, epoch: u64, last: Instant) -> Self {
-        let same = before.filter(|gap| gap.epoch == epoch && last - gap.last < WAIT_MAX);
+        let same = before.filter(|gap| gap.epoch == epoch && last - gap.last < gap.ends_after());
         let began = same.map_or(last, |gap| gap.began);
         Self { epoch, began, last }
+    }
+
+    /// The time without a refusal that ends it. The switchovers that begin and end a short epoch are two gaps.
+    fn ends_after(&self) -> Duration {
+        match self.last - self.began < WAIT_MAX {
+            true => SERVED_AFTER,
+            false => WAIT_MAX,
+        }
     }
 }
 
@@ -202,9 +212,16 @@ mod tests {
     #[test]
     fn a_gap_lasts_while_refusals_of_its_epoch_keep_coming() {
         let (start, mut gap) = (Instant::now(), None);
-        for (epoch, second, began) in [(1, 0, 0), (1, 4, 0), (1, 8, 0), (2, 9, 9), (2, 14, 14)] {
-            let noted = Gap::noting(gap, epoch, start + Duration::from_secs(second));
-            assert_eq!((noted.began - start).as_secs(), began, "at {second}");
+        let waiting = (0..=10).map(|step| (1, step * 500, 0));
+        let later = [
+            (1, 9_000, 0),
+            (1, 14_500, 14),
+            (2, 15_000, 15),
+            (2, 18_000, 18),
+        ];
+        for (epoch, ms, began) in waiting.chain(later) {
+            let noted = Gap::noting(gap, epoch, start + Duration::from_millis(ms));
+            assert_eq!((noted.began - start).as_secs(), began, "at {ms}");
             gap = Some(noted);
         }
     }

@@ -13,7 +13,7 @@ use tidegate_access::enforcement::Enforcement;
 use tidegate_access::tls::ClientTlsFiles;
 use tidegate_access::tls::material::Files;
 
-pub use extra::{DatabasesConfig, Extra, Transactions};
+pub use extra::{CompactionConfig, DatabasesConfig, Extra, Transactions};
 pub use tidegate_engine::store::Synchronous;
 
 use super::Problems;

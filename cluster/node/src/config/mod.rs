@@ -23,9 +23,9 @@ pub mod units;
 
 pub use flags::ConfigFlags;
 pub use high::{
-    BackupConfig, ClusterConfig, Config, DatabasesConfig, Extra, HttpConfig, ListenConfig,
-    LogConfig, LogFormat, Mode, MysqlConfig, NodeConfig, RoleSetting, SqlConfig, Synchronous,
-    Transactions,
+    BackupConfig, ClusterConfig, CompactionConfig, Config, DatabasesConfig, Extra, HttpConfig,
+    ListenConfig, LogConfig, LogFormat, Mode, MysqlConfig, NodeConfig, RoleSetting, SqlConfig,
+    Synchronous, Transactions,
 };
 pub use keys::{KEYS, Key, Kind, Scope};
 pub use low::{Low, Origin, Typed};

@@ -22,6 +22,7 @@ use tidegate_engine::SlotState;
 use tidegate_replica::source::retention;
 
 use crate::config::units;
+use crate::seen::{REACHABLE_FOR, leads};
 use crate::status::{NodeStatus, Probe, ReplicaStatus, Role, State, Verdict};
 
 /// A node with fewer free bytes than this is low on disk space.
@@ -216,6 +217,41 @@ pub fn lag_check(status: &NodeStatus, bound: LagBound) -> Check {
             _ => ok("this node is the reference"),
         },
     }
+}
+
+/// On a replica of a static cluster whose primary is away: passes the checks that only a primary could satisfy, and is
+/// true. No other node takes over there, so clients have none with newer rows to go to.
+pub fn excuse_absent_primary(checks: &mut [Check], status: &NodeStatus, now: Instant) -> bool {
+    /// Several heartbeats, and less than any check tolerates.
+    const SILENCE_MIN: Duration = Duration::from_secs(2);
+    let is_static_replica = status.control.is_none() && status.role == Role::Replica;
+    let Some(link) = status.link.as_ref().filter(|_| is_static_replica) else {
+        return false;
+    };
+    let silence = now.saturating_duration_since(link.heartbeat);
+    // A primary that has vanished counts as reachable for a while.
+    let is_shut_out = silence > REACHABLE_FOR * 2
+        && status.peers.iter().any(|peer| {
+            let said = peer.role.as_deref().zip(peer.state.as_deref());
+            peer.reachable && said.is_some_and(|(role, state)| leads(role, state))
+        });
+    let is_sound = matches!(
+        status.state,
+        State::Ready | State::Lagging | State::CatchingUp
+    );
+    if silence < SILENCE_MIN || is_shut_out || !is_sound {
+        return false;
+    }
+    for check in checks
+        .iter_mut()
+        .filter(|it| matches!(it.name, "link" | "lag"))
+    {
+        check.outcome = Ok(format!(
+            "no primary for {} s: only reads are served",
+            silence.as_secs()
+        ));
+    }
+    true
 }
 
 /// True when the loops turn and the storage answers. Never depends on peers or lag.

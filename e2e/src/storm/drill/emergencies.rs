@@ -336,7 +336,16 @@ impl Drill {
                 tokio::time::sleep(Duration::from_millis(500)).await;
             }
         }
-        let (code, said) = self.command(&["compact", &self.site.url(&primary)]).await?;
+        let deadline = Instant::now() + REPAIR_MAX;
+        let (code, said) = loop {
+            let (code, said) = self.command(&["compact", &self.site.url(&primary)]).await?;
+            // An automatic one may have come first.
+            let is_busy = said.contains("already running") || said.contains("being compacted");
+            if !is_busy || Instant::now() > deadline {
+                break (code, said);
+            }
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        };
         if code != 0 {
             self.checker.violated(
                 Rule::WayOut,

@@ -92,7 +92,7 @@ fn play_as(
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(2).enable_all().build()?;
     let mut seeds = Rng::new(seed);
-    let shape = choose(&mut seeds);
+    let shape = choose(&mut seeds).with_options(seed)?;
     let mut drill = runtime.block_on(Drill::new(dir, shape))?;
     if let Err(error) = runtime.block_on(drill.run(&mut seeds)) {
         let account = runtime.block_on(drill.site.account());

@@ -40,6 +40,12 @@ pub(super) struct Shape {
     pub has_databases: bool,
     /// There are two such clusters.
     pub has_shards: bool,
+    /// Members have priorities, and switch back.
+    pub has_priorities: bool,
+    /// Nodes compact by themselves.
+    pub compacts: bool,
+    /// Embedded replicas sync.
+    pub syncs: bool,
 }
 
 /// How the store treats requests: so many in a hundred get a fault.
@@ -94,6 +100,9 @@ impl Shape {
             is_concurrent: rng.percent(50),
             has_databases,
             has_shards: false,
+            has_priorities: false,
+            compacts: false,
+            syncs: false,
         }
     }
 
@@ -106,6 +115,20 @@ impl Shape {
             has_shards: true,
             ..Self::choose(rng, true)
         }
+    }
+
+    /// Turns options on, unless the daemon is a release without them. The seed's other choices stay as they are.
+    pub fn with_options(self, seed: u64) -> Result<Self> {
+        let defaults = std::process::Command::new(crate::node::binary()?)
+            .args(["config", "default"])
+            .output()?;
+        let are_known = String::from_utf8_lossy(&defaults.stdout).contains("switch_back_after");
+        Ok(Self {
+            has_priorities: are_known && self.is_managed() && seed % 2 == 1,
+            syncs: String::from_utf8_lossy(&defaults.stdout).contains("[sync]"),
+            compacts: are_known && seed % 4 >= 2,
+            ..self
+        })
     }
 
     pub fn is_managed(self) -> bool {
@@ -126,6 +149,12 @@ impl fmt::Display for Shape {
         }
         if self.is_concurrent {
             write!(f, ", concurrent")?;
+        }
+        if self.has_priorities {
+            write!(f, ", priorities")?;
+        }
+        if self.compacts {
+            write!(f, ", automatic compaction")?;
         }
         match (self.has_archive, self.is_store_slow) {
             (false, _) => write!(f, ", no archive"),
@@ -320,6 +349,20 @@ impl Site {
             settings.extend(database_settings(&self.dir, shape));
         }
         let mut words = Vec::new();
+        if shape.has_priorities {
+            words.extend([
+                "--priority=n2=2",
+                "--priority=n3=1",
+                "--priority=n5=3",
+                "--switch-back-after=3s",
+            ]);
+        }
+        if shape.syncs {
+            words.push("--sync-enabled");
+        }
+        if shape.compacts {
+            words.extend(["--compaction-free-percent=1", "--compaction-free-min=4KiB"]);
+        }
         if shape.is_managed() {
             words.push("--mode=managed");
         }
@@ -386,6 +429,20 @@ impl Site {
 
     pub fn log(&self, name: &str) -> String {
         std::fs::read_to_string(self.dir.join(name).with_extension("log")).unwrap_or_default()
+    }
+
+    /// How often the nodes have acted without an order.
+    pub fn summary(&self) -> String {
+        let logs: String = self.machines.keys().map(|name| self.log(name)).collect();
+        let [handed, back, compacted] = [
+            "handed over: ",
+            "switched back to",
+            "automatic compaction is done",
+        ]
+        .map(|text| logs.matches(text).count());
+        format!(
+            "{handed} handovers at a stop, {back} switches back, {compacted} automatic compactions"
+        )
     }
 
     /// What is wrong with each member, and the end of its log.

@@ -1,10 +1,13 @@
 //! Settings that were added after [`Config`](super::Config) was released: programs construct that, so it cannot grow.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::reader::Reader;
+use super::reader::{Reader, valid_id};
 use crate::config::Problems;
 use crate::config::low::Low;
+
+const PRIORITY_MAX: u16 = 1000;
 
 /// The settings beside [`Config`](super::Config).
 #[derive(Debug, Clone, PartialEq)]
@@ -30,6 +33,26 @@ pub struct Extra {
     pub restore_if_empty: bool,
     /// Named databases.
     pub databases: DatabasesConfig,
+    /// The priorities of members, by name.
+    pub priorities: BTreeMap<String, u16>,
+    /// A primary gives way to a member of a higher priority that has been in sync for so long.
+    pub switch_back_after: Option<Duration>,
+    /// Automatic compaction, if it is on.
+    pub compaction: Option<CompactionConfig>,
+    /// Embedded replicas are served, unless a database has a setting of its own.
+    pub sync_enabled: bool,
+    /// The largest database that they get, in bytes.
+    pub sync_max_size: u64,
+}
+
+/// The section `compaction`: a database is compacted when its free pages reach both bounds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CompactionConfig {
+    /// Their share of the file.
+    pub free_percent: u64,
+    /// Their size in bytes.
+    pub free_min: u64,
 }
 
 /// The section `databases`.
@@ -94,7 +117,26 @@ impl Extra {
             low: read.low,
             problems: Vec::new(),
         };
+        let is_managed = quiet.text("cluster.mode") == "managed";
+        let priorities = priorities(read);
+        if !is_managed && !priorities.is_empty() {
+            read.problem("cluster.priorities", "needs cluster.mode = \"managed\"");
+        }
+        let switch_back_after =
+            Some(read.duration("cluster.switch_back_after")).filter(|it| !it.is_zero());
+        if switch_back_after.is_some_and(|it| it < Duration::from_secs(1) || priorities.is_empty())
+        {
+            read.problem(
+                "cluster.switch_back_after",
+                "needs cluster.priorities, and must be at least 1s",
+            );
+        }
         Self {
+            priorities,
+            switch_back_after,
+            compaction: compaction(read),
+            sync_enabled: read.flag("sync.enabled"),
+            sync_max_size: sync_max_size(read),
             dashboard: read.flag("http.dashboard"),
             changes_retention: read.duration("changes.retention"),
             subscribers_max: read.size("changes.subscribers_max"),
@@ -116,6 +158,47 @@ impl Extra {
             },
         }
     }
+}
+
+fn priorities(read: &mut Reader<'_>) -> BTreeMap<String, u16> {
+    let (path, mut all) = ("cluster.priorities", BTreeMap::new());
+    for text in read.typed(path).texts {
+        match text
+            .split_once('=')
+            .map(|(id, number)| (id, number.parse::<u16>()))
+        {
+            Some((id, Ok(priority))) if valid_id(id) && priority <= PRIORITY_MAX => {
+                if all.insert(id.to_owned(), priority).is_some() {
+                    read.problem(path, format!("`{id}` is listed twice"));
+                }
+            }
+            _ => read.problem(
+                path,
+                format!("`{text}` does not have the form `n1=10`, with 0 to {PRIORITY_MAX}"),
+            ),
+        }
+    }
+    all
+}
+
+fn compaction(read: &mut Reader<'_>) -> Option<CompactionConfig> {
+    let free_percent = read.count("compaction.free_percent");
+    if free_percent > 99 {
+        read.problem("compaction.free_percent", "must be between 0 and 99");
+    }
+    let free_min = read.count("compaction.free_min");
+    (free_percent > 0).then_some(CompactionConfig {
+        free_percent,
+        free_min,
+    })
+}
+
+fn sync_max_size(read: &mut Reader<'_>) -> u64 {
+    let (known, bytes) = (read.problems.len(), read.count("sync.max_size"));
+    if read.problems.len() == known && !((1 << 20)..=(4 << 30)).contains(&bytes) {
+        read.problem("sync.max_size", "must be between 1MiB and 4GiB");
+    }
+    bytes
 }
 
 fn file_mode(read: &mut Reader<'_>, path: &'static str) -> Option<u32> {

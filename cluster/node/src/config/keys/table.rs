@@ -112,6 +112,22 @@ pub const KEYS: &[Key] = &[
          majority. Failover takes about one and a half times this. At least 500ms; raise it if machines or \
          networks often stall for longer.",
     ),
+    cluster(
+        "cluster.priorities",
+        "priority",
+        Kind::List,
+        "[]",
+        "In managed mode, the priorities of members as `NAME=N`, from 0 to 1000; a member that is not listed has 0. \
+         Among the members that can become the primary without a loss, the highest is chosen.",
+    ),
+    cluster(
+        "cluster.switch_back_after",
+        "switch-back-after",
+        Kind::Duration,
+        "\"0s\"",
+        "The primary switches over to a member of a higher priority that has been ready and in sync for this time, at \
+         least 1s. 0s: never.",
+    ),
     node(
         "cluster.ack_timeout",
         "ack-timeout",
@@ -521,6 +537,37 @@ pub const KEYS: &[Key] = &[
         "2000",
         "Maximum number of open streams of the change feed; another fails with `TIDEGATE_OVERLOADED`. Keep it below \
          `http.connections_max`.",
+    ),
+    node(
+        "sync.enabled",
+        "sync-enabled",
+        Kind::Flag,
+        "false",
+        "Serves embedded replicas of `default`, and of each named database for which `tidegate db set` has not decided. \
+         The primary's value counts.",
+    ),
+    node(
+        "sync.max_size",
+        "sync-max-size",
+        Kind::Bytes,
+        "\"1GiB\"",
+        "Largest database that is served to embedded replicas, from 1MiB to 4GiB. A libSQL client holds a whole download \
+         in memory.",
+    ),
+    node(
+        "compaction.free_percent",
+        "compaction-free-percent",
+        Kind::Count,
+        "0",
+        "A database is compacted automatically, on one node at a time, when this percentage of its file is free pages. \
+         At most 99. 0: never.",
+    ),
+    node(
+        "compaction.free_min",
+        "compaction-free-min",
+        Kind::Bytes,
+        "\"64MiB\"",
+        "A database with less than this in free pages is not compacted automatically.",
     ),
     node(
         "databases.open_max",
