@@ -18,6 +18,7 @@ from harness.servers import PATIENT, Node
 
 X86 = os.environ["TIDEGATE_BIN"]
 ARM = str(Path(__file__).with_name("emulated"))
+LIMITS = (*PATIENT, "--statement-timeout=100s", "--write-timeout=100s")
 
 
 def write(node: Node, turn: int) -> None:
@@ -31,7 +32,7 @@ def write(node: Node, turn: int) -> None:
 
 @contextmanager
 def started(role: str, *arguments: str, program: str, data: Path | None = None) -> Iterator[Node]:
-    with Node(role, f"--role={role}", *arguments, *PATIENT, program=program, data=data) as node:
+    with Node(role, f"--role={role}", *arguments, *LIMITS, program=program, data=data) as node:
         # At the usual pace, an emulated node would spend its time on the probes.
         waiting.wait_for(f"the {role}", lambda: node.process.poll() is not None or node.is_ready(), pause=2)
         node.wait_ready()
