@@ -152,11 +152,15 @@ async fn call(
     Path((node, name)): Path<(String, String)>,
     uri: Uri,
     extensions: Extensions,
+    headers: axum::http::HeaderMap,
     body: Bytes,
 ) -> Response<Body> {
-    let who = match sender(&extensions) {
-        Ok(who) => who,
-        Err(error) => return error_reply(&error),
+    let (who, level) = match (
+        sender(&extensions),
+        tidegate_front::freshness::asked_by(&headers),
+    ) {
+        (Ok(who), Ok(level)) => (who, level),
+        (Err(error), _) | (_, Err(error)) => return error_reply(&error),
     };
     let selected = extensions
         .get::<Selected>()
@@ -165,7 +169,10 @@ async fn call(
     let name = name.replace('/', "%2F");
     let call = Call {
         name: selected.map_or_else(|| name.clone(), |it| format!("{}/{name}", it.0)),
-        query: uri.query().unwrap_or_default().to_owned(),
+        query: match name.as_str() {
+            calls::READ => level.to_string(),
+            _ => uri.query().unwrap_or_default().to_owned(),
+        },
         body,
         who,
         page: extensions.get::<OwnPage>().map(|page| page.0.clone()),

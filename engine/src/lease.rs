@@ -13,6 +13,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use tokio::sync::{Notify, watch};
+
 /// See the module's head. Clones are the same lease.
 #[derive(Debug, Clone)]
 pub struct Lease {
@@ -20,7 +22,19 @@ pub struct Lease {
     /// Microseconds after `began`.
     until_us: Arc<AtomicU64>,
     excludes_default: Arc<AtomicBool>,
+    rounds: Arc<Rounds>,
 }
+
+/// Rounds of questions to the voters, for reads that trust no clock.
+#[derive(Debug, Default)]
+struct Rounds {
+    wanted: Notify,
+    /// When the latest one began that a quorum has answered.
+    confirmed: watch::Sender<Option<Instant>>,
+}
+
+// Each change of it is a single store.
+impl std::panic::RefUnwindSafe for Rounds {}
 
 const UNLIMITED: u64 = u64::MAX;
 
@@ -64,6 +78,28 @@ impl Lease {
         self.excludes_default.load(Ordering::SeqCst)
     }
 
+    pub(crate) fn ask_for_round(&self) {
+        self.rounds.wanted.notify_one();
+    }
+
+    /// Ends when a read waits for a new round.
+    pub async fn round_wanted(&self) {
+        self.rounds.wanted.notified().await;
+    }
+
+    /// A quorum has answered questions that were sent at this moment or later.
+    pub fn note_confirmed(&self, asked: Instant) {
+        self.rounds
+            .confirmed
+            .send_modify(|latest| *latest = (*latest).max(Some(asked)));
+    }
+
+    /// Ends when a quorum has answered a round that began after this moment.
+    pub async fn confirmed_since(&self, since: Instant) {
+        let mut confirmed = self.rounds.confirmed.subscribe();
+        confirmed.wait_for(|asked| *asked > Some(since)).await.ok();
+    }
+
     /// True while it lasts.
     pub fn is_valid(&self) -> bool {
         self.left(Instant::now())
@@ -74,6 +110,7 @@ impl Lease {
         Self {
             began: Instant::now(),
             excludes_default: Arc::default(),
+            rounds: Arc::default(),
             until_us: Arc::new(AtomicU64::new(until_us)),
         }
     }

@@ -8,6 +8,7 @@
 //! Methods are `async`; only short statements run on the caller's thread. Dropping the
 //! future of a statement that is still running stops it.
 
+mod fresh;
 mod locks;
 mod steps;
 
@@ -24,6 +25,7 @@ use crate::change::Seq;
 use crate::ending::Ending;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
+use crate::freshness::Freshness;
 use crate::locking::{CONFLICT, DEADLOCK, Isolation, is_lock_command};
 use crate::memory::Reservation;
 use crate::result::{Described, Params, ResultSet};
@@ -62,6 +64,7 @@ pub struct Session {
     key: Option<String>,
     schema_read_at: Option<u64>,
     rights: Rights,
+    freshness: Freshness,
     /// Of the last result, until it is taken or the next statement begins.
     result_memory: Reservation,
     activity: Option<Activity>,
@@ -106,6 +109,7 @@ impl Session {
             key: None,
             schema_read_at: None,
             rights: Rights::default(),
+            freshness: Freshness::Any,
             result_memory: Reservation::default(),
             activity: None,
             locks: SessionLocks::new(),
@@ -131,6 +135,11 @@ impl Session {
         self.rights = rights;
     }
 
+    /// From now on its reads are this fresh, or fail. Only a primary can give more than [`Freshness::Any`].
+    pub fn set_freshness(&mut self, level: Freshness) {
+        self.freshness = level;
+    }
+
     /// The next statement, if it writes, happens once however often it is sent under this key;
     /// see [`idempotency`](crate::threads::idempotency).
     pub fn set_key(&mut self, key: Option<String>) {
@@ -152,7 +161,10 @@ impl Session {
     ) -> Result<ResultSet> {
         let started = Instant::now();
         self.result_memory = Reservation::default();
-        let (asked, outcome) = self.dispatch(sql, params, want_rows).await;
+        let (asked, outcome) = match self.freshness {
+            Freshness::Any => self.dispatch(sql, params, want_rows).await,
+            _ => Box::pin(self.dispatch_fresh(sql, params, want_rows)).await,
+        };
         self.schema_read_at = None;
         let took = started.elapsed();
         let counters = &self.shared().counters;
@@ -180,6 +192,17 @@ impl Session {
 
     /// Tells a statement's columns and parameters without running it.
     pub async fn describe(&mut self, sql: &str) -> Result<Described> {
+        if !self.freshness.is_any() && self.is_autocommit() {
+            fresh::confirm_leadership(self.shared(), self.freshness).await?;
+        }
+        let described = self.describe_now(sql).await;
+        if self.freshness == Freshness::Linearizable {
+            fresh::await_acknowledged(self.shared(), None).await?;
+        }
+        described
+    }
+
+    async fn describe_now(&mut self, sql: &str) -> Result<Described> {
         let (mut description, inspected) = match &self.transaction {
             // One that is suspended has not changed the schema.
             Some(transaction) if transaction.when_suspended(|_| ()).is_none() => {
@@ -270,6 +293,39 @@ impl Session {
         // What is wrong otherwise is told when its turn comes.
         let mut kinds = statements.iter().filter_map(|sql| self.classify(sql).ok());
         kinds.try_for_each(|kind| self.check_rights(&kind))
+    }
+
+    async fn dispatch_fresh(
+        &mut self,
+        sql: &str,
+        params: Params,
+        want_rows: bool,
+    ) -> (Asked, Result<ResultSet>) {
+        let kind = self.classify(sql).ok();
+        let reads =
+            matches!(kind, Some(Kind::Read)) && !is_lock_command(sql) && self.ended.is_none();
+        let begins = matches!(kind, Some(Kind::Begin(_) | Kind::Savepoint(_)));
+        if (reads || begins)
+            && self.is_autocommit()
+            && let Err(error) = fresh::confirm_leadership(self.shared(), self.freshness).await
+        {
+            self.key = None;
+            return (Asked::Read, Err(error));
+        }
+        let (asked, outcome) = self.dispatch(sql, params, want_rows).await;
+        // An error of the statement itself can tell of rows and tables too.
+        let position = match &outcome {
+            _ if !reads || self.freshness != Freshness::Linearizable => return (asked, outcome),
+            Ok(result) => result.position.filter(|_| self.is_autocommit()),
+            Err(Error::Sql { .. }) => None,
+            Err(_) => return (asked, outcome),
+        };
+        (
+            asked,
+            fresh::await_acknowledged(self.shared(), position)
+                .await
+                .and(outcome),
+        )
     }
 
     async fn dispatch(

@@ -14,8 +14,10 @@ use tidegate_access::auth::{
     Authenticator, Need, Principal, Role, Scope, Unknown, Who, manages_databases, need,
 };
 use tidegate_access::log_throttle::LogThrottle;
+use tidegate_engine::Freshness;
 
 use super::error::WireError;
+use super::freshness;
 use super::listener::Place;
 use super::reply::error_reply;
 
@@ -62,6 +64,8 @@ pub struct Authentication {
 
 /// Who is at the other end of a WebSocket or of a change stream, as far as it has authenticated.
 pub struct Caller {
+    /// What its request asked for.
+    freshness: Freshness,
     asked: Asked,
     database: Option<Selected>,
     credential: Option<String>,
@@ -90,6 +94,7 @@ impl Caller {
         };
         Ok(Self {
             asked,
+            freshness: freshness::asked_by(headers)?,
             database: extensions.get().cloned(),
             credential: credential(headers),
             address: address_of(extensions),
@@ -100,6 +105,7 @@ impl Caller {
     pub(crate) fn relayed(caller: &Principal) -> Self {
         Self {
             asked: Asked::Relayed(caller.who()),
+            freshness: caller.scope.freshness(),
             database: None,
             credential: None,
             address: caller.address,
@@ -112,7 +118,12 @@ impl Caller {
 
     /// As [`Self::identify`], for another node. The role is that in the connection's database.
     pub(crate) fn principal(&self) -> Result<Principal, WireError> {
-        Ok(Principal::new(&self.identify()?, Scope::ALL, self.address))
+        let (who, level) = self.identify_with_level()?;
+        Ok(Principal::new(
+            &who,
+            Scope::ALL.with_freshness(level),
+            self.address,
+        ))
     }
 
     /// Where the connection comes from.
@@ -134,15 +145,21 @@ impl Caller {
 
     /// Asked again for each request: a token ends, or is revoked, while its connection stands.
     pub fn identify(&self) -> Result<Who, WireError> {
+        Ok(self.identify_with_level()?.0)
+    }
+
+    /// The same, and how fresh its reads must be.
+    pub(crate) fn identify_with_level(&self) -> Result<(Who, Freshness), WireError> {
         match &self.asked {
-            Asked::Nobody => Ok(Who::ANYBODY),
-            Asked::Local => Ok(Who::local()),
-            Asked::Relayed(who) => Ok(who.clone()),
+            Asked::Nobody => Ok((Who::ANYBODY, self.freshness)),
+            Asked::Local => Ok((Who::local(), self.freshness)),
+            Asked::Relayed(who) => Ok((who.clone(), self.freshness)),
             Asked::By(auth) => {
                 let known = auth.identify(self.credential.as_deref(), self.database.as_ref());
                 let (who, scope) =
                     known.map_err(|why| auth.deny(self.address, "an open connection", &why))?;
-                auth.narrow(who, &scope, self.database.as_ref(), self.address)
+                let who = auth.narrow(who, &scope, self.database.as_ref(), self.address)?;
+                Ok((who, self.freshness.min(scope.freshness())))
             }
         }
     }
@@ -178,11 +195,13 @@ pub async fn ask(
         _ => None,
     };
     if let Some((who, scope)) = who {
+        freshness::require(request.headers_mut(), scope.freshness());
         request.extensions_mut().insert(scope);
         request.extensions_mut().insert(who);
     }
     // These connections check their token again while they are open.
-    if asked == Need::Hello || request.uri().path().ends_with("/v1/changes") {
+    let path = request.uri().path();
+    if asked == Need::Hello || path.ends_with("/v1/changes") || path == "/pull-updates" {
         request.extensions_mut().insert(auth);
     }
     let response = next.run(request).await;
@@ -212,12 +231,13 @@ impl Authentication {
     /// Who sent a request that needs a role, if the client has that role.
     pub(super) fn sender_at(
         &self,
-        request: &Request,
+        request: &mut Request,
         address: Option<IpAddr>,
     ) -> Result<Who, WireError> {
         let who = self.admit(need(request.uri().path()), request, address)?;
-        who.map(|(who, _)| who)
-            .ok_or_else(|| told(&Unknown::Missing))
+        let (who, scope) = who.ok_or_else(|| told(&Unknown::Missing))?;
+        freshness::require(request.headers_mut(), scope.freshness());
+        Ok(who)
     }
 
     fn admit(
@@ -263,9 +283,7 @@ impl Authentication {
         if database.is_some() {
             return self.authenticator.identify_scoped(credential);
         }
-        let who = self.authenticator.identify(credential)?;
-        let scope = Scope::implied_by(who.role);
-        Ok((who, scope))
+        self.authenticator.identify_in_default(credential)
     }
 
     fn narrow(

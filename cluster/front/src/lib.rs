@@ -6,6 +6,7 @@
 //! | [`guards`], [`authentication`] | a node's TLS and token settings; checks a request's token before it reaches its route |
 //! | [`hrana`], [`direct`] | libSQL's protocol over HTTP and WebSocket, with a fast path for pipelines |
 //! | [`session`] | runs a client's statements locally, or forwards them to the primary |
+//! | [`freshness`] | how a request says how fresh its reads must be |
 //! | [`body`], [`results`], [`retained`] | memory limits for requests and results |
 //! | [`error`] | error codes and their HTTP statuses |
 //!
@@ -21,6 +22,7 @@ pub mod body;
 pub mod direct;
 mod eager;
 pub mod error;
+pub mod freshness;
 pub mod guards;
 pub mod hrana;
 pub mod kill;
@@ -166,8 +168,10 @@ impl Frontend {
         who: &Who,
         address: Option<IpAddr>,
     ) -> Result<Stream, WireError> {
+        let level = freshness::asked_by(headers)?;
         self.wait_position(headers).await?;
         let mut stream = self.stream_of(baton, who).await?;
+        stream.set_freshness(level);
         stream.list(who, address);
         if headers.contains_key(&POSITION) {
             // The next primary may never have had it.
@@ -358,7 +362,9 @@ pub fn key_of(headers: &HeaderMap, is_single: bool) -> Result<Option<String>, Wi
 }
 
 fn stream_in(session: Session, who: &Who) -> Stream {
-    Stream::new(session).owned_by(who.name.clone())
+    let mut stream = Stream::new(session).owned_by(who.name.clone());
+    stream.set_rights(who.role.rights());
+    stream
 }
 
 /// The engine is closed: at the end of the process, or while a snapshot takes its place.
@@ -393,7 +399,7 @@ pub fn router_with(
         .route("/v3", get(|| async { "" }))
         .route("/v3/pipeline", post(hrana::pipeline::v3))
         .route("/v3/cursor", post(hrana::cursor::v3))
-        .route("/wal_log.ReplicationLog/{call}", any(no_embedded_replicas))
+        .route("/wal_log.ReplicationLog/{call}", any(no_grpc_log))
         .fallback(any(not_found))
         .with_state(frontend.clone());
     guarded(frontend, auth, clients.merge(others))
@@ -431,16 +437,18 @@ async fn not_found(request: Request) -> Response<Body> {
     response
 }
 
-/// Clients with `syncUrl` keep a copy of their own, by pages of SQLite's log, which this engine does not write. They
-/// try again for long unless they are told.
-async fn no_embedded_replicas(headers: HeaderMap) -> Response<Body> {
+/// Clients with `syncUrl` fall back to this protocol whenever `GET /info` fails, and do not show why it did. They try
+/// again for long unless they are told.
+async fn no_grpc_log(headers: HeaderMap) -> Response<Body> {
     let asked = headers.get(header::CONTENT_TYPE).cloned();
     let mut response = Response::new(Body::empty());
     let headers = response.headers_mut();
     let grpc = HeaderValue::from_static("application/grpc");
     headers.insert(header::CONTENT_TYPE, asked.unwrap_or(grpc));
     headers.insert("grpc-status", HeaderValue::from_static("12"));
-    let message = "Tidegate does not support embedded replicas: omit syncUrl and use the node's address as url";
+    let message = "Tidegate serves embedded replicas over HTTP only; a client comes here when GET /info has failed, so ask \
+                   that route for the reason. If sync is off, set sync.enabled (TIDEGATE_SYNC_ENABLED=true) or run \
+                   'tidegate db set NAME --sync'. Otherwise check the token and the URL, or open the client again after a failover";
     headers.insert("grpc-message", HeaderValue::from_static(message));
     response
 }

@@ -17,11 +17,13 @@
 //! rest of the transaction does not run outside of it.
 
 mod forwarder;
+mod fresh;
 mod handover;
 mod local;
 mod locks;
 mod membership;
 mod place;
+mod samples;
 mod schema;
 mod switches;
 mod temporary;
@@ -91,6 +93,7 @@ pub struct Session {
     temporary: Option<Box<temporary::Tables>>,
     /// The PRAGMAs that a Hrana stream has switched on.
     switches: switches::Switches,
+    wish: fresh::Wish,
 }
 
 /// The transaction at the primary.
@@ -116,6 +119,7 @@ impl Session {
             locks: Locks::default(),
             temporary: None,
             switches: switches::Switches::default(),
+            wish: fresh::Wish::default(),
             local,
             forwarder,
             forwarded: Forwarded::None,
@@ -171,7 +175,7 @@ impl Session {
     /// A transaction is open at a primary that runs several statements of it for one question.
     pub fn runs_ahead(&self) -> bool {
         let runs = matches!(&self.forwarded, Forwarded::Open(open) if open.1.takes_batches());
-        runs && self.key.is_none()
+        runs && self.key.is_none() && !self.wish.has_tightened()
     }
 
     /// The transaction is open behind this statement, too, if it succeeds.
@@ -206,6 +210,7 @@ impl Session {
         if matches!(self.forwarded, Forwarded::Lost) {
             return self.after_loss(sql);
         }
+        self.settle_freshness(Some(sql)).await?;
         let stake = match self.place(sql) {
             Place::Here => {
                 let local = self.local.open()?;
@@ -283,6 +288,10 @@ impl Session {
         if Box::pin(self.run_script_in_steps(sql)).await? {
             return Ok(());
         }
+        self.settle_freshness(None).await?;
+        // It may begin another transaction.
+        self.wish.only_reads = false;
+
         if !self.is_script_for_primary(sql)? {
             return Ok(self.local.open()?.execute_script(sql).await?);
         }
@@ -327,10 +336,14 @@ impl Session {
             .then(|| self.resolved(sql))
             .flatten();
         let sql = self.text_to_describe(resolved.as_deref().unwrap_or(sql));
+        if self.is_autocommit() {
+            self.settle_freshness(Some(schema::PROBE)).await?;
+        }
+        let is_stale = !self.wish.unmet().is_any() && self.place(schema::PROBE) != Place::Here;
         match self.forwarded {
-            Forwarded::None => return Ok(self.local.open()?.describe(sql).await?),
+            Forwarded::None if !is_stale => return Ok(self.local.open()?.describe(sql).await?),
             Forwarded::Lost => return Err(lost()),
-            Forwarded::Open(_) => {}
+            Forwarded::None | Forwarded::Open(_) => {}
         }
         let call = Call::Describe(sql.to_owned());
         match self.forward(call, Stake::Nothing).await? {
@@ -363,6 +376,9 @@ impl Session {
         };
         if matches!(self.forwarded, Forwarded::Open(_)) {
             let kind = self.local.classify(sql).ok();
+            if self.wish.only_reads && matches!(kind, Some(Kind::Commit)) {
+                return Place::There(Stake::Nothing);
+            }
             // A RELEASE that ends the transaction commits it.
             return Place::There(
                 match kind.as_ref().is_some_and(|kind| self.ending.commits(kind)) {
@@ -383,21 +399,31 @@ impl Session {
         {
             self.awaited = None;
         }
-        // What the gate refuses is refused here, with the same words.
+        let is_stale = !self.wish.unmet().is_any();
+        // What the gate refuses is refused here, with the same words, unless this schema may be too old.
         let Ok(kind) = self.local.classify(sql) else {
-            return Place::Here;
+            return match is_stale && self.local.peek().is_ok() {
+                true => Place::There(Stake::Release),
+                false => Place::Here,
+            };
         };
-        // A read-only client begins a read-only transaction.
-        let kind = match kind {
+        place_outside(
+            &self.as_run(kind),
+            is_stale
+                || self.awaited.is_some()
+                || forwarder.engine.is_behind()
+                || self.holds_locks(),
+        )
+    }
+
+    /// A read-only client begins a read-only transaction.
+    fn as_run(&self, kind: Kind) -> Kind {
+        match kind {
             Kind::Begin(BeginKind::Deferred) if self.rights == Rights::Read => {
                 Kind::Begin(BeginKind::ReadOnly)
             }
             kind => kind,
-        };
-        place_outside(
-            &kind,
-            self.awaited.is_some() || forwarder.engine.is_behind() || self.holds_locks(),
-        )
+        }
     }
 
     fn is_script_for_primary(&mut self, sql: &str) -> Result<bool, WireError> {
@@ -424,7 +450,11 @@ impl Session {
             };
             match inside {
                 true => self.ending.note(&kind),
-                false => self.ending = Ending::of(&kind),
+                false => {
+                    self.ending = Ending::of(&kind);
+                    self.wish.only_reads = !self.wish.level().is_any()
+                        && matches!(self.as_run(kind.clone()), Kind::Begin(BeginKind::ReadOnly));
+                }
             }
             let begins = matches!(kind, Kind::Begin(_) | Kind::Savepoint(_));
             inside = (inside || begins) && !self.ending.is(&kind);
@@ -498,6 +528,14 @@ impl Session {
                 "the primary runs an earlier version that does not support token roles: upgrade it",
             ));
         }
+        let level = Some(self.wish.level()).filter(|level| !level.is_any());
+        let only_writes = stake == Stake::Commit && matches!(call, Call::Execute { .. });
+        if level.is_some() && !only_writes && !inside && !remote.opened_extension().keeps_freshness
+        {
+            let message = "the primary runs an earlier version that does not support levels of freshness: upgrade it";
+            return Err(WireError::new("TIDEGATE_REFUSED", message));
+        }
+        remote.extension_mut().freshness = level.map(|level| level.to_string());
         let deadline = match &call {
             Call::Script(_) | Call::Batch(_) => forwarder.limits.script_deadline,
             _ => forwarder.limits.answer_deadline,

@@ -51,6 +51,9 @@ pub struct CreateArgs {
     /// Databases that the token may use, such as `shop,blog_*`. Default: only `default`, or all for an admin
     #[arg(long, value_name = "NAMES")]
     database: Vec<String>,
+    /// How fresh its reads must be: `linearizable`, or an age such as 500ms
+    #[arg(long, value_name = "LEVEL", default_value = "any")]
+    freshness: tidegate_engine::Freshness,
     #[command(flatten)]
     list: List,
 }
@@ -110,12 +113,15 @@ fn create(args: &CreateArgs, output: Output) -> Result<Exit, Failure> {
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
     }
-    let listed = (entry, scope);
+    let listed = (entry, scope.with_freshness(args.freshness));
+    let level = level(&listed)
+        .map(|it| format!(" fresh={it}"))
+        .unwrap_or_default();
     let databases = named(&listed)
         .map(|list| format!(" db={list}"))
         .unwrap_or_default();
     let entry = &listed.0;
-    list.write(&format!("{text}{entry}{databases}\n"))?;
+    list.write(&format!("{text}{entry}{databases}{level}\n"))?;
     match output {
         Output::Json => {
             let mut told = describe(&listed);
@@ -195,7 +201,11 @@ impl List {
 
 /// Its databases, unless they are those that its role implies.
 fn named((entry, scope): &Listed) -> Option<String> {
-    (*scope != Scope::implied_by(entry.role)).then(|| scope.to_string())
+    (!scope.has_names_of(&Scope::implied_by(entry.role))).then(|| scope.to_string())
+}
+
+fn level((_, scope): &Listed) -> Option<String> {
+    (!scope.freshness().is_any()).then(|| scope.freshness().to_string())
 }
 
 fn describe(listed: &Listed) -> serde_json::Value {
@@ -205,6 +215,9 @@ fn describe(listed: &Listed) -> serde_json::Value {
         "role": entry.role.as_str(),
         "until": entry.until.map(|until| until.to_string()),
     });
+    if let Some(level) = level(listed) {
+        told["freshness"] = level.into();
+    }
     if let Some(list) = named(listed) {
         told["databases"] = list.split(',').collect();
     }
@@ -214,15 +227,17 @@ fn describe(listed: &Listed) -> serde_json::Value {
 fn table(entries: &[Listed]) -> Table {
     let mut table = Table::new();
     table.load_preset(UTF8_HORIZONTAL_ONLY);
-    let columns = 3 + usize::from(entries.iter().any(|listed| named(listed).is_some()));
-    table.set_header(&["name", "role", "last day (UTC)", "databases"][..columns]);
+    let needed = |it| level(it).map_or(3 + usize::from(named(it).is_some()), |_| 5);
+    let columns = entries.iter().map(needed).fold(3, usize::max);
+    table.set_header(&["name", "role", "last day (UTC)", "databases", "freshness"][..columns]);
     for (entry, scope) in entries {
         let until = match entry.until {
             None => "–".to_owned(),
             Some(until) if until < tokens::days_from_now(0) => format!("{until}, over"),
             Some(until) => until.to_string(),
         };
-        table.add_row(&[&entry.name, entry.role.as_str(), &until, &scope.to_string()][..columns]);
+        let (names, level) = (scope.to_string(), scope.freshness().to_string());
+        table.add_row(&[&entry.name, entry.role.as_str(), &until, &names, &level][..columns]);
     }
     table
 }

@@ -22,8 +22,8 @@ use crate::status::StatusReceiver;
 /// An answer fits into one message between nodes.
 const ANSWER_BYTES_MAX: usize = MESSAGE_BYTES_MAX - (4 << 10);
 
-/// The call that runs SQL. Whatever the user's role, it only reads.
-const READ: &str = "read";
+/// The call that runs SQL. Whatever the user's role, it only reads. Its query is a level of freshness.
+pub(super) const READ: &str = "read";
 
 /// A call, as the page made it.
 pub(super) struct Call {
@@ -169,6 +169,9 @@ fn request_of(call: Call) -> Result<Request<Body>, Answer> {
     }
     if name == READ {
         who.role = Role::Read;
+        if !call.query.is_empty() {
+            request = request.header("tidegate-freshness", &call.query);
+        }
     }
     request
         .method(method)

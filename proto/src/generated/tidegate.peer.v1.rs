@@ -972,6 +972,9 @@ pub struct SessionRequestExtension {
     /// With SessionOpen: asks for `epoch` in the reply.
     #[prost(bool, tag = "60")]
     pub wants_epoch: bool,
+    /// The level of freshness of the call, as a client writes it. Without it, any.
+    #[prost(string, optional, tag = "70")]
+    pub freshness: ::core::option::Option<::prost::alloc::string::String>,
 }
 /// Further fields of SessionReply, sent like those of SessionRequestExtension. Send a field only
 /// to a replica whose request asked for it: other callers expect a small reply in one piece.
@@ -984,6 +987,9 @@ pub struct SessionReplyExtension {
     /// With SessionOpened: the epoch of every position in this session.
     #[prost(uint64, optional, tag = "60")]
     pub epoch: ::core::option::Option<u64>,
+    /// With `epoch`: the `freshness` of a call is honoured.
+    #[prost(bool, tag = "70")]
+    pub keeps_freshness: bool,
 }
 /// The client behind a forwarded call, for the primary's list of running statements.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

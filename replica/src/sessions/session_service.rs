@@ -10,7 +10,7 @@ use std::time::Duration;
 use tidegate_engine::activity::Activity;
 use tidegate_engine::log::meta;
 use tidegate_engine::memory::Reservation;
-use tidegate_engine::{Engine, Role, Seq, Session, Value};
+use tidegate_engine::{Engine, Freshness, Role, Seq, Session, Value};
 use tidegate_proto::peer::v1 as pb;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -67,6 +67,7 @@ impl IncomingSession {
         let hello = self.answer(&session, None, hello);
         let mut told = pb::SessionReplyExtension::default();
         told.epoch = asked.wants_epoch.then(|| session.epoch());
+        told.keeps_freshness = asked.wants_epoch;
         if !self.send(hello, &told).await {
             return;
         }
@@ -76,6 +77,11 @@ impl IncomingSession {
                 return;
             };
             session.expect_schema(extension.schema_read_at);
+            // A level that this version does not know is taken for the strictest.
+            let level = extension
+                .freshness
+                .map(|text| text.parse().unwrap_or(Freshness::Linearizable));
+            session.set_freshness(level.unwrap_or_default());
             session.set_lock_timeout(extension.lock_timeout_ms.map(Duration::from_millis));
             session
                 .set_table_lock_timeout(extension.table_lock_timeout_ms.map(Duration::from_millis));

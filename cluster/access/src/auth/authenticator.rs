@@ -233,9 +233,17 @@ impl Authenticator {
 
     /// Who sends this credential to `default`. One for other databases only is wrong.
     pub fn identify(&self, credential: Option<&str>) -> Result<Who, Unknown> {
+        Ok(self.identify_in_default(credential)?.0)
+    }
+
+    /// The same, with its scope in a cluster that has no other database.
+    pub fn identify_in_default(&self, credential: Option<&str>) -> Result<(Who, Scope), Unknown> {
         self.identify_with(credential, |(who, scope)| {
             let role = scope.role_in(DEFAULT, who.role).ok_or(Unknown::Wrong)?;
-            Ok(Who { role, ..who })
+            Ok((
+                Who { role, ..who },
+                Scope::implied_by(role).with_freshness(scope.freshness()),
+            ))
         })
     }
 

@@ -52,6 +52,7 @@ struct Payload {
     a: Option<String>,
     id: Option<String>,
     p: Option<Databases>,
+    tidegate_freshness: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -159,6 +160,14 @@ impl Keys {
             return None;
         }
         let (role, scope) = payload.rights()?;
+        let scope = scope.with_freshness(
+            payload
+                .tidegate_freshness
+                .as_deref()
+                .unwrap_or("any")
+                .parse()
+                .ok()?,
+        );
         if let (None, Some(named)) = (audience, &payload.aud) {
             named.warn_unchecked();
         }

@@ -1,10 +1,13 @@
-//! The databases that a token may use. Rights follow names, whether or not a database has the name.
+//! The databases that a token may use, and how old a state of them it may read.
+//!
+//! Rights follow names, whether or not a database has the name.
 
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use tidegate_engine::Freshness;
 
 use super::Role;
 
@@ -13,9 +16,13 @@ pub(super) const DEFAULT: &str = "default";
 const NAME_BYTES_MAX: usize = 64;
 const PATTERNS_MAX: usize = 256;
 
-/// A set of database names. As text it is a list such as `shop,blog_*`.
+/// A set of database names, and a level of freshness. As text it is the list of names, such as `shop,blog_*`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Scope(Extent);
+pub struct Scope {
+    extent: Extent,
+    #[serde(default, skip_serializing_if = "Freshness::is_any")]
+    freshness: Freshness,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -43,9 +50,32 @@ fn read_grants<'a, D: Deserializer<'a>>(from: D) -> Result<Arc<[Grant]>, D::Erro
 
 impl Scope {
     /// Every database.
-    pub const ALL: Self = Self(Extent::All);
+    pub const ALL: Self = Self::of(Extent::All);
     /// Only `default`.
-    pub const DEFAULT: Self = Self(Extent::Default);
+    pub const DEFAULT: Self = Self::of(Extent::Default);
+
+    const fn of(extent: Extent) -> Self {
+        Self {
+            extent,
+            freshness: Freshness::Any,
+        }
+    }
+
+    /// The same databases, with reads of this level.
+    #[must_use]
+    pub fn with_freshness(self, freshness: Freshness) -> Self {
+        Self { freshness, ..self }
+    }
+
+    /// Its reads are at least this fresh.
+    pub fn freshness(&self) -> Freshness {
+        self.freshness
+    }
+
+    /// True if both name their databases alike.
+    pub fn has_names_of(&self, other: &Self) -> bool {
+        self.extent == other.extent
+    }
 
     /// That of a token which names no database.
     pub fn implied_by(role: Role) -> Self {
@@ -63,7 +93,7 @@ impl Scope {
             is_prefix: false,
             role_max,
         };
-        Self(Extent::Listed(names.into_iter().map(grant).collect()))
+        Self::of(Extent::Listed(names.into_iter().map(grant).collect()))
     }
 
     /// True if the database may at least be read.
@@ -73,7 +103,7 @@ impl Scope {
 
     /// What a token of this role may do in a database.
     pub fn role_in(&self, name: &str, role: Role) -> Option<Role> {
-        match &self.0 {
+        match &self.extent {
             Extent::All => Some(role),
             Extent::Default => name.eq_ignore_ascii_case(DEFAULT).then_some(role),
             Extent::Listed(grants) => grants
@@ -130,14 +160,14 @@ impl FromStr for Scope {
             .collect::<Result<_, _>>()?;
         Ok(match grants.iter().any(|grant| grant.name.is_empty()) {
             true => Self::ALL,
-            false => Self(Extent::Listed(grants)),
+            false => Self::of(Extent::Listed(grants)),
         })
     }
 }
 
 impl fmt::Display for Scope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
+        match &self.extent {
             Extent::All => f.write_str("*"),
             Extent::Default => f.write_str(DEFAULT),
             Extent::Listed(grants) => {

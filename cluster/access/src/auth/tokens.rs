@@ -1,7 +1,7 @@
 //! The file that lists tokens.
 //!
 //! ```text
-//! # name role sha256 [last day] [db=shop,blog_*]
+//! # name role sha256 [last day] [db=shop,blog_*] [fresh=500ms]
 //! app write 5e884898da28047151d0e56f8dc6292773603d0d6aabbdd62a11ef721d1542d8 2027-03-19
 //! ```
 //!
@@ -16,6 +16,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
+use tidegate_engine::Freshness;
 use time::{Date, Month, OffsetDateTime};
 
 use super::{Role, Scope};
@@ -91,13 +92,21 @@ fn parse_line(line: &str) -> Result<(Entry, Scope), String> {
     let (lists, words): (Vec<_>, Vec<_>) = line
         .split_whitespace()
         .partition(|word| word.starts_with("db="));
+    let (levels, words): (Vec<_>, Vec<_>) = words
+        .into_iter()
+        .partition(|word| word.starts_with("fresh="));
+    let level = match *levels {
+        [] => Freshness::Any,
+        [level] => level["fresh=".len()..].parse()?,
+        _ => return Err("has `fresh=` twice".to_owned()),
+    };
     let entry: Entry = words.join(" ").parse()?;
     let scope = match *lists {
         [] => Scope::implied_by(entry.role),
         [list] => limit(entry.role, &list["db=".len()..])?,
         _ => return Err("has `db=` twice: separate the names with commas".to_owned()),
     };
-    Ok((entry, scope))
+    Ok((entry, scope.with_freshness(level)))
 }
 
 /// The scope of a token of this role that is limited to a list such as `shop,blog_*`.

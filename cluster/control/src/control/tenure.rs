@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tidegate_engine::{Head, Seq, clock};
@@ -32,6 +32,9 @@ const PERIOD: Duration = Duration::from_millis(200);
 const PAUSE: Duration = Duration::from_millis(10);
 /// Between two questions for an epoch with others.
 const COUNT_PAUSE: Duration = Duration::from_secs(1);
+
+/// The voters that have not answered their last question. They are asked again at the next tick, and not for each read.
+type Silent = Arc<Mutex<BTreeSet<MemberId>>>;
 
 /// One time of leading.
 struct Reign {
@@ -77,14 +80,30 @@ pub(super) async fn renew(
     let mut ticks = tokio::time::interval(control.terms.renewal());
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut state = control.state.clone();
+    let (lease, mut began) = (&control.parts.lease, Instant::now());
+    let silent = Silent::default();
     loop {
+        // The reads that arrive during one round share the next.
+        let wanted = async {
+            lease.confirmed_since(began).await;
+            lease.round_wanted().await;
+        };
+        let mut is_for_reads = false;
         tokio::select! {
             _ = ticks.tick() => {}
+            () = wanted => is_for_reads = true,
             // A new primary does not wait for the next tick.
             changed = state.changed() => if changed.is_err() { stop.cancelled().await },
             () = stop.cancelled() => return Ok(()),
         }
-        control.renew_once().await;
+        if !is_for_reads {
+            silent
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .clear();
+        }
+        began = Instant::now();
+        control.renew_once(&silent).await;
     }
 }
 
@@ -172,7 +191,7 @@ impl Control {
         if !self.local_voter.take(epoch) {
             return;
         }
-        self.renew_once().await;
+        self.renew_once(&Silent::default()).await;
         self.local_voter.leased().await;
         self.count_only(epoch, &agreed.in_sync);
         self.await_full_set(agreed, &FullSet::new(self.terms.lease));
@@ -206,7 +225,7 @@ impl Control {
     }
 
     /// One round of questions. Answers are noted whenever they come.
-    async fn renew_once(&self) {
+    async fn renew_once(&self, silent: &Silent) {
         let Some(epoch) = self.local_voter.holds() else {
             return;
         };
@@ -229,6 +248,13 @@ impl Control {
         let voters = members.all.iter();
         let others = voters.filter(|(id, _)| **id != self.id && members.quorum.contains(**id));
         for (id, member) in others {
+            if !silent
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .insert(*id)
+            {
+                continue;
+            }
             let word = Word {
                 to: *id,
                 call: WordCall::Renew {
@@ -238,9 +264,13 @@ impl Control {
             };
             let (links, url) = (self.parts.links.clone(), self.url(member));
             let local_voter = self.local_voter.clone();
-            let deadline = self.terms.lease;
+            let (deadline, silent) = (self.terms.lease, silent.clone());
             tokio::spawn(async move {
                 if let Ok(Some(terms)) = links.ask(&url, &word, deadline).await {
+                    silent
+                        .lock()
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .remove(&word.to);
                     local_voter.renewed(epoch, (word.to, terms), sent);
                 }
             });

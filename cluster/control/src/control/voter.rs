@@ -182,6 +182,7 @@ impl LocalVoter {
         holder.renewed(voter, sent, self.terms.min(theirs));
         if let Some((asked, until)) = holder.lease() {
             self.lease.set(until);
+            self.lease.note_confirmed(asked);
             word.asked = word.asked.max(Some(asked));
             self.extended.notify_waiters();
         }

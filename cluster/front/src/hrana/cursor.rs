@@ -16,7 +16,7 @@ use tokio_stream::wrappers::ReceiverStream;
 
 use super::Dialect;
 use super::baton::{Holds, Ticket};
-use super::pipeline::write_stream_fields;
+use super::pipeline::write_stream_fields_at;
 use super::request::{Batch, CursorRequest, Step};
 use super::response::{write_columns, write_row};
 use super::stream::{Reply, Stream};
@@ -151,6 +151,7 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
     let (pieces, mut body) = mpsc::channel::<Bytes>(PIECES_MAX);
     let (made_at, reached) = watch::channel(None);
     let producer = Producer {
+        base_url: crate::freshness::base_url(frontend.config.base_url.as_deref(), &parts.headers),
         made_at,
         frontend: frontend.clone(),
         leaves: Some(batch.leaves(stream.holds())),
@@ -175,6 +176,8 @@ async fn start(frontend: &Arc<Frontend>, request: Request) -> Result<Response<Bo
         }
     };
     let mut response = Response::new(body);
+    // Its batch may yet begin a transaction.
+    response.extensions_mut().insert(crate::reply::Continued);
     let headers = response.headers_mut();
     headers.insert(
         header::CONTENT_TYPE,
@@ -201,6 +204,7 @@ impl Drop for Reading {
 /// Runs a cursor's batch beside the reply. If the client goes away the batch stops, the
 /// stream is dropped and an open transaction rolled back.
 struct Producer {
+    base_url: Option<String>,
     frontend: Arc<Frontend>,
     /// What the stream will hold at most, until the client has its baton.
     leaves: Option<Holds>,
@@ -227,7 +231,12 @@ impl Producer {
         reserved.epoch = self.frontend.epoch();
         let baton = self.frontend.streams.baton(reserved, holds);
         let mut piece = Vec::with_capacity(written.len() + 256);
-        write_stream_fields(&mut piece, &self.frontend, Some(&baton));
+        write_stream_fields_at(
+            &mut piece,
+            &self.frontend,
+            Some(&baton),
+            self.base_url.as_deref(),
+        );
         // It has no comma before its first field.
         piece[0] = b'{';
         piece.extend_from_slice(b"}\n");

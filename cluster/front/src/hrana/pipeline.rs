@@ -17,7 +17,7 @@ use super::value::{write_integer, write_string};
 use crate::authentication::{address_of, sender};
 use crate::error::WireError;
 use crate::reply::{error_reply, json_bytes_reply};
-use crate::{Frontend, key_of};
+use crate::{Frontend, freshness, key_of};
 
 /// `/v2/pipeline`: `@libsql/client` and curl.
 pub async fn v2(State(frontend): State<Arc<Frontend>>, request: HttpRequest) -> Response<Body> {
@@ -89,13 +89,19 @@ async fn run(
         closed = request == Request::Close;
         stream.answer(request, &mut reply).await;
     }
+    let is_continued = !closed && !stream.is_stateless();
     let baton = if closed {
         stream.close().await;
         None
     } else {
         keep(frontend, stream, frontend.epoch())
     };
-    Ok(finish(frontend, reply, baton))
+    let base_url = freshness::base_url(frontend.config.base_url.as_deref(), &parts.headers);
+    let mut response = finish(frontend, reply, baton, base_url);
+    if is_continued {
+        response.extensions_mut().insert(crate::reply::Continued);
+    }
+    Ok(response)
 }
 
 /// One statement, and otherwise nothing that runs any.
@@ -121,10 +127,15 @@ fn keep(frontend: &Frontend, stream: super::stream::Stream, epoch: u64) -> Optio
     }
 }
 
-fn finish(frontend: &Frontend, mut reply: Reply, baton: Option<String>) -> Response<Body> {
+fn finish(
+    frontend: &Frontend,
+    mut reply: Reply,
+    baton: Option<String>,
+    base_url: Option<String>,
+) -> Response<Body> {
     let mut out = std::mem::take(&mut reply.out);
     out.push(b']');
-    write_stream_fields(&mut out, frontend, baton.as_deref());
+    write_stream_fields_at(&mut out, frontend, baton.as_deref(), base_url.as_deref());
     out.extend_from_slice(br#","replication_index":"#);
     write_quoted_number(&mut out, reply.position.map(Seq::get));
     out.push(b'}');
@@ -136,6 +147,16 @@ fn finish(frontend: &Frontend, mut reply: Reply, baton: Option<String>) -> Respo
 
 /// Writes `,"baton":…,"base_url":…` and, with a baton, `stream_ttl_ms`.
 pub fn write_stream_fields(out: &mut Vec<u8>, frontend: &Frontend, baton: Option<&str>) {
+    write_stream_fields_at(out, frontend, baton, frontend.config.base_url.as_deref());
+}
+
+/// The same with this `base_url`.
+pub(super) fn write_stream_fields_at(
+    out: &mut Vec<u8>,
+    frontend: &Frontend,
+    baton: Option<&str>,
+    base_url: Option<&str>,
+) {
     let optional = |out: &mut Vec<u8>, text: Option<&str>| match text {
         Some(text) => write_string(out, text),
         None => out.extend_from_slice(b"null"),
@@ -143,14 +164,7 @@ pub fn write_stream_fields(out: &mut Vec<u8>, frontend: &Frontend, baton: Option
     out.extend_from_slice(br#","baton":"#);
     optional(out, baton);
     out.extend_from_slice(br#","base_url":"#);
-    optional(
-        out,
-        frontend
-            .config
-            .base_url
-            .as_deref()
-            .filter(|_| baton.is_some()),
-    );
+    optional(out, base_url.filter(|_| baton.is_some()));
     if baton.is_some() {
         out.extend_from_slice(br#","stream_ttl_ms":"#);
         write_integer(out, frontend.streams.idle().as_millis());

@@ -12,7 +12,7 @@ use tidegate_engine::locking::Isolation;
 use tidegate_engine::memory::{Reservation, UNCOUNTED_BYTES};
 use tidegate_engine::result::{Described, Params, ResultSet};
 use tidegate_engine::session::SessionState;
-use tidegate_engine::{Rights, Seq, Value};
+use tidegate_engine::{Freshness, Rights, Seq, Value};
 use tidegate_replica::wire::Step as Ahead;
 
 use super::Dialect;
@@ -35,6 +35,25 @@ const AHEAD_STEPS_MAX: usize = 500;
 /// and most bytes of them.
 const AHEAD_BYTES_MAX: usize = 1 << 20;
 
+/// Turso's embedded replicas begin each push with exactly this, so the role `write` may run it.
+const PUSH_TABLE: &str = "CREATE TABLE IF NOT EXISTS turso_sync_last_change_id (client_id TEXT PRIMARY KEY, pull_gen INTEGER, change_id INTEGER)";
+
+/// A session of the role `write` that may change the schema until this is dropped.
+struct Exempted<'a>(&'a mut Session);
+
+impl<'a> Exempted<'a> {
+    fn new(session: &'a mut Session) -> Self {
+        session.set_rights(Rights::Schema);
+        Self(session)
+    }
+}
+
+impl Drop for Exempted<'_> {
+    fn drop(&mut self) {
+        self.0.set_rights(Rights::Write);
+    }
+}
+
 /// Texts stored by number.
 #[derive(Debug, Default)]
 pub struct StoredSql {
@@ -52,6 +71,8 @@ pub struct Stream {
     forgot_values: bool,
     /// Whose it is; nobody else's batons find it.
     owner: Option<Arc<str>>,
+    /// As last set through this stream.
+    rights: Option<Rights>,
 }
 
 /// A reply under construction.
@@ -165,6 +186,7 @@ impl Stream {
             stored: StoredSql::default(),
             forgot_values: false,
             owner: None,
+            rights: None,
         }
     }
 
@@ -193,7 +215,13 @@ impl Stream {
 
     /// What it runs from now on may do no more than this.
     pub fn set_rights(&mut self, rights: Rights) {
+        self.rights = Some(rights);
         self.session.set_rights(rights);
+    }
+
+    /// See [`Session::set_freshness`].
+    pub(crate) fn set_freshness(&mut self, level: Freshness) {
+        self.session.set_freshness(level);
     }
 
     /// What of the session outlives the stream.
@@ -291,11 +319,24 @@ impl Stream {
             positional: statement.args,
             named: statement.named_args,
         };
-        let outcome = self
-            .session
-            .execute_patiently(sql, params, statement.want_rows)
-            .await;
+        let outcome = if self.is_exempt(sql) {
+            let exempted = Exempted::new(&mut self.session);
+            Box::pin(
+                exempted
+                    .0
+                    .execute_patiently(sql, params, statement.want_rows),
+            )
+            .await
+        } else {
+            self.session
+                .execute_patiently(sql, params, statement.want_rows)
+                .await
+        };
         self.note(outcome, reply)
+    }
+
+    fn is_exempt(&self, sql: &str) -> bool {
+        self.rights == Some(Rights::Write) && sql == PUSH_TABLE
     }
 
     /// What an answer says of the whole reply.
@@ -324,7 +365,8 @@ impl Stream {
     pub fn forbidden(&self, steps: &[Step]) -> Option<usize> {
         let is_forbidden = |step: &Step| {
             let sql = self.stored.resolve(&step.statement.sql);
-            step.condition.is_none() && sql.is_ok_and(|sql| !self.session.may_run(sql))
+            step.condition.is_none()
+                && sql.is_ok_and(|sql| !self.session.may_run(sql) && !self.is_exempt(sql))
         };
         steps.iter().position(is_forbidden)
     }
@@ -355,7 +397,7 @@ impl Stream {
         let mut bytes = 0;
         let steps = all.take(AHEAD_STEPS_MAX).map_while(|statement| {
             let sql = self.stored.resolve(&statement.sql).ok()?;
-            if !self.session.goes_on_behind(sql) {
+            if !self.session.goes_on_behind(sql) || self.is_exempt(sql) {
                 return None;
             }
             let named = statement.named_args.iter().map(|(_, value)| value);

@@ -23,7 +23,7 @@ use futures_util::{SinkExt, StreamExt};
 use serde::Deserialize;
 use std::borrow::Cow;
 use tidegate_access::auth::{Principal, Who};
-use tidegate_engine::Rights;
+use tidegate_engine::{Freshness, Rights};
 use tidegate_replica::link::Link;
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::Message;
@@ -154,6 +154,7 @@ struct Work {
     request_id: i32,
     kind: Kind,
     rights: Rights,
+    freshness: Freshness,
     /// Memory of the message that asked for it.
     held: Held,
 }
@@ -298,9 +299,9 @@ impl Connection {
                 let held = self.frontend.bodies.hold(text.len());
                 let queued = held.map_err(Failure::from).and_then(|held| {
                     // A client whose token is no longer valid loses its open streams.
-                    let who = self
+                    let (who, freshness) = self
                         .caller
-                        .identify()
+                        .identify_with_level()
                         .inspect_err(|_| self.greeted = false)?;
                     let rights = who.role.rights();
                     let dispatched = self.dispatch(&kind, request, &who)?;
@@ -309,6 +310,7 @@ impl Connection {
                             request_id: id,
                             kind,
                             rights,
+                            freshness,
                             held,
                         };
                         // The queue has capacity for every outstanding request, so it is never full.

@@ -19,12 +19,15 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::Channel;
 
 use super::handover::Gap;
+use super::samples::Samples;
 use super::{not_ready, wire};
 use crate::error::WireError;
 use crate::position::Position;
 
 /// A primary that hands over has closed its database within this time, or goes on.
 const CLOSING_MAX: Duration = Duration::from_secs(1);
+/// For a call under way when its primary is replaced, or this node stops. A frozen primary would never answer.
+const TIME_TO_ANSWER: Duration = Duration::from_secs(1);
 
 /// Bounds of forwarding.
 #[derive(Debug, Clone, Copy)]
@@ -71,6 +74,7 @@ pub struct Forwarder {
     /// This node stops, and applies nothing more.
     pub(super) stopping: CancellationToken,
     pub(super) gap: Mutex<Option<Gap>>,
+    pub(super) samples: Samples,
     /// The latest in which a position was waited for.
     awaited_epoch: AtomicU64,
     /// See [`Self::removal`].
@@ -105,6 +109,7 @@ impl Forwarder {
             client: tokio::sync::Mutex::default(),
             idle: Mutex::default(),
             gap: Mutex::default(),
+            samples: Samples::default(),
             awaited_epoch: AtomicU64::default(),
             removal: Mutex::default(),
             closing: Mutex::default(),
@@ -126,11 +131,15 @@ impl Forwarder {
         engine.is_none_or(|engine| engine.role() == Role::Replica)
     }
 
+    /// Where this node's copy ends, while it is open.
+    pub(super) fn head(&self) -> Option<Position> {
+        self.engine.get().map(|engine| Position::head_of(&engine))
+    }
+
     pub(super) fn holds(&self, position: Seq) -> bool {
-        let engine = self.engine.get();
-        let head = engine.map(|engine| Position::head_of(&engine));
         let epoch = self.awaited_epoch.load(Ordering::Relaxed);
-        head.is_some_and(|head| head.epoch >= epoch && head.seq >= position)
+        self.head()
+            .is_some_and(|head| head.epoch >= epoch && head.seq >= position)
     }
 
     /// The epoch of a session's answers. A primary of an earlier version does not tell it.
@@ -173,7 +182,10 @@ impl Forwarder {
                 return Ok((of, idle));
             }
         }
-        let opened = tokio::time::timeout(self.limits.open_deadline, self.open_new(&url)).await;
+        let opened = tokio::select! {
+            opened = tokio::time::timeout(self.limits.open_deadline, self.open_new(&url)) => opened,
+            () = replaced(self.primary.clone(), &url) => return Err(not_ready("the primary has changed")),
+        };
         let opened = opened.unwrap_or_else(|_| Err(unreached(&url, "it did not answer in time")));
         Ok((url, opened?))
     }
@@ -276,23 +288,30 @@ pub(super) async fn while_it_leads<T>(
 ) -> Result<T, CallError> {
     let lost = |why: &str| Err(CallError::Lost(tidegate_replica::Error::network(why)));
     let mut engine = forwarder.engine.clone();
+    let silent = async {
+        replaced(forwarder.primary.clone(), url).await;
+        tokio::time::sleep(TIME_TO_ANSWER).await;
+    };
+    let closed = async {
+        engine.closed().await;
+        if forwarder.stopping.is_cancelled() {
+            tokio::time::sleep(TIME_TO_ANSWER).await;
+        }
+    };
     tokio::select! {
         answer = answer => answer,
-        () = replaced(forwarder.primary.clone(), url) => lost("another node is the primary now"),
+        () = silent => lost("another node is the primary now"),
         // A snapshot takes the file's place, and nobody may hold the old one.
-        () = engine.closed() => lost("this node's database was closed"),
+        () = closed => lost("this node's database was closed"),
     }
 }
 
-/// Waits until the node at this address is not the primary any more, and has had time to say what
-/// became of what it was asked. One that is frozen or cut off never would.
+/// Waits until the node at this address is not the primary any more.
 async fn replaced(mut primary: SourceAddress, url: &str) {
-    const TIME_TO_ANSWER: Duration = Duration::from_secs(1);
     let other = |present: &Option<String>| present.as_deref() != Some(url);
     if primary.wait_for(other).await.is_err() {
         std::future::pending::<()>().await;
     }
-    tokio::time::sleep(TIME_TO_ANSWER).await;
 }
 
 fn unreached(url: &str, why: impl std::fmt::Display) -> WireError {

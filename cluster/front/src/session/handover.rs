@@ -143,7 +143,7 @@ impl Session {
             let may_wait = self.may_wait() && params.size_bytes() <= PARAMS_BYTES_MAX;
             let again = may_wait.then(|| (params.clone(), self.key.clone()));
             match (
-                self.execute_of_stream(text, params, wants_rows).await,
+                self.execute_of_stream(&text, params, wants_rows).await,
                 again,
             ) {
                 (Err(error), Some(again)) if ends_with_takeover(&error) && self.let_go() => {

@@ -9,7 +9,7 @@ use super::place::{Place, Stake};
 use crate::error::WireError;
 
 /// A statement that does nothing but carry a position.
-const PROBE: &str = "SELECT 1";
+pub(super) const PROBE: &str = "SELECT 1";
 
 impl Session {
     /// [`Self::execute`], unless the schema has changed behind `read_at` where the statement runs.
@@ -27,8 +27,12 @@ impl Session {
     }
 
     /// An error if the schema has changed behind `read_at` at the primary, and a statement would run there. It
-    /// takes no lock, and asks nobody on the primary itself.
+    /// takes no lock, and asks nobody on the primary itself. Also an error if that schema is not fresh enough for a read.
     pub async fn confirm_schema(&mut self, read_at: u64, writes: bool) -> Result<(), WireError> {
+        if !writes && !self.wish.level().is_any() {
+            let probe = self.execute_for_schema(PROBE, Params::default(), false, Some(read_at));
+            return Box::pin(probe).await.map(drop);
+        }
         let is_replica = self.forwarder.as_ref().is_some_and(|way| way.is_needed());
         let is_there = match writes && self.is_autocommit() {
             true => is_replica,
@@ -56,7 +60,7 @@ impl Session {
         }
     }
 
-    async fn probe(&mut self) -> Result<(), WireError> {
+    pub(super) async fn probe(&mut self) -> Result<(), WireError> {
         let call = Call::Execute {
             sql: PROBE.to_owned(),
             params: Params::default(),

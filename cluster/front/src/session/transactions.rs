@@ -3,6 +3,8 @@
 //! The engine has no such settings. The node that a client is connected to chooses the text of its BEGIN by whether
 //! its transactions are serial or concurrent, and marks its statements while one of its [`switches`] is on.
 
+use std::borrow::Cow;
+
 use tidegate_engine::Rights;
 use tidegate_engine::locking::{Isolation, is_lock_command, may_be_concurrent};
 use tidegate_engine::result::{Params, ResultSet};
@@ -13,14 +15,16 @@ use tidegate_node::config::Transactions;
 use super::{Session, switches};
 use crate::error::WireError;
 
-/// The name of the pragma.
+/// The names of the pragmas.
 const PRAGMA: &str = "tidegate_transactions";
+const FRESHNESS: &str = "tidegate_freshness";
 
 impl Session {
     /// True when it has TEMP tables, or settings that a new stream would lack.
     pub(crate) fn has_own_state(&self) -> bool {
         let of_node = self.forwarder.as_ref().map(|way| way.transactions);
         self.transactions != of_node.unwrap_or_default()
+            || !self.wish.own.is_any()
             || self.switches.any()
             || self.temporary.is_some()
     }
@@ -54,8 +58,21 @@ impl Session {
     }
 
     /// The text that runs for a statement of Hrana.
-    pub(super) fn text_for<'s>(&mut self, sql: &'s str) -> Result<&'s str, WireError> {
+    pub(super) fn text_for<'s>(&mut self, sql: &'s str) -> Result<Cow<'s, str>, WireError> {
         let sql = without_byte_order_mark(sql);
+        match value_of(sql, FRESHNESS) {
+            None => self.fixed_text_for(sql).map(Cow::Borrowed),
+            Some("") => Ok(format!("SELECT '{}' AS {FRESHNESS}", self.wish.level()).into()),
+            Some(value) => {
+                self.wish.own = value
+                    .parse()
+                    .map_err(|why: String| WireError::new("SQLITE_ERROR", why))?;
+                Ok("".into())
+            }
+        }
+    }
+
+    fn fixed_text_for<'s>(&mut self, sql: &'s str) -> Result<&'s str, WireError> {
         if is_lock_command(sql) {
             let message = "named locks and table locks are available to MySQL clients only";
             return Err(WireError::new("TIDEGATE_REFUSED", message));
@@ -84,7 +101,11 @@ impl Session {
             let mut unused = self.switches;
             return unused.apply(index, value);
         }
-        pragma_value(sql).map_or(sql, |_| query(self.transactions))
+        match value_of(sql, FRESHNESS) {
+            None => pragma_value(sql).map_or(sql, |_| query(self.transactions)),
+            Some("") => "SELECT '' AS tidegate_freshness",
+            Some(_) => "",
+        }
     }
 
     /// Runs a script statement by statement if the stream's state matters to it or is changed by it, or if it leaves a concurrent transaction open. False for
@@ -96,11 +117,13 @@ impl Session {
                 .any(|at| at.eq_ignore_ascii_case(word.as_bytes()))
         };
         let is_serial = self.transactions == Transactions::Serial;
-        let has_state = self.switches.any() || self.temporary.is_some();
+        let has_state = self.switches.any()
+            || self.temporary.is_some()
+            || !(self.wish.level().is_any() || self.is_autocommit());
         let mut words = switches::ALL
             .iter()
             .map(|switch| switch.name)
-            .chain([PRAGMA, "temp"]);
+            .chain([PRAGMA, FRESHNESS, "temp"]);
         if is_serial && !has_state && !words.any(has) {
             return Ok(false);
         }
@@ -121,7 +144,7 @@ impl Session {
         }
         for sql in &statements {
             let sql = self.text_for(sql)?;
-            self.execute_of_stream(sql, Params::default(), false)
+            self.execute_of_stream(&sql, Params::default(), false)
                 .await?;
         }
         Ok(true)
@@ -183,7 +206,7 @@ pub(super) fn is_own(sql: &str) -> bool {
 }
 
 fn is_pragma(sql: &str) -> bool {
-    pragma_value(sql).is_some() || switch_value(sql).is_some()
+    pragma_value(sql).is_some() || value_of(sql, FRESHNESS).is_some() || switch_value(sql).is_some()
 }
 
 /// The index of the switch that the statement reads or sets, and the value as in [`pragma_value`].

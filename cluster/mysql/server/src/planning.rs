@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidegate_engine::Value;
+use tidegate_engine::{Freshness, Value};
 use tidegate_mysql_dialect::{
     Content, Context, Definitions, Lookups, Modes, MysqlError, Plan, Temporary, Translation,
     Variant, translation_among,
@@ -154,7 +154,10 @@ impl Session {
         if matches!(verb, Verb::Reads | Verb::Writes) {
             self.begin_implicitly().await?;
         }
-        if self.is_in_concurrent_transaction() && verb != Verb::Defines {
+        // A fresh read must not wait for a replica that lags.
+        let is_fresh =
+            verb == Verb::Reads && !self.freshness().is_any() && clause_of(shape).is_none();
+        if self.is_in_concurrent_transaction() && verb != Verb::Defines && !is_fresh {
             return self.planned_when_current(shape, given).await;
         }
         let is_alone = verb == Verb::Writes && !self.is_in_transaction();
@@ -262,7 +265,15 @@ impl Session {
         shape: &str,
         plan: &Plan,
     ) -> Result<(), MysqlError> {
+        let level = self.freshness();
+        let is_fresh_read = !level.is_any() && Verb::of(shape) == Verb::Reads;
+        // Its transaction may take a snapshot on this node, which catches up first, perhaps with a change of the schema.
+        let may_catch_up = is_fresh_read
+            && level != Freshness::Linearizable
+            && !self.has_engine_transaction()
+            && (self.is_in_transaction() || !self.variables.usual().autocommit);
         let stands_alone = match plan {
+            Plan::Run(_) if may_catch_up => true,
             Plan::Run(_) => return Ok(()),
             Plan::Refuse(error) if error.is(errors::PARSE_ERROR) => return Ok(()),
             Plan::Temporary(Temporary::Drop { steps, .. }) if steps.is_empty() => return Ok(()),
@@ -274,12 +285,13 @@ impl Session {
             return Ok(());
         };
         let verb = Verb::of(shape);
-        let writes = self.runs_on_primary(verb) && !matches!(plan, Plan::Rows { .. });
+        let writes =
+            self.runs_on_primary(verb) && !matches!(plan, Plan::Rows { .. } | Plan::Run(_));
         let Err(error) = self.rows()?.confirm_schema(read_at, writes).await else {
             return Ok(());
         };
         let refusal = self.refusal(&error);
-        match is_schema_changed(&refusal) || ends_transaction(&refusal) {
+        match is_schema_changed(&refusal) || ends_transaction(&refusal) || is_fresh_read {
             true => Err(refusal),
             // The primary cannot be reached. The second try waits for it, as a write does.
             false if !stands_alone => Err(schema_changed()),

@@ -63,7 +63,7 @@ impl Session {
             .transaction_idle_max;
         let is_valid = snapshot.taken.elapsed() < idle_max
             || self
-                .read_shared(&snapshot, "SELECT 1", Vec::new())
+                .run_shared(&snapshot, "SELECT 1", Vec::new())
                 .await
                 .is_ok();
         is_valid.then_some(snapshot)
@@ -75,7 +75,22 @@ impl Session {
         sql: &str,
         values: Vec<Value>,
     ) -> Result<ResultSet, MysqlError> {
+        if self.freshness() < snapshot.level {
+            return Err(MysqlError::unsupported(
+                "a stricter tidegate_freshness than that of the FLUSH TABLES WITH READ LOCK whose snapshot is shared",
+            ));
+        }
+        self.run_shared(snapshot, sql, values).await
+    }
+
+    async fn run_shared(
+        &mut self,
+        snapshot: &SharedSnapshot,
+        sql: &str,
+        values: Vec<Value>,
+    ) -> Result<ResultSet, MysqlError> {
         let mut rows = snapshot.rows.lock().await;
+
         if rows.is_autocommit() {
             return Err(super::transaction::lost());
         }
@@ -91,7 +106,7 @@ impl Session {
         let present = server.shared_snapshots.find(&token);
         if let Some(offer) = &present
             && self
-                .read_shared(&offer.0, "SELECT 1", Vec::new())
+                .run_shared(&offer.0, "SELECT 1", Vec::new())
                 .await
                 .is_ok()
         {
@@ -99,8 +114,10 @@ impl Session {
         }
         // Waits while the database is closed.
         self.local_schema().await?;
+        let level = self.freshness();
         let opened = async {
             let mut rows = server.front.open_session(&self.client.who)?;
+            rows.set_freshness(level);
             rows.execute("BEGIN READONLY", Params::default(), false)
                 .await?;
             let definitions = server.plans.seen_by(&mut rows).await?;
@@ -108,6 +125,7 @@ impl Session {
                 rows: rows.into(),
                 definitions,
                 taken: Instant::now(),
+                level,
             })
         };
         let snapshot = opened.await.map_err(|error| self.refusal(&error))?;

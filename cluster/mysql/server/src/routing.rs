@@ -381,10 +381,19 @@ impl Session {
         if let Some(databases) = self.root.sharded().cloned() {
             names = self.names_everywhere(&databases).await?;
         }
-        if let Some(databases) = self.root.enabled().filter(|it| it.shard().is_none()) {
-            tokio::time::timeout(REFRESH_MAX, databases.refresh())
-                .await
-                .ok();
+        if let Some(databases) = self
+            .root
+            .enabled()
+            .filter(|it| it.shard().is_none())
+            .cloned()
+        {
+            match self.freshness().is_any() {
+                true => drop(tokio::time::timeout(REFRESH_MAX, databases.refresh()).await),
+                false => databases
+                    .refresh()
+                    .await
+                    .map_err(|error| self.refusal(&error))?,
+            }
             names.extend(databases.names().iter().map(Name::to_string));
         }
         let scope = &self.selection.scope;

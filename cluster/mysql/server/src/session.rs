@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tidegate_engine::activity::{Activity, Scope};
 use tidegate_engine::memory::Reservation;
 use tidegate_engine::session::SessionState;
-use tidegate_engine::{Params, ResultSet, Seq, Value};
+use tidegate_engine::{Freshness, Params, ResultSet, Seq, Value};
 use tidegate_mysql_functions::errors;
 
 use super::MysqlServer;
@@ -246,7 +246,10 @@ impl Session {
         tokio::task::coop::consume_budget().await;
         self.own_lock_wait = statement.lock_wait;
         if reads_database_variable(statement) {
-            let definitions = Box::pin(self.local_schema()).await?.definitions;
+            let mut definitions = Box::pin(self.local_schema()).await?.definitions;
+            if !self.freshness().is_any() {
+                definitions = Box::pin(self.definitions_seen()).await?;
+            }
             self.variables
                 .set_database_charset(definitions.charset().resolved());
         }
@@ -467,7 +470,22 @@ impl Session {
             rows.awaited = self.awaited.take();
             self.rows = Some(rows);
         }
-        Ok(self.rows.as_mut().expect("opened above"))
+        let level = self.freshness();
+        let rows = self.rows.as_mut().expect("opened above");
+        rows.set_freshness(level);
+        Ok(rows)
+    }
+
+    /// The stricter of its variable's level and its token's.
+    pub(super) fn freshness(&self) -> Freshness {
+        let own = self
+            .variables
+            .freshness()
+            .and_then(|text| text.parse().ok());
+        self.selection
+            .scope
+            .freshness()
+            .min(own.unwrap_or_default())
     }
 
     /// One statement of the engine.

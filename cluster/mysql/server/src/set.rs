@@ -1,7 +1,7 @@
 //! SET: all values are computed first, and then all of them are set or none.
 
-use tidegate_engine::Value;
 use tidegate_engine::functions::convert::from_bytes;
+use tidegate_engine::{Freshness, Value};
 use tidegate_mysql_dialect::{ColumnKind, MysqlError, wire};
 use tidegate_mysql_functions::errors;
 use tidegate_mysql_wire::literals::{self, Rules, Slot, Statement};
@@ -158,6 +158,17 @@ impl Session {
             "innodb_lock_wait_timeout" => {
                 self.has_lock_timeout = value.is_some();
                 &["innodb_lock_wait_timeout"]
+            }
+            variables::FRESHNESS if let Some(value) = value => {
+                let level = variables::text_of(value)
+                    .parse::<Freshness>()
+                    .map_err(|why| {
+                        MysqlError::of(
+                            errors::WRONG_VALUE_FOR_VAR,
+                            format!("Variable '{name}' can't be set to this value ({why})"),
+                        )
+                    })?;
+                return self.variables.set(&name, Some(&level.to_string().into()));
             }
             "long_query_time" if value.is_none() => {
                 return self.variables.set(&name, Some(&long_query_time().into()));

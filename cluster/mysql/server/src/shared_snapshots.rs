@@ -20,6 +20,7 @@ pub(super) struct SharedSnapshot {
     /// The tables as they are in it.
     pub(super) definitions: Arc<Definitions>,
     pub(super) taken: Instant,
+    pub(super) level: tidegate_engine::Freshness,
 }
 
 /// While one of these exists, further connections of its token join the snapshot.

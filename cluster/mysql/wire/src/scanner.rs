@@ -357,7 +357,20 @@ impl<'a> Scanner<'a> {
             }
         }
         if self.has(b"/*+") && self.is_behind_outer_select() {
-            let hint = time_limit::of_hint(&self.text[self.at + 3..self.at + length]);
+            let (hints, level) = (
+                &self.text[self.at + 3..self.at + length],
+                b"tidegate_freshness",
+            );
+            if hints
+                .windows(level.len())
+                .any(|it| it.eq_ignore_ascii_case(level))
+            {
+                return Err(MysqlError::unsupported(
+                    "tidegate_freshness in a hint instead of SET",
+                ));
+            }
+            let hint = time_limit::of_hint(hints);
+
             self.time_limit = hint.or(self.time_limit);
         }
         self.skip(length + 2);

@@ -22,6 +22,9 @@ use super::time_limit;
 /// Longest value of one, in bytes.
 const VALUE_BYTES_MAX: usize = 2 << 10;
 
+/// How fresh reads must be. The server checks its values.
+pub const FRESHNESS: &str = "tidegate_freshness";
+
 /// What setting a variable does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Rule {
@@ -186,6 +189,7 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("sync_binlog", "0", Rule::Fact),
     ("system_time_zone", "UTC", Rule::Fact),
     ("thread_cache_size", "0", Rule::Fact),
+    (FRESHNESS, "any", Rule::Free),
     (
         "tidegate_transactions",
         "serial",
@@ -202,7 +206,11 @@ const KNOWN: &[(&str, &str, Rule)] = &[
     ("unique_checks", "1", Rule::Switch),
     ("version", VERSION, Rule::Fact),
     ("version_comment", "Tidegate", Rule::Fact),
-    ("version_compile_machine", "x86_64", Rule::Fact),
+    (
+        "version_compile_machine",
+        std::env::consts::ARCH,
+        Rule::Fact,
+    ),
     ("version_compile_os", "Linux", Rule::Fact),
     ("wait_timeout", "28800", Rule::Number),
     ("warning_count", "0", Rule::Fact),
@@ -219,6 +227,7 @@ pub struct Variables {
     mode: SqlMode,
     zone: Zone,
     usual: Usual,
+    has_freshness: bool,
 }
 
 /// What every statement asks for. Finding these by name was the largest of the server's own costs.
@@ -276,6 +285,7 @@ impl Variables {
             mode: SqlMode::default(),
             zone: Zone::Fixed(0),
             usual: Usual::default(),
+            has_freshness: false,
         };
         variables.read_usual();
         variables
@@ -366,6 +376,11 @@ impl Variables {
         (!self.zone.is_utc()).then(|| self.system("time_zone"))?
     }
 
+    /// [`FRESHNESS`], unless it has its default.
+    pub fn freshness(&self) -> Option<&str> {
+        self.has_freshness.then(|| self.system(FRESHNESS))?
+    }
+
     /// `collation_connection`, unless that is the default.
     pub fn collation(&self) -> Option<&str> {
         let collation = self.system("collation_connection");
@@ -433,6 +448,7 @@ impl Variables {
     }
 
     fn read_usual(&mut self) {
+        self.has_freshness = self.system(FRESHNESS) != Some("any");
         let text = |name| self.system(name).unwrap_or_default();
         let seconds: f64 = text("timestamp").parse().unwrap_or_default();
         let select_time = text("max_execution_time")

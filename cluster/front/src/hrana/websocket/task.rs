@@ -85,12 +85,14 @@ impl StreamTask {
                 request_id,
                 kind,
                 rights,
+                freshness,
                 held,
             }) = work
             else {
                 return;
             };
             self.stream.set_rights(rights);
+            self.stream.set_freshness(freshness);
             if matches!(kind, Kind::Close) {
                 self.stream.close().await;
                 self.replies
